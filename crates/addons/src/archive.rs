@@ -17,7 +17,7 @@ use windlass_status::Digest;
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Ask, Http, same_origin};
 use crate::oci::registry::{Registry, Repository, sha256};
-use crate::oci::{challenge, chart_in, check_rate_limit, repositories, tags};
+use crate::oci::{challenge, check_rate_limit, repositories, resolve_chart_manifest, tags};
 use crate::source::{Protocol, Source, is_repository_name};
 
 /// Limits for one download.
@@ -53,7 +53,7 @@ pub struct Archive {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Place {
+enum ArchiveLocation {
     Url(Url),
     /// The registry's URL, the repository name, and a tag or digest.
     Registry(Url, String, String),
@@ -73,11 +73,14 @@ pub async fn fetch(
     limits: &Limits,
 ) -> Result<Archive, Failure> {
     let http = Http::new(source)?.with_pause(limits.pause);
-    let place = place(source, chart, version)?;
+    let place = locate_archive(source, chart, version)?;
     let (bytes, shown) = match &place {
-        Place::Url(url) => (by_url(&http, source, url, limits).await?, http::shown(url)),
-        Place::Registry(url, name, reference) => (
-            by_manifest(&http, source, url, name, reference, limits).await?,
+        ArchiveLocation::Url(url) => (
+            download_from_url(&http, source, url, limits).await?,
+            http::shown(url),
+        ),
+        ArchiveLocation::Registry(url, name, reference) => (
+            download_from_registry(&http, source, url, name, reference, limits).await?,
             format!("{name} {reference} at {}", http::shown(url)),
         ),
     };
@@ -102,7 +105,7 @@ pub async fn fetch(
     })
 }
 
-async fn by_url(
+async fn download_from_url(
     http: &Http,
     source: &Source,
     url: &Url,
@@ -123,7 +126,7 @@ async fn by_url(
     .await
 }
 
-async fn by_manifest(
+async fn download_from_registry(
     http: &Http,
     source: &Source,
     url: &Url,
@@ -139,7 +142,7 @@ async fn by_manifest(
     let registry = Registry::open(http, url, credentials).await?;
     let repository = registry.repository(name);
     let body = http
-        .retrying(|| manifest_body(&repository, reference, limits.manifest_bytes))
+        .retrying(|| fetch_manifest_body(&repository, reference, limits.manifest_bytes))
         .await?;
     let shown = http::shown(&repository.url(&format!("manifests/{reference}"))?);
     if sha256(reference).is_some_and(|wanted| wanted != Digest::of_bytes(&body)) {
@@ -147,7 +150,9 @@ async fn by_manifest(
         return Err(Failure::Mismatch(message));
     }
     let most = limits.manifest_bytes;
-    let found = http.retrying(|| chart_in(&repository, &body, most)).await?;
+    let found = http
+        .retrying(|| resolve_chart_manifest(&repository, &body, most))
+        .await?;
     let Some(manifest) = found else {
         let message = format!("{shown} is not a Helm chart");
         return Err(Failure::terminal(Fault::SourceRejectedRequest, message));
@@ -162,19 +167,23 @@ async fn by_manifest(
         .await
 }
 
-async fn manifest_body(
+async fn fetch_manifest_body(
     repository: &Repository<'_>,
     reference: &str,
     most: usize,
 ) -> Result<Vec<u8>, Failure> {
-    let answer = repository.manifest(Method::GET, reference).await?;
+    let answer = repository.request_manifest(Method::GET, reference).await?;
     if answer.status() != 200 {
         return Err(repository.failure(answer).await);
     }
     answer.whole(most).await
 }
 
-fn place(source: &Source, chart: &str, version: &ChartVersion) -> Result<Place, Failure> {
+fn locate_archive(
+    source: &Source,
+    chart: &str,
+    version: &ChartVersion,
+) -> Result<ArchiveLocation, Failure> {
     match source.protocol {
         Protocol::Oci => {
             let all = repositories(source)?;
@@ -191,13 +200,21 @@ fn place(source: &Source, chart: &str, version: &ChartVersion) -> Result<Place, 
                 .as_deref()
                 .filter(|digest| sha256(digest).is_some());
             let reference = digest.map_or_else(|| tags::tag_of(&version.version), str::to_owned);
-            Ok(Place::Registry(source.url.clone(), name, reference))
+            Ok(ArchiveLocation::Registry(
+                source.url.clone(),
+                name,
+                reference,
+            ))
         }
-        Protocol::Helm => indexed(&source.url, chart, version),
+        Protocol::Helm => location_from_index(&source.url, chart, version),
     }
 }
 
-fn indexed(base: &Url, chart: &str, version: &ChartVersion) -> Result<Place, Failure> {
+fn location_from_index(
+    base: &Url,
+    chart: &str,
+    version: &ChartVersion,
+) -> Result<ArchiveLocation, Failure> {
     let urls = version.urls.as_deref().unwrap_or_default();
     let Some(text) = urls.first() else {
         let message = format!("the index has no URL for {chart} {}", version.version);
@@ -211,10 +228,12 @@ fn indexed(base: &Url, chart: &str, version: &ChartVersion) -> Result<Place, Fai
         Failure::terminal(Fault::SourceRejectedRequest, message)
     };
     let (url, place) = match text.strip_prefix("oci://") {
-        Some(rest) => referenced(rest, &version.version).ok_or_else(|| rejected("is not valid"))?,
+        Some(rest) => {
+            parse_oci_reference(rest, &version.version).ok_or_else(|| rejected("is not valid"))?
+        }
         None => {
-            let url = resolve(base, text).ok_or_else(|| rejected("is not valid"))?;
-            (url.clone(), Place::Url(url))
+            let url = resolve_index_url(base, text).ok_or_else(|| rejected("is not valid"))?;
+            (url.clone(), ArchiveLocation::Url(url))
         }
     };
     match url.scheme() {
@@ -231,7 +250,7 @@ fn indexed(base: &Url, chart: &str, version: &ChartVersion) -> Result<Place, Fai
 
 /// Resolves a URL from an index as Helm does, with the repository URL as the base directory. A relative URL keeps the
 /// repository's query, which may contain a token.
-fn resolve(base: &Url, text: &str) -> Option<Url> {
+fn resolve_index_url(base: &Url, text: &str) -> Option<Url> {
     let mut directory = base.clone();
     let path = base.path().trim_end_matches('/');
     let path = path.strip_suffix("/index.yaml").unwrap_or(path);
@@ -249,7 +268,7 @@ fn resolve(base: &Url, text: &str) -> Option<Url> {
 }
 
 /// Parses the OCI reference `host/path/chart:tag`. The tag defaults to the chart's version.
-fn referenced(rest: &str, version: &str) -> Option<(Url, Place)> {
+fn parse_oci_reference(rest: &str, version: &str) -> Option<(Url, ArchiveLocation)> {
     let (name, tag) = match rest.rsplit_once(':') {
         // A colon before the last slash separates the port.
         Some((name, tag)) if !tag.contains('/') => (name, tag.to_owned()),
@@ -262,7 +281,7 @@ fn referenced(rest: &str, version: &str) -> Option<(Url, Place)> {
     let path = url.path().trim_matches('/').to_owned();
     let plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
     let valid = is_repository_name(&path) && !tag.is_empty() && tag.chars().all(plain);
-    let place = Place::Registry(url.clone(), path, tag);
+    let place = ArchiveLocation::Registry(url.clone(), path, tag);
     valid.then_some((url, place))
 }
 
@@ -276,9 +295,9 @@ mod tests {
             urls: Some(vec![text.to_owned()]),
             ..ChartVersion::default()
         };
-        match indexed(&Url::parse(base).unwrap(), "web", &version) {
-            Ok(Place::Url(url)) => Ok(url.into()),
-            Ok(Place::Registry(url, name, reference)) => Ok(format!(
+        match location_from_index(&Url::parse(base).unwrap(), "web", &version) {
+            Ok(ArchiveLocation::Url(url)) => Ok(url.into()),
+            Ok(ArchiveLocation::Registry(url, name, reference)) => Ok(format!(
                 "{} {name} {reference}",
                 url.origin().ascii_serialization()
             )),

@@ -87,13 +87,13 @@ pub struct Entry {
 pub struct Collector<'a> {
     max_versions: usize,
     in_use: &'a InUse,
-    charts: BTreeMap<String, Gathered>,
+    charts: BTreeMap<String, CollectedVersions>,
     skipped: Skipped,
 }
 
 /// The versions of one chart, sorted so that the lowest is dropped first.
 #[derive(Debug, Default)]
-struct Gathered {
+struct CollectedVersions {
     kept: BTreeMap<Loose, Entry>,
     /// The number of kept versions that are in use. They don't count towards the limit.
     pinned: usize,
@@ -119,7 +119,8 @@ impl<'a> Collector<'a> {
         if !valid {
             self.skipped.add(name);
         } else if !self.charts.contains_key(name) {
-            self.charts.insert(name.to_owned(), Gathered::default());
+            self.charts
+                .insert(name.to_owned(), CollectedVersions::default());
         }
         valid
     }
@@ -158,7 +159,7 @@ impl<'a> Collector<'a> {
     }
 }
 
-impl Gathered {
+impl CollectedVersions {
     fn add(&mut self, version: Loose, entry: Entry, in_use: &[String], max: usize) {
         let is_pinned = |version: &Loose| in_use.contains(&version.text);
         if let Some(known) = self.kept.get_mut(&version) {
@@ -259,12 +260,12 @@ pub fn chart_spec(
         .collect();
     versions.extend(gone);
     versions.stable_sort_by_key(|version| Reverse(Loose::parse(&version.version)));
-    let mut size: usize = versions.iter().map(size_of).sum();
+    let mut size: usize = versions.iter().map(json_size).sum();
     let mut at = versions.len();
     while size > CHART_LIMIT && at > 0 {
         at -= 1;
         if !in_use.contains(&versions[at].version) {
-            size -= size_of(&versions.remove(at));
+            size -= json_size(&versions.remove(at));
             omitted += 1;
         }
     }
@@ -282,7 +283,7 @@ pub fn chart_spec(
     }
 }
 
-fn size_of(version: &ChartVersion) -> usize {
+fn json_size(version: &ChartVersion) -> usize {
     serde_json::to_vec(version).map_or(0, |text| text.len())
 }
 

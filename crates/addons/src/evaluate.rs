@@ -197,7 +197,7 @@ impl Inputs<'_> {
         matches!((&self.spec_digest, last), (Some(digest), Some(last)) if digest.is(last))
     }
 
-    fn stored(&self, type_: &str) -> Option<&Condition> {
+    fn stored_condition(&self, type_: &str) -> Option<&Condition> {
         list::find(
             self.current.conditions.as_deref().unwrap_or_default(),
             type_,
@@ -208,13 +208,13 @@ impl Inputs<'_> {
 /// Computes a repository's status and the delay until its next reconcile.
 #[must_use]
 pub fn evaluate(inputs: &Inputs<'_>) -> Decision {
-    let failures = failures(inputs);
-    let conditions = conditions::all(inputs, failures);
+    let failures = count_consecutive_failures(inputs);
+    let conditions = conditions::build_conditions(inputs, failures);
     let mut status = inputs.current.clone();
     status.conditions = Some(conditions);
     status.observed_generation = Some(inputs.generation);
     status.consecutive_fetch_failures = (failures > 0).then_some(failures);
-    note_attempt(inputs, failures, &mut status);
+    record_attempt(inputs, failures, &mut status);
     let requeue_after = requeue_after(inputs, &status);
     Decision {
         status,
@@ -228,7 +228,7 @@ fn next_sync(status: &RepositoryStatus) -> Option<Timestamp> {
 
 /// Counts consecutive failed reads. A change of the spec or credentials resets the count. Errors from writing
 /// AddonCharts don't count, because the repository didn't cause them.
-fn failures(inputs: &Inputs<'_>) -> i32 {
+fn count_consecutive_failures(inputs: &Inputs<'_>) -> i32 {
     let before = if inputs.is_changed() {
         0
     } else {
@@ -245,10 +245,10 @@ fn failures(inputs: &Inputs<'_>) -> i32 {
     }
 }
 
-fn note_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatus) {
+fn record_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatus) {
     let now = list::time(inputs.now);
     if inputs.attempt == Attempt::None {
-        let is_beyond = |next| schedule::is_beyond(inputs.now, next, inputs.interval);
+        let is_beyond = |next| schedule::is_too_far_ahead(inputs.now, next, inputs.interval);
         // Drop the scheduled time if it was set for an older spec, or is too far ahead because the clock changed.
         if inputs.is_changed() || next_sync(status).is_some_and(is_beyond) {
             status.next_sync_time = None;
@@ -269,9 +269,10 @@ fn note_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatu
             status.last_successful_fetch_time = Some(now.clone());
             status.fetched_spec_digest = digest;
             if let Some(found) = found {
-                status.chart_count = Some(count(found.charts));
+                status.chart_count = Some(saturating_i32(found.charts));
                 let skipped = &found.skipped;
-                status.skipped_entries = (skipped.number > 0).then(|| count(skipped.number));
+                status.skipped_entries =
+                    (skipped.number > 0).then(|| saturating_i32(skipped.number));
                 let first = &skipped.first[..skipped.first.len().min(NAMED)];
                 status.first_skipped_entries = (!first.is_empty()).then(|| first.to_vec());
                 let cause = found.pending.cause.as_ref();
@@ -290,7 +291,7 @@ fn note_attempt(inputs: &Inputs<'_>, failures: i32, status: &mut RepositoryStatu
     status.next_sync_time = Some(Time(next));
 }
 
-fn count(number: usize) -> i32 {
+fn saturating_i32(number: usize) -> i32 {
     i32::try_from(number).unwrap_or(i32::MAX)
 }
 
@@ -302,6 +303,6 @@ fn requeue_after(inputs: &Inputs<'_>, status: &RepositoryStatus) -> Option<Signe
     }))
 }
 
-fn is(condition: Option<&Condition>, status: Status) -> bool {
+fn has_status(condition: Option<&Condition>, status: Status) -> bool {
     condition.is_some_and(|condition| list::status(condition) == status)
 }

@@ -27,8 +27,8 @@ use url::Url;
 use windlass_cluster::clock;
 use windlass_status::Digest;
 
-use self::body::{Body, Chunk, Decoded};
-use self::index::{Index, IndexError, Kept};
+use self::body::{ChannelBodyReader, Chunk, DecompressingReader};
+use self::index::{IndexError, IndexParser, VersionRetention};
 use crate::catalogue::{Catalogue, InUse};
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer, Ask, Http};
@@ -98,14 +98,14 @@ pub async fn read(
     limits: &Limits,
 ) -> Result<Reading, Failure> {
     let http = Http::new(source)?.with_pause(limits.pause);
-    let ask = ask(source, known)?;
-    let job = Job {
+    let ask = index_request(source, known)?;
+    let job = IndexParseJob {
         in_use: Arc::new(in_use.clone()),
         charts: source.charts.clone().map(Arc::new),
         max_versions: source.max_versions,
         limits: *limits,
     };
-    let outcome = http.retrying(|| once(&http, &ask, known.is_some(), &job));
+    let outcome = http.retrying(|| fetch_index_once(&http, &ask, known.is_some(), &job));
     outcome.await?
 }
 
@@ -123,14 +123,14 @@ pub fn index_url(base: &Url) -> Url {
 }
 
 #[derive(Clone)]
-struct Job {
+struct IndexParseJob {
     in_use: Arc<InUse>,
     charts: Option<Arc<Vec<String>>>,
     max_versions: usize,
     limits: Limits,
 }
 
-fn ask(source: &Source, known: Option<&Validators>) -> Result<Ask, Failure> {
+fn index_request(source: &Source, known: Option<&Validators>) -> Result<Ask, Failure> {
     let mut ask = Ask::get(index_url(&source.url));
     let credentials = source.credentials.as_ref();
     ask.authorization = credentials.map(http::authorization).transpose()?;
@@ -151,11 +151,11 @@ fn ask(source: &Source, known: Option<&Validators>) -> Result<Ask, Failure> {
 
 /// Makes one attempt. The outer error is a transport or HTTP error, which may be retried. The inner error is about the
 /// document, and is not retried.
-async fn once(
+async fn fetch_index_once(
     http: &Http,
     ask: &Ask,
     conditional: bool,
-    job: &Job,
+    job: &IndexParseJob,
 ) -> Result<Result<Reading, Failure>, Failure> {
     let answer = http.send(ask).await?;
     if let Some(failure) = answer.failure() {
@@ -171,7 +171,7 @@ async fn once(
             Err(Failure::transient(message))
         });
     }
-    if let Err(failure) = check(&answer, &job.limits) {
+    if let Err(failure) = check_response_headers(&answer, &job.limits) {
         return Ok(Err(failure));
     }
     let text = |name: &HeaderName| answer.header(name.as_str()).map(str::to_owned);
@@ -182,7 +182,7 @@ async fn once(
     parse(http, answer, job, validators).await
 }
 
-fn check(answer: &Answer, limits: &Limits) -> Result<(), Failure> {
+fn check_response_headers(answer: &Answer, limits: &Limits) -> Result<(), Failure> {
     let encoding = answer.header(CONTENT_ENCODING.as_str()).unwrap_or_default();
     let encoding = encoding.trim().to_ascii_lowercase();
     if !matches!(encoding.as_str(), "" | "identity" | "gzip" | "x-gzip") {
@@ -193,7 +193,7 @@ fn check(answer: &Answer, limits: &Limits) -> Result<(), Failure> {
     let length = answer.header(CONTENT_LENGTH.as_str());
     let length = length.and_then(|length| length.parse::<u64>().ok());
     if length.is_some_and(|length| length > limits.bytes) {
-        return Err(too_large(&answer.shown(), limits));
+        return Err(too_large_failure(&answer.shown(), limits));
     }
     Ok(())
 }
@@ -203,14 +203,14 @@ fn check(answer: &Answer, limits: &Limits) -> Result<(), Failure> {
 async fn parse(
     http: &Http,
     mut answer: Answer,
-    job: &Job,
+    job: &IndexParseJob,
     validators: Validators,
 ) -> Result<Result<Reading, Failure>, Failure> {
     let shown = answer.shown();
     let (sender, receiver) = mpsc::channel(body::CHUNKS);
     let work = {
         let (job, shown) = (job.clone(), shown.clone());
-        move || job.parse(&shown, Body::new(receiver), validators)
+        move || job.parse(&shown, ChannelBodyReader::new(receiver), validators)
     };
     let thread = clock::spawn_blocking("parse an index", work);
     let late = || Failure::transient(format!("{shown} could not be parsed in time"));
@@ -225,7 +225,7 @@ async fn parse(
             break;
         }
         if over {
-            return Ok(Err(too_large(&shown, &job.limits)));
+            return Ok(Err(too_large_failure(&shown, &job.limits)));
         }
     }
     match timeout_at(http.deadline(), thread).await {
@@ -237,7 +237,7 @@ async fn parse(
     }
 }
 
-fn too_large(shown: &str, limits: &Limits) -> Failure {
+fn too_large_failure(shown: &str, limits: &Limits) -> Failure {
     let message = format!(
         "{shown} has more than {} bytes, compressed or uncompressed; the hub does not read such a large index",
         limits.bytes
@@ -245,22 +245,27 @@ fn too_large(shown: &str, limits: &Limits) -> Failure {
     Failure::terminal(Fault::IndexTooLarge, message)
 }
 
-impl Job {
-    fn parse(&self, shown: &str, body: Body, validators: Validators) -> Result<Reading, Failure> {
+impl IndexParseJob {
+    fn parse(
+        &self,
+        shown: &str,
+        body: ChannelBodyReader,
+        validators: Validators,
+    ) -> Result<Reading, Failure> {
         let no_index = |message: String| {
             Failure::transient(format!("{shown} did not return a valid index: {message}"))
         };
-        let mut decoded =
-            Decoded::new(body, self.limits.bytes).map_err(|error| no_index(error.to_string()))?;
+        let mut decoded = DecompressingReader::new(body, self.limits.bytes)
+            .map_err(|error| no_index(error.to_string()))?;
         let wanted = self.charts.as_deref().map(Vec::as_slice);
-        let kept = Kept {
+        let kept = VersionRetention {
             max_versions: self.max_versions,
             in_use: &self.in_use,
         };
-        let mut index = Index::new(kept, wanted, self.limits.charts);
-        let fed = feed::feed(&mut decoded, &mut index);
-        if decoded.is_over() {
-            return Err(too_large(shown, &self.limits));
+        let mut index = IndexParser::new(kept, wanted, self.limits.charts);
+        let fed = feed::parse_index_document(&mut decoded, &mut index);
+        if decoded.is_over_limit() {
+            return Err(too_large_failure(shown, &self.limits));
         }
         let finished = fed.and_then(|()| index.finish());
         let catalogue = finished.map_err(|index_error| match index_error {

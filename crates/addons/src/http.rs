@@ -28,7 +28,7 @@ use windlass_cluster::proxy::Proxies;
 
 use crate::failure::{Failure, Fault};
 pub use crate::link_local::is_link_local;
-use crate::link_local::{LinkLocal, NoLinkLocal};
+use crate::link_local::{LinkLocalError, NoLinkLocalResolver};
 use crate::source::{Source, Tls};
 pub use crate::source::{authorization, shown};
 
@@ -136,10 +136,10 @@ impl Http {
         let mut url = ask.url.clone();
         for _ in 0..=MAX_REDIRECTS {
             refuse_link_local(&url)?;
-            let response = self.ask(ask, &url).await?;
-            match redirect_of(&response, &url)? {
+            let response = self.send_request(ask, &url).await?;
+            match redirect_target(&response, &url)? {
                 Some(next) => url = next,
-                None => return Ok(self.answer(ask, response)),
+                None => return Ok(self.wrap_response(ask, response)),
             }
         }
         Err(Failure::transient(format!(
@@ -191,7 +191,7 @@ impl Http {
         }
     }
 
-    async fn ask(&self, ask: &Ask, url: &Url) -> Result<Response, Failure> {
+    async fn send_request(&self, ask: &Ask, url: &Url) -> Result<Response, Failure> {
         proxy_of(&self.proxies, url).map_err(|why| {
             let shown = shown(url);
             Failure::transient(format!("{shown} can't be reached: the hub's {why}"))
@@ -199,7 +199,7 @@ impl Http {
         let client = if same_origin(url, &self.origin) {
             &self.client
         } else {
-            self.foreign()?
+            self.cross_origin_client()?
         };
         let mut request = client
             .request(ask.method.clone(), url.clone())
@@ -211,7 +211,7 @@ impl Http {
         }
         match timeout_at(self.deadline, request.send()).await {
             Ok(Ok(response)) => Ok(response),
-            Ok(Err(error)) => Err(unreachable(url, &error)),
+            Ok(Err(error)) => Err(connection_failure(url, &error)),
             Err(_) => Err(Failure::transient(format!(
                 "{} did not answer within {:?}",
                 shown(url),
@@ -221,7 +221,7 @@ impl Http {
     }
 
     /// Returns the client for other origins. It trusts the same CAs, but has no client certificate.
-    fn foreign(&self) -> Result<&Client, Failure> {
+    fn cross_origin_client(&self) -> Result<&Client, Failure> {
         if let Some(client) = self.foreign.get() {
             return Ok(client);
         }
@@ -233,11 +233,11 @@ impl Http {
         Ok(self.foreign.get_or_init(|| client))
     }
 
-    fn answer(&self, ask: &Ask, response: Response) -> Answer {
+    fn wrap_response(&self, ask: &Ask, response: Response) -> Answer {
         let access = match &ask.authorization {
-            None => Access::Anonymous,
-            Some(_) if same_origin(response.url(), &ask.url) => Access::Given,
-            Some(_) => Access::Withheld,
+            None => CredentialUse::Anonymous,
+            Some(_) if same_origin(response.url(), &ask.url) => CredentialUse::Given,
+            Some(_) => CredentialUse::Withheld,
         };
         Answer {
             response,
@@ -250,7 +250,7 @@ impl Http {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Access {
+enum CredentialUse {
     Anonymous,
     Given,
     Withheld,
@@ -259,7 +259,7 @@ enum Access {
 /// An HTTP response whose body has not been read yet.
 pub struct Answer {
     response: Response,
-    access: Access,
+    access: CredentialUse,
     timeout: Duration,
     deadline: Instant,
     received: u64,
@@ -269,8 +269,8 @@ impl Answer {
     /// Marks the request as anonymous, for error messages. Use it if the request had only a registry's anonymous token.
     #[must_use]
     pub fn to_stranger(mut self) -> Self {
-        if matches!(self.access, Access::Given) {
-            self.access = Access::Anonymous;
+        if matches!(self.access, CredentialUse::Given) {
+            self.access = CredentialUse::Anonymous;
         }
         self
     }
@@ -378,7 +378,7 @@ impl Answer {
     }
 }
 
-impl Access {
+impl CredentialUse {
     fn hint(self) -> &'static str {
         match self {
             Self::Anonymous => "; it may need credentials (spec.secretRef), or it may not exist",
@@ -421,7 +421,7 @@ pub fn retry_after(headers: &HeaderMap, now: Timestamp) -> Option<Duration> {
 }
 
 /// Returns the target of a redirect, or `None` if the response is not a redirect.
-fn redirect_of(response: &Response, from: &Url) -> Result<Option<Url>, Failure> {
+fn redirect_target(response: &Response, from: &Url) -> Result<Option<Url>, Failure> {
     if !matches!(response.status().as_u16(), 301 | 302 | 303 | 307 | 308) {
         return Ok(None);
     }
@@ -461,12 +461,14 @@ fn redirect_of(response: &Response, from: &Url) -> Result<Option<Url>, Failure> 
 pub fn client(tls: &Tls, proxies: &Proxies, timeout: Duration) -> Result<Client, Failure> {
     // reqwest panics without a crypto provider. Installing one twice is harmless.
     clock::install_crypto();
-    let built = builder(tls, proxies, timeout)?.build();
+    let built = client_builder(tls, proxies, timeout)?.build();
     let built = match built {
         // Plain HTTP should work in an image without CA certificates, so fall back to an empty trust store.
         Err(error) if tls.ca.is_none() => {
             tracing::warn!("the system's certificates can't be used: {}", cause(&error));
-            builder(tls, proxies, timeout)?.tls_certs_only([]).build()
+            client_builder(tls, proxies, timeout)?
+                .tls_certs_only([])
+                .build()
         }
         built => built,
     };
@@ -475,13 +477,17 @@ pub fn client(tls: &Tls, proxies: &Proxies, timeout: Duration) -> Result<Client,
     })
 }
 
-fn builder(tls: &Tls, proxies: &Proxies, timeout: Duration) -> Result<ClientBuilder, Failure> {
+fn client_builder(
+    tls: &Tls,
+    proxies: &Proxies,
+    timeout: Duration,
+) -> Result<ClientBuilder, Failure> {
     let invalid = |key: &str| {
         let message = format!("{key} can't be used");
         Failure::terminal(Fault::InvalidCredentials, message)
     };
     let proxies = proxies.clone();
-    // `Http::ask` reports an invalid proxy before it sends a request, so the error can be ignored here.
+    // `Http::send_request` reports an invalid proxy before it sends a request, so the error can be ignored here.
     let proxy = Proxy::custom(move |url| proxy_of(&proxies, url).ok().flatten());
     let mut builder = Client::builder()
         .user_agent(AGENT)
@@ -489,7 +495,7 @@ fn builder(tls: &Tls, proxies: &Proxies, timeout: Duration) -> Result<ClientBuil
         .proxy(proxy)
         .referer(false)
         .redirect(redirect::Policy::none())
-        .dns_resolver(NoLinkLocal)
+        .dns_resolver(NoLinkLocalResolver)
         .connect_timeout(LONGEST_CONNECT.min(timeout / 2))
         .tls_danger_accept_invalid_certs(tls.skip_verify);
     if let Some((certificate, key)) = &tls.identity {
@@ -522,13 +528,13 @@ pub fn proxy_of(proxies: &Proxies, url: &Url) -> Result<Option<String>, String> 
 /// Whether a request has failed because its host resolves only to link-local addresses.
 #[must_use]
 pub fn resolved_to_link_local(error: &reqwest::Error) -> bool {
-    chain(error).any(<dyn Error>::is::<LinkLocal>)
+    error_chain(error).any(<dyn Error>::is::<LinkLocalError>)
 }
 
 /// Whether a request has failed in the TLS protocol, for example because a certificate is not trusted.
 #[must_use]
 pub fn failed_in_tls(error: &reqwest::Error) -> bool {
-    chain(error).any(|mut error| {
+    error_chain(error).any(|mut error| {
         // `source` skips the error that an I/O error wraps.
         while let Some(inner) = error.downcast_ref().and_then(std::io::Error::get_ref) {
             error = inner;
@@ -537,10 +543,10 @@ pub fn failed_in_tls(error: &reqwest::Error) -> bool {
     })
 }
 
-fn unreachable(url: &Url, error: &reqwest::Error) -> Failure {
+fn connection_failure(url: &Url, error: &reqwest::Error) -> Failure {
     let shown = shown(url);
     if resolved_to_link_local(error) {
-        let message = format!("{shown}: {LinkLocal}");
+        let message = format!("{shown}: {LinkLocalError}");
         return Failure::terminal(Fault::SourceRejectedRequest, message);
     }
     let why = if error.is_timeout() {
@@ -554,12 +560,14 @@ fn unreachable(url: &Url, error: &reqwest::Error) -> Failure {
 /// Returns the innermost non-empty error message. The outer errors are too generic to help.
 #[must_use]
 pub fn cause(error: &(dyn Error + 'static)) -> String {
-    let texts = chain(error).map(ToString::to_string);
+    let texts = error_chain(error).map(ToString::to_string);
     let last = texts.filter(|text| !text.is_empty()).last();
     last.unwrap_or_else(|| "unknown error".to_owned())
 }
 
-fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+fn error_chain<'a>(
+    error: &'a (dyn Error + 'static),
+) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
     std::iter::successors(Some(error), |error: &&'a (dyn Error + 'static)| {
         (*error).source()
     })
@@ -567,7 +575,7 @@ fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn 
 
 fn refuse_link_local(url: &Url) -> Result<(), Failure> {
     if is_link_local(url) {
-        let message = format!("{}: {LinkLocal}", shown(url));
+        let message = format!("{}: {LinkLocalError}", shown(url));
         return Err(Failure::terminal(Fault::SourceRejectedRequest, message));
     }
     Ok(())

@@ -8,7 +8,7 @@ use url::{Host, Url};
 /// The host is a link-local address, or resolves only to such addresses.
 #[derive(Debug, thiserror::Error)]
 #[error("its host has a link-local address, which the hub does not contact")]
-pub(crate) struct LinkLocal;
+pub(crate) struct LinkLocalError;
 
 /// The IPv6 address of the AWS metadata service. It is not link-local, but is blocked too.
 const METADATA: Ipv6Addr = Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254);
@@ -17,13 +17,13 @@ const METADATA: Ipv6Addr = Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254);
 #[must_use]
 pub fn is_link_local(url: &Url) -> bool {
     match url.host() {
-        Some(Host::Ipv4(address)) => forbidden(IpAddr::V4(address)),
-        Some(Host::Ipv6(address)) => forbidden(IpAddr::V6(address)),
+        Some(Host::Ipv4(address)) => is_forbidden_address(IpAddr::V4(address)),
+        Some(Host::Ipv6(address)) => is_forbidden_address(IpAddr::V6(address)),
         Some(Host::Domain(_)) | None => false,
     }
 }
 
-fn forbidden(address: IpAddr) -> bool {
+fn is_forbidden_address(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => address.is_link_local(),
         IpAddr::V6(address) => match address.to_ipv4_mapped() {
@@ -34,16 +34,16 @@ fn forbidden(address: IpAddr) -> bool {
 }
 
 /// The system resolver, with link-local addresses removed from its results.
-pub(crate) struct NoLinkLocal;
+pub(crate) struct NoLinkLocalResolver;
 
-impl Resolve for NoLinkLocal {
+impl Resolve for NoLinkLocalResolver {
     fn resolve(&self, name: Name) -> Resolving {
         Box::pin(async move {
             let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
             let (bad, good): (Vec<SocketAddr>, Vec<_>) =
-                found.partition(|address| forbidden(address.ip()));
+                found.partition(|address| is_forbidden_address(address.ip()));
             if good.is_empty() && !bad.is_empty() {
-                return Err(LinkLocal.into());
+                return Err(LinkLocalError.into());
             }
             Ok(Box::new(good.into_iter()) as Addrs)
         })
@@ -68,8 +68,8 @@ mod tests {
             ("fd00:ec2::253", true),
         ];
         for (name, allowed) in rows {
-            let found = NoLinkLocal.resolve(name.parse().unwrap()).await;
-            let refused = found.err().map(|error| error.is::<LinkLocal>());
+            let found = NoLinkLocalResolver.resolve(name.parse().unwrap()).await;
+            let refused = found.err().map(|error| error.is::<LinkLocalError>());
             assert_eq!(refused, (!allowed).then_some(true), "{name}");
         }
     }

@@ -41,14 +41,14 @@ use crate::render_error::{RenderError, RenderFault};
 
 /// The identity of a rendered object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Key {
+pub(crate) struct RenderedObjectKey {
     group: String,
     pub kind: String,
     pub namespace: Option<String>,
     pub name: String,
 }
 
-impl Key {
+impl RenderedObjectKey {
     pub fn of(object: &Value) -> Self {
         let id = ObjectId::of(object);
         Self {
@@ -60,7 +60,7 @@ impl Key {
     }
 
     /// Some objects by their keys.
-    pub fn index(objects: &[Value]) -> BTreeMap<Self, &Value> {
+    pub fn index_objects(objects: &[Value]) -> BTreeMap<Self, &Value> {
         // Of two CRDs with one name, the first is placed.
         objects
             .iter()
@@ -140,15 +140,15 @@ pub struct Document {
 /// If a document is not valid YAML or not an object. The error names the template.
 pub fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
     let text = std::str::from_utf8(output)
-        .map_err(|_| rejected("the rendered chart is not UTF-8 text".to_owned()))?;
+        .map_err(|_| object_rejected_error("the rendered chart is not UTF-8 text".to_owned()))?;
     let mut all = Vec::new();
     let left = Cell::new(yaml::LARGEST);
     for chunk in files::documents(text) {
-        let source = source(chunk);
+        let source = source_template(chunk);
         let values = yaml::read(chunk, &left).map_err(|error| {
             let mut why = error.to_string();
             text::fit_middle(&mut why, 200);
-            rejected(format!("{source}: not YAML: {why}"))
+            object_rejected_error(format!("{source}: not YAML: {why}"))
         })?;
         for value in values.into_iter().flat_map(files::items) {
             match value {
@@ -158,14 +158,18 @@ pub fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
                     source: source.to_owned(),
                     object,
                 }),
-                _ => return Err(rejected(format!("{source}: this is not an object"))),
+                _ => {
+                    return Err(object_rejected_error(format!(
+                        "{source}: this is not an object"
+                    )));
+                }
             }
         }
     }
     Ok(all)
 }
 
-fn source(chunk: &str) -> &str {
+fn source_template(chunk: &str) -> &str {
     let mut comments = chunk
         .lines()
         .filter_map(|line| line.strip_prefix("# Source: "));
@@ -191,7 +195,7 @@ impl Content {
         scope_of: &ScopeOf<'_>,
         policy: HookPolicy,
     ) -> Result<Self, RenderError> {
-        let own = own_kinds(&documents);
+        let own = chart_crd_scopes(&documents);
         let known = |id: &ObjectId<'_>| {
             let cluster = is_cluster_scoped(id.group, id.kind);
             let built_in = cluster.map(|cluster| KindScope::of(!cluster));
@@ -208,7 +212,8 @@ impl Content {
             if !translation.is_placed {
                 continue;
             }
-            identify(&object).map_err(|why| rejected(format!("{source}: {why}")))?;
+            check_identity_fields(&object)
+                .map_err(|why| object_rejected_error(format!("{source}: {why}")))?;
             let id = ObjectId::of(&object);
             let scope = known(&id).unwrap_or_else(|| {
                 assumed.insert(describe_kind(&id));
@@ -218,8 +223,8 @@ impl Content {
                 content.namespace = Some(object);
                 continue;
             }
-            settle(&mut object, scope, namespace);
-            hooks::add(&mut content.objects, object);
+            normalize_namespace(&mut object, scope, namespace);
+            hooks::add_or_merge_object(&mut content.objects, object);
         }
         content.assumed = assumed.into_iter().collect();
         Ok(content)
@@ -238,13 +243,13 @@ impl Content {
     }
 }
 
-fn own_kinds(documents: &[Document]) -> HashMap<(String, String), KindScope> {
-    defined_kinds(documents.iter().map(|it| &it.object))
+fn chart_crd_scopes(documents: &[Document]) -> HashMap<(String, String), KindScope> {
+    crd_scopes(documents.iter().map(|it| &it.object))
 }
 
 /// The scopes of the kinds that the CRDs among some objects define, by group and kind.
 #[doc(hidden)]
-pub fn defined_kinds<'a>(
+pub fn crd_scopes<'a>(
     objects: impl Iterator<Item = &'a Map<String, Value>>,
 ) -> HashMap<(String, String), KindScope> {
     let kinds = objects.filter_map(|object| {
@@ -268,7 +273,7 @@ pub fn defined_kinds<'a>(
 /// # Errors
 /// What it lacks.
 #[doc(hidden)]
-pub fn identify(object: &Value) -> Result<(), String> {
+pub fn check_identity_fields(object: &Value) -> Result<(), String> {
     let id = ObjectId::of(object);
     if id.version.is_empty() || id.kind.is_empty() {
         return Err("an object has no apiVersion or no kind".to_owned());
@@ -287,7 +292,7 @@ pub fn identify(object: &Value) -> Result<(), String> {
 
 /// Gives a namespaced object without a namespace that of the `release`, and removes that of any other object.
 #[doc(hidden)]
-pub fn settle(object: &mut Value, scope: KindScope, release: &str) {
+pub fn normalize_namespace(object: &mut Value, scope: KindScope, release: &str) {
     let metadata = object.get_mut("metadata").and_then(Value::as_object_mut);
     // The object has a name, so it has metadata.
     let Some(metadata) = metadata else { return };
@@ -306,7 +311,7 @@ fn describe_kind(id: &ObjectId<'_>) -> String {
     format!("{}.{}", id.kind, id.group)
 }
 
-fn rejected(what: String) -> RenderError {
+fn object_rejected_error(what: String) -> RenderError {
     RenderError::new(RenderFault::ObjectRejected, what)
 }
 

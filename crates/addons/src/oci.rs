@@ -50,8 +50,8 @@ use windlass_api::addon::{ChartSpec, ChartVersion};
 use windlass_cluster::clock::{self, Instant};
 
 use self::chart::Found;
-pub(crate) use self::chart::chart_in;
-pub(crate) use self::held::check as check_rate_limit;
+pub(crate) use self::chart::resolve_chart_manifest;
+pub(crate) use self::held::check_not_blocked as check_rate_limit;
 use self::registry::{AT_ONCE, Registry};
 use crate::catalogue::{Catalogue, Collector, InUse, Skipped, is_chart_name};
 use crate::failure::{Failure, Fault};
@@ -142,10 +142,10 @@ pub async fn read(
     limits: &Limits,
 ) -> Result<Reading, Failure> {
     let names = repositories(source)?;
-    held::check(&source.url)?;
+    held::check_not_blocked(&source.url)?;
     let http = Http::new(source)?.with_pause(limits.pause);
     let registry = Registry::open(&http, &source.url, source.credentials.as_ref()).await?;
-    let pass = Pass {
+    let pass = RegistryScan {
         http: &http,
         limits,
         max_versions: source.max_versions,
@@ -162,7 +162,7 @@ pub async fn read(
     for (chart, path) in &names {
         let known = known.get(chart).unwrap_or(&nothing);
         let in_use = in_use.get(chart).map_or(&[][..], Vec::as_slice);
-        readings.push(pass.chart(registry.repository(path), chart, known, in_use));
+        readings.push(pass.read_chart(registry.repository(path), chart, known, in_use));
     }
     let found: Vec<Found> = stream::iter(readings)
         .buffered(AT_ONCE)
@@ -185,7 +185,7 @@ pub async fn read(
     Ok(reading)
 }
 
-struct Pass<'a> {
+struct RegistryScan<'a> {
     http: &'a Http,
     limits: &'a Limits,
     max_versions: usize,
@@ -196,30 +196,31 @@ struct Pass<'a> {
     counts_pulls: AtomicBool,
 }
 
-impl Pass<'_> {
+impl RegistryScan<'_> {
     /// Whether there is time for another request, and the registry has not returned 429.
-    fn may_watch(&self) -> bool {
+    fn can_send_request(&self) -> bool {
         !self.stopped.load(Ordering::Relaxed) && clock::monotonic() < self.until
     }
 
     /// Whether one more version may be fetched. Digest checks of watched versions don't count towards the limit.
     /// Otherwise, a chart with many of them could starve the new versions of another chart.
-    fn may_inspect(&self) -> bool {
-        self.may_watch() && self.asked.fetch_add(1, Ordering::Relaxed) < self.limits.manifests
+    fn try_reserve_fetch(&self) -> bool {
+        self.can_send_request()
+            && self.asked.fetch_add(1, Ordering::Relaxed) < self.limits.manifests
     }
 
     /// Stops requests to the registry after a 429, for this source and all others.
-    fn stop(&self, retry_after: Option<Duration>) {
+    fn stop_after_rate_limit(&self, retry_after: Option<Duration>) {
         self.stopped.store(true, Ordering::Relaxed);
-        held::hold(self.url, retry_after);
+        held::block_registry(self.url, retry_after);
     }
 
     /// Whether the registry limits manifest pulls, as Docker Hub does. If so, only needed manifests are fetched.
-    fn counts_pulls(&self) -> bool {
+    fn has_pull_limit(&self) -> bool {
         self.counts_pulls.load(Ordering::Relaxed)
     }
 
-    fn note_limit(&self) {
+    fn record_pull_limit(&self) {
         self.counts_pulls.store(true, Ordering::Relaxed);
     }
 }

@@ -80,7 +80,7 @@ impl Envelope {
     /// Builds the object to write. `parts` is the total number of envelopes in the render.
     #[must_use]
     pub fn object(&self, mark: &Mark, parts: usize) -> Value {
-        let mut object = self.bare();
+        let mut object = self.to_selected_object();
         let metadata = json!({
             "name": self.name,
             "labels": { labels::ADDON: addon_label(&mark.addon) },
@@ -98,7 +98,7 @@ impl Envelope {
     }
 
     /// Builds the envelope as a placement sees it, with the annotation that marks it as rendered by the hub.
-    fn bare(&self) -> Value {
+    fn to_selected_object(&self) -> Value {
         json!({
             "apiVersion": format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"),
             "kind": self.kind(),
@@ -121,11 +121,11 @@ pub struct Rules<'a> {
 }
 
 impl Rules<'_> {
-    fn reserves(&self, namespace: &str) -> bool {
+    fn reserves_namespace(&self, namespace: &str) -> bool {
         is_reserved_namespace(namespace) || (self.is_reserved)(namespace)
     }
 
-    fn permits(&self, namespace: &str) -> bool {
+    fn permits_namespace(&self, namespace: &str) -> bool {
         !is_hub_namespace(namespace) && self.permitted.iter().any(|name| name == namespace)
     }
 }
@@ -141,18 +141,21 @@ pub fn pack(
     objects: Vec<Value>,
     rules: &Rules<'_>,
 ) -> Result<Vec<Envelope>, RenderError> {
-    let mut by_namespace: BTreeMap<Option<String>, BTreeMap<String, Item>> = BTreeMap::new();
+    let mut by_namespace: BTreeMap<Option<String>, BTreeMap<String, EnvelopeItem>> =
+        BTreeMap::new();
     for object in objects {
         let id = ObjectId::of(&object);
-        if let Some(why) = refusal(&id, rules) {
+        if let Some(why) = rejection_reason(&id, rules) {
             return Err(RenderError::new(RenderFault::ObjectRejected, why));
         }
-        let is_reserved = id.namespace.is_some_and(|name| rules.reserves(name));
-        let item = Item::of(&object, &id, is_reserved)?;
+        let is_reserved = id
+            .namespace
+            .is_some_and(|name| rules.reserves_namespace(name));
+        let item = EnvelopeItem::of(&object, &id, is_reserved)?;
         let is_crd = id.kind == "CustomResourceDefinition";
         let namespace = id.namespace.filter(|_| !is_reserved).map(str::to_owned);
         let description = id.to_string();
-        let item = Item { object, ..item };
+        let item = EnvelopeItem { object, ..item };
         let items = by_namespace.entry(namespace).or_default();
         let Some(first) = items.get(&item.key) else {
             items.insert(item.key.clone(), item);
@@ -166,16 +169,16 @@ pub fn pack(
             ));
         }
     }
-    let (base, mut envelopes) = (format!("{}-", base(addon)), Vec::new());
+    let (base, mut envelopes) = (format!("{}-", envelope_name_prefix(addon)), Vec::new());
     for (namespace, items) in by_namespace {
-        envelopes.extend(filled(
+        envelopes.extend(fill_envelopes(
             &base,
             namespace.as_deref(),
             items.into_values().collect(),
             LARGEST,
         )?);
     }
-    check(&envelopes, rules)?;
+    validate_envelopes(&envelopes, rules)?;
     Ok(envelopes)
 }
 
@@ -192,17 +195,17 @@ pub fn pack_app(
 ) -> Result<Vec<Envelope>, RenderError> {
     let mut items = Vec::with_capacity(objects.len());
     for object in objects {
-        let item = Item::of(&object, &ObjectId::of(&object), namespace.is_none())?;
+        let item = EnvelopeItem::of(&object, &ObjectId::of(&object), namespace.is_none())?;
         // The key has the namespace, so many objects of one name can be split.
         let bits = short_digest(&item.key);
-        items.push(Item {
+        items.push(EnvelopeItem {
             bits,
             object,
             ..item
         });
     }
-    let base = shortened(app, LONGEST_NAME - NUMBER - "part".len());
-    filled(&format!("{base}-part"), namespace, items, LARGEST_OF_APP)
+    let base = truncate_with_hash(app, LONGEST_NAME - NUMBER - "part".len());
+    fill_envelopes(&format!("{base}-part"), namespace, items, LARGEST_OF_APP)
 }
 
 /// Checks one object for [`pack_app`].
@@ -211,17 +214,17 @@ pub fn pack_app(
 /// It is too large for an envelope.
 #[doc(hidden)]
 pub fn check_size(object: &Value) -> Result<(), RenderError> {
-    Item::of(object, &ObjectId::of(object), true).map(drop)
+    EnvelopeItem::of(object, &ObjectId::of(object), true).map(drop)
 }
 
-fn filled(
+fn fill_envelopes(
     prefix: &str,
     namespace: Option<&str>,
-    items: Vec<Item>,
+    items: Vec<EnvelopeItem>,
     largest: usize,
 ) -> Result<Vec<Envelope>, RenderError> {
     let mut leaves = Vec::new();
-    divide(items, largest, 0, 0, &mut leaves)?;
+    split_by_hash(items, largest, 0, 0, &mut leaves)?;
     leaves.sort_unstable_by_key(|(number, _)| *number);
     let envelopes = leaves.into_iter().map(|(number, items)| Envelope {
         namespace: namespace.map(str::to_owned),
@@ -237,20 +240,20 @@ fn filled(
 /// Returns the value of [`labels::ADDON`]: the Addon's name, shortened if it is too long for a label.
 #[must_use]
 pub fn addon_label(addon: &str) -> String {
-    shortened(addon, LONGEST_NAME)
+    truncate_with_hash(addon, LONGEST_NAME)
 }
 
-struct Item {
+struct EnvelopeItem {
     key: String,
     bits: u32,
     size: usize,
     object: Value,
 }
 
-impl Item {
+impl EnvelopeItem {
     /// Computes all fields except `object`, which the caller sets.
     fn of(object: &Value, id: &ObjectId<'_>, is_reserved: bool) -> Result<Self, RenderError> {
-        let mut key = key(id, id.namespace.filter(|_| is_reserved));
+        let mut key = envelope_data_key(id, id.namespace.filter(|_| is_reserved));
         let mut called = format!("{}/{}/{}", id.group, id.kind, id.name);
         // Each variant has its own form of an object.
         if let Some(variants) = annotation(object, keys::ADDON_VARIANTS) {
@@ -279,12 +282,12 @@ impl Item {
 
 /// Splits the items recursively until each group fits in an envelope. A group's number consists of the hash bits that
 /// its items share, with the first bit as the lowest.
-fn divide(
-    items: Vec<Item>,
+fn split_by_hash(
+    items: Vec<EnvelopeItem>,
     largest: usize,
     depth: u32,
     number: u32,
-    leaves: &mut Vec<(u32, Vec<Item>)>,
+    leaves: &mut Vec<(u32, Vec<EnvelopeItem>)>,
 ) -> Result<(), RenderError> {
     let size: usize = items.iter().map(|item| item.size).sum();
     if items.len() <= 1 || items.len() <= MOST && size <= largest - FRAME {
@@ -300,17 +303,17 @@ fn divide(
     let (go, stay): (Vec<_>, Vec<_>) = items
         .into_iter()
         .partition(|item| item.bits >> depth & 1 == 1);
-    divide(stay, largest, depth + 1, number, leaves)?;
-    divide(go, largest, depth + 1, number | 1 << depth, leaves)
+    split_by_hash(stay, largest, depth + 1, number, leaves)?;
+    split_by_hash(go, largest, depth + 1, number | 1 << depth, leaves)
 }
 
-fn refusal(id: &ObjectId<'_>, rules: &Rules<'_>) -> Option<String> {
+fn rejection_reason(id: &ObjectId<'_>, rules: &Rules<'_>) -> Option<String> {
     if id.group == addon::GROUP {
         return Some(format!(
             "{id} is of a kind that only the hub uses, so it can't be placed"
         ));
     }
-    let refused = |name: &&str| rules.reserves(name) && !rules.permits(name);
+    let refused = |name: &&str| rules.reserves_namespace(name) && !rules.permits_namespace(name);
     let namespace = id.namespace.filter(refused)?;
     let permit = if is_hub_namespace(namespace) {
         ""
@@ -323,8 +326,8 @@ fn refusal(id: &ObjectId<'_>, rules: &Rules<'_>) -> Option<String> {
 }
 
 /// Validates the envelopes with the code that opens them for delivery, so that the rules exist in only one place.
-fn check(envelopes: &[Envelope], rules: &Rules<'_>) -> Result<(), RenderError> {
-    let objects = envelopes.iter().map(Envelope::bare).collect();
+fn validate_envelopes(envelopes: &[Envelope], rules: &Rules<'_>) -> Result<(), RenderError> {
+    let objects = envelopes.iter().map(Envelope::to_selected_object).collect();
     let opened = open(objects, rules.refuses);
     // One rejected object fails the whole Addon.
     let refused = opened.parts.into_iter().filter_map(|part| part.refused);
@@ -342,7 +345,7 @@ fn check(envelopes: &[Envelope], rules: &Rules<'_>) -> Result<(), RenderError> {
 
 /// Builds an object's key: `kind.group_name`, or `kind_name` in the core group, or `kind.group_namespace_name` if a
 /// namespace is given. This is unambiguous, because kinds, groups and namespaces contain no underscores.
-fn key(id: &ObjectId<'_>, namespace: Option<&str>) -> String {
+fn envelope_data_key(id: &ObjectId<'_>, namespace: Option<&str>) -> String {
     let kind = id.kind.to_lowercase();
     let dot = if id.group.is_empty() { "" } else { "." };
     let namespace = namespace.map(|name| format!("{name}_")).unwrap_or_default();
@@ -360,12 +363,12 @@ fn key(id: &ObjectId<'_>, namespace: Option<&str>) -> String {
     format!("{replaced}_{:08x}", short_digest(&whole))
 }
 
-fn base(addon: &str) -> String {
-    shortened(addon, LONGEST_NAME - NUMBER)
+fn envelope_name_prefix(addon: &str) -> String {
+    truncate_with_hash(addon, LONGEST_NAME - NUMBER)
 }
 
 /// Truncates a long name and appends its hash, so that different names stay different.
-fn shortened(name: &str, longest: usize) -> String {
+fn truncate_with_hash(name: &str, longest: usize) -> String {
     if name.len() <= longest {
         return name.to_owned();
     }

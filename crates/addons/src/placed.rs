@@ -137,7 +137,7 @@ pub fn evaluate(inputs: &Inputs<'_>) -> (AddonStatus, Option<SignedDuration>) {
     let mut requeue = None;
     if let Outcome::Failed(_, asked) = inputs.outcome {
         let failures = before.saturating_add(1).min(i32::from(u8::MAX));
-        let delay = delay(failures, *asked, inputs.jitter);
+        let delay = retry_delay(failures, *asked, inputs.jitter);
         status.consecutive_failures = Some(failures);
         status.next_attempt_time = inputs.now.checked_add(delay).ok().map(time);
         requeue = Some(delay);
@@ -152,13 +152,13 @@ pub fn evaluate(inputs: &Inputs<'_>) -> (AddonStatus, Option<SignedDuration>) {
 
 /// Returns the retry delay: 5 s, doubling up to 2 min, with ±10 % jitter. A longer delay that the server requested is
 /// honoured up to 10 min.
-fn delay(failures: i32, asked: Option<Duration>, jitter: f64) -> SignedDuration {
-    let grown = schedule::after_failures(FIRST, failures, LONGEST);
+fn retry_delay(failures: i32, asked: Option<Duration>, jitter: f64) -> SignedDuration {
+    let grown = schedule::backoff_delay(FIRST, failures, LONGEST);
     let asked = asked.map_or(SignedDuration::ZERO, |asked| {
         SignedDuration::try_from(asked).map_or(MAX_RETRY_AFTER, |asked| asked.min(MAX_RETRY_AFTER))
     });
-    let own = schedule::stretch(grown, jitter);
-    let duration = own.max(schedule::stretch(asked, jitter.abs()));
+    let own = schedule::apply_jitter(grown, jitter);
+    let duration = own.max(schedule::apply_jitter(asked, jitter.abs()));
     SignedDuration::from_secs(duration.as_secs_f64().ceil() as i64)
 }
 
@@ -174,7 +174,7 @@ fn conditions(inputs: &Inputs<'_>) -> Vec<windlass_api::Condition> {
         }
         .build(previous, inputs.now)
     };
-    let (rendered, ready) = assess(inputs);
+    let (rendered, ready) = assess_rendered_and_ready(inputs);
     let mut all = vec![
         build(READY, ready.is, &ready.why),
         build(RENDERED, rendered.is, &rendered.why),
@@ -201,14 +201,14 @@ enum ExtraCondition {
 }
 
 /// The content of a condition, and the condition that accompanies it.
-struct Assessment {
+struct ConditionAssessment {
     is: Status,
     why: Why,
     extra: ExtraCondition,
 }
 
-fn assess(inputs: &Inputs<'_>) -> (Assessment, Assessment) {
-    let assess = |is, why: &Why, extra| Assessment {
+fn assess_rendered_and_ready(inputs: &Inputs<'_>) -> (ConditionAssessment, ConditionAssessment) {
+    let assess = |is, why: &Why, extra| ConditionAssessment {
         is,
         why: why.clone(),
         extra,

@@ -8,7 +8,7 @@ use semver::{Prerelease, Version};
 use windlass_api::addon::ChartVersion;
 
 use crate::catalogue::latest;
-use crate::version::{Loose, digits};
+use crate::version::{Loose, parse_digits};
 
 /// The reason why no version could be chosen.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -47,11 +47,11 @@ pub fn choose<'a>(
             Some(version) if version.is_prerelease() => {
                 Err(ChoiceError::OnlyPrereleases(newest.version.clone()))
             }
-            _ => usable(newest),
+            _ => check_usable(newest),
         };
     };
     if let Some(exact) = versions.iter().find(|version| version.version == asked) {
-        return usable(exact);
+        return check_usable(exact);
     }
     let range = Range::parse(asked).ok_or_else(|| ChoiceError::NotARange(asked.to_owned()))?;
     let is_offered = |version: &&ChartVersion| {
@@ -69,7 +69,7 @@ pub fn choose<'a>(
     })
 }
 
-fn usable(version: &ChartVersion) -> Result<&ChartVersion, ChoiceError> {
+fn check_usable(version: &ChartVersion) -> Result<&ChartVersion, ChoiceError> {
     use windlass_api::addon::chart::Unavailable;
     let why = match version.unavailable {
         _ if version.library == Some(true) => "it is a library chart, which only other charts use",
@@ -82,11 +82,11 @@ fn usable(version: &ChartVersion) -> Result<&ChartVersion, ChoiceError> {
 
 /// A version range: a list of alternatives, each a list of conditions that must all hold.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Range(Vec<Vec<Condition>>);
+pub struct Range(Vec<Vec<VersionConstraint>>);
 
 /// One constraint of a range, as an interval.
 #[derive(Clone, Debug, PartialEq)]
-struct Condition {
+struct VersionConstraint {
     /// The lower bound, and whether it is inclusive.
     from: Option<(Version, bool)>,
     /// The upper bound, and whether it is inclusive.
@@ -100,7 +100,10 @@ impl Range {
     /// Parses a range. Returns `None` if the text is invalid.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let groups = text.split("||").map(group).collect::<Option<Vec<_>>>()?;
+        let groups = text
+            .split("||")
+            .map(parse_constraint_group)
+            .collect::<Option<Vec<_>>>()?;
         Some(Self(groups))
     }
 
@@ -110,13 +113,13 @@ impl Range {
         self.0.iter().any(|group| {
             let named = group.iter().any(|condition| condition.names_prerelease);
             (version.pre.is_empty() || named)
-                && group.iter().all(|condition| condition.has(version))
+                && group.iter().all(|condition| condition.contains(version))
         })
     }
 }
 
-impl Condition {
-    fn has(&self, version: &Version) -> bool {
+impl VersionConstraint {
+    fn contains(&self, version: &Version) -> bool {
         let above = self.from.as_ref().is_none_or(|(from, inclusive)| {
             let order = version.cmp_precedence(from);
             order.is_gt() || (*inclusive && order.is_eq())
@@ -129,11 +132,11 @@ impl Condition {
     }
 }
 
-fn group(text: &str) -> Option<Vec<Condition>> {
+fn parse_constraint_group(text: &str) -> Option<Vec<VersionConstraint>> {
     if let Some((from, to)) = text.split_once(" - ") {
         return Some(vec![
-            condition(">=", from.trim())?,
-            condition("<=", to.trim())?,
+            parse_constraint(">=", from.trim())?,
+            parse_constraint("<=", to.trim())?,
         ]);
     }
     let mut conditions = Vec::new();
@@ -144,7 +147,7 @@ fn group(text: &str) -> Option<Vec<Condition>> {
             .unwrap_or(word.len());
         operator.push_str(&word[..end]);
         if end < word.len() {
-            conditions.push(condition(&operator, &word[end..])?);
+            conditions.push(parse_constraint(&operator, &word[end..])?);
             operator.clear();
         }
     }
@@ -152,12 +155,12 @@ fn group(text: &str) -> Option<Vec<Condition>> {
 }
 
 /// A version that may have missing or wildcard parts, such as `1.2` or `1.x`.
-struct Partial {
+struct PartialVersion {
     numbers: Vec<u64>,
     pre: Prerelease,
 }
 
-impl Partial {
+impl PartialVersion {
     fn parse(text: &str) -> Option<Self> {
         let bare = text.strip_prefix('v').unwrap_or(text);
         let bare = bare.split('+').next().unwrap_or_default();
@@ -173,27 +176,27 @@ impl Partial {
             } else if is_open || numbers.len() == 3 {
                 return None;
             } else {
-                numbers.push(digits(part)?);
+                numbers.push(parse_digits(part)?);
             }
         }
         Some(Self { numbers, pre })
     }
 
-    fn at(&self, place: usize) -> u64 {
+    fn number_at(&self, place: usize) -> u64 {
         self.numbers.get(place).copied().unwrap_or(0)
     }
 
     /// Returns the version with missing parts set to zero.
-    fn lowest(&self) -> Version {
-        let mut version = Version::new(self.at(0), self.at(1), self.at(2));
+    fn lower_bound(&self) -> Version {
+        let mut version = Version::new(self.number_at(0), self.number_at(1), self.number_at(2));
         version.pre = self.pre.clone();
         version
     }
 
     /// Returns the lowest later version, including prereleases, that differs in the first `places` numbers. Returns
     /// `None` if `places` is zero, which means that there is no upper bound.
-    fn after(&self, places: usize) -> Option<Version> {
-        let mut numbers = [self.at(0), self.at(1), self.at(2)];
+    fn upper_bound(&self, places: usize) -> Option<Version> {
+        let mut numbers = [self.number_at(0), self.number_at(1), self.number_at(2)];
         let place = places.checked_sub(1)?;
         numbers[place] = numbers[place].saturating_add(1);
         numbers[place + 1..].fill(0);
@@ -203,13 +206,13 @@ impl Partial {
     }
 }
 
-fn condition(operator: &str, text: &str) -> Option<Condition> {
-    let partial = Partial::parse(text)?;
+fn parse_constraint(operator: &str, text: &str) -> Option<VersionConstraint> {
+    let partial = PartialVersion::parse(text)?;
     let given = partial.numbers.len();
-    let lowest = partial.lowest();
+    let lowest = partial.lower_bound();
     let whole = given == 3;
     let within = |places: usize| {
-        let to = partial.after(places).map(|to| (to, false));
+        let to = partial.upper_bound(places).map(|to| (to, false));
         (Some((lowest.clone(), true)), to)
     };
     let exactly = || {
@@ -229,12 +232,12 @@ fn condition(operator: &str, text: &str) -> Option<Condition> {
         ">=" | "=>" => (Some((lowest, true)), None),
         "<" => (None, Some((lowest, false))),
         ">" if whole => (Some((lowest, false)), None),
-        ">" => (Some((partial.after(given)?, true)), None),
+        ">" => (Some((partial.upper_bound(given)?, true)), None),
         "<=" | "=<" if whole => (None, Some((lowest, true))),
-        "<=" | "=<" => (None, partial.after(given).map(|to| (to, false))),
+        "<=" | "=<" => (None, partial.upper_bound(given).map(|to| (to, false))),
         _ => return None,
     };
-    Some(Condition {
+    Some(VersionConstraint {
         from,
         to,
         negated: operator == "!=",

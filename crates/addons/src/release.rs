@@ -28,10 +28,10 @@ use windlass_render::generated::Generated;
 use windlass_render::variants::{Table, Variant, is_in};
 use windlass_status::Digest;
 
-use self::chart::Chart;
-use self::fleet::{Fleet, Group};
-use self::store::Store;
-use crate::manifests::{Content, Key, ScopeOf};
+use self::chart::PreparedChart;
+use self::fleet::{FleetVariants, VariantGroup};
+use self::store::VariantObjectStore;
+use crate::manifests::{Content, RenderedObjectKey, ScopeOf};
 use crate::placed::{Outcome, Why};
 use crate::render::{RenderFault, RenderRequest, Renderer};
 
@@ -43,7 +43,7 @@ const LARGEST_TABLE: usize = 64 * 1024;
 const LISTED: usize = 50;
 
 /// The inputs of a release.
-pub struct Order<'a> {
+pub struct ReleaseRenderRequest<'a> {
     pub renderer: &'a Renderer,
     /// The version of Helm that the render's digest includes.
     pub helm: &'a str,
@@ -52,15 +52,15 @@ pub struct Order<'a> {
     pub options: &'a Options,
     pub archive: &'a [u8],
     pub scope_of: &'a ScopeOf<'a>,
-    pub fleet: &'a Fleet,
+    pub fleet: &'a FleetVariants,
     /// The objects of the last release, as its envelopes hold them.
     pub previous: &'a [Value],
-    pub scope: Scope,
+    pub scope: RenderScope,
 }
 
 /// What to render.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Scope {
+pub enum RenderScope {
     All,
     /// The last release had the same inputs. So its variants keep their objects, including random values.
     MissingVariants,
@@ -92,11 +92,11 @@ pub fn digest(request: &RenderRequest, options: &Options, helm: &str) -> Digest 
     }
 }
 
-impl Order<'_> {
+impl ReleaseRenderRequest<'_> {
     /// # Errors
     /// Why there is no new version.
     pub async fn render(&self) -> Result<Release, Outcome> {
-        let chart = Chart::prepare(self.archive, self.options).await?;
+        let chart = PreparedChart::prepare(self.archive, self.options).await?;
         let mut release = Release {
             content: Content::default(),
             counts: BTreeMap::new(),
@@ -104,8 +104,13 @@ impl Order<'_> {
             details: Details::default(),
         };
         if self.fleet.rules.is_empty() {
-            let made =
-                variant::render(self, &chart, &Group::default(), &self.previous_of(&[])).await?;
+            let made = variant::render(
+                self,
+                &chart,
+                &VariantGroup::default(),
+                &self.previous_variant_objects(&[]),
+            )
+            .await?;
             (release.content, release.is_reproducible) = (made.content, made.is_reproducible);
         } else {
             self.render_variants(&chart, &mut release).await?;
@@ -115,17 +120,17 @@ impl Order<'_> {
         Ok(release)
     }
 
-    fn previous_table(&self) -> Option<Table> {
+    fn previous_variant_table(&self) -> Option<Table> {
         self.previous.iter().find_map(Table::of)
     }
 
     /// The objects that the clusters of a variant had in the last release.
-    fn previous_of(&self, rules: &[String]) -> Vec<Value> {
-        let Some(table) = self.previous_table() else {
+    fn previous_variant_objects(&self, rules: &[String]) -> Vec<Value> {
+        let Some(table) = self.previous_variant_table() else {
             return self.previous.to_vec();
         };
         // The values of any other variant are not meant for these clusters.
-        let Some(variant) = self.fleet.predecessor(&table, rules) else {
+        let Some(variant) = self.fleet.previous_variant(&table, rules) else {
             return Vec::new();
         };
         let id = table.id(&variant.rules);
@@ -139,8 +144,8 @@ impl Order<'_> {
     /// The variants that keep their objects. Those without a cluster go only if there is no room for them.
     fn kept_variants(&self) -> Vec<Variant> {
         let table = self
-            .previous_table()
-            .filter(|_| self.scope == Scope::MissingVariants);
+            .previous_variant_table()
+            .filter(|_| self.scope == RenderScope::MissingVariants);
         let mut kept = table.map(|it| it.variants).unwrap_or_default();
         kept.retain(|it| it.state == VariantState::Rendered);
         let is_unused = |it: &Variant| self.fleet.group(&it.rules).is_none();
@@ -151,28 +156,42 @@ impl Order<'_> {
         kept
     }
 
-    async fn render_variants(&self, chart: &Chart, release: &mut Release) -> Result<(), Outcome> {
+    async fn render_variants(
+        &self,
+        chart: &PreparedChart,
+        release: &mut Release,
+    ) -> Result<(), Outcome> {
         let mut table = Table {
             addon: self.addon.to_owned(),
             rules: self.fleet.rules.clone(),
             variants: self.kept_variants(),
         };
-        let mut store = Store::default();
+        let mut store = VariantObjectStore::default();
         for kept in &table.variants {
-            store.add(&table.id(&kept.rules), self.previous_of(&kept.rules));
+            store.add(
+                &table.id(&kept.rules),
+                self.previous_variant_objects(&kept.rules),
+            );
         }
         let mut first_failure = None;
         for group in &self.fleet.groups {
             if table.variants.iter().any(|it| it.rules == group.rules) {
                 continue;
             }
-            let mut variant = group.unrendered();
+            let mut variant = group.unrendered_variant();
             if group.can_render() {
-                match variant::render(self, chart, group, &self.previous_of(&group.rules)).await {
+                match variant::render(
+                    self,
+                    chart,
+                    group,
+                    &self.previous_variant_objects(&group.rules),
+                )
+                .await
+                {
                     Ok(mut made) => {
                         variant.rejected = std::mem::take(&mut made.rejected);
                         variant.state = VariantState::Rendered;
-                        store.add(&table.id(&group.rules), release.absorb(made));
+                        store.add(&table.id(&group.rules), release.merge_variant(made));
                     }
                     Err(Outcome::Refused(why)) if !RenderFault::is_of_helm(why.reason) => {
                         variant.state = VariantState::Failed;
@@ -194,16 +213,18 @@ impl Order<'_> {
             .iter()
             .any(|it| it.state == VariantState::Rendered)
         {
-            return Err(first_failure.map_or_else(|| self.fleet.waiting(), Outcome::Refused));
+            return Err(
+                first_failure.map_or_else(|| self.fleet.waiting_outcome(), Outcome::Refused)
+            );
         }
         release.content.objects = store.finish()?;
-        release.add_table(table)
+        release.add_variant_table(table)
     }
 }
 
 impl Release {
     /// Takes what a variant says about the whole release, and returns its objects.
-    fn absorb(&mut self, made: variant::Made) -> Vec<Value> {
+    fn merge_variant(&mut self, made: variant::RenderedVariant) -> Vec<Value> {
         self.is_reproducible &= made.is_reproducible;
         let (all, new) = (&mut self.content, made.content);
         all.namespace = all.namespace.take().or(new.namespace);
@@ -212,7 +233,7 @@ impl Release {
         new.objects
     }
 
-    fn add_table(&mut self, mut table: Table) -> Result<(), Outcome> {
+    fn add_variant_table(&mut self, mut table: Table) -> Result<(), Outcome> {
         table
             .variants
             .sort_unstable_by(|a, b| a.rules.cmp(&b.rules));
@@ -245,12 +266,12 @@ impl Release {
                 .iter()
                 .filter(|it| Table::of(it).is_none())
         };
-        for key in BTreeSet::from_iter(objects().map(Key::of)) {
+        for key in BTreeSet::from_iter(objects().map(RenderedObjectKey::of)) {
             *self.counts.entry(key.kind).or_default() += 1;
         }
         let kept = objects().filter(|it| Generated::of(it).is_some_and(|it| !it.kept.is_empty()));
         let kept = BTreeSet::from_iter(
-            kept.map(Key::of)
+            kept.map(RenderedObjectKey::of)
                 .map(|it| format!("{}/{}", it.kind, it.name)),
         );
         self.details.generated_values =

@@ -26,10 +26,10 @@ use windlass_api::addon::extended::{CrdPolicy, HookPolicy};
 use windlass_cluster::clock::{self, Instant};
 use windlass_status::Digest;
 
-use self::child::Stopped;
-use self::lookup::Lookups;
-use self::scratch::Scratch;
-use crate::manifests::{self, Content, Key, ScopeOf};
+use self::child::ChildAbort;
+use self::lookup::LookupServer;
+use self::scratch::ScratchDir;
+use crate::manifests::{self, Content, RenderedObjectKey, ScopeOf};
 pub use crate::render_error::{RenderError, RenderFault};
 
 const AT_ONCE: usize = 2;
@@ -95,17 +95,17 @@ impl RenderRequest {
             "namespace": self.namespace,
             "values": if self.values.is_null() { json!({}) } else { self.values.clone() },
             "kubernetes": self.kubernetes_version,
-            "apis": sorted(&self.api_versions),
+            "apis": sorted_unique(&self.api_versions),
         });
         // Omit the key if the list is empty, so that the digests of existing renders don't change.
         if !self.reserved_namespaces.is_empty() {
-            all["reservedNamespaces"] = sorted(&self.reserved_namespaces).into();
+            all["reservedNamespaces"] = sorted_unique(&self.reserved_namespaces).into();
         }
         Digest::of_json(&all)
     }
 
     /// Rejects inputs that are invalid or that Helm would misinterpret.
-    fn check(&self) -> Result<(), RenderError> {
+    fn validate(&self) -> Result<(), RenderError> {
         let refuse = |what: String| Err(RenderError::new(RenderFault::InvalidRequest, what));
         let is_label = |text: &str| {
             let plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
@@ -162,7 +162,7 @@ impl Rendered {
 
 /// What one run of Helm gets besides the [`RenderRequest`].
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Run<'a> {
+pub(crate) struct HelmRunOptions<'a> {
     /// Further values, each on top of the earlier ones.
     pub values: &'a [Value],
     pub hooks: HookPolicy,
@@ -173,14 +173,14 @@ pub(crate) struct Run<'a> {
     pub existing: &'a [Value],
 }
 
-pub(crate) struct Output {
+pub(crate) struct HelmRunOutput {
     pub rendered: Rendered,
     /// The objects that `lookup` has found.
-    pub looked_up: BTreeSet<Key>,
+    pub looked_up: BTreeSet<RenderedObjectKey>,
 }
 
 /// Whether a version of Helm can answer `lookup` without checking the release against the same server.
-pub(crate) fn can_look_up(helm_version: &str) -> bool {
+pub(crate) fn supports_lookup(helm_version: &str) -> bool {
     helm_version.starts_with("v3.")
 }
 
@@ -198,7 +198,7 @@ pub struct Renderer {
 #[derive(Clone, Debug)]
 struct HelmVersionCheck {
     path: PathBuf,
-    file: File,
+    file: FileIdentity,
     answer: VersionAnswer,
 }
 
@@ -211,7 +211,7 @@ enum VersionAnswer {
 
 impl HelmVersionCheck {
     /// Whether the cached result is still valid for this binary at `now`.
-    fn holds(&self, path: &Path, file: File, now: Instant) -> bool {
+    fn is_valid_for(&self, path: &Path, file: FileIdentity, now: Instant) -> bool {
         let is_fresh = match &self.answer {
             VersionAnswer::Version(_) => true,
             VersionAnswer::Unusable(_, at) => now.saturating_duration_since(*at) < RECHECK_AFTER,
@@ -220,13 +220,13 @@ impl HelmVersionCheck {
     }
 }
 
-struct Helm {
+struct HelmBinary {
     path: PathBuf,
     version: String,
 }
 
 /// Device, inode, size and ctime of a binary. Used to detect that it was replaced.
-type File = (u64, u64, u64, i64, i64);
+type FileIdentity = (u64, u64, u64, i64, i64);
 
 impl Renderer {
     /// Creates a renderer that runs the given Helm binary, or `helm` from `PATH`. The binary is looked up on each use,
@@ -250,7 +250,7 @@ impl Renderer {
 
     /// Deletes the directories that a killed hub left behind. Call it once at startup.
     pub fn sweep(&self) {
-        scratch::sweep(&self.scratch);
+        scratch::remove_stale_dirs(&self.scratch);
     }
 
     /// Returns Helm's version, such as `v3.22.0`. The result is cached until the binary is replaced.
@@ -258,7 +258,7 @@ impl Renderer {
     /// # Errors
     /// If there is no usable Helm, or it can't be run.
     pub async fn version(&self) -> Result<String, RenderError> {
-        Ok(self.helm().await?.version)
+        Ok(self.resolve_helm().await?.version)
     }
 
     /// Renders the packaged chart in `archive`.
@@ -271,7 +271,9 @@ impl Renderer {
         archive: &[u8],
         scope_of: &ScopeOf<'_>,
     ) -> Result<Rendered, RenderError> {
-        let output = self.run(request, archive, scope_of, Run::default()).await?;
+        let output = self
+            .run(request, archive, scope_of, HelmRunOptions::default())
+            .await?;
         Ok(output.rendered)
     }
 
@@ -280,29 +282,35 @@ impl Renderer {
         request: &RenderRequest,
         archive: &[u8],
         scope_of: &ScopeOf<'_>,
-        run: Run<'_>,
-    ) -> Result<Output, RenderError> {
-        request.check()?;
-        let helm = self.helm().await?;
+        run: HelmRunOptions<'_>,
+    ) -> Result<HelmRunOutput, RenderError> {
+        request.validate()?;
+        let helm = self.resolve_helm().await?;
         // Get the permit before writing files, because disk space may be scarce. The semaphore is never closed.
         let permit = self.permits.acquire().await;
-        let scratch = Scratch::new(&self.scratch).map_err(|error| no_folder(&error))?;
-        let existing = if can_look_up(&helm.version) {
+        let scratch = ScratchDir::new(&self.scratch).map_err(|error| scratch_dir_error(&error))?;
+        let existing = if supports_lookup(&helm.version) {
             run.existing
         } else {
             &[]
         };
-        let lookups = Lookups::serve(existing, request).await.map_err(|error| {
-            let what = format!("can't answer the chart's lookups on 127.0.0.1: {error}");
-            RenderError::new(RenderFault::HelmFailed, what)
-        })?;
-        let arguments = arguments(request, archive, run, &lookups, &scratch)
-            .map_err(|error| no_folder(&error))?;
+        let lookups = LookupServer::serve(existing, request)
+            .await
+            .map_err(|error| {
+                let what = format!("can't answer the chart's lookups on 127.0.0.1: {error}");
+                RenderError::new(RenderFault::HelmFailed, what)
+            })?;
+        let arguments = prepare_helm_arguments(request, archive, run, &lookups, &scratch)
+            .map_err(|error| scratch_dir_error(&error))?;
         let ended = child::run(&helm.path, &arguments, scratch.path(), &self.limits).await;
-        let mut ended = ended.map_err(|why| self.stopped(&helm.path, &why))?;
+        let mut ended = ended.map_err(|why| self.aborted_run_error(&helm.path, &why))?;
         if !ended.status.success() {
             ended.stderr = lookups.redact(ended.stderr);
-            return Err(errors::failure(&ended, scratch.path(), self.limits.memory));
+            return Err(errors::classify_failed_run(
+                &ended,
+                scratch.path(),
+                self.limits.memory,
+            ));
         }
         drop(scratch);
         drop(permit);
@@ -312,24 +320,24 @@ impl Renderer {
         let documents = read.await.map_err(|_| {
             RenderError::new(RenderFault::HelmFailed, "reading the rendered chart failed")
         })?;
-        Ok(Output {
+        Ok(HelmRunOutput {
             rendered: Rendered {
                 content: Content::with_hooks(documents?, &request.namespace, scope_of, run.hooks)?,
                 helm_version: helm.version,
             },
-            looked_up: lookups.found(),
+            looked_up: lookups.looked_up_keys(),
         })
     }
 
-    async fn helm(&self) -> Result<Helm, RenderError> {
-        let (path, file) = find(self.helm.as_deref(), std::env::var_os("PATH"))?;
+    async fn resolve_helm(&self) -> Result<HelmBinary, RenderError> {
+        let (path, file) = find_helm_binary(self.helm.as_deref(), std::env::var_os("PATH"))?;
         // Hold the lock during the check, so that concurrent callers share its result.
         let mut known = self.known.lock().await;
         let before = known.take();
-        let held = before.filter(|known| known.holds(&path, file, clock::monotonic()));
+        let held = before.filter(|known| known.is_valid_for(&path, file, clock::monotonic()));
         let answer = match held {
             Some(held) => held.answer,
-            None => match self.ask(&path).await {
+            None => match self.query_helm_version(&path).await {
                 Ok(version) => VersionAnswer::Version(version),
                 Err(error) if error.fault == RenderFault::HelmFailed => return Err(error),
                 Err(error) => VersionAnswer::Unusable(error, clock::monotonic()),
@@ -344,12 +352,12 @@ impl Renderer {
             file,
             answer,
         });
-        detected.map(|version| Helm { path, version })
+        detected.map(|version| HelmBinary { path, version })
     }
 
-    async fn ask(&self, helm: &Path) -> Result<String, RenderError> {
+    async fn query_helm_version(&self, helm: &Path) -> Result<String, RenderError> {
         let _permit = self.permits.acquire().await;
-        let scratch = Scratch::new(&self.scratch).map_err(|error| no_folder(&error))?;
+        let scratch = ScratchDir::new(&self.scratch).map_err(|error| scratch_dir_error(&error))?;
         let arguments = ["version", "--template", "{{.Version}}"].map(OsString::from);
         let unusable = |how: String| {
             let what = format!(
@@ -364,8 +372,8 @@ impl Renderer {
         };
         let ended = child::run(helm, &arguments, scratch.path(), &limits).await;
         let ended = ended.map_err(|why| match why {
-            Stopped::Failed(_) => self.stopped(helm, &why),
-            Stopped::Time => {
+            ChildAbort::Failed(_) => self.aborted_run_error(helm, &why),
+            ChildAbort::Time => {
                 let what = format!(
                     "{} did not answer `helm version` within {} s",
                     helm.display(),
@@ -373,7 +381,7 @@ impl Renderer {
                 );
                 RenderError::new(RenderFault::TimeLimit, what)
             }
-            Stopped::Output => unusable("prints too much".to_owned()),
+            ChildAbort::Output => unusable("prints too much".to_owned()),
         })?;
         let reported = String::from_utf8_lossy(&ended.stdout).trim().to_owned();
         let version = semver::Version::parse(reported.trim_start_matches('v')).ok();
@@ -387,20 +395,20 @@ impl Renderer {
         Ok(reported)
     }
 
-    fn stopped(&self, helm: &Path, why: &Stopped) -> RenderError {
+    fn aborted_run_error(&self, helm: &Path, why: &ChildAbort) -> RenderError {
         match why {
-            Stopped::Failed(error) => RenderError::new(
+            ChildAbort::Failed(error) => RenderError::new(
                 RenderFault::HelmFailed,
                 format!("{} can't be run: {error}", helm.display()),
             ),
-            Stopped::Time => RenderError::new(
+            ChildAbort::Time => RenderError::new(
                 RenderFault::TimeLimit,
                 format!(
                     "rendering the chart takes longer than the limit of {} s",
                     self.limits.time.as_secs_f64()
                 ),
             ),
-            Stopped::Output => RenderError::new(
+            ChildAbort::Output => RenderError::new(
                 RenderFault::OutputTooLarge,
                 format!(
                     "the rendered chart is larger than the limit of {} KiB",
@@ -411,17 +419,17 @@ impl Renderer {
     }
 }
 
-fn no_folder(error: &std::io::Error) -> RenderError {
+fn scratch_dir_error(error: &std::io::Error) -> RenderError {
     let what = format!("can't create a private directory for Helm: {error}");
     RenderError::new(RenderFault::HelmFailed, what)
 }
 
-fn arguments(
+fn prepare_helm_arguments(
     request: &RenderRequest,
     archive: &[u8],
-    run: Run<'_>,
-    lookups: &Lookups,
-    scratch: &Scratch,
+    run: HelmRunOptions<'_>,
+    lookups: &LookupServer,
+    scratch: &ScratchDir,
 ) -> std::io::Result<Vec<OsString>> {
     let chart = scratch.write("chart.tgz", archive)?;
     // JSON is valid YAML.
@@ -455,9 +463,9 @@ fn arguments(
     let version = request.kubernetes_version.as_deref();
     let version = version.unwrap_or(kinds::NEWEST);
     arguments.push(flag("kube-version", version));
-    let built_in = kinds::of(version);
+    let built_in = kinds::built_in_kinds(version);
     let built_in = built_in.iter().map(String::as_str);
-    let apis = built_in.chain(sorted(&request.api_versions));
+    let apis = built_in.chain(sorted_unique(&request.api_versions));
     arguments.extend(apis.map(|api| flag("api-versions", api)));
     arguments.extend([
         "--".into(),
@@ -467,14 +475,17 @@ fn arguments(
     Ok(arguments)
 }
 
-fn sorted(names: &[String]) -> Vec<&str> {
+fn sorted_unique(names: &[String]) -> Vec<&str> {
     let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
     names.into_iter().collect()
 }
 
 /// Finds the Helm binary, and returns its path and file identity. The path is absolute, because the child has no
 /// `PATH`.
-fn find(chosen: Option<&Path>, path: Option<OsString>) -> Result<(PathBuf, File), RenderError> {
+fn find_helm_binary(
+    chosen: Option<&Path>,
+    path: Option<OsString>,
+) -> Result<(PathBuf, FileIdentity), RenderError> {
     let program = |path: PathBuf| {
         let meta = path.metadata().ok()?;
         let file = (

@@ -41,11 +41,11 @@ pub fn cap(interval: SignedDuration) -> SignedDuration {
 /// Returns the delay after `failures` consecutive failures, without jitter.
 #[must_use]
 pub fn delay(interval: SignedDuration, failures: i32) -> SignedDuration {
-    after_failures(interval, failures.min(MAX_FAILURES), cap(interval))
+    backoff_delay(interval, failures.min(MAX_FAILURES), cap(interval))
 }
 
 /// Wraps [`backoff::delay`] for the duration and counter types of a status.
-pub(crate) fn after_failures(
+pub(crate) fn backoff_delay(
     first: SignedDuration,
     failures: i32,
     longest: SignedDuration,
@@ -56,7 +56,7 @@ pub(crate) fn after_failures(
 }
 
 /// Returns the cap plus the maximum jitter. [`next`] never schedules an attempt further ahead.
-fn longest(interval: SignedDuration) -> SignedDuration {
+fn max_delay(interval: SignedDuration) -> SignedDuration {
     let cap = cap(interval);
     cap.saturating_add(cap / 10)
 }
@@ -71,25 +71,28 @@ pub fn next(
     retry_after: Option<SignedDuration>,
     jitter: f64,
 ) -> Timestamp {
-    let own = after(now, stretch(delay(interval, failures), jitter));
-    let latest = whole(after(now, longest(interval)));
+    let own = saturating_add(now, apply_jitter(delay(interval, failures), jitter));
+    let latest = truncate_to_seconds(saturating_add(now, max_delay(interval)));
     let Some(asked) = retry_after else {
-        return whole(own).min(latest);
+        return truncate_to_seconds(own).min(latest);
     };
-    let asked = after(now, stretch(asked.min(cap(interval)), jitter.abs()));
+    let asked = saturating_add(now, apply_jitter(asked.min(cap(interval)), jitter.abs()));
     // Round up, because the server would reject a request that is slightly early.
-    let asked = whole(after(asked, SignedDuration::from_nanos(999_999_999)));
-    whole(own).max(asked).min(latest)
+    let asked = truncate_to_seconds(saturating_add(
+        asked,
+        SignedDuration::from_nanos(999_999_999),
+    ));
+    truncate_to_seconds(own).max(asked).min(latest)
 }
 
 /// Applies up to ±10 % of jitter to a delay, and rounds it to milliseconds.
-pub(crate) fn stretch(duration: SignedDuration, jitter: f64) -> SignedDuration {
+pub(crate) fn apply_jitter(duration: SignedDuration, jitter: f64) -> SignedDuration {
     let jitter = if jitter.is_nan() { 0.0 } else { jitter };
     let seconds = duration.as_secs_f64() * (1.0 + JITTER * jitter.clamp(-1.0, 1.0));
     SignedDuration::from_millis((seconds * 1e3).round() as i64)
 }
 
-fn after(now: Timestamp, duration: SignedDuration) -> Timestamp {
+fn saturating_add(now: Timestamp, duration: SignedDuration) -> Timestamp {
     let bound = if duration.is_negative() {
         Timestamp::MIN
     } else {
@@ -98,7 +101,7 @@ fn after(now: Timestamp, duration: SignedDuration) -> Timestamp {
     now.checked_add(duration).unwrap_or(bound)
 }
 
-fn whole(at: Timestamp) -> Timestamp {
+fn truncate_to_seconds(at: Timestamp) -> Timestamp {
     conditions::time(at).0
 }
 
@@ -106,12 +109,12 @@ fn whole(at: Timestamp) -> Timestamp {
 /// the clock or the interval must have changed.
 #[must_use]
 pub fn is_due(now: Timestamp, next: Option<Timestamp>, interval: SignedDuration) -> bool {
-    next.is_none_or(|next| next <= now || is_beyond(now, next, interval))
+    next.is_none_or(|next| next <= now || is_too_far_ahead(now, next, interval))
 }
 
 /// Whether the time is further ahead than [`next`] can return.
-pub(crate) fn is_beyond(now: Timestamp, next: Timestamp, interval: SignedDuration) -> bool {
-    next.duration_since(now) > longest(interval)
+pub(crate) fn is_too_far_ahead(now: Timestamp, next: Timestamp, interval: SignedDuration) -> bool {
+    next.duration_since(now) > max_delay(interval)
 }
 
 /// Returns the delay until `next`, but at least one second.

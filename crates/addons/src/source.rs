@@ -173,9 +173,9 @@ impl Source {
         certificates: Option<&SecretData>,
     ) -> Result<Self, Failure> {
         let (protocol, url) = read_url(spec)?;
-        let credentials_of = |data| secret::credentials(data, &url);
+        let credentials_of = |data| secret::parse_credentials(data, &url);
         let mut tls = certificates
-            .map(secret::tls)
+            .map(secret::required_tls)
             .transpose()?
             .unwrap_or_default();
         tls.skip_verify = spec.insecure_skip_verify.unwrap_or(false);
@@ -208,19 +208,19 @@ fn read_url(spec: &RepositorySpec) -> Result<(Protocol, Url), Failure> {
         Protocol::Helm => spec.url.clone(),
         Protocol::Oci => format!("https://{rest}"),
     };
-    if holds_user(rest) {
-        return Err(invalid(
+    if has_embedded_credentials(rest) {
+        return Err(invalid_url_failure(
             "url contains a user name or password; put them in the Secret that secretRef names (if the path itself \
              has an @, write %40)",
         ));
     }
-    let mut url =
-        Url::parse(&text).map_err(|error| invalid(&format!("url is not valid: {error}")))?;
+    let mut url = Url::parse(&text)
+        .map_err(|error| invalid_url_failure(&format!("url is not valid: {error}")))?;
     if url.host_str().is_none_or(str::is_empty) {
-        return Err(invalid("url has no host"));
+        return Err(invalid_url_failure("url has no host"));
     }
     if is_link_local(&url) {
-        return Err(invalid(
+        return Err(invalid_url_failure(
             "url's host is a link-local address, which the hub does not contact",
         ));
     }
@@ -233,7 +233,7 @@ fn read_url(spec: &RepositorySpec) -> Result<(Protocol, Url), Failure> {
 
 /// Whether the text after `://` seems to contain credentials. A slash in a password moves the `@` into the path. So an
 /// `@` in the path is accepted only after a host name that has a dot and no port.
-fn holds_user(rest: &str) -> bool {
+fn has_embedded_credentials(rest: &str) -> bool {
     let end = rest.find(['/', '?', '#', '\\']).unwrap_or(rest.len());
     let (authority, behind) = rest.split_at(end);
     let behind = behind.split(['?', '#']).next().unwrap_or_default();
@@ -244,16 +244,16 @@ fn holds_user(rest: &str) -> bool {
 /// Validates an OCI URL, and chooses between https and plain HTTP.
 fn registry_url(spec: &RepositorySpec, mut url: Url) -> Result<Url, Failure> {
     if url.query().is_some() {
-        return Err(invalid("an oci url can't have a query"));
+        return Err(invalid_url_failure("an oci url can't have a query"));
     }
     let path = url.path().trim_matches('/').to_owned();
     if path.is_empty() && spec.charts.is_none() {
-        return Err(invalid(
+        return Err(invalid_url_failure(
             "url names no chart: use oci://host/path/chart, or list the charts in spec.charts",
         ));
     }
     if !path.is_empty() && !is_repository_name(&path) {
-        return Err(invalid(
+        return Err(invalid_url_failure(
             "url's path is not a valid repository name: use lower-case letters and digits, with single separators",
         ));
     }
@@ -275,10 +275,10 @@ fn registry_url(spec: &RepositorySpec, mut url: Url) -> Result<Url, Failure> {
 /// Whether `name` is a valid repository name according to the OCI distribution specification.
 #[must_use]
 pub fn is_repository_name(name: &str) -> bool {
-    name.len() <= 255 && name.split('/').all(is_component)
+    name.len() <= 255 && name.split('/').all(is_valid_path_component)
 }
 
-fn is_component(component: &str) -> bool {
+fn is_valid_path_component(component: &str) -> bool {
     let alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     let plain = |c: char| alphanumeric(c) || matches!(c, '.' | '_' | '-');
     let separators = component
@@ -301,7 +301,7 @@ fn is_loopback(url: &Url) -> bool {
     }
 }
 
-fn invalid(message: &str) -> Failure {
+fn invalid_url_failure(message: &str) -> Failure {
     Failure::terminal(Fault::InvalidRepositoryUrl, message)
 }
 

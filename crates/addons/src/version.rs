@@ -27,12 +27,12 @@ impl Loose {
             return None;
         }
         let rest = text.strip_prefix('v').unwrap_or(text);
-        let (rest, build) = split(rest, '+');
-        let (core, pre) = split(rest, '-');
+        let (rest, build) = split_optional_suffix(rest, '+');
+        let (core, pre) = split_optional_suffix(rest, '-');
         let mut numbers = [0_u64; 3];
         let mut parts = core.split('.');
         for (number, part) in numbers.iter_mut().zip(&mut parts) {
-            *number = digits(part)?;
+            *number = parse_digits(part)?;
         }
         if parts.next().is_some() {
             return None;
@@ -73,14 +73,14 @@ impl PartialOrd for Loose {
     }
 }
 
-fn split(text: &str, at: char) -> (&str, Option<&str>) {
+fn split_optional_suffix(text: &str, at: char) -> (&str, Option<&str>) {
     match text.split_once(at) {
         Some((before, after)) => (before, Some(after)),
         None => (text, None),
     }
 }
 
-pub(crate) fn digits(text: &str) -> Option<u64> {
+pub(crate) fn parse_digits(text: &str) -> Option<u64> {
     let plain = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     plain.then(|| text.parse().ok()).flatten()
 }

@@ -6,19 +6,21 @@ use windlass_api::registry::{condition_types, reasons};
 use windlass_api::text;
 use windlass_status::NewCondition;
 
-use super::{Attempt, Credentials, Inputs, Internal, READY, RECONCILING, STALLED, SYNCED, is};
+use super::{
+    Attempt, Credentials, Inputs, Internal, READY, RECONCILING, STALLED, SYNCED, has_status,
+};
 use crate::failure::Failure;
 use crate::schedule::MAX_FAILURES;
 
 const NOT_READ: &str = "The repository is not read while spec.suspend is true.";
 
 #[derive(Clone, Debug)]
-struct Why {
+struct ReasonAndMessage {
     reason: String,
     message: String,
 }
 
-impl Why {
+impl ReasonAndMessage {
     fn new(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self {
             reason: reason.into(),
@@ -28,9 +30,9 @@ impl Why {
 }
 
 /// Returns the conditions that apply, in the order Ready, Synced, Reconciling, Stalled.
-pub(super) fn all(inputs: &Inputs<'_>, failures: i32) -> Vec<Condition> {
+pub(super) fn build_conditions(inputs: &Inputs<'_>, failures: i32) -> Vec<Condition> {
     let previous = inputs.current.conditions.as_deref().unwrap_or_default();
-    let build = |type_: &str, status: Status, why: Why| {
+    let build = |type_: &str, status: Status, why: ReasonAndMessage| {
         NewCondition {
             type_,
             status,
@@ -40,16 +42,16 @@ pub(super) fn all(inputs: &Inputs<'_>, failures: i32) -> Vec<Condition> {
         }
         .build(previous, inputs.now)
     };
-    let synced = match synced(inputs) {
+    let synced = match synced_status(inputs) {
         Some((status, why)) => Some(build(SYNCED, status, why)),
-        None => inputs.stored(SYNCED).cloned(),
+        None => inputs.stored_condition(SYNCED).cloned(),
     };
-    let stalled = stalled(inputs, failures);
-    let (ready, mut why_ready) = ready(inputs, stalled.as_ref(), synced.as_ref());
+    let stalled = stalled_reason(inputs, failures);
+    let (ready, mut why_ready) = ready_status(inputs, stalled.as_ref(), synced.as_ref());
     let reconciling = if stalled.is_some() {
         None
     } else {
-        reconciling(inputs, failures, ready, &why_ready, synced.as_ref())
+        reconciling_reason(inputs, failures, ready, &why_ready, synced.as_ref())
     };
     if inputs.suspended && ready == Status::False {
         why_ready.message += &format!(" ({NOT_READ})");
@@ -61,9 +63,9 @@ pub(super) fn all(inputs: &Inputs<'_>, failures: i32) -> Vec<Condition> {
     all
 }
 
-fn stalled(inputs: &Inputs<'_>, failures: i32) -> Option<Why> {
+fn stalled_reason(inputs: &Inputs<'_>, failures: i32) -> Option<ReasonAndMessage> {
     if let Some((fault, message)) = &inputs.config {
-        return Some(Why::new(fault.reason(), message));
+        return Some(ReasonAndMessage::new(fault.reason(), message));
     }
     if let Internal::NotReady {
         reason,
@@ -71,45 +73,49 @@ fn stalled(inputs: &Inputs<'_>, failures: i32) -> Option<Why> {
         stalled: true,
     } = &inputs.internal
     {
-        return Some(Why::new(reason, message));
+        return Some(ReasonAndMessage::new(reason, message));
     }
     match &inputs.attempt {
         Attempt::None => {
             // Keep Stalled until the next attempt. Drop it while suspended, because no attempt would ever clear it.
-            let stood = inputs.stored(STALLED).filter(|stored| {
+            let stood = inputs.stored_condition(STALLED).filter(|stored| {
                 !inputs.suspended
-                    && is(Some(stored), Status::True)
+                    && has_status(Some(stored), Status::True)
                     && stored.observed_generation == Some(inputs.generation)
                     && !inputs.is_changed()
             });
-            stood.map(|stored| Why::new(&stored.reason, &stored.message))
+            stood.map(|stored| ReasonAndMessage::new(&stored.reason, &stored.message))
         }
         Attempt::Failed(Failure::Terminal { fault, message }) => {
-            Some(Why::new(fault.reason(), message))
+            Some(ReasonAndMessage::new(fault.reason(), message))
         }
         Attempt::Failed(Failure::Transient { message, .. } | Failure::Mismatch(message))
             if failures >= MAX_FAILURES =>
         {
             // The message has no count: the counter stops at five, and a terminal failure sets it to five.
             let message = format!("Attempts keep failing. Last error: {message}");
-            Some(Why::new(reasons::RETRIES_EXCEEDED, message))
+            Some(ReasonAndMessage::new(reasons::RETRIES_EXCEEDED, message))
         }
         Attempt::Failed(_) | Attempt::Read { .. } => None,
     }
 }
 
-fn ready(inputs: &Inputs<'_>, stalled: Option<&Why>, synced: Option<&Condition>) -> (Status, Why) {
+fn ready_status(
+    inputs: &Inputs<'_>,
+    stalled: Option<&ReasonAndMessage>,
+    synced: Option<&Condition>,
+) -> (Status, ReasonAndMessage) {
     if let Credentials::NotReady(message) = &inputs.credentials {
         return (
             Status::False,
-            Why::new(reasons::AUXILIARY_RESOURCES_FAILED, message),
+            ReasonAndMessage::new(reasons::AUXILIARY_RESOURCES_FAILED, message),
         );
     }
     if let Internal::NotReady {
         reason, message, ..
     } = &inputs.internal
     {
-        return (Status::False, Why::new(reason, message));
+        return (Status::False, ReasonAndMessage::new(reason, message));
     }
     if let Some(why) = stalled {
         return (Status::False, why.clone());
@@ -117,18 +123,18 @@ fn ready(inputs: &Inputs<'_>, stalled: Option<&Why>, synced: Option<&Condition>)
     let read_now = matches!(inputs.attempt, Attempt::Read { .. });
     if read_now || inputs.was_read() {
         let why = if inputs.suspended {
-            Why::new(reasons::SUSPENDED, NOT_READ)
+            ReasonAndMessage::new(reasons::SUSPENDED, NOT_READ)
         } else if synced.is_some_and(|synced| synced.reason == reasons::SYNC_FAILED) {
-            Why::new(
+            ReasonAndMessage::new(
                 reasons::SUCCESS,
                 "The repository was read successfully before; see Synced for the last attempt.",
             )
         } else {
-            Why::new(reasons::SUCCESS, "The repository can be read.")
+            ReasonAndMessage::new(reasons::SUCCESS, "The repository can be read.")
         };
         return (Status::True, why);
     }
-    let failed = synced.filter(|synced| is(Some(synced), Status::False));
+    let failed = synced.filter(|synced| has_status(Some(synced), Status::False));
     let message = match failed {
         _ if inputs.suspended => {
             "The repository has not been read yet, and will not be while spec.suspend is true."
@@ -139,56 +145,65 @@ fn ready(inputs: &Inputs<'_>, stalled: Option<&Why>, synced: Option<&Condition>)
     };
     (
         Status::Unknown,
-        Why::new(reasons::AWAITING_INITIAL_SYNC, message),
+        ReasonAndMessage::new(reasons::AWAITING_INITIAL_SYNC, message),
     )
 }
 
-fn reconciling(
+fn reconciling_reason(
     inputs: &Inputs<'_>,
     failures: i32,
     ready: Status,
-    why_ready: &Why,
+    why_ready: &ReasonAndMessage,
     synced: Option<&Condition>,
-) -> Option<Why> {
+) -> Option<ReasonAndMessage> {
     if matches!(inputs.internal, Internal::NotReady { .. }) {
-        return Some(Why::new(condition_types::RECONCILING, &why_ready.message));
+        return Some(ReasonAndMessage::new(
+            condition_types::RECONCILING,
+            &why_ready.message,
+        ));
     }
     if let Credentials::NotReady(message) = &inputs.credentials {
-        return Some(Why::new(reasons::PROGRESSING_WITH_RETRY, message));
+        return Some(ReasonAndMessage::new(
+            reasons::PROGRESSING_WITH_RETRY,
+            message,
+        ));
     }
-    if ready == Status::True && is(synced, Status::True) {
+    if ready == Status::True && has_status(synced, Status::True) {
         return None;
     }
     // The catalogue is out of sync. Reuse the message of Synced, which stays the same between attempts, so that the
     // status isn't written again.
-    let not_synced = synced.filter(|synced| !is(Some(synced), Status::True));
+    let not_synced = synced.filter(|synced| !has_status(Some(synced), Status::True));
     let cause = not_synced.map_or(&why_ready.message, |synced| &synced.message);
     if inputs.suspended {
-        return Some(Why::new(reasons::SUSPENDED, cause));
+        return Some(ReasonAndMessage::new(reasons::SUSPENDED, cause));
     }
     if failures > 0 {
         let message = format!("{failures} of {MAX_FAILURES} attempts failed. Last error: {cause}");
-        return Some(Why::new(reasons::PROGRESSING_WITH_RETRY, message));
+        return Some(ReasonAndMessage::new(
+            reasons::PROGRESSING_WITH_RETRY,
+            message,
+        ));
     }
     let reason = not_synced.map_or(reasons::AWAITING_INITIAL_SYNC, |_| {
         reasons::PROGRESSING_WITH_RETRY
     });
-    Some(Why::new(reason, cause))
+    Some(ReasonAndMessage::new(reason, cause))
 }
 
-fn synced(inputs: &Inputs<'_>) -> Option<(Status, Why)> {
+fn synced_status(inputs: &Inputs<'_>) -> Option<(Status, ReasonAndMessage)> {
     match &inputs.attempt {
         Attempt::None => None,
         Attempt::Failed(failure) => Some((
             Status::False,
-            Why::new(reasons::SYNC_FAILED, failure.to_string()),
+            ReasonAndMessage::new(reasons::SYNC_FAILED, failure.to_string()),
         )),
         Attempt::Read {
             catalogue: Err(message),
             ..
         } => Some((
             Status::False,
-            Why::new(reasons::CATALOG_UPDATE_FAILED, message),
+            ReasonAndMessage::new(reasons::CATALOG_UPDATE_FAILED, message),
         )),
         Attempt::Read { found, .. } => {
             let mut message = "The AddonCharts match the repository.".to_owned();
@@ -203,7 +218,10 @@ fn synced(inputs: &Inputs<'_>) -> Option<(Status, Why)> {
                     None => ".".to_owned(),
                 };
             }
-            Some((Status::True, Why::new(reasons::SUCCESS, message)))
+            Some((
+                Status::True,
+                ReasonAndMessage::new(reasons::SUCCESS, message),
+            ))
         }
     }
 }

@@ -18,14 +18,14 @@ pub(super) enum Chunk {
     End,
 }
 
-pub(super) struct Body {
+pub(super) struct ChannelBodyReader {
     chunks: Receiver<Chunk>,
     chunk: Vec<u8>,
     read: usize,
     ended: bool,
 }
 
-impl Body {
+impl ChannelBodyReader {
     pub(super) fn new(chunks: Receiver<Chunk>) -> Self {
         Self {
             chunks,
@@ -36,7 +36,7 @@ impl Body {
     }
 }
 
-impl Read for Body {
+impl Read for ChannelBodyReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = self.fill_buf()?.read(buffer)?;
         self.consume(length);
@@ -44,7 +44,7 @@ impl Read for Body {
     }
 }
 
-impl BufRead for Body {
+impl BufRead for ChannelBodyReader {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
         while self.read >= self.chunk.len() && !self.ended {
             match self.chunks.blocking_recv() {
@@ -62,35 +62,35 @@ impl BufRead for Body {
 }
 
 /// The bytes that were read to detect gzip, followed by the rest of the body.
-type Start = io::Chain<io::Cursor<Vec<u8>>, Body>;
+type PeekedBody = io::Chain<io::Cursor<Vec<u8>>, ChannelBodyReader>;
 
-enum Packing {
-    None(Start),
-    Gzip(Box<MultiGzDecoder<BufReader<Start>>>),
+enum BodyCompression {
+    None(PeekedBody),
+    Gzip(Box<MultiGzDecoder<BufReader<PeekedBody>>>),
 }
 
 /// A reader that decompresses the body if it starts with the gzip magic bytes, and enforces the size limit.
-pub(super) struct Decoded {
-    packing: Packing,
+pub(super) struct DecompressingReader {
+    packing: BodyCompression,
     hasher: Sha256,
     bytes: u64,
     limit: u64,
 }
 
-impl Decoded {
+impl DecompressingReader {
     /// # Errors
     ///
     /// If reading the first bytes of the body fails.
-    pub(super) fn new(mut body: Body, limit: u64) -> io::Result<Self> {
+    pub(super) fn new(mut body: ChannelBodyReader, limit: u64) -> io::Result<Self> {
         let mut start = Vec::new();
         let mut head = body.by_ref().take(GZIP.len() as u64);
         head.read_to_end(&mut start)?;
         let packed = start == GZIP;
         let whole = io::Cursor::new(start).chain(body);
         let packing = if packed {
-            Packing::Gzip(Box::new(MultiGzDecoder::new(BufReader::new(whole))))
+            BodyCompression::Gzip(Box::new(MultiGzDecoder::new(BufReader::new(whole))))
         } else {
-            Packing::None(whole)
+            BodyCompression::None(whole)
         };
         Ok(Self {
             packing,
@@ -100,7 +100,7 @@ impl Decoded {
         })
     }
 
-    pub(super) fn is_over(&self) -> bool {
+    pub(super) fn is_over_limit(&self) -> bool {
         self.bytes > self.limit
     }
 
@@ -109,14 +109,14 @@ impl Decoded {
     }
 }
 
-impl Read for Decoded {
+impl Read for DecompressingReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = match &mut self.packing {
-            Packing::None(body) => body.read(buffer)?,
-            Packing::Gzip(decoder) => decoder.read(buffer)?,
+            BodyCompression::None(body) => body.read(buffer)?,
+            BodyCompression::Gzip(decoder) => decoder.read(buffer)?,
         };
         self.bytes += length as u64;
-        if self.is_over() {
+        if self.is_over_limit() {
             return Err(io::Error::other("the document is too large"));
         }
         self.hasher.update(buffer.get(..length).unwrap_or_default());

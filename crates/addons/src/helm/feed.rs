@@ -1,4 +1,4 @@
-//! Parses a document into a stream of [`Piece`]s. The document is JSON if it starts with `{`, and YAML otherwise.
+//! Parses a document into a stream of [`ParserEvent`]s. The document is JSON if it starts with `{`, and YAML otherwise.
 //!
 //! YAML aliases (`*name`) of scalars are resolved. Aliases of maps and lists are never expanded, so nested aliases
 //! can't inflate a document.
@@ -12,12 +12,12 @@ use std::rc::Rc;
 use granit_parser::{ErrorKind, Event, InputIoError, Parser, ScalarStyle, ScanError};
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
-use super::index::{Index, IndexError, Piece};
+use super::index::{IndexError, IndexParser, ParserEvent};
 
 /// Maximum number of bytes between two parser events. A scalar has to fit in memory as a whole.
 const LONGEST: usize = 1024 * 1024;
 const BUFFER: usize = 64 * 1024;
-/// The YAML parser's nesting limit. [`Index`] has a lower one.
+/// The YAML parser's nesting limit. [`IndexParser`] has a lower one.
 const DEEPEST: usize = 128;
 /// Maximum number of aliases in one document.
 const REFERENCES: usize = 1000;
@@ -25,21 +25,24 @@ const REFERENCES: usize = 1000;
 const REMEMBERED: usize = 256 * 1024;
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-pub(super) fn feed(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
+pub(super) fn parse_index_document(
+    document: impl Read,
+    index: &mut IndexParser<'_>,
+) -> Result<(), IndexError> {
     let mut document = BufReader::with_capacity(BUFFER, document);
     let first =
-        first_byte(&mut document).map_err(|error| IndexError::no_index(error.to_string()))?;
+        peek_first_byte(&mut document).map_err(|error| IndexError::no_index(error.to_string()))?;
     match first {
         None => Err(IndexError::no_index("it is empty")),
         Some(b'<') => Err(IndexError::no_index("it is a web page or XML")),
-        Some(b'{') => json(document, index),
-        Some(_) => yaml(document, index),
+        Some(b'{') => parse_json(document, index),
+        Some(_) => parse_yaml(document, index),
     }
 }
 
 /// Peeks at the first byte that is not whitespace. Whitespace in the same buffer is kept, because it may be
 /// indentation.
-fn first_byte(document: &mut impl BufRead) -> io::Result<Option<u8>> {
+fn peek_first_byte(document: &mut impl BufRead) -> io::Result<Option<u8>> {
     if document.fill_buf()?.starts_with(BYTE_ORDER_MARK) {
         document.consume(BYTE_ORDER_MARK.len());
     }
@@ -59,9 +62,9 @@ fn first_byte(document: &mut impl BufRead) -> io::Result<Option<u8>> {
     }
 }
 
-fn yaml(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
+fn parse_yaml(document: impl Read, index: &mut IndexParser<'_>) -> Result<(), IndexError> {
     let stretch = Rc::new(Cell::new(0));
-    let chars = Chars(Watched::new(document, &stretch));
+    let chars = Utf8Chars(EventSizeLimiter::new(document, &stretch));
     let options = granit_parser::options! {
         emit_comments: false,
         flow_nesting_limit: DEEPEST,
@@ -71,14 +74,14 @@ fn yaml(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
     let mut scalars: HashMap<usize, (String, ScalarStyle)> = HashMap::new();
     let (mut references, mut remembered) = (0, 0);
     for event in parser {
-        let (event, _) = event.map_err(|error| IndexError::NoIndex(explain(&error)))?;
+        let (event, _) = event.map_err(|error| IndexError::NoIndex(scan_error_message(&error)))?;
         stretch.set(0);
         match &event {
-            Event::MappingStart(..) => index.take(Piece::Map)?,
-            Event::SequenceStart(..) => index.take(Piece::List)?,
-            Event::MappingEnd | Event::SequenceEnd => index.take(Piece::End)?,
+            Event::MappingStart(..) => index.handle_event(ParserEvent::Map)?,
+            Event::SequenceStart(..) => index.handle_event(ParserEvent::List)?,
+            Event::MappingEnd | Event::SequenceEnd => index.handle_event(ParserEvent::End)?,
             Event::Scalar(text, style, anchor, _) => {
-                index.take(scalar(text, *style))?;
+                index.handle_event(scalar_event(text, *style))?;
                 let fits = remembered + text.len() <= REMEMBERED && scalars.len() < REFERENCES;
                 if *anchor != 0 && fits {
                     remembered += text.len();
@@ -92,8 +95,8 @@ fn yaml(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
                     return Err(IndexError::NoIndex(message));
                 }
                 let piece = scalars.get(anchor);
-                let piece = piece.map(|(text, style)| scalar(text, *style));
-                index.take(piece.unwrap_or(Piece::Unknown))?;
+                let piece = piece.map(|(text, style)| scalar_event(text, *style));
+                index.handle_event(piece.unwrap_or(ParserEvent::Unknown))?;
             }
             _ => {}
         }
@@ -101,17 +104,17 @@ fn yaml(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
     Ok(())
 }
 
-fn scalar(text: &str, style: ScalarStyle) -> Piece<'_> {
+fn scalar_event(text: &str, style: ScalarStyle) -> ParserEvent<'_> {
     let null = matches!(text, "" | "~" | "null" | "Null" | "NULL");
     if null && style == ScalarStyle::Plain {
-        Piece::Null
+        ParserEvent::Null
     } else {
-        Piece::Text(text)
+        ParserEvent::Text(text)
     }
 }
 
 /// Returns the parser's error message, or the underlying message for an I/O error.
-fn explain(error: &ScanError) -> String {
+fn scan_error_message(error: &ScanError) -> String {
     match error.kind() {
         ErrorKind::InputIo { error } => error.message().to_owned(),
         _ => format!("{error}"),
@@ -119,15 +122,15 @@ fn explain(error: &ScanError) -> String {
 }
 
 /// Decodes a document as UTF-8, one character at a time.
-struct Chars<R>(Watched<R>);
+struct Utf8Chars<R>(EventSizeLimiter<R>);
 
-impl<R: Read> Iterator for Chars<R> {
+impl<R: Read> Iterator for Utf8Chars<R> {
     type Item = Result<char, ErrorKind>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let first = match self.0.byte()? {
+        let first = match self.0.read_byte()? {
             Ok(byte) => byte,
-            Err(error) => return Some(Err(unreadable(error))),
+            Err(error) => return Some(Err(input_io_error(error))),
         };
         let length = match first {
             0..0x80 => return Some(Ok(char::from(first))),
@@ -137,9 +140,9 @@ impl<R: Read> Iterator for Chars<R> {
         };
         let mut bytes = [first, 0, 0, 0];
         for byte in bytes.iter_mut().take(length).skip(1) {
-            match self.0.byte() {
+            match self.0.read_byte() {
                 Some(Ok(next)) => *byte = next,
-                Some(Err(error)) => return Some(Err(unreadable(error))),
+                Some(Err(error)) => return Some(Err(input_io_error(error))),
                 None => break,
             }
         }
@@ -153,19 +156,19 @@ impl<R: Read> Iterator for Chars<R> {
     }
 }
 
-fn unreadable(error: io::Error) -> ErrorKind {
+fn input_io_error(error: io::Error) -> ErrorKind {
     ErrorKind::InputIo {
         error: InputIoError::from(error),
     }
 }
 
 /// A reader that fails if more than [`LONGEST`] bytes are read between two parser events.
-struct Watched<R> {
+struct EventSizeLimiter<R> {
     document: R,
     stretch: Rc<Cell<usize>>,
 }
 
-impl<R> Watched<R> {
+impl<R> EventSizeLimiter<R> {
     fn new(document: R, stretch: &Rc<Cell<usize>>) -> Self {
         Self {
             document,
@@ -174,8 +177,8 @@ impl<R> Watched<R> {
     }
 }
 
-impl<R: Read> Watched<R> {
-    fn byte(&mut self) -> Option<io::Result<u8>> {
+impl<R: Read> EventSizeLimiter<R> {
+    fn read_byte(&mut self) -> Option<io::Result<u8>> {
         let mut byte = [0];
         match self.read(&mut byte) {
             Ok(0) => None,
@@ -185,7 +188,7 @@ impl<R: Read> Watched<R> {
     }
 }
 
-impl<R: Read> Read for Watched<R> {
+impl<R: Read> Read for EventSizeLimiter<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let length = self.document.read(buffer)?;
         let stretch = self.stretch.get() + length;
@@ -197,12 +200,12 @@ impl<R: Read> Read for Watched<R> {
     }
 }
 
-fn json(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
+fn parse_json(document: impl Read, index: &mut IndexParser<'_>) -> Result<(), IndexError> {
     let stretch = Rc::new(Cell::new(0));
-    let document = Watched::new(document, &stretch);
+    let document = EventSizeLimiter::new(document, &stretch);
     let mut deserializer = serde_json::Deserializer::from_reader(document);
     let mut index_error = None;
-    let feeder = Feeder {
+    let feeder = JsonEventVisitor {
         index,
         stretch: &stretch,
         index_error: &mut index_error,
@@ -216,23 +219,23 @@ fn json(document: impl Read, index: &mut Index<'_>) -> Result<(), IndexError> {
     }
 }
 
-struct Feeder<'f, 'i> {
-    index: &'f mut Index<'i>,
+struct JsonEventVisitor<'f, 'i> {
+    index: &'f mut IndexParser<'i>,
     stretch: &'f Cell<usize>,
     index_error: &'f mut Option<IndexError>,
 }
 
-impl<'i> Feeder<'_, 'i> {
-    fn take<E: Error>(&mut self, piece: Piece<'_>) -> Result<(), E> {
+impl<'i> JsonEventVisitor<'_, 'i> {
+    fn emit_event<E: Error>(&mut self, piece: ParserEvent<'_>) -> Result<(), E> {
         self.stretch.set(0);
-        self.index.take(piece).map_err(|index_error| {
+        self.index.handle_event(piece).map_err(|index_error| {
             *self.index_error = Some(index_error);
             E::custom("stopped")
         })
     }
 
-    fn again(&mut self) -> Feeder<'_, 'i> {
-        Feeder {
+    fn reborrow(&mut self) -> JsonEventVisitor<'_, 'i> {
+        JsonEventVisitor {
             index: self.index,
             stretch: self.stretch,
             index_error: self.index_error,
@@ -240,7 +243,7 @@ impl<'i> Feeder<'_, 'i> {
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Feeder<'_, '_> {
+impl<'de> DeserializeSeed<'de> for JsonEventVisitor<'_, '_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
@@ -248,7 +251,7 @@ impl<'de> DeserializeSeed<'de> for Feeder<'_, '_> {
     }
 }
 
-impl<'de> Visitor<'de> for Feeder<'_, '_> {
+impl<'de> Visitor<'de> for JsonEventVisitor<'_, '_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -256,40 +259,40 @@ impl<'de> Visitor<'de> for Feeder<'_, '_> {
     }
 
     fn visit_unit<E: Error>(mut self) -> Result<(), E> {
-        self.take(Piece::Null)
+        self.emit_event(ParserEvent::Null)
     }
 
     fn visit_bool<E: Error>(mut self, value: bool) -> Result<(), E> {
-        self.take(Piece::Text(if value { "true" } else { "false" }))
+        self.emit_event(ParserEvent::Text(if value { "true" } else { "false" }))
     }
 
     fn visit_i64<E: Error>(mut self, value: i64) -> Result<(), E> {
-        self.take(Piece::Text(&value.to_string()))
+        self.emit_event(ParserEvent::Text(&value.to_string()))
     }
 
     fn visit_u64<E: Error>(mut self, value: u64) -> Result<(), E> {
-        self.take(Piece::Text(&value.to_string()))
+        self.emit_event(ParserEvent::Text(&value.to_string()))
     }
 
     fn visit_f64<E: Error>(mut self, value: f64) -> Result<(), E> {
-        self.take(Piece::Text(&value.to_string()))
+        self.emit_event(ParserEvent::Text(&value.to_string()))
     }
 
     fn visit_str<E: Error>(mut self, value: &str) -> Result<(), E> {
-        self.take(Piece::Text(value))
+        self.emit_event(ParserEvent::Text(value))
     }
 
     fn visit_seq<A: SeqAccess<'de>>(mut self, mut list: A) -> Result<(), A::Error> {
-        self.take(Piece::List)?;
-        while list.next_element_seed(self.again())?.is_some() {}
-        self.take(Piece::End)
+        self.emit_event(ParserEvent::List)?;
+        while list.next_element_seed(self.reborrow())?.is_some() {}
+        self.emit_event(ParserEvent::End)
     }
 
     fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<(), A::Error> {
-        self.take(Piece::Map)?;
-        while map.next_key_seed(self.again())?.is_some() {
-            map.next_value_seed(self.again())?;
+        self.emit_event(ParserEvent::Map)?;
+        while map.next_key_seed(self.reborrow())?.is_some() {
+            map.next_value_seed(self.reborrow())?;
         }
-        self.take(Piece::End)
+        self.emit_event(ParserEvent::End)
     }
 }

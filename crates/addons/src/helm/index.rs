@@ -22,7 +22,7 @@ const DIGEST: usize = 140;
 
 /// A parser event of a YAML or JSON document. In a map, keys and values alternate.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Piece<'a> {
+pub(super) enum ParserEvent<'a> {
     Map,
     List,
     End,
@@ -46,11 +46,11 @@ impl IndexError {
 }
 
 /// An open map or list. A map's frame holds the key whose value comes next, once that key has been read.
-enum Frame {
+enum ParserFrame {
     Root(Option<RootKey>),
     Entries(Option<Option<String>>),
     Versions,
-    Entry(Option<Field>),
+    Entry(Option<IndexEntryField>),
     Urls,
     Ignored,
 }
@@ -63,7 +63,7 @@ enum RootKey {
 }
 
 #[derive(Clone, Copy)]
-enum Field {
+enum IndexEntryField {
     Name,
     Version,
     Description,
@@ -81,7 +81,7 @@ enum Field {
 }
 
 #[derive(Default)]
-struct Draft {
+struct PartialIndexEntry {
     entry: Entry,
     name: Option<String>,
     removed: bool,
@@ -92,20 +92,20 @@ struct Draft {
 
 /// Which versions of each chart to keep: the newest `max_versions`, plus those in use.
 #[derive(Clone, Copy)]
-pub(super) struct Kept<'a> {
+pub(super) struct VersionRetention<'a> {
     pub(super) max_versions: usize,
     pub(super) in_use: &'a InUse,
 }
 
-pub(super) struct Index<'a> {
-    kept: Kept<'a>,
+pub(super) struct IndexParser<'a> {
+    kept: VersionRetention<'a>,
     /// The finished charts. A finished chart needs half as much memory as one in the collector.
     catalogue: Catalogue,
     collector: Collector<'a>,
     wanted: Option<&'a [String]>,
     most_charts: usize,
     charts: usize,
-    open: Vec<Frame>,
+    open: Vec<ParserFrame>,
     ended: bool,
     has_version: bool,
     has_entries: bool,
@@ -115,11 +115,15 @@ pub(super) struct Index<'a> {
     has_other: bool,
     chart: String,
     newest: Option<Loose>,
-    draft: Draft,
+    draft: PartialIndexEntry,
 }
 
-impl<'a> Index<'a> {
-    pub(super) fn new(kept: Kept<'a>, wanted: Option<&'a [String]>, most_charts: usize) -> Self {
+impl<'a> IndexParser<'a> {
+    pub(super) fn new(
+        kept: VersionRetention<'a>,
+        wanted: Option<&'a [String]>,
+        most_charts: usize,
+    ) -> Self {
         Self {
             kept,
             catalogue: Catalogue::default(),
@@ -136,26 +140,26 @@ impl<'a> Index<'a> {
             has_other: false,
             chart: String::new(),
             newest: None,
-            draft: Draft::default(),
+            draft: PartialIndexEntry::default(),
         }
     }
 
     /// Processes the next event. Ignores everything after the first document.
-    pub(super) fn take(&mut self, piece: Piece<'_>) -> Result<(), IndexError> {
+    pub(super) fn handle_event(&mut self, piece: ParserEvent<'_>) -> Result<(), IndexError> {
         if self.ended {
             return Ok(());
         }
-        if matches!(piece, Piece::End) {
-            return self.close();
+        if matches!(piece, ParserEvent::End) {
+            return self.close_frame();
         }
-        let inner = self.within(piece)?;
-        if matches!(piece, Piece::Map | Piece::List) {
+        let inner = self.handle_in_frame(piece)?;
+        if matches!(piece, ParserEvent::Map | ParserEvent::List) {
             if self.open.len() >= DEEPEST {
                 return Err(IndexError::no_index(format!(
                     "it is nested more than {DEEPEST} levels deep"
                 )));
             }
-            self.open.push(inner.unwrap_or(Frame::Ignored));
+            self.open.push(inner.unwrap_or(ParserFrame::Ignored));
         }
         Ok(())
     }
@@ -178,69 +182,72 @@ impl<'a> Index<'a> {
     }
 
     /// Interprets an event in the current frame. Returns the frame to open if the event starts a relevant map or list.
-    fn within(&mut self, piece: Piece<'_>) -> Result<Option<Frame>, IndexError> {
+    fn handle_in_frame(
+        &mut self,
+        piece: ParserEvent<'_>,
+    ) -> Result<Option<ParserFrame>, IndexError> {
         let Some(frame) = self.open.last_mut() else {
             return match piece {
-                Piece::Map => Ok(Some(Frame::Root(None))),
+                ParserEvent::Map => Ok(Some(ParserFrame::Root(None))),
                 _ => Err(IndexError::no_index("it is not a map")),
             };
         };
         match frame {
-            Frame::Ignored => Ok(None),
-            Frame::Root(key) => match key.take() {
-                Some(key) => Ok(self.root(key, piece)),
+            ParserFrame::Ignored => Ok(None),
+            ParserFrame::Root(key) => match key.take() {
+                Some(key) => Ok(self.handle_root_value(key, piece)),
                 None => {
                     *key = Some(RootKey::of(piece));
                     self.has_entries |= self.has_null_entries;
                     Ok(None)
                 }
             },
-            Frame::Entries(key) => match key.take() {
-                Some(name) => self.versions(name, piece),
+            ParserFrame::Entries(key) => match key.take() {
+                Some(name) => self.begin_version_list(name, piece),
                 None => {
-                    is_known(piece, "a chart's name")?;
-                    *key = Some(text(piece));
+                    reject_unresolved_alias(piece, "a chart's name")?;
+                    *key = Some(event_text(piece));
                     Ok(None)
                 }
             },
-            Frame::Versions => self.entry(piece),
-            Frame::Entry(key) => match key.take() {
-                Some(field) => self.draft.take(field, piece),
+            ParserFrame::Versions => self.begin_entry(piece),
+            ParserFrame::Entry(key) => match key.take() {
+                Some(field) => self.draft.handle_field_event(field, piece),
                 None => {
-                    is_known(piece, "a version's field")?;
-                    *key = Some(Field::of(piece));
+                    reject_unresolved_alias(piece, "a version's field")?;
+                    *key = Some(IndexEntryField::of(piece));
                     Ok(None)
                 }
             },
-            Frame::Urls => {
-                is_known(piece, Field::Urls.what())?;
-                self.draft.url(piece);
+            ParserFrame::Urls => {
+                reject_unresolved_alias(piece, IndexEntryField::Urls.description())?;
+                self.draft.add_url(piece);
                 Ok(None)
             }
         }
     }
 
-    fn root(&mut self, key: RootKey, piece: Piece<'_>) -> Option<Frame> {
+    fn handle_root_value(&mut self, key: RootKey, piece: ParserEvent<'_>) -> Option<ParserFrame> {
         match (key, piece) {
-            (RootKey::ApiVersion, Piece::Text(text)) => self.has_version = !text.is_empty(),
-            (RootKey::Entries, Piece::Map) => {
+            (RootKey::ApiVersion, ParserEvent::Text(text)) => self.has_version = !text.is_empty(),
+            (RootKey::Entries, ParserEvent::Map) => {
                 self.has_entries = true;
-                return Some(Frame::Entries(None));
+                return Some(ParserFrame::Entries(None));
             }
             // A file truncated after `entries:` also parses as null, so accept null only if another key follows.
-            (RootKey::Entries, Piece::Null) => self.has_null_entries = true,
+            (RootKey::Entries, ParserEvent::Null) => self.has_null_entries = true,
             _ => {}
         }
         None
     }
 
-    fn versions(
+    fn begin_version_list(
         &mut self,
         name: Option<String>,
-        piece: Piece<'_>,
-    ) -> Result<Option<Frame>, IndexError> {
-        is_known(piece, "a chart's versions")?;
-        if name.is_none() || !matches!(piece, Piece::List | Piece::Null) {
+        piece: ParserEvent<'_>,
+    ) -> Result<Option<ParserFrame>, IndexError> {
+        reject_unresolved_alias(piece, "a chart's versions")?;
+        if name.is_none() || !matches!(piece, ParserEvent::List | ParserEvent::Null) {
             self.collector
                 .skip(name.as_deref().unwrap_or("a chart without a name"));
             self.has_other = true;
@@ -259,7 +266,7 @@ impl<'a> Index<'a> {
         }
         self.chart = name;
         self.newest = None;
-        Ok(Some(Frame::Versions))
+        Ok(Some(ParserFrame::Versions))
     }
 
     fn finish_chart(&mut self) {
@@ -269,20 +276,20 @@ impl<'a> Index<'a> {
         self.catalogue.skipped.extend(finished.skipped);
     }
 
-    fn entry(&mut self, piece: Piece<'_>) -> Result<Option<Frame>, IndexError> {
-        is_known(piece, "a chart's versions")?;
-        if matches!(piece, Piece::Map) {
-            self.draft = Draft::default();
-            return Ok(Some(Frame::Entry(None)));
+    fn begin_entry(&mut self, piece: ParserEvent<'_>) -> Result<Option<ParserFrame>, IndexError> {
+        reject_unresolved_alias(piece, "a chart's versions")?;
+        if matches!(piece, ParserEvent::Map) {
+            self.draft = PartialIndexEntry::default();
+            return Ok(Some(ParserFrame::Entry(None)));
         }
         self.collector.skip(&self.chart);
         Ok(None)
     }
 
-    fn close(&mut self) -> Result<(), IndexError> {
+    fn close_frame(&mut self) -> Result<(), IndexError> {
         match self.open.pop() {
-            Some(Frame::Root(_)) => self.ended = true,
-            Some(Frame::Entry(_)) => self.finish_entry()?,
+            Some(ParserFrame::Root(_)) => self.ended = true,
+            Some(ParserFrame::Entry(_)) => self.finish_entry()?,
             _ => {}
         }
         Ok(())
@@ -295,9 +302,9 @@ impl<'a> Index<'a> {
             return Ok(());
         }
         if draft.merges_unknown
-            && let Some(field) = draft.lacks()
+            && let Some(field) = draft.first_missing_field()
         {
-            return is_known(Piece::Unknown, field.what());
+            return reject_unresolved_alias(ParserEvent::Unknown, field.description());
         }
         if draft.bad || !named || draft.entry.version.version.is_empty() {
             let version = &draft.entry.version.version;
@@ -326,25 +333,25 @@ impl<'a> Index<'a> {
     }
 }
 
-impl<'a> Kept<'a> {
+impl<'a> VersionRetention<'a> {
     fn collector(self) -> Collector<'a> {
         Collector::new(self.max_versions, self.in_use)
     }
 }
 
 impl RootKey {
-    fn of(piece: Piece<'_>) -> Self {
+    fn of(piece: ParserEvent<'_>) -> Self {
         match piece {
-            Piece::Text("apiVersion") => Self::ApiVersion,
-            Piece::Text("entries") => Self::Entries,
+            ParserEvent::Text("apiVersion") => Self::ApiVersion,
+            ParserEvent::Text("entries") => Self::Entries,
             _ => Self::Other,
         }
     }
 }
 
-impl Field {
-    fn of(piece: Piece<'_>) -> Self {
-        let Piece::Text(key) = piece else {
+impl IndexEntryField {
+    fn of(piece: ParserEvent<'_>) -> Self {
+        let ParserEvent::Text(key) = piece else {
             return Self::Other;
         };
         match key {
@@ -372,7 +379,7 @@ impl Field {
         )
     }
 
-    fn what(self) -> &'static str {
+    fn description(self) -> &'static str {
         match self {
             Self::Version => "a version's number",
             Self::Digest => "a version's digest",
@@ -382,87 +389,93 @@ impl Field {
     }
 }
 
-impl Draft {
-    fn take(&mut self, field: Field, piece: Piece<'_>) -> Result<Option<Frame>, IndexError> {
+impl PartialIndexEntry {
+    fn handle_field_event(
+        &mut self,
+        field: IndexEntryField,
+        piece: ParserEvent<'_>,
+    ) -> Result<Option<ParserFrame>, IndexError> {
         match (field, piece) {
-            (Field::Merge, Piece::Unknown) => self.merges_unknown = true,
-            (Field::Other | Field::Merge, _) | (_, Piece::Null) => {}
+            (IndexEntryField::Merge, ParserEvent::Unknown) => self.merges_unknown = true,
+            (IndexEntryField::Other | IndexEntryField::Merge, _) | (_, ParserEvent::Null) => {}
             // An unresolved alias is an error in a vital field. Other fields are treated as absent.
-            (_, Piece::Unknown) if field.is_essential() => is_known(piece, field.what())?,
-            (_, Piece::Unknown) => {}
-            (Field::Urls, Piece::List) => return Ok(Some(Frame::Urls)),
-            (Field::Urls, _) => self.bad = true,
-            (_, Piece::Text(text)) => self.text(field, text),
+            (_, ParserEvent::Unknown) if field.is_essential() => {
+                reject_unresolved_alias(piece, field.description())?
+            }
+            (_, ParserEvent::Unknown) => {}
+            (IndexEntryField::Urls, ParserEvent::List) => return Ok(Some(ParserFrame::Urls)),
+            (IndexEntryField::Urls, _) => self.bad = true,
+            (_, ParserEvent::Text(text)) => self.set_text_field(field, text),
             _ => self.bad = true,
         }
         Ok(None)
     }
 
     /// Returns the first required field that the entry doesn't set itself.
-    fn lacks(&self) -> Option<Field> {
+    fn first_missing_field(&self) -> Option<IndexEntryField> {
         let version = &self.entry.version;
         if version.version.is_empty() {
-            Some(Field::Version)
+            Some(IndexEntryField::Version)
         } else if version.urls.is_none() {
-            Some(Field::Urls)
+            Some(IndexEntryField::Urls)
         } else {
             None
         }
     }
 
-    fn text(&mut self, field: Field, text: &str) {
+    fn set_text_field(&mut self, field: IndexEntryField, text: &str) {
         let version = &mut self.entry.version;
         let kept = |most| (!text.is_empty()).then(|| start_chars(text, most).to_owned());
         let flag = || text.eq_ignore_ascii_case("true").then_some(true);
         match field {
-            Field::Name => self.name = Some(start_chars(text, TEXT).to_owned()),
+            IndexEntryField::Name => self.name = Some(start_chars(text, TEXT).to_owned()),
             // Keep one character more than the limit, so that an overlong version is rejected instead of truncated.
-            Field::Version => version.version = start_chars(text, TEXT + 1).to_owned(),
-            Field::Description => self.entry.description = kept(DESCRIPTION),
-            Field::AppVersion => version.app_version = kept(TEXT),
-            Field::KubeVersion => version.kube_version = kept(TEXT),
-            Field::Created => version.created = time(text),
-            Field::Digest => version.digest = kept(DIGEST),
-            Field::Deprecated => version.deprecated = flag(),
-            Field::Removed => self.removed = flag().is_some(),
-            Field::Type => version.library = (text == "library").then_some(true),
-            Field::Urls | Field::Merge | Field::Other => {}
+            IndexEntryField::Version => version.version = start_chars(text, TEXT + 1).to_owned(),
+            IndexEntryField::Description => self.entry.description = kept(DESCRIPTION),
+            IndexEntryField::AppVersion => version.app_version = kept(TEXT),
+            IndexEntryField::KubeVersion => version.kube_version = kept(TEXT),
+            IndexEntryField::Created => version.created = parse_timestamp(text),
+            IndexEntryField::Digest => version.digest = kept(DIGEST),
+            IndexEntryField::Deprecated => version.deprecated = flag(),
+            IndexEntryField::Removed => self.removed = flag().is_some(),
+            IndexEntryField::Type => version.library = (text == "library").then_some(true),
+            IndexEntryField::Urls | IndexEntryField::Merge | IndexEntryField::Other => {}
         }
     }
 
-    fn url(&mut self, piece: Piece<'_>) {
+    fn add_url(&mut self, piece: ParserEvent<'_>) {
         match piece {
-            Piece::Text(url) => {
+            ParserEvent::Text(url) => {
                 let urls = self.entry.version.urls.get_or_insert_default();
                 if urls.len() < URLS && !url.is_empty() && url.len() <= URL {
                     urls.push(url.to_owned());
                 }
             }
-            Piece::Null => {}
+            ParserEvent::Null => {}
             _ => self.bad = true,
         }
     }
 }
 
 /// Rejects an unresolved alias. It may hide charts or versions, which must not be pruned as if they had been removed.
-fn is_known(piece: Piece<'_>, what: &str) -> Result<(), IndexError> {
+fn reject_unresolved_alias(piece: ParserEvent<'_>, what: &str) -> Result<(), IndexError> {
     match piece {
-        Piece::Unknown => Err(IndexError::no_index(format!(
+        ParserEvent::Unknown => Err(IndexError::no_index(format!(
             "it uses a YAML alias for {what}, which is not supported"
         ))),
         _ => Ok(()),
     }
 }
 
-fn text(piece: Piece<'_>) -> Option<String> {
+fn event_text(piece: ParserEvent<'_>) -> Option<String> {
     match piece {
-        Piece::Text(text) => Some(text.to_owned()),
+        ParserEvent::Text(text) => Some(text.to_owned()),
         _ => None,
     }
 }
 
 /// Parses an RFC 3339 timestamp and truncates it to seconds.
-fn time(text: &str) -> Option<Time> {
+fn parse_timestamp(text: &str) -> Option<Time> {
     let time: Timestamp = text.parse().ok()?;
     Timestamp::from_second(time.as_second()).ok().map(Time)
 }

@@ -1,17 +1,17 @@
 use windlass_api::addon::ChartVersion;
 
-use super::feed::feed;
-use super::index::{Index, IndexError, Kept};
+use super::feed::parse_index_document;
+use super::index::{IndexError, IndexParser, VersionRetention};
 use super::*;
 
 fn parse(document: &[u8], charts: Option<&[String]>) -> Result<Catalogue, IndexError> {
     let in_use = InUse::new();
-    let kept = Kept {
+    let kept = VersionRetention {
         max_versions: 250,
         in_use: &in_use,
     };
-    let mut index = Index::new(kept, charts, 50);
-    feed(document, &mut index)?;
+    let mut index = IndexParser::new(kept, charts, 50);
+    parse_index_document(document, &mut index)?;
     index.finish()
 }
 

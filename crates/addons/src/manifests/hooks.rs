@@ -9,7 +9,7 @@ use windlass_render::fields::{annotate, annotation, unannotate};
 use windlass_render::hooks::{Phase, Trigger, runs, unique_name, words};
 use windlass_render::manifest::Manifest;
 
-use super::Key;
+use super::RenderedObjectKey;
 
 /// Hook events that only `helm test` runs.
 const TEST_HOOKS: [&str; 3] = ["test", "test-success", "test-failure"];
@@ -19,14 +19,14 @@ const SETTINGS: [(&str, &str); 2] = [
     ("helm.sh/hook-delete-policy", keys::HOOK_DELETE_POLICY),
 ];
 
-pub(super) struct Translation {
+pub(super) struct HookTranslation {
     pub is_placed: bool,
     /// The hook and its events that don't run, as `Kind/name (events)`.
     pub skipped: Option<String>,
 }
 
 /// Gives a hook our annotations for the events that run. `source` is its template.
-pub(super) fn translate(object: &mut Value, policy: HookPolicy, source: &str) -> Translation {
+pub(super) fn translate(object: &mut Value, policy: HookPolicy, source: &str) -> HookTranslation {
     let events = Vec::from_iter(words(annotation(object, HELM_HOOK).unwrap_or_default()));
     let is_ordinary = events.is_empty();
     let does_run = |event: &String| match (policy, Trigger::parse(event)) {
@@ -56,7 +56,7 @@ pub(super) fn translate(object: &mut Value, policy: HookPolicy, source: &str) ->
             }
         }
     }
-    Translation {
+    HookTranslation {
         is_placed: is_ordinary || !run.is_empty(),
         skipped,
     }
@@ -64,9 +64,9 @@ pub(super) fn translate(object: &mut Value, policy: HookPolicy, source: &str) ->
 
 /// Adds an object to a render. Helm lets hooks share a name with each other and with an ordinary object, because they
 /// exist at different times. A placement has one object per name.
-pub(super) fn add(objects: &mut Vec<Value>, mut new: Value) {
-    let key = Key::of(&new);
-    let is_twin = |it: &Value| (is_hook(it) || is_hook(&new)) && Key::of(it) == key;
+pub(super) fn add_or_merge_object(objects: &mut Vec<Value>, mut new: Value) {
+    let key = RenderedObjectKey::of(&new);
+    let is_twin = |it: &Value| (is_hook(it) || is_hook(&new)) && RenderedObjectKey::of(it) == key;
     let Some(at) = objects.iter().position(is_twin) else {
         return objects.push(new);
     };
@@ -79,12 +79,12 @@ pub(super) fn add(objects: &mut Vec<Value>, mut new: Value) {
         return objects.push(new);
     }
     match (is_hook(old), is_hook(&new)) {
-        (false, _) => go_early(old, &new),
+        (false, _) => inherit_hook_timing(old, &new),
         (_, false) => {
-            go_early(&mut new, old);
+            inherit_hook_timing(&mut new, old);
             *old = new;
         }
-        _ if without_settings(old) == without_settings(&new) => {
+        _ if strip_hook_annotations(old) == strip_hook_annotations(&new) => {
             let events = [&*old, &new]
                 .map(|it| annotation(it, keys::HOOK).unwrap_or_default())
                 .join(",");
@@ -100,7 +100,7 @@ fn is_hook(object: &Value) -> bool {
 }
 
 /// Applies an ordinary object at the time of its twin, which other hooks need.
-fn go_early(ordinary: &mut Value, hook: &Value) {
+fn inherit_hook_timing(ordinary: &mut Value, hook: &Value) {
     let is_early = |it: Trigger| it.phase == Phase::Pre && it != Trigger::PRE_DELETE;
     let events = words(annotation(hook, keys::HOOK).unwrap_or_default());
     let events = Vec::from_iter(events.filter(|it| Trigger::parse(it).is_some_and(is_early)));
@@ -114,7 +114,7 @@ fn go_early(ordinary: &mut Value, hook: &Value) {
     }
 }
 
-fn without_settings(hook: &Value) -> Value {
+fn strip_hook_annotations(hook: &Value) -> Value {
     let mut hook = hook.clone();
     for key in SETTINGS
         .into_iter()
@@ -137,7 +137,7 @@ mod tests {
             let version = if kind == "Job" { "batch/v1" } else { "v1" };
             let mut object = json!({"apiVersion": version, "kind": kind, "metadata": {"name": "a", "annotations": {HELM_HOOK: events}}});
             assert!(translate(&mut object, HookPolicy::RunWithDelete, "a.yaml").is_placed);
-            add(&mut objects, object);
+            add_or_merge_object(&mut objects, object);
         }
         let summary = |it: &Value| {
             (

@@ -31,11 +31,11 @@ pub struct Bearer {
 pub fn choose<'a>(headers: impl Iterator<Item = &'a str>) -> Option<Challenge> {
     let mut basic = false;
     for header in headers {
-        for (scheme, params) in schemes(header) {
+        for (scheme, params) in parse_schemes(header) {
             if scheme.eq_ignore_ascii_case("basic") {
                 basic = true;
             } else if scheme.eq_ignore_ascii_case("bearer")
-                && let Some(bearer) = bearer(params)
+                && let Some(bearer) = parse_bearer(params)
             {
                 return Some(Challenge::Bearer(bearer));
             }
@@ -46,7 +46,7 @@ pub fn choose<'a>(headers: impl Iterator<Item = &'a str>) -> Option<Challenge> {
 
 type Params = Vec<(String, String)>;
 
-fn bearer(params: Params) -> Option<Bearer> {
+fn parse_bearer(params: Params) -> Option<Bearer> {
     let mut found = Bearer::default();
     for (name, value) in params {
         match name.to_ascii_lowercase().as_str() {
@@ -60,7 +60,7 @@ fn bearer(params: Params) -> Option<Bearer> {
 }
 
 /// Parses a header into schemes and their parameters. Skips malformed parts.
-fn schemes(header: &str) -> Vec<(&str, Params)> {
+fn parse_schemes(header: &str) -> Vec<(&str, Params)> {
     let mut found: Vec<(&str, Params)> = Vec::new();
     let mut rest = header;
     loop {
@@ -68,7 +68,7 @@ fn schemes(header: &str) -> Vec<(&str, Params)> {
         if rest.is_empty() {
             return found;
         }
-        let (name, after) = token(rest);
+        let (name, after) = split_token(rest);
         if name.is_empty() {
             // Skip an invalid token, up to the next comma.
             rest = rest.find(',').map_or("", |at| rest.get(at..).unwrap_or(""));
@@ -76,7 +76,7 @@ fn schemes(header: &str) -> Vec<(&str, Params)> {
         }
         match after.trim_start().strip_prefix('=') {
             Some(value) => {
-                let (value, after) = value_of(value.trim_start());
+                let (value, after) = split_param_value(value.trim_start());
                 if let Some((_, params)) = found.last_mut() {
                     params.push((name.to_owned(), value));
                 }
@@ -90,12 +90,12 @@ fn schemes(header: &str) -> Vec<(&str, Params)> {
     }
 }
 
-fn token(text: &str) -> (&str, &str) {
+fn split_token(text: &str) -> (&str, &str) {
     let end = text.find(|c: char| !(c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c)));
     text.split_at(end.unwrap_or(text.len()))
 }
 
-fn value_of(text: &str) -> (String, &str) {
+fn split_param_value(text: &str) -> (String, &str) {
     let Some(quoted) = text.strip_prefix('"') else {
         let end = text.find([',', ' ']).unwrap_or(text.len());
         let (value, rest) = text.split_at(end);
@@ -146,7 +146,7 @@ pub fn reachable(url: &Url, server: &Url) -> Result<(), &'static str> {
     Ok(())
 }
 
-fn address(url: &Url) -> Option<IpAddr> {
+fn host_ip(url: &Url) -> Option<IpAddr> {
     match url.host()? {
         Host::Ipv4(address) => Some(IpAddr::V4(address)),
         Host::Ipv6(address) => Some(address.to_canonical()),
@@ -157,7 +157,7 @@ fn address(url: &Url) -> Option<IpAddr> {
 /// Whether a URL's host is a loopback address or `localhost`.
 #[must_use]
 pub fn is_loopback(url: &Url) -> bool {
-    match address(url) {
+    match host_ip(url) {
         Some(address) => address.is_loopback(),
         None => matches!(url.host_str(), Some("localhost")),
     }

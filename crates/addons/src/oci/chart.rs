@@ -13,7 +13,7 @@ use windlass_status::Digest;
 use super::manifest::{self, Manifest, Metadata};
 use super::registry::{AT_ONCE, Repository, sha256};
 use super::tags::{self, Kind, Tag};
-use super::{Known, Pass};
+use super::{Known, RegistryScan};
 use crate::catalogue::{Entry, Skipped};
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer};
@@ -36,8 +36,8 @@ enum TagLookup {
     Pending(Option<Failure>),
 }
 
-impl Pass<'_> {
-    pub async fn chart(
+impl RegistryScan<'_> {
+    pub async fn read_chart(
         &self,
         repository: Repository<'_>,
         name: &str,
@@ -45,7 +45,7 @@ impl Pass<'_> {
         in_use: &[String],
     ) -> Result<Found, Failure> {
         let repository = &repository;
-        let listed = self.tags(repository, name).await?;
+        let listed = self.list_tags(repository, name).await?;
         let mut found = Found::default();
         let mut versions = Vec::new();
         for tag in &listed {
@@ -68,9 +68,11 @@ impl Pass<'_> {
             let watched = at < self.limits.watched || is_used;
             let tag = tag.clone();
             async move {
-                let mut seen = self.inspect(repository, &tag, recorded, watched).await?;
+                let mut seen = self
+                    .look_up_tag(repository, &tag, recorded, watched)
+                    .await?;
                 if is_used && matches!(seen, TagLookup::Alias) {
-                    seen = TagLookup::Entry(bare(tag.clone()));
+                    seen = TagLookup::Entry(version_only_entry(tag.clone()));
                 }
                 Ok::<_, Failure>((tag, seen))
             }
@@ -85,16 +87,20 @@ impl Pass<'_> {
             if matches!(seen, TagLookup::Alias) {
                 found.skipped.add(&format!("{name} {}", tag.tag));
             }
-            found.take(tag, seen, known);
+            found.add_tag_lookup(tag, seen, known);
         }
         // Add the remaining tags, so that the collector counts them as omitted. If one fits after all because another
         // tag is gone, it stays pending until the next read.
-        found.entries.extend(rest.into_iter().map(pending));
+        found.entries.extend(rest.into_iter().map(pending_entry));
         Ok(found)
     }
 
     /// Lists all tags, following pagination links.
-    async fn tags(&self, repository: &Repository<'_>, chart: &str) -> Result<Vec<String>, Failure> {
+    async fn list_tags(
+        &self,
+        repository: &Repository<'_>,
+        chart: &str,
+    ) -> Result<Vec<String>, Failure> {
         let mut page = repository.url("tags/list")?;
         page.set_query(Some("n=1000"));
         let mut seen = BTreeSet::new();
@@ -109,7 +115,7 @@ impl Pass<'_> {
             }
             let (tags, next) = self
                 .http
-                .retrying(|| self.page(repository, chart, &page))
+                .retrying(|| self.fetch_tag_page(repository, chart, &page))
                 .await?;
             all.extend(tags);
             if all.len() > self.limits.tags {
@@ -130,7 +136,7 @@ impl Pass<'_> {
         Err(Failure::terminal(Fault::IndexTooLarge, message))
     }
 
-    async fn page(
+    async fn fetch_tag_page(
         &self,
         repository: &Repository<'_>,
         chart: &str,
@@ -140,7 +146,10 @@ impl Pass<'_> {
             .send(Method::GET, page.clone(), "application/json")
             .await?;
         if answer.status() != 200 {
-            return Err(named(self.refusal(repository, answer).await, chart));
+            return Err(prefix_chart_name(
+                self.handle_error_response(repository, answer).await,
+                chart,
+            ));
         }
         let shown = answer.shown();
         let links = answer.headers().get_all(LINK).iter();
@@ -157,7 +166,7 @@ impl Pass<'_> {
         Ok((page.tags.unwrap_or_default(), next))
     }
 
-    async fn inspect(
+    async fn look_up_tag(
         &self,
         repository: &Repository<'_>,
         tag: &Tag,
@@ -172,10 +181,10 @@ impl Pass<'_> {
                 )
         });
         let Some(version) = settled else {
-            if !watched && self.counts_pulls() {
-                return self.named(repository, tag).await;
+            if !watched && self.has_pull_limit() {
+                return self.fetch_tag_digest(repository, tag).await;
             }
-            return self.resolve(repository, tag).await;
+            return self.resolve_tag_within_limits(repository, tag).await;
         };
         let same = || {
             TagLookup::Entry(Entry {
@@ -183,70 +192,93 @@ impl Pass<'_> {
                 description: None,
             })
         };
-        if !watched || !self.may_watch() {
+        if !watched || !self.can_send_request() {
             return Ok(same());
         }
-        let answer = match self.manifest(repository, Method::HEAD, &tag.tag).await {
+        let answer = match self
+            .request_manifest(repository, Method::HEAD, &tag.tag)
+            .await
+        {
             Ok(answer) => answer,
-            Err(failure) => return unless_unauthorized(failure).map(|_| same()),
+            Err(failure) => return propagate_auth_failure(failure).map(|_| same()),
         };
-        match (answer.status(), digest_of(&answer)) {
+        match (answer.status(), content_digest_header(&answer)) {
             (200, Some(digest)) if version.digest.as_deref() == Some(digest) => Ok(same()),
             // The tag has moved, or the registry doesn't support HEAD or sends no digest.
-            (200 | 405, _) => self.resolve(repository, tag).await,
+            (200 | 405, _) => self.resolve_tag_within_limits(repository, tag).await,
             (404, _) => Ok(TagLookup::Gone),
             _ => {
                 // Keep the known data, because nothing shows that it has changed.
-                unless_unauthorized(self.refusal(repository, answer).await).map(|_| same())
+                propagate_auth_failure(self.handle_error_response(repository, answer).await)
+                    .map(|_| same())
             }
         }
     }
 
     /// Fetches only a tag's digest, which doesn't count as a pull.
-    async fn named(&self, repository: &Repository<'_>, tag: &Tag) -> Result<TagLookup, Failure> {
-        if !self.may_inspect() {
+    async fn fetch_tag_digest(
+        &self,
+        repository: &Repository<'_>,
+        tag: &Tag,
+    ) -> Result<TagLookup, Failure> {
+        if !self.try_reserve_fetch() {
             return Ok(TagLookup::Pending(None));
         }
-        let answer = match self.manifest(repository, Method::HEAD, &tag.tag).await {
+        let answer = match self
+            .request_manifest(repository, Method::HEAD, &tag.tag)
+            .await
+        {
             Ok(answer) => answer,
-            Err(failure) => return postponed(failure),
+            Err(failure) => return postpone_tag_lookup(failure),
         };
-        match (answer.status(), digest_of(&answer)) {
+        match (answer.status(), content_digest_header(&answer)) {
             (200, Some(digest)) => {
-                let mut entry = bare(tag.clone());
+                let mut entry = version_only_entry(tag.clone());
                 entry.version.digest = Some(digest.to_owned());
                 Ok(TagLookup::Entry(entry))
             }
-            (200 | 405, _) => self.resolve(repository, tag).await,
+            (200 | 405, _) => self.resolve_tag_within_limits(repository, tag).await,
             (404, _) => Ok(TagLookup::Gone),
-            _ => postponed(self.refusal(repository, answer).await),
+            _ => postpone_tag_lookup(self.handle_error_response(repository, answer).await),
         }
     }
 
     /// Fetches a tag's manifest and Chart.yaml, if the limits allow it.
-    async fn resolve(&self, repository: &Repository<'_>, tag: &Tag) -> Result<TagLookup, Failure> {
-        if !self.may_inspect() {
+    async fn resolve_tag_within_limits(
+        &self,
+        repository: &Repository<'_>,
+        tag: &Tag,
+    ) -> Result<TagLookup, Failure> {
+        if !self.try_reserve_fetch() {
             return Ok(TagLookup::Pending(None));
         }
-        self.resolved(repository, tag).await.or_else(postponed)
+        self.fetch_tag_details(repository, tag)
+            .await
+            .or_else(postpone_tag_lookup)
     }
 
-    async fn resolved(&self, repository: &Repository<'_>, tag: &Tag) -> Result<TagLookup, Failure> {
-        let answer = self.manifest(repository, Method::GET, &tag.tag).await?;
+    async fn fetch_tag_details(
+        &self,
+        repository: &Repository<'_>,
+        tag: &Tag,
+    ) -> Result<TagLookup, Failure> {
+        let answer = self
+            .request_manifest(repository, Method::GET, &tag.tag)
+            .await?;
         match answer.status() {
             200 => {}
             404 => return Ok(TagLookup::Gone),
-            _ => return Err(self.refusal(repository, answer).await),
+            _ => return Err(self.handle_error_response(repository, answer).await),
         }
         let most = self.limits.manifest_bytes;
         let (digest, content) = read_manifest(repository, answer, most).await?;
-        let mut entry = bare(tag.clone());
+        let mut entry = version_only_entry(tag.clone());
         entry.version.digest = Some(format!("sha256:{digest}"));
         match content {
             None => entry.version.unavailable = Some(Unavailable::UnsupportedMediaType),
             Some(manifest) => {
                 entry.version.created.clone_from(&manifest.created);
-                let metadata = self.metadata(repository, &manifest).await?;
+                let metadata = self.fetch_chart_metadata(repository, &manifest).await?;
                 let own = metadata.version.as_deref();
                 if own.is_some_and(|own| !tags::is_of(own, &tag.tag)) {
                     return Ok(TagLookup::Alias);
@@ -259,7 +291,7 @@ impl Pass<'_> {
     }
 
     /// Fetches Chart.yaml. Returns empty metadata if it is too large or malformed.
-    async fn metadata(
+    async fn fetch_chart_metadata(
         &self,
         repository: &Repository<'_>,
         manifest: &Manifest,
@@ -272,31 +304,31 @@ impl Pass<'_> {
         Ok(serde_json::from_slice(&body).unwrap_or_default())
     }
 
-    async fn manifest(
+    async fn request_manifest(
         &self,
         repository: &Repository<'_>,
         method: Method,
         reference: &str,
     ) -> Result<Answer, Failure> {
-        let answer = repository.manifest(method, reference).await?;
+        let answer = repository.request_manifest(method, reference).await?;
         if answer.header("ratelimit-limit").is_some() {
-            self.note_limit();
+            self.record_pull_limit();
         }
         Ok(answer)
     }
 
-    async fn refusal(&self, repository: &Repository<'_>, answer: Answer) -> Failure {
+    async fn handle_error_response(&self, repository: &Repository<'_>, answer: Answer) -> Failure {
         let is_too_much = answer.status() == 429;
         let failure = repository.failure(answer).await;
         if is_too_much {
-            self.stop(failure.retry_after());
+            self.stop_after_rate_limit(failure.retry_after());
         }
         failure
     }
 }
 
 impl Found {
-    fn take(&mut self, tag: Tag, seen: TagLookup, known: &Known) {
+    fn add_tag_lookup(&mut self, tag: Tag, seen: TagLookup, known: &Known) {
         match seen {
             TagLookup::Gone | TagLookup::Alias => {}
             TagLookup::Entry(mut entry) => {
@@ -307,7 +339,7 @@ impl Found {
                 self.entries.push(entry);
             }
             TagLookup::Pending(cause) => {
-                let mut entry = pending(tag);
+                let mut entry = pending_entry(tag);
                 entry.description.clone_from(&known.description);
                 self.entries.push(entry);
                 self.pending += 1;
@@ -317,13 +349,13 @@ impl Found {
     }
 }
 
-fn pending(tag: Tag) -> Entry {
-    let mut entry = bare(tag);
+fn pending_entry(tag: Tag) -> Entry {
+    let mut entry = version_only_entry(tag);
     entry.version.unavailable = Some(Unavailable::ResolvePending);
     entry
 }
 
-fn bare(tag: Tag) -> Entry {
+fn version_only_entry(tag: Tag) -> Entry {
     Entry {
         version: ChartVersion {
             version: tag.version.text,
@@ -335,18 +367,18 @@ fn bare(tag: Tag) -> Entry {
 
 /// Classifies the failure of one tag. An authentication error is returned as `Err` and fails the read. Any other
 /// failure is returned as `Ok` and affects only that tag.
-fn unless_unauthorized(failure: Failure) -> Result<Failure, Failure> {
+fn propagate_auth_failure(failure: Failure) -> Result<Failure, Failure> {
     match failure.fault() {
         Some(Fault::AuthenticationFailed) => Err(failure),
         _ => Ok(failure),
     }
 }
 
-fn postponed(failure: Failure) -> Result<TagLookup, Failure> {
-    unless_unauthorized(failure).map(|failure| TagLookup::Pending(Some(failure)))
+fn postpone_tag_lookup(failure: Failure) -> Result<TagLookup, Failure> {
+    propagate_auth_failure(failure).map(|failure| TagLookup::Pending(Some(failure)))
 }
 
-fn named(mut failure: Failure, chart: &str) -> Failure {
+fn prefix_chart_name(mut failure: Failure, chart: &str) -> Failure {
     let (Failure::Terminal { message, .. }
     | Failure::Transient { message, .. }
     | Failure::Mismatch(message)) = &mut failure;
@@ -354,7 +386,7 @@ fn named(mut failure: Failure, chart: &str) -> Failure {
     failure
 }
 
-fn digest_of(answer: &Answer) -> Option<&str> {
+fn content_digest_header(answer: &Answer) -> Option<&str> {
     answer.header("docker-content-digest")
 }
 
@@ -364,7 +396,7 @@ async fn read_manifest(
     answer: Answer,
     most: usize,
 ) -> Result<(Digest, Option<Manifest>), Failure> {
-    let declared = digest_of(&answer).and_then(sha256);
+    let declared = content_digest_header(&answer).and_then(sha256);
     let shown = answer.shown();
     let body = answer.whole(most).await?;
     let digest = Digest::of_bytes(&body);
@@ -373,11 +405,14 @@ async fn read_manifest(
             format!("{shown}: the manifest's digest is not the one that the registry reports");
         return Err(Failure::Mismatch(message));
     }
-    Ok((digest, chart_in(repository, &body, most).await?))
+    Ok((
+        digest,
+        resolve_chart_manifest(repository, &body, most).await?,
+    ))
 }
 
 /// Parses `body` as a chart manifest. If it is an image index, fetches the first chart manifest that it lists.
-pub async fn chart_in(
+pub async fn resolve_chart_manifest(
     repository: &Repository<'_>,
     body: &[u8],
     most: usize,
@@ -389,7 +424,7 @@ pub async fn chart_in(
         let Some(named) = sha256(&digest) else {
             continue;
         };
-        let answer = repository.manifest(Method::GET, &digest).await?;
+        let answer = repository.request_manifest(Method::GET, &digest).await?;
         match answer.status() {
             200 => {}
             404 => continue,

@@ -20,16 +20,16 @@ const TRANSIENT_CODES: [&str; 3] = ["TOOMANYREQUESTS", "UNAVAILABLE", "UNKNOWN"]
 
 /// Secrets to redact from messages, in case a server echoes them.
 #[derive(Clone, Default)]
-pub struct Secrets(Vec<String>);
+pub struct SecretRedactor(Vec<String>);
 
-impl Secrets {
+impl SecretRedactor {
     pub fn add(&mut self, secret: &str) {
         if secret.len() >= SHORTEST_SECRET {
             self.0.push(secret.to_owned());
         }
     }
 
-    fn hide(&self, text: &str) -> String {
+    fn redact(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for secret in &self.0 {
             text = text.replace(secret.as_str(), "(hidden)");
@@ -39,12 +39,12 @@ impl Secrets {
 }
 
 #[derive(Deserialize)]
-struct Body {
-    errors: Vec<One>,
+struct RegistryErrorBody {
+    errors: Vec<RegistryErrorEntry>,
 }
 
 #[derive(Deserialize)]
-struct One {
+struct RegistryErrorEntry {
     #[serde(default)]
     code: String,
     #[serde(default)]
@@ -52,14 +52,14 @@ struct One {
 }
 
 /// The registry error in the body of a failed response, if there is one.
-fn parse_error(body: &[u8]) -> Option<One> {
-    let body: Body = serde_json::from_slice(body).ok()?;
+fn parse_error(body: &[u8]) -> Option<RegistryErrorEntry> {
+    let body: RegistryErrorBody = serde_json::from_slice(body).ok()?;
     body.errors.into_iter().next()
 }
 
 /// Converts an error response into a failure. The message has the URL, the status, and the registry's error code and
 /// text.
-pub async fn failure(answer: Answer, now: Timestamp, secrets: &Secrets) -> Failure {
+pub async fn failure(answer: Answer, now: Timestamp, secrets: &SecretRedactor) -> Failure {
     let base = answer.failure().unwrap_or_else(|| {
         let message = format!(
             "{} answered {}, which is unexpected",
@@ -70,14 +70,14 @@ pub async fn failure(answer: Answer, now: Timestamp, secrets: &Secrets) -> Failu
     });
     let wait = http::retry_after(answer.headers(), now);
     let body = answer.whole(MOST).await.unwrap_or_default();
-    detailed(base, wait, &body, secrets)
+    add_registry_details(base, wait, &body, secrets)
 }
 
-fn detailed(
+fn add_registry_details(
     base: Failure,
     wait: Option<std::time::Duration>,
     body: &[u8],
-    secrets: &Secrets,
+    secrets: &SecretRedactor,
 ) -> Failure {
     let Some(one) = parse_error(body) else {
         return base;
@@ -86,7 +86,7 @@ fn detailed(
         "" => one.code.clone(),
         detail => format!("{}: {detail}", one.code),
     };
-    let message = format!("{base}: {}", one_line(&secrets.hide(&message)));
+    let message = format!("{base}: {}", one_line(&secrets.redact(&message)));
     match base {
         Failure::Terminal { fault, .. } if !TRANSIENT_CODES.contains(&one.code.as_str()) => {
             Failure::Terminal { fault, message }
@@ -132,7 +132,12 @@ mod tests {
             let base = Failure::of_status(status, None, format!("answered {status}")).unwrap();
             let body = json!({"errors": [{"code": code, "message": "why", "detail": {"a": 1}}]});
             let wait = Some(Duration::from_secs(7));
-            let found = detailed(base, wait, body.to_string().as_bytes(), &Secrets::default());
+            let found = add_registry_details(
+                base,
+                wait,
+                body.to_string().as_bytes(),
+                &SecretRedactor::default(),
+            );
             assert_eq!(found.fault(), fault, "{status} {code}");
             assert_eq!(found.to_string(), format!("answered {status}: {code}: why"));
             assert_eq!(found.retry_after().is_some(), fault.is_none());
@@ -143,14 +148,19 @@ mod tests {
     fn unparseable_registry_error_keeps_the_original_error() {
         for body in ["", "<html>", "{}", r#"{"errors":[]}"#, r#"{"errors":"x"}"#] {
             let base = Failure::of_status(404, None, "answered 404".to_owned()).unwrap();
-            let found = detailed(base.clone(), None, body.as_bytes(), &Secrets::default());
+            let found = add_registry_details(
+                base.clone(),
+                None,
+                body.as_bytes(),
+                &SecretRedactor::default(),
+            );
             assert_eq!(found, base, "{body}");
         }
     }
 
     #[test]
     fn registry_error_text_is_shortened_and_redacted() {
-        let mut secrets = Secrets::default();
+        let mut secrets = SecretRedactor::default();
         secrets.add("hunter22");
         secrets.add("ok");
         let detail = format!(
@@ -159,7 +169,8 @@ mod tests {
         );
         let body = json!({"errors": [{"code": "DENIED", "message": detail}]});
         let base = Failure::of_status(403, None, "x".to_owned()).unwrap();
-        let text = detailed(base, None, body.to_string().as_bytes(), &secrets).to_string();
+        let text =
+            add_registry_details(base, None, body.to_string().as_bytes(), &secrets).to_string();
         assert!(
             text.starts_with("x: DENIED: no   (hidden) is not ok é"),
             "{text}"

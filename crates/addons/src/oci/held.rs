@@ -22,7 +22,7 @@ fn origin(url: &Url) -> String {
 }
 
 /// Blocks requests to a registry until the delay has passed.
-pub(super) fn hold(registry: &Url, retry_after: Option<Duration>) {
+pub(super) fn block_registry(registry: &Url, retry_after: Option<Duration>) {
     let until = clock::monotonic() + retry_after.unwrap_or(PAUSE).min(LONGEST);
     let mut held = HELD.lock();
     held.insert(origin(registry), until);
@@ -33,7 +33,7 @@ pub(super) fn hold(registry: &Url, retry_after: Option<Duration>) {
 /// # Errors
 ///
 /// Transient while they are blocked. The failure has the remaining delay.
-pub(crate) fn check(registry: &Url) -> Result<(), Failure> {
+pub(crate) fn check_not_blocked(registry: &Url) -> Result<(), Failure> {
     let now = clock::monotonic();
     let mut held = HELD.lock();
     held.retain(|_, until| *until > now);

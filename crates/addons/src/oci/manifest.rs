@@ -48,7 +48,7 @@ pub struct Manifest {
 }
 
 #[derive(Deserialize)]
-struct Raw {
+struct RawOciManifest {
     config: Descriptor,
     layers: Vec<Descriptor>,
     #[serde(default)]
@@ -58,7 +58,7 @@ struct Raw {
 /// Parses a chart manifest. Returns `None` for an index, another artifact type, or malformed input.
 #[must_use]
 pub fn read(body: &[u8]) -> Option<Manifest> {
-    let raw: Raw = serde_json::from_slice(body).ok()?;
+    let raw: RawOciManifest = serde_json::from_slice(body).ok()?;
     if raw.config.media_type != CONFIG {
         return None;
     }
@@ -87,10 +87,10 @@ const MAX_INDEX_ENTRIES: usize = 8;
 #[must_use]
 pub fn index(body: &[u8]) -> Vec<String> {
     #[derive(Deserialize)]
-    struct Index {
+    struct OciImageIndex {
         manifests: Vec<Descriptor>,
     }
-    let index: Option<Index> = serde_json::from_slice(body).ok();
+    let index: Option<OciImageIndex> = serde_json::from_slice(body).ok();
     let manifests = index.into_iter().flat_map(|index| index.manifests);
     let digests = manifests.map(|manifest| manifest.digest);
     digests.take(MAX_INDEX_ENTRIES).collect()

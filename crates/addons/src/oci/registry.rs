@@ -12,7 +12,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_status::Digest;
 
 use super::challenge::{self, Bearer, Challenge};
-use super::errors::{self, Secrets};
+use super::errors::{self, SecretRedactor};
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Answer, Ask, Http};
 use crate::source::{Credentials, Hidden};
@@ -33,19 +33,19 @@ pub struct Registry<'a> {
     root: Url,
     credentials: Option<&'a Credentials>,
     challenge: Option<Challenge>,
-    secrets: parking_lot::Mutex<Secrets>,
+    secrets: parking_lot::Mutex<SecretRedactor>,
     permits: Semaphore,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Identity {
+enum RegistryIdentity {
     Given,
     Anonymous,
 }
 
 /// The authentication state of one repository.
-struct Access {
-    identity: Identity,
+struct RepositoryAuthState {
+    identity: RegistryIdentity,
     challenge: Option<Challenge>,
     /// The Authorization header to send. The outer `None` means that it has not been computed yet.
     authorization: Option<Option<HeaderValue>>,
@@ -62,11 +62,11 @@ struct Access {
 pub struct Repository<'a> {
     registry: &'a Registry<'a>,
     name: String,
-    access: Mutex<Access>,
+    access: Mutex<RepositoryAuthState>,
 }
 
 #[derive(Deserialize)]
-struct Token {
+struct RegistryTokenResponse {
     token: Option<String>,
     access_token: Option<String>,
     expires_in: Option<u64>,
@@ -93,7 +93,7 @@ impl<'a> Registry<'a> {
             root,
             credentials,
             challenge: None,
-            secrets: parking_lot::Mutex::new(secrets_of(credentials)),
+            secrets: parking_lot::Mutex::new(secrets_to_redact(credentials)),
             permits: Semaphore::new(AT_ONCE),
         };
         let ask = Ask::get(registry.root.clone());
@@ -127,7 +127,7 @@ impl<'a> Registry<'a> {
         errors::failure(answer, clock::now(), &secrets).await
     }
 
-    fn secrets(&self) -> MutexGuard<'_, Secrets> {
+    fn secrets(&self) -> MutexGuard<'_, SecretRedactor> {
         self.secrets.lock()
     }
 
@@ -135,13 +135,13 @@ impl<'a> Registry<'a> {
     #[must_use]
     pub fn repository(&'a self, name: &str) -> Repository<'a> {
         let identity = match self.credentials {
-            Some(_) => Identity::Given,
-            None => Identity::Anonymous,
+            Some(_) => RegistryIdentity::Given,
+            None => RegistryIdentity::Anonymous,
         };
         Repository {
             registry: self,
             name: name.to_owned(),
-            access: Mutex::new(Access {
+            access: Mutex::new(RepositoryAuthState {
                 identity,
                 challenge: self.challenge.clone(),
                 authorization: None,
@@ -155,8 +155,8 @@ impl<'a> Registry<'a> {
 }
 
 /// Collects the secrets to redact from messages, in case a server echoes them.
-fn secrets_of(credentials: Option<&Credentials>) -> Secrets {
-    let mut secrets = Secrets::default();
+fn secrets_to_redact(credentials: Option<&Credentials>) -> SecretRedactor {
+    let mut secrets = SecretRedactor::default();
     match credentials {
         Some(Credentials::Basic { password, .. }) => secrets.add(password.reveal()),
         Some(Credentials::Token(token)) => secrets.add(token.reveal()),
@@ -170,21 +170,21 @@ fn secrets_of(credentials: Option<&Credentials>) -> Secrets {
     secrets
 }
 
-enum Denied {
+enum TokenExchangeError {
     /// The token endpoint denied access.
     Refused(String),
     Failed(Failure),
 }
 
-impl From<Failure> for Denied {
+impl From<Failure> for TokenExchangeError {
     fn from(failure: Failure) -> Self {
         Self::Failed(failure)
     }
 }
 
-struct Ticket {
+struct RequestAuth {
     authorization: Option<HeaderValue>,
-    identity: Identity,
+    identity: RegistryIdentity,
     round: u32,
 }
 
@@ -220,19 +220,19 @@ impl Repository<'_> {
         let _permit = self.registry.permits.acquire().await;
         let mut renewed = None;
         for _ in 0..SENDS {
-            let ticket = self.ticket().await?;
+            let ticket = self.current_auth().await?;
             ask.authorization = ticket.authorization.clone();
             let mut answer = self.registry.http.send(&ask).await?;
-            if ticket.identity == Identity::Anonymous {
+            if ticket.identity == RegistryIdentity::Anonymous {
                 answer = answer.to_stranger();
             }
-            if self.settled(&answer, &ticket).await {
+            if self.accept_response(&answer, &ticket).await {
                 return Ok(answer);
             }
             // Renew the token at most once per identity, and only after a 401.
             let renew = answer.status() == 401 && renewed != Some(ticket.identity);
             renewed = Some(ticket.identity);
-            self.refused(answer, &ticket, renew).await?;
+            self.handle_auth_rejection(answer, &ticket, renew).await?;
         }
         let message = format!(
             "{} rejects every token that it issues",
@@ -270,7 +270,7 @@ impl Repository<'_> {
         Ok(body)
     }
 
-    pub(crate) async fn manifest(
+    pub(crate) async fn request_manifest(
         &self,
         method: Method,
         reference: &str,
@@ -280,11 +280,11 @@ impl Repository<'_> {
     }
 
     /// Whether the response is final. Returns false if access was denied.
-    async fn settled(&self, answer: &Answer, ticket: &Ticket) -> bool {
+    async fn accept_response(&self, answer: &Answer, ticket: &RequestAuth) -> bool {
         // A redirect target got no credentials, so its 401 or 403 doesn't mean that they are wrong.
         let ours = http::same_origin(answer.url(), &self.registry.root);
         let refused = ours && matches!(answer.status(), 401 | 403);
-        if ticket.identity == Identity::Given {
+        if ticket.identity == RegistryIdentity::Given {
             return !refused;
         }
         let mut access = self.access.lock().await;
@@ -299,7 +299,7 @@ impl Repository<'_> {
         !refused && !hidden
     }
 
-    async fn ticket(&self) -> Result<Ticket, Failure> {
+    async fn current_auth(&self) -> Result<RequestAuth, Failure> {
         let mut access = self.access.lock().await;
         let expired = access
             .until
@@ -307,7 +307,7 @@ impl Repository<'_> {
         if access.authorization.is_none() || expired {
             self.authorize(&mut access).await?;
         }
-        Ok(Ticket {
+        Ok(RequestAuth {
             authorization: access.authorization.clone().flatten(),
             identity: access.identity,
             round: access.round,
@@ -315,7 +315,12 @@ impl Repository<'_> {
     }
 
     /// Handles a rejected request: renews the token, or else falls back to anonymous access, or else fails.
-    async fn refused(&self, answer: Answer, ticket: &Ticket, renew: bool) -> Result<(), Failure> {
+    async fn handle_auth_rejection(
+        &self,
+        answer: Answer,
+        ticket: &RequestAuth,
+        renew: bool,
+    ) -> Result<(), Failure> {
         let fresh = self.registry.challenge_of(&answer);
         let mut access = self.access.lock().await;
         if access.round != ticket.round {
@@ -325,7 +330,7 @@ impl Repository<'_> {
             access.challenge = fresh;
         }
         let exchanges = matches!(access.challenge, Some(Challenge::Bearer(_)));
-        if renew && exchanges && !self.is_sent_as_is(&access) {
+        if renew && exchanges && !self.uses_static_token(&access) {
             return self.authorize(&mut access).await;
         }
         let failure = self.failure(answer).await;
@@ -337,48 +342,52 @@ impl Repository<'_> {
     }
 
     /// Switches to anonymous access, or fails if access is already anonymous.
-    fn fall_back_to_anonymous(&self, access: &mut Access, why: String) -> Result<(), Failure> {
+    fn fall_back_to_anonymous(
+        &self,
+        access: &mut RepositoryAuthState,
+        why: String,
+    ) -> Result<(), Failure> {
         let message = match (access.identity, &access.refused) {
-            (Identity::Given, _) => {
-                access.identity = Identity::Anonymous;
+            (RegistryIdentity::Given, _) => {
+                access.identity = RegistryIdentity::Anonymous;
                 access.refused = Some(why);
                 return Ok(());
             }
-            (Identity::Anonymous, Some(before)) => {
+            (RegistryIdentity::Anonymous, Some(before)) => {
                 format!(
                     "the registry rejected the credentials ({before}), and the request also failed without them \
                      ({why})"
                 )
             }
-            (Identity::Anonymous, None) => why,
+            (RegistryIdentity::Anonymous, None) => why,
         };
         Err(Failure::terminal(Fault::AuthenticationFailed, message))
     }
 
     /// Whether the credentials are a token from the user's Secret. Such a token can't be exchanged at a token endpoint.
-    fn is_sent_as_is(&self, access: &Access) -> bool {
-        access.identity == Identity::Given
+    fn uses_static_token(&self, access: &RepositoryAuthState) -> bool {
+        access.identity == RegistryIdentity::Given
             && matches!(self.registry.credentials, Some(Credentials::Token(_)))
     }
 
     /// Recomputes the Authorization header, and fetches a new token if needed.
-    async fn authorize(&self, access: &mut Access) -> Result<(), Failure> {
+    async fn authorize(&self, access: &mut RepositoryAuthState) -> Result<(), Failure> {
         loop {
             access.round += 1;
             access.until = None;
             let given = self
                 .registry
                 .credentials
-                .filter(|_| access.identity == Identity::Given);
+                .filter(|_| access.identity == RegistryIdentity::Given);
             let header = match (&access.challenge, given) {
-                (Some(Challenge::Bearer(bearer)), given) if !self.is_sent_as_is(access) => {
-                    match self.exchange(bearer, given).await {
+                (Some(Challenge::Bearer(bearer)), given) if !self.uses_static_token(access) => {
+                    match self.fetch_token(bearer, given).await {
                         Ok((header, life)) => {
                             access.until = Some(clock::monotonic() + life);
                             Some(header)
                         }
-                        Err(Denied::Failed(failure)) => return Err(failure),
-                        Err(Denied::Refused(why)) => {
+                        Err(TokenExchangeError::Failed(failure)) => return Err(failure),
+                        Err(TokenExchangeError::Refused(why)) => {
                             self.fall_back_to_anonymous(access, why)?;
                             continue;
                         }
@@ -393,11 +402,11 @@ impl Repository<'_> {
     }
 
     /// Fetches a token. Returns its Authorization header and its lifetime.
-    async fn exchange(
+    async fn fetch_token(
         &self,
         bearer: &Bearer,
         given: Option<&Credentials>,
-    ) -> Result<(HeaderValue, Duration), Denied> {
+    ) -> Result<(HeaderValue, Duration), TokenExchangeError> {
         let mut url = challenge::realm(&bearer.realm, &self.registry.root).map_err(|why| {
             let message = format!(
                 "{} requires a token from an endpoint that the hub does not contact, because its URL {why}",
@@ -417,8 +426,8 @@ impl Repository<'_> {
             let status = answer.status();
             let failure = self.failure(answer).await;
             return Err(match (status, failure.fault()) {
-                (400 | 401 | 403, Some(_)) => Denied::Refused(failure.to_string()),
-                _ => Denied::Failed(failure),
+                (400 | 401 | 403, Some(_)) => TokenExchangeError::Refused(failure.to_string()),
+                _ => TokenExchangeError::Failed(failure),
             });
         }
         let shown = answer.shown();
@@ -432,7 +441,7 @@ impl Repository<'_> {
 }
 
 fn read_token(body: &[u8]) -> Option<(Hidden, Duration)> {
-    let token: Token = serde_json::from_slice(body).ok()?;
+    let token: RegistryTokenResponse = serde_json::from_slice(body).ok()?;
     let life = token.expires_in.unwrap_or(TOKEN_LIFE).max(TOKEN_LIFE);
     let text = [token.token, token.access_token]
         .into_iter()

@@ -99,7 +99,7 @@ pub fn next_page<'a>(
     page: &Url,
     headers: impl Iterator<Item = &'a str>,
 ) -> Result<Option<Url>, String> {
-    let Some(target) = headers.filter_map(next_target).next() else {
+    let Some(target) = headers.filter_map(next_page_link).next() else {
         return Ok(None);
     };
     let next = page.join(target).map_err(|_| "is not valid".to_owned())?;
@@ -116,7 +116,7 @@ pub fn next_page<'a>(
     Ok(Some(next))
 }
 
-fn next_target(header: &str) -> Option<&str> {
+fn next_page_link(header: &str) -> Option<&str> {
     let mut rest = header;
     loop {
         let (_, after) = rest.split_once('<')?;

@@ -72,7 +72,7 @@ pub fn apply_timeout(
         return Some(ends);
     }
     let list = status.conditions.get_or_insert_default();
-    time_out(list, previous, generation, terms.timeout?, now);
+    set_timeout_conditions(list, previous, generation, terms.timeout?, now);
     None
 }
 
@@ -91,7 +91,7 @@ pub fn again(
     (status, ends)
 }
 
-fn time_out(
+fn set_timeout_conditions(
     list: &mut Vec<Condition>,
     previous: &[Condition],
     generation: i64,

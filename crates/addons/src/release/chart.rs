@@ -24,7 +24,7 @@ const LARGEST: u64 = 100 << 20;
 const DEEPEST: usize = 8;
 
 #[derive(Default)]
-pub(super) struct Chart {
+pub(super) struct PreparedChart {
     /// The archive for runs that check the values; none if there is nothing to check.
     pub checked: Option<Vec<u8>>,
     /// What is not checked, for the status.
@@ -35,7 +35,7 @@ pub(super) struct Chart {
 }
 
 #[derive(Default)]
-struct Scan {
+struct ArchiveScan {
     bytes: u64,
     has_schema: bool,
     mentions_lookup: bool,
@@ -43,7 +43,7 @@ struct Scan {
     ignored: BTreeSet<String>,
 }
 
-impl Chart {
+impl PreparedChart {
     pub async fn prepare(archive: &[u8], options: &Options) -> Result<Self, RenderError> {
         let (archive, policy) = (archive.to_vec(), options.values_schema.unwrap_or_default());
         let chart = clock::spawn_blocking("read a chart", move || Self::of(&archive, policy)).await;
@@ -51,8 +51,8 @@ impl Chart {
     }
 
     fn of(archive: &[u8], policy: SchemaPolicy) -> Self {
-        let mut scan = Scan::default();
-        let copy = scan.copy(archive, 0);
+        let mut scan = ArchiveScan::default();
+        let copy = scan.rewrite_archive(archive, 0);
         let mentions_lookup = scan.mentions_lookup || copy.is_err();
         let (checked, unchecked) = match copy {
             _ if policy == SchemaPolicy::Skip => (None, None),
@@ -77,8 +77,8 @@ impl Chart {
     }
 }
 
-impl Scan {
-    fn copy(&mut self, archive: &[u8], depth: usize) -> io::Result<Vec<u8>> {
+impl ArchiveScan {
+    fn rewrite_archive(&mut self, archive: &[u8], depth: usize) -> io::Result<Vec<u8>> {
         let mut copy = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
         let mut original = tar::Archive::new(GzDecoder::new(archive).take(2 * LARGEST));
         for entry in original.entries()? {
@@ -101,7 +101,7 @@ impl Scan {
             }
             let mut content = Vec::new();
             entry.read_to_end(&mut content)?;
-            let content = self.file(&path, content, depth)?;
+            let content = self.process_file(&path, content, depth)?;
             let mut header = tar::Header::new_gnu();
             header.set_size(content.len() as u64);
             header.set_mode(0o644);
@@ -110,11 +110,11 @@ impl Scan {
         copy.into_inner()?.finish()
     }
 
-    fn file(&mut self, path: &str, content: Vec<u8>, depth: usize) -> io::Result<Vec<u8>> {
+    fn process_file(&mut self, path: &str, content: Vec<u8>, depth: usize) -> io::Result<Vec<u8>> {
         let words = Vec::from_iter(path.split('/'));
         match words.as_slice() {
             [.., "charts", name] if name.rsplit('.').next() == Some("tgz") => {
-                self.copy(&content, depth + 1)
+                self.rewrite_archive(&content, depth + 1)
             }
             [.., "values.schema.json"] => {
                 self.has_schema = true;
@@ -124,7 +124,7 @@ impl Scan {
                     return Ok(b"{}".to_vec());
                 };
                 self.ignored.extend(
-                    schema::confine(&mut schema)
+                    schema::remove_external_refs(&mut schema)
                         .iter()
                         .map(|it| format!("the reference {it}")),
                 );

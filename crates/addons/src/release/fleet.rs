@@ -15,32 +15,32 @@ use crate::placed::{Outcome, Why};
 
 /// What the clusters need of an Addon.
 #[derive(Debug, Default)]
-pub struct Fleet {
+pub struct FleetVariants {
     pub(super) rules: Vec<Rule>,
-    pub(super) groups: Vec<Group>,
+    pub(super) groups: Vec<VariantGroup>,
 }
 
 /// The clusters of one variant.
 #[derive(Debug, Default)]
-pub(super) struct Group {
+pub(super) struct VariantGroup {
     pub rules: Vec<String>,
     /// The values of those rules, with placeholders.
     pub values: Vec<Value>,
     pub variables: Vec<Variable>,
     /// Up to three clusters with different values. A chart may cut long ones, so the longest comes first.
-    pub samples: Vec<Sample>,
+    pub samples: Vec<SampleCluster>,
     clusters: usize,
     /// Why the first cluster is no sample.
     lack: Option<String>,
 }
 
 #[derive(Debug)]
-pub(super) struct Sample {
+pub(super) struct SampleCluster {
     pub cluster: String,
     pub filling: Filling,
 }
 
-impl Fleet {
+impl FleetVariants {
     /// # Errors
     /// A rule is not valid, or there are too many variants.
     pub fn of(rules: &[ValuesRule], clusters: &[Cluster<'_>]) -> Result<Self, Why> {
@@ -84,18 +84,18 @@ impl Fleet {
             let values = Vec::from_iter(rules.iter().filter_map(|it| values.get(it)).cloned());
             fleet
                 .groups
-                .push(Group::of(rules, values, &variables, clusters));
+                .push(VariantGroup::of(rules, values, &variables, clusters));
         }
         Ok(fleet)
     }
 
-    pub(super) fn group(&self, rules: &[String]) -> Option<&Group> {
+    pub(super) fn group(&self, rules: &[String]) -> Option<&VariantGroup> {
         self.groups.iter().find(|it| it.rules == rules)
     }
 
     /// The rendered variant of an earlier table that the clusters with these rules had, if the rules leave no doubt. A
     /// rule is the same if it has the same name, or else the same selector.
-    pub(super) fn predecessor<'t>(
+    pub(super) fn previous_variant<'t>(
         &self,
         table: &'t Table,
         rules: &[String],
@@ -115,8 +115,8 @@ impl Fleet {
 
     /// A digest of what a render would try that the last one lacks; none if it lacks nothing.
     #[must_use]
-    pub fn missing(&self, last: &Details) -> Option<Digest> {
-        let is_missing = |group: &&Group| {
+    pub fn missing_variants_digest(&self, last: &Details) -> Option<Digest> {
+        let is_missing = |group: &&VariantGroup| {
             let found = last
                 .variants
                 .iter()
@@ -136,7 +136,7 @@ impl Fleet {
     }
 
     /// Updates the number of clusters of each variant.
-    pub fn count(&self, details: &mut Details) {
+    pub fn update_cluster_counts(&self, details: &mut Details) {
         for variant in details.variants.iter_mut().flatten() {
             let clusters = self.group(&variant.rules).map_or(0, |it| it.clusters);
             variant.clusters = i32::try_from(clusters).unwrap_or(i32::MAX);
@@ -144,7 +144,7 @@ impl Fleet {
     }
 
     /// The outcome while no variant can be rendered.
-    pub(super) fn waiting(&self) -> Outcome {
+    pub(super) fn waiting_outcome(&self) -> Outcome {
         let lack = self
             .groups
             .iter()
@@ -162,7 +162,7 @@ impl Fleet {
     }
 }
 
-impl Group {
+impl VariantGroup {
     fn of(
         rules: Vec<String>,
         values: Vec<Value>,
@@ -170,7 +170,7 @@ impl Group {
         mut clusters: Vec<Cluster<'_>>,
     ) -> Self {
         // A later rule may replace a variable, precisely because its clusters have no value for it.
-        let merged = values.iter().fold(json!({}), merge).to_string();
+        let merged = values.iter().fold(json!({}), merge_helm_values).to_string();
         let variables = Vec::from_iter(
             all.iter()
                 .filter(|it| merged.contains(&placeholder(it)))
@@ -203,7 +203,7 @@ impl Group {
             match Filling::of(&self.variables, *cluster) {
                 Ok(filling) if self.samples.iter().any(|it| it.filling == filling) => return,
                 Ok(filling) => {
-                    return self.samples.push(Sample {
+                    return self.samples.push(SampleCluster {
                         cluster: cluster.name.to_owned(),
                         filling,
                     });
@@ -221,7 +221,7 @@ impl Group {
         self.variables.is_empty() || !self.samples.is_empty()
     }
 
-    pub fn unrendered(&self) -> Variant {
+    pub fn unrendered_variant(&self) -> Variant {
         Variant {
             rules: self.rules.clone(),
             variables: self.variables.clone(),
@@ -233,11 +233,11 @@ impl Group {
 }
 
 /// Merges values as Helm merges its files: maps by key, and anything else as a whole.
-fn merge(below: Value, above: &Value) -> Value {
+fn merge_helm_values(below: Value, above: &Value) -> Value {
     match (below, above) {
         (Value::Object(mut below), Value::Object(above)) => {
             for (key, value) in above {
-                let merged = merge(below.remove(key).unwrap_or_default(), value);
+                let merged = merge_helm_values(below.remove(key).unwrap_or_default(), value);
                 below.insert(key.clone(), merged);
             }
             below.into()

@@ -26,12 +26,12 @@ use windlass_render::generated::{
 use windlass_render::hooks::{Hook, words};
 use windlass_render::manifest::Manifest;
 
-use crate::manifests::Key;
+use crate::manifests::RenderedObjectKey;
 
 /// `spec.rotations`, and those that the last release has made.
 pub(super) struct Rotations {
     asked: BTreeMap<String, u64>,
-    made: BTreeMap<Key, u64>,
+    made: BTreeMap<RenderedObjectKey, u64>,
 }
 
 impl Rotations {
@@ -40,7 +40,7 @@ impl Rotations {
         let mut made = BTreeMap::new();
         for object in previous {
             if let Some(generated) = Generated::of(object) {
-                let highest = made.entry(Key::of(object)).or_default();
+                let highest = made.entry(RenderedObjectKey::of(object)).or_default();
                 *highest = generated.rotation.max(*highest);
             }
         }
@@ -50,27 +50,27 @@ impl Rotations {
         }
     }
 
-    fn made(&self, key: &Key) -> u64 {
+    fn completed_count(&self, key: &RenderedObjectKey) -> u64 {
         self.made.get(key).copied().unwrap_or_default()
     }
 
     /// Reverting the Addon's spec undoes no rotation.
-    fn number(&self, key: &Key) -> u64 {
+    fn effective_count(&self, key: &RenderedObjectKey) -> u64 {
         self.asked
             .get(&key.name)
             .map_or(0, |it| *it)
-            .max(self.made(key))
+            .max(self.completed_count(key))
     }
 
     /// Whether an object of the last release gets new values.
     pub fn is_due(&self, object: &Value) -> bool {
-        let key = Key::of(object);
-        self.number(&key) > self.made(&key)
+        let key = RenderedObjectKey::of(object);
+        self.effective_count(&key) > self.completed_count(&key)
     }
 }
 
 /// What the runs of one variant have shown ([`super::variant`]).
-pub(super) struct Evidence<'a> {
+pub(super) struct VariantRuns<'a> {
     /// The Addon's values, and those of the variant's rules.
     pub values: &'a [Value],
     pub previous: &'a [Value],
@@ -78,14 +78,14 @@ pub(super) struct Evidence<'a> {
     /// What the second run could look up.
     pub existing: &'a [Value],
     pub blind: Option<&'a [Value]>,
-    pub looked_up: &'a BTreeSet<Key>,
+    pub looked_up: &'a BTreeSet<RenderedObjectKey>,
     /// The chart may keep values in a way that these runs don't show.
     pub has_unanswered_lookups: bool,
     pub rotations: &'a Rotations,
 }
 
 /// A random field.
-struct Random {
+struct RandomField {
     /// The position of its object in the result.
     at: usize,
     pointer: String,
@@ -97,7 +97,7 @@ struct Random {
     is_source: bool,
 }
 
-impl Random {
+impl RandomField {
     /// See [`Generated::settings`]. None for a certificate or a time, whose words are equal in two runs by chance.
     fn settings(&self) -> Option<String> {
         let words = |text| {
@@ -119,17 +119,20 @@ impl Random {
 ///
 /// # Errors
 /// The previous values don't fit the new ones.
-pub(super) fn mark(evidence: &Evidence<'_>, objects: &mut Vec<Value>) -> Result<(), String> {
-    evidence.add_omitted(objects);
+pub(super) fn mark_generated_values(
+    evidence: &VariantRuns<'_>,
+    objects: &mut Vec<Value>,
+) -> Result<(), String> {
+    evidence.restore_omitted_objects(objects);
     let random = evidence.random_fields(objects);
-    let mut marks = classify(&random, &given_passwords(evidence.values));
+    let mut marks = classify_random_fields(&random, &given_passwords(evidence.values));
     evidence.add_rotations(objects, &mut marks);
     for at in marks.keys() {
         fields::store_strings(&mut objects[*at]);
     }
     evidence.check_rotation(objects, &marks)?;
     if random.iter().any(|it| it.is_source && !it.is_stable) {
-        evidence.take_previous(objects, &marks, &random)?;
+        evidence.reuse_previous_values(objects, &marks, &random)?;
     }
     let kept = marks
         .iter()
@@ -145,17 +148,21 @@ pub(super) fn mark(evidence: &Evidence<'_>, objects: &mut Vec<Value>) -> Result<
     Ok(())
 }
 
-impl Evidence<'_> {
-    fn previous_of(&self, object: &Value) -> Option<&Value> {
-        let key = Key::of(object);
-        self.previous.iter().find(|it| Key::of(it) == key)
+impl VariantRuns<'_> {
+    fn previous_object(&self, object: &Value) -> Option<&Value> {
+        let key = RenderedObjectKey::of(object);
+        self.previous
+            .iter()
+            .find(|it| RenderedObjectKey::of(it) == key)
     }
 
     /// A Secret or ConfigMap keeps its number while the values set its password. Otherwise, removing that password from
     /// the values would repeat the rotation.
     fn add_rotations(&self, objects: &[Value], marks: &mut BTreeMap<usize, Generated>) {
         for (at, object) in objects.iter().enumerate() {
-            let number = self.rotations.number(&Key::of(object));
+            let number = self
+                .rotations
+                .effective_count(&RenderedObjectKey::of(object));
             let may_keep = fields::is_secret(object)
                 || object["kind"] == "ConfigMap"
                 || marks.get(&at).is_some_and(|it| !it.kept.is_empty());
@@ -174,7 +181,7 @@ impl Evidence<'_> {
         if !mark.kept.is_empty() {
             mark.note_texts(object);
             let previous = self
-                .previous_of(object)
+                .previous_object(object)
                 .filter(|it| !self.rotations.is_due(it));
             let inherited = previous.and_then(Generated::of).map(|it| it.lineage);
             let inherited = inherited.filter(|it| !it.is_empty());
@@ -195,23 +202,23 @@ impl Evidence<'_> {
                 .filter_map(|it| fields::text(&objects[**at], it));
             texts.any(|it| it.contains("-----BEGIN CERTIFICATE"))
         });
-        let previous = certified.filter_map(|(at, _)| self.previous_of(&objects[*at]));
+        let previous = certified.filter_map(|(at, _)| self.previous_object(&objects[*at]));
         let (rotated, left): (Vec<_>, Vec<_>) = previous.partition(|it| self.rotations.is_due(it));
         match rotated.is_empty() || left.is_empty() {
             true => Ok(()),
             false => Err(format!(
                 "The new certificates may not match those that stay; also raise spec.rotations for {}",
-                text::list(left.iter().map(|it| Key::of(it).name))
+                text::list(left.iter().map(|it| RenderedObjectKey::of(it).name))
             )),
         }
     }
 
     /// Some charts leave an object out once it exists. It must stay in the placement.
-    fn add_omitted(&self, objects: &mut Vec<Value>) {
-        let rendered = BTreeSet::from_iter(objects.iter().map(Key::of));
+    fn restore_omitted_objects(&self, objects: &mut Vec<Value>) {
+        let rendered = BTreeSet::from_iter(objects.iter().map(RenderedObjectKey::of));
         let (blind, existing) = (
-            Key::index(self.blind.unwrap_or_default()),
-            Key::index(self.existing),
+            RenderedObjectKey::index_objects(self.blind.unwrap_or_default()),
+            RenderedObjectKey::index_objects(self.existing),
         );
         let omitted = self
             .looked_up
@@ -224,21 +231,21 @@ impl Evidence<'_> {
         );
     }
 
-    fn random_fields(&self, objects: &[Value]) -> Vec<Random> {
+    fn random_fields(&self, objects: &[Value]) -> Vec<RandomField> {
         let (first, others) = (
-            Key::index(self.existing),
-            Key::index(self.blind.unwrap_or(self.first)),
+            RenderedObjectKey::index_objects(self.existing),
+            RenderedObjectKey::index_objects(self.blind.unwrap_or(self.first)),
         );
         let mut all = Vec::new();
         for (at, object) in objects.iter().enumerate() {
-            let key = Key::of(object);
+            let key = RenderedObjectKey::of(object);
             let Some(other) = others.get(&key).filter(|it| **it != object) else {
                 continue;
             };
             let is_made_once =
                 is_install_only(object) || self.has_unanswered_lookups && fields::is_secret(object);
             let [object, other, first] =
-                [object, other, first.get(&key).unwrap_or(other)].map(stored);
+                [object, other, first.get(&key).unwrap_or(other)].map(normalize_string_data);
             // A checksum follows the hub's values, which change only in a rotation.
             let counts =
                 |it: &String| !it.starts_with("/metadata/") && !fields::is_pod_annotation(it);
@@ -253,7 +260,7 @@ impl Evidence<'_> {
                 let is_source =
                     is_made_once && !is_bcrypt(&text) || is_stable && self.looked_up.contains(&key);
                 if text != other {
-                    all.push(Random {
+                    all.push(RandomField {
                         at,
                         pointer,
                         text,
@@ -268,14 +275,14 @@ impl Evidence<'_> {
     }
 
     /// Treats the last release like a cluster, for the values that `lookup` has not taken from it.
-    fn take_previous(
+    fn reuse_previous_values(
         &self,
         objects: &mut [Value],
         marks: &BTreeMap<usize, Generated>,
-        random: &[Random],
+        random: &[RandomField],
     ) -> Result<(), String> {
         let marked = marks.iter().map(|(at, mark)| {
-            let (mut generated, previous) = (mark.clone(), self.previous_of(&objects[*at]));
+            let (mut generated, previous) = (mark.clone(), self.previous_object(&objects[*at]));
             for taken in random.iter().filter(|it| it.at == *at && it.is_stable) {
                 generated.kept.retain(|it| *it != taken.pointer);
                 generated.derived.remove(&taken.pointer);
@@ -287,7 +294,7 @@ impl Evidence<'_> {
                 object: objects[*at].clone(),
                 generated,
                 live: previous.map(|it| Live {
-                    object: stored(it),
+                    object: normalize_string_data(it),
                     is_ours: true,
                 }),
             }
@@ -302,14 +309,17 @@ impl Evidence<'_> {
     }
 }
 
-fn classify(random: &[Random], given_passwords: &Value) -> BTreeMap<usize, Generated> {
+fn classify_random_fields(
+    random: &[RandomField],
+    given_passwords: &Value,
+) -> BTreeMap<usize, Generated> {
     let sources = Vec::from_iter(random.iter().filter(|it| it.is_source));
     let has_pem = sources.iter().any(|it| is_pem(&it.text));
     let is_blind = sources.iter().any(|it| !it.is_stable);
     let mut marks = BTreeMap::<usize, Generated>::new();
     for field in random.iter().filter(|_| !sources.is_empty()) {
         let mut replacements = Replacements::default();
-        let is_inside = |it: &&&Random| !field.is_source || it.text.len() < field.text.len();
+        let is_inside = |it: &&&RandomField| !field.is_source || it.text.len() < field.text.len();
         for source in sources.iter().filter(is_inside) {
             replacements.add(&source.text, &source.other);
         }
@@ -353,7 +363,7 @@ fn is_install_only(object: &Value) -> bool {
     hook.is_some_and(|it| !it.is_transient()) && !words(events).any(|it| it.ends_with("-upgrade"))
 }
 
-fn stored(object: &Value) -> Value {
+fn normalize_string_data(object: &Value) -> Value {
     let mut object = object.clone();
     fields::store_strings(&mut object);
     object

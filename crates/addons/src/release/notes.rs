@@ -6,7 +6,7 @@ use windlass_api::text;
 
 /// One or two sentences for each thing that the user should know.
 #[must_use]
-pub fn of(options: &Options, status: &AddonStatus, details: &Details) -> Vec<String> {
+pub fn render_notes(options: &Options, status: &AddonStatus, details: &Details) -> Vec<String> {
     let mut notes = Vec::new();
     if let Some(skipped) = &status.skipped_hooks {
         let has = |event: &str| {

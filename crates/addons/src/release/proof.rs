@@ -17,29 +17,33 @@ use windlass_render::fields::{self, leaves};
 use windlass_render::generated::is_pem;
 use windlass_render::variants::{CHECKSUM, placeholder};
 
-use super::fleet::{Group, Sample};
-use crate::manifests::Key;
+use super::fleet::{SampleCluster, VariantGroup};
+use crate::manifests::RenderedObjectKey;
 use crate::placed::{Outcome, Why};
 
 /// A field of an object.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Field {
-    object: Key,
+pub(super) struct RenderedField {
+    object: RenderedObjectKey,
     pointer: String,
 }
 
-pub(super) struct Proof<'a> {
-    group: &'a Group,
+pub(super) struct PlaceholderVerifier<'a> {
+    group: &'a VariantGroup,
     /// Another run with the same inputs as the result.
     first: &'a [Value],
     result: &'a [Value],
-    pub checksums: BTreeSet<Field>,
+    pub checksums: BTreeSet<RenderedField>,
 }
 
-impl<'a> Proof<'a> {
+impl<'a> PlaceholderVerifier<'a> {
     /// # Errors
     /// A placeholder is where it can't be filled in.
-    pub fn new(group: &'a Group, first: &'a [Value], result: &'a [Value]) -> Result<Self, Outcome> {
+    pub fn new(
+        group: &'a VariantGroup,
+        first: &'a [Value],
+        result: &'a [Value],
+    ) -> Result<Self, Outcome> {
         let proof = Self {
             group,
             first,
@@ -53,7 +57,7 @@ impl<'a> Proof<'a> {
             }
             for pointer in leaves(object).keys() {
                 let content = fields::text(object, pointer)
-                    .map(|it| certificate(&it))
+                    .map(|it| certificate_text(&it))
                     .unwrap_or_default();
                 if !proof.variables_in(&content).is_empty() {
                     return Err(proof.failure(
@@ -67,11 +71,15 @@ impl<'a> Proof<'a> {
     }
 
     /// Compares the result with Helm's objects for one cluster.
-    pub fn compare(&mut self, sample: &Sample, real: &[Value]) -> Result<(), Outcome> {
+    pub fn compare_sample(
+        &mut self,
+        sample: &SampleCluster,
+        real: &[Value],
+    ) -> Result<(), Outcome> {
         let (first, result, real) = (
-            Key::index(self.first),
-            Key::index(self.result),
-            Key::index(real),
+            RenderedObjectKey::index_objects(self.first),
+            RenderedObjectKey::index_objects(self.result),
+            RenderedObjectKey::index_objects(real),
         );
         let randomly_named = result.keys().filter(|it| !first.contains_key(it));
         let randomly_named = BTreeSet::from_iter(randomly_named.map(|it| &it.kind));
@@ -96,7 +104,7 @@ impl<'a> Proof<'a> {
 
     fn compare_object(
         &mut self,
-        sample: &Sample,
+        sample: &SampleCluster,
         object: &Value,
         first: &Value,
         real: &Value,
@@ -117,8 +125,8 @@ impl<'a> Proof<'a> {
             // A checksum may cover both a variable and a random value.
             let is_checksum = text.len() >= 8 && text.bytes().all(|it| it.is_ascii_hexdigit());
             if is_checksum && fields::is_pod_annotation(pointer) && helm.is_some() {
-                self.checksums.insert(Field {
-                    object: Key::of(object),
+                self.checksums.insert(RenderedField {
+                    object: RenderedObjectKey::of(object),
                     pointer: pointer.clone(),
                 });
                 continue;
@@ -166,7 +174,7 @@ impl<'a> Proof<'a> {
 }
 
 /// The readable part of the certificates in a text, which includes their host names.
-fn certificate(text: &str) -> String {
+fn certificate_text(text: &str) -> String {
     let blocks = text
         .split("-----")
         .filter(|_| is_pem(text))
@@ -197,9 +205,15 @@ fn needs_string(object: &Value, pointer: &str) -> bool {
 }
 
 /// Makes checksums depend on a cluster's values, so that its Pods restart when one changes.
-pub(super) fn mix_into(checksums: &BTreeSet<Field>, objects: &mut [Value]) {
+pub(super) fn add_variables_to_checksums(
+    checksums: &BTreeSet<RenderedField>,
+    objects: &mut [Value],
+) {
     for field in checksums {
-        for object in objects.iter_mut().filter(|it| Key::of(it) == field.object) {
+        for object in objects
+            .iter_mut()
+            .filter(|it| RenderedObjectKey::of(it) == field.object)
+        {
             fields::edit(object, &field.pointer, &|it| format!("{it}-{CHECKSUM}"));
         }
     }

@@ -9,34 +9,37 @@ use windlass_render::ObjectId;
 use windlass_render::fields::{annotate, annotation, unannotate};
 use windlass_render::variants::may_have_placeholder;
 
-use crate::manifests::Key;
+use crate::manifests::RenderedObjectKey;
 use crate::render::{RenderError, RenderFault};
 
 #[derive(Default)]
-pub(super) struct Store {
+pub(super) struct VariantObjectStore {
     variants: usize,
-    forms: BTreeMap<Key, Vec<Form>>,
+    forms: BTreeMap<RenderedObjectKey, Vec<DistinctObject>>,
 }
 
-struct Form {
+struct DistinctObject {
     object: Value,
     variants: BTreeSet<String>,
 }
 
-impl Store {
+impl VariantObjectStore {
     pub fn add(&mut self, variant: &str, objects: Vec<Value>) {
         self.variants += 1;
         for mut object in objects {
             // This also drops an empty map, as choosing a variant does. So a new variant changes no other's objects.
             unannotate(&mut object, keys::ADDON_VARIANTS);
-            let forms = self.forms.entry(Key::of(&object)).or_default();
+            let forms = self
+                .forms
+                .entry(RenderedObjectKey::of(&object))
+                .or_default();
             let is_repeated = forms.iter().any(|it| it.variants.contains(variant));
             if is_repeated && object["kind"] == "CustomResourceDefinition" {
                 continue;
             }
             match forms.iter_mut().find(|it| it.object == object) {
                 Some(form) => drop(form.variants.insert(variant.to_owned())),
-                None => forms.push(Form {
+                None => forms.push(DistinctObject {
                     object,
                     variants: [variant.to_owned()].into(),
                 }),
@@ -51,7 +54,7 @@ impl Store {
             let uses: usize = forms.iter().map(|it| it.variants.len()).sum();
             let is_repeated =
                 uses > BTreeSet::from_iter(forms.iter().flat_map(|it| &it.variants)).len();
-            for Form {
+            for DistinctObject {
                 mut object,
                 variants,
             } in forms

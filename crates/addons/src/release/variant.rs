@@ -18,33 +18,33 @@ use windlass_render::hooks;
 use windlass_render::manifest::Manifest;
 use windlass_render::variants::may_have_placeholder;
 
-use super::Order;
-use super::chart::Chart;
-use super::fleet::{Group, Sample};
-use super::generated::{self, Evidence, Rotations};
-use super::proof::{self, Proof};
-use crate::manifests::{Content, Key};
+use super::ReleaseRenderRequest;
+use super::chart::PreparedChart;
+use super::fleet::{SampleCluster, VariantGroup};
+use super::generated::{self, Rotations, VariantRuns};
+use super::proof::{self, PlaceholderVerifier};
+use crate::manifests::{Content, RenderedObjectKey};
 use crate::placed::{Outcome, Why};
-use crate::render::{Output, RenderError, RenderFault, Run, can_look_up};
+use crate::render::{HelmRunOptions, HelmRunOutput, RenderError, RenderFault, supports_lookup};
 
-pub(super) struct Made {
+pub(super) struct RenderedVariant {
     pub content: Content,
     pub is_reproducible: bool,
     /// See [`windlass_render::variants::Variant::rejected`].
     pub rejected: BTreeMap<String, String>,
 }
 
-struct Helm<'a> {
-    order: &'a Order<'a>,
-    chart: &'a Chart,
+struct VariantRenderer<'a> {
+    order: &'a ReleaseRenderRequest<'a>,
+    chart: &'a PreparedChart,
 }
 
-impl Helm<'_> {
+impl VariantRenderer<'_> {
     /// A placeholder would fail a schema's pattern, so only real values are checked.
-    async fn run(&self, run: Run<'_>) -> Result<Output, RenderError> {
+    async fn run(&self, run: HelmRunOptions<'_>) -> Result<HelmRunOutput, RenderError> {
         let order = self.order;
         let checked = self.chart.checked.as_deref().filter(|_| run.checks_schema);
-        let run = Run {
+        let run = HelmRunOptions {
             hooks: order.options.hooks.unwrap_or_default(),
             crds: order.options.crds.unwrap_or_default(),
             checks_schema: checked.is_some(),
@@ -64,18 +64,18 @@ impl Helm<'_> {
     }
 
     /// Compares each sample. Returns the values that the chart rejects, unless it rejects all.
-    async fn try_samples(
+    async fn verify_samples(
         &self,
-        samples: &[Sample],
-        base: Run<'_>,
-        proof: &mut Proof<'_>,
+        samples: &[SampleCluster],
+        base: HelmRunOptions<'_>,
+        proof: &mut PlaceholderVerifier<'_>,
     ) -> Result<BTreeMap<String, String>, Outcome> {
         let mut rejected = BTreeMap::new();
-        for sample @ Sample { cluster, filling } in samples {
+        for sample @ SampleCluster { cluster, filling } in samples {
             let fill = |all: &[Value]| Vec::from_iter(all.iter().map(|it| filling.fill(it)));
             let (values, existing) = (fill(base.values), fill(base.existing));
             match self
-                .run(Run {
+                .run(HelmRunOptions {
                     values: &values,
                     existing: &existing,
                     checks_schema: true,
@@ -83,7 +83,7 @@ impl Helm<'_> {
                 })
                 .await
             {
-                Ok(real) => proof.compare(sample, &real.rendered.content.objects)?,
+                Ok(real) => proof.compare_sample(sample, &real.rendered.content.objects)?,
                 Err(error)
                     if error.fault == RenderFault::ChartRejected
                         && rejected.len() + 1 < samples.len() =>
@@ -104,29 +104,31 @@ impl Helm<'_> {
 }
 
 pub(super) async fn render(
-    order: &Order<'_>,
-    chart: &Chart,
-    group: &Group,
+    order: &ReleaseRenderRequest<'_>,
+    chart: &PreparedChart,
+    group: &VariantGroup,
     previous: &[Value],
-) -> Result<Made, Outcome> {
-    let helm = Helm { order, chart };
-    let base = Run {
+) -> Result<RenderedVariant, Outcome> {
+    let helm = VariantRenderer { order, chart };
+    let base = HelmRunOptions {
         values: &group.values,
-        ..Run::default()
+        ..HelmRunOptions::default()
     };
     let rotations = Rotations::of(order.options, order.previous);
     let seen = Vec::from_iter(previous.iter().filter(|it| !rotations.is_due(it)).cloned());
-    let first = Run {
+    let first = HelmRunOptions {
         existing: &seen,
         checks_schema: group.variables.is_empty(),
         ..base
     };
     let first = helm.run(first).await?.rendered.content.objects;
-    let keys = Key::index(&first);
-    let besides = seen.iter().filter(|it| !keys.contains_key(&Key::of(it)));
+    let keys = RenderedObjectKey::index_objects(&first);
+    let besides = seen
+        .iter()
+        .filter(|it| !keys.contains_key(&RenderedObjectKey::of(it)));
     let existing = Vec::from_iter(first.iter().chain(besides).cloned());
     let second = helm
-        .run(Run {
+        .run(HelmRunOptions {
             existing: &existing,
             ..base
         })
@@ -144,14 +146,17 @@ pub(super) async fn render(
     {
         let message = "The chart uses a variable in the release's Namespace, which is the same for all clusters; use \
                        an override for that";
-        return Err(refused(reasons::VARIABLE_TRANSFORMED, message.to_owned()));
+        return Err(refused_outcome(
+            reasons::VARIABLE_TRANSFORMED,
+            message.to_owned(),
+        ));
     }
-    let mut proof = Proof::new(group, &first, &content.objects)?;
+    let mut proof = PlaceholderVerifier::new(group, &first, &content.objects)?;
     let samples = &group.samples[..group.samples.len().min(if blind.is_some() { 2 } else { 3 })];
     let rejected = helm
-        .try_samples(
+        .verify_samples(
             samples,
-            Run {
+            HelmRunOptions {
                 existing: &existing,
                 ..base
             },
@@ -159,8 +164,8 @@ pub(super) async fn render(
         )
         .await?;
     let checksums = proof.checksums;
-    proof::mix_into(&checksums, &mut content.objects);
-    let evidence = Evidence {
+    proof::add_variables_to_checksums(&checksums, &mut content.objects);
+    let evidence = VariantRuns {
         values: &[slice::from_ref(&order.request.values), &group.values].concat(),
         previous,
         first: &first,
@@ -168,13 +173,13 @@ pub(super) async fn render(
         blind: blind.as_deref(),
         looked_up: &second.looked_up,
         has_unanswered_lookups: chart.generates_on_install
-            || chart.mentions_lookup && !can_look_up(order.helm),
+            || chart.mentions_lookup && !supports_lookup(order.helm),
         rotations: &rotations,
     };
-    generated::mark(&evidence, &mut content.objects)
-        .map_err(|why| refused(reasons::GENERATED_VALUES_CONFLICT, why))?;
+    generated::mark_generated_values(&evidence, &mut content.objects)
+        .map_err(|why| refused_outcome(reasons::GENERATED_VALUES_CONFLICT, why))?;
     check_hooks(&content.objects)?;
-    Ok(Made {
+    Ok(RenderedVariant {
         content,
         is_reproducible,
         rejected,
@@ -186,9 +191,10 @@ fn check_hooks(objects: &[Value]) -> Result<(), Outcome> {
         .iter()
         .filter(|it| !it["metadata"]["annotations"][keys::HOOK].is_null());
     let manifests = Vec::from_iter(annotated.map(|it| Arc::new(Manifest::of_snapshot(it.clone()))));
-    hooks::check(&manifests).map_err(|why| refused(RenderFault::ObjectRejected.reason(), why))
+    hooks::check(&manifests)
+        .map_err(|why| refused_outcome(RenderFault::ObjectRejected.reason(), why))
 }
 
-fn refused(reason: &'static str, message: String) -> Outcome {
+fn refused_outcome(reason: &'static str, message: String) -> Outcome {
     Outcome::Refused(Why::new(reason, message))
 }

@@ -25,14 +25,14 @@ const STDERR_KEPT: usize = 64 * 1024;
 
 /// The result of a child that exited by itself.
 #[derive(Debug)]
-pub(super) struct Ended {
+pub(super) struct ChildExit {
     pub(super) status: ExitStatus,
     pub(super) stdout: Vec<u8>,
     pub(super) stderr: String,
 }
 
 #[derive(Debug)]
-pub(super) enum Stopped {
+pub(super) enum ChildAbort {
     /// Starting the child, setting its limits or reading its output failed.
     Failed(io::Error),
     Time,
@@ -46,31 +46,31 @@ pub(super) async fn run(
     arguments: &[OsString],
     dir: &Path,
     limits: &Limits,
-) -> Result<Ended, Stopped> {
+) -> Result<ChildExit, ChildAbort> {
     let mut child = command(program, arguments, dir, limits)
         .spawn()
-        .map_err(Stopped::Failed)?;
+        .map_err(ChildAbort::Failed)?;
     // The group is dropped before the child is reaped, so its process ID can't have been reused.
     let group = Group::of(&child);
     if let Some(pid) = group.0 {
-        limit(pid, limits).map_err(Stopped::Failed)?;
+        set_resource_limits(pid, limits).map_err(ChildAbort::Failed)?;
     }
     let (Some(out), Some(err)) = (child.stdout.take(), child.stderr.take()) else {
-        return Err(Stopped::Failed(io::ErrorKind::BrokenPipe.into()));
+        return Err(ChildAbort::Failed(io::ErrorKind::BrokenPipe.into()));
     };
     let work = async {
-        let (stdout, stderr) = tokio::try_join!(all(out, limits.output), end(err))?;
+        let (stdout, stderr) = tokio::try_join!(read_limited(out, limits.output), read_tail(err))?;
         // Both pipes are closed, so the child has finished. Kill any processes that it left behind.
         drop(group);
-        let status = child.wait().await.map_err(Stopped::Failed)?;
-        Ok(Ended {
+        let status = child.wait().await.map_err(ChildAbort::Failed)?;
+        Ok(ChildExit {
             status,
             stdout,
             stderr: String::from_utf8_lossy(&stderr).into_owned(),
         })
     };
     let ended = tokio::time::timeout(limits.time, work).await;
-    ended.unwrap_or(Err(Stopped::Time))
+    ended.unwrap_or(Err(ChildAbort::Time))
 }
 
 fn command(program: &Path, arguments: &[OsString], dir: &Path, limits: &Limits) -> Command {
@@ -96,7 +96,7 @@ fn command(program: &Path, arguments: &[OsString], dir: &Path, limits: &Limits) 
     command
 }
 
-fn limit(pid: Pid, limits: &Limits) -> io::Result<()> {
+fn set_resource_limits(pid: Pid, limits: &Limits) -> io::Result<()> {
     let seconds = limits.time.saturating_mul(4).max(Duration::from_secs(1));
     let both = [
         (Resource::Data, limits.memory),
@@ -112,19 +112,22 @@ fn limit(pid: Pid, limits: &Limits) -> io::Result<()> {
     Ok(())
 }
 
-async fn all(mut from: impl AsyncRead + Unpin, most: usize) -> Result<Vec<u8>, Stopped> {
+async fn read_limited(
+    mut from: impl AsyncRead + Unpin,
+    most: usize,
+) -> Result<Vec<u8>, ChildAbort> {
     let mut text = Vec::new();
-    while from.read_buf(&mut text).await.map_err(Stopped::Failed)? > 0 {
+    while from.read_buf(&mut text).await.map_err(ChildAbort::Failed)? > 0 {
         if text.len() > most {
-            return Err(Stopped::Output);
+            return Err(ChildAbort::Output);
         }
     }
     Ok(text)
 }
 
-async fn end(mut from: impl AsyncRead + Unpin) -> Result<Vec<u8>, Stopped> {
+async fn read_tail(mut from: impl AsyncRead + Unpin) -> Result<Vec<u8>, ChildAbort> {
     let mut text = Vec::new();
-    while from.read_buf(&mut text).await.map_err(Stopped::Failed)? > 0 {
+    while from.read_buf(&mut text).await.map_err(ChildAbort::Failed)? > 0 {
         if text.len() > 2 * STDERR_KEPT {
             text.drain(..text.len() - STDERR_KEPT);
         }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::child::Ended;
+use super::child::ChildExit;
 use crate::render_error::{RenderError, RenderFault};
 
 /// The exit code of a Go program after a panic or a fatal runtime error.
@@ -15,7 +15,7 @@ const NO_MEMORY: [&str; 4] = [
 ];
 
 /// Converts a failed run into an error. `dir` is removed from the message. `memory` is the limit in bytes.
-pub(super) fn failure(ended: &Ended, dir: &Path, memory: u64) -> RenderError {
+pub(super) fn classify_failed_run(ended: &ChildExit, dir: &Path, memory: u64) -> RenderError {
     match ended.status.code() {
         Some(GO_FATAL_EXIT) if NO_MEMORY.iter().any(|marker| ended.stderr.contains(marker)) => {
             let memory = memory / (1024 * 1024);
@@ -31,11 +31,11 @@ pub(super) fn failure(ended: &Ended, dir: &Path, memory: u64) -> RenderError {
                 format!("Helm crashed ({}): {first}", ended.status),
             )
         }
-        Some(_) => rejected(&helm_message(&ended.stderr, dir)),
+        Some(_) => classify_helm_message(&helm_message(&ended.stderr, dir)),
     }
 }
 
-fn rejected(helm_message: &str) -> RenderError {
+fn classify_helm_message(helm_message: &str) -> RenderError {
     // Helm 3 and Helm 4 print the same text for missing dependencies.
     if helm_message.contains("missing in charts/") {
         return RenderError::new(

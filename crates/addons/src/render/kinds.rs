@@ -73,8 +73,8 @@ const KINDS: &[BuiltInKinds] = &[
 pub const NEWEST: &str = "1.37";
 
 /// Returns the built-in kinds of a Kubernetes version, as `group/version/Kind`.
-pub fn of(version: &str) -> Vec<String> {
-    let minor = minor(version).unwrap_or(STILL - 1);
+pub fn built_in_kinds(version: &str) -> Vec<String> {
+    let minor = minor_version(version).unwrap_or(STILL - 1);
     let rows = KINDS
         .iter()
         .filter(|(_, from, until, _)| (*from..*until).contains(&minor));
@@ -82,7 +82,7 @@ pub fn of(version: &str) -> Vec<String> {
         .collect()
 }
 
-fn minor(version: &str) -> Option<u32> {
+fn minor_version(version: &str) -> Option<u32> {
     let minor = version.split('.').nth(1)?;
     let end = minor.find(|c: char| !c.is_ascii_digit());
     minor[..end.unwrap_or(minor.len())].parse().ok()
@@ -113,7 +113,7 @@ mod tests {
             ("v1.34.1+k3s1", "resource.k8s.io/v1/ResourceClaim", true),
             ("1.33", "resource.k8s.io/v1/ResourceClaim", false),
         ] {
-            let has = of(version).iter().any(|known| known == kind);
+            let has = built_in_kinds(version).iter().any(|known| known == kind);
             assert_eq!(has, expected, "{version} {kind}");
         }
     }

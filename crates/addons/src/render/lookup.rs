@@ -22,7 +22,7 @@ use windlass_render::generated::SHORTEST_COPIED;
 use windlass_status::Digest;
 
 use super::RenderRequest;
-use crate::manifests::Key;
+use crate::manifests::RenderedObjectKey;
 
 /// The kinds that hold generated values, as API version and kind. Charts look up others to learn about a cluster.
 const KINDS: [(&str, &str); 5] = [
@@ -40,31 +40,31 @@ const KINDS: [(&str, &str); 5] = [
 ];
 
 #[derive(Default)]
-struct Store {
+struct LookupStore {
     prefix: String,
     objects: Vec<Value>,
-    found: Mutex<BTreeSet<Key>>,
+    found: Mutex<BTreeSet<RenderedObjectKey>>,
 }
 
 /// The server. It stops on drop.
 #[derive(Default)]
-pub(super) struct Lookups {
-    store: Arc<Store>,
-    server: Option<Server>,
+pub(super) struct LookupServer {
+    store: Arc<LookupStore>,
+    server: Option<LookupServerTask>,
 }
 
-struct Server {
+struct LookupServerTask {
     url: String,
     task: JoinHandle<io::Result<()>>,
 }
 
-impl Drop for Server {
+impl Drop for LookupServerTask {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl Lookups {
+impl LookupServer {
     /// Starts no server if there is nothing to find.
     pub async fn serve(existing: &[Value], request: &RenderRequest) -> io::Result<Self> {
         let is_served = |it: &&Value| {
@@ -83,7 +83,7 @@ impl Lookups {
         }
         let secret =
             clock::secret().ok_or_else(|| io::Error::other("the system has no random numbers"))?;
-        let store = Arc::new(Store {
+        let store = Arc::new(LookupStore {
             prefix: format!("/{}/", Digest::of_bytes(&secret)),
             objects,
             found: Mutex::default(),
@@ -91,7 +91,7 @@ impl Lookups {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let url = format!("http://{}{}", listener.local_addr()?, store.prefix);
         let router = Router::new()
-            .fallback(answer)
+            .fallback(handle_request)
             .with_state(Arc::clone(&store));
         let task = clock::spawn(
             "answer lookups",
@@ -99,7 +99,7 @@ impl Lookups {
         );
         Ok(Self {
             store,
-            server: Some(Server { url, task }),
+            server: Some(LookupServerTask { url, task }),
         })
     }
 
@@ -111,7 +111,7 @@ impl Lookups {
         }))
     }
 
-    pub fn found(&self) -> BTreeSet<Key> {
+    pub fn looked_up_keys(&self) -> BTreeSet<RenderedObjectKey> {
         self.store.found.lock().clone()
     }
 
@@ -151,7 +151,10 @@ fn as_installed(object: &Value, request: &RenderRequest) -> Value {
     object
 }
 
-async fn answer(State(store): State<Arc<Store>>, uri: Uri) -> Result<Json<Value>, StatusCode> {
+async fn handle_request(
+    State(store): State<Arc<LookupStore>>,
+    uri: Uri,
+) -> Result<Json<Value>, StatusCode> {
     let path = uri.path().strip_prefix(&store.prefix);
     path.and_then(|it| store.read(it))
         .map(Json)
@@ -162,7 +165,7 @@ fn plural(kind: &str) -> String {
     kind.to_lowercase() + "s"
 }
 
-impl Store {
+impl LookupStore {
     fn read(&self, path: &str) -> Option<Value> {
         let words = Vec::from_iter(path.split('/'));
         let (api, rest) = match words.as_slice() {
@@ -173,7 +176,7 @@ impl Store {
         };
         let (namespace, resource, name) = match *rest {
             // Helm fails if a group is missing, but finds nothing if a kind is.
-            [] => return Some(discovery(&api)),
+            [] => return Some(discovery_document(&api)),
             ["namespaces", namespace, resource] => (Some(namespace), resource, None),
             ["namespaces", namespace, resource, name] => (Some(namespace), resource, Some(name)),
             [resource] => (None, resource, None),
@@ -181,7 +184,7 @@ impl Store {
             _ => return None,
         };
         let is_asked = |object: &&Value| {
-            let key = Key::of(object);
+            let key = RenderedObjectKey::of(object);
             object["apiVersion"] == api
                 && plural(&key.kind) == resource
                 && name.is_none_or(|it| it == key.name)
@@ -189,17 +192,19 @@ impl Store {
         };
         let items = Vec::from_iter(self.objects.iter().filter(is_asked));
         let first = items.first()?;
-        self.found.lock().extend(items.iter().map(|it| Key::of(it)));
+        self.found
+            .lock()
+            .extend(items.iter().map(|it| RenderedObjectKey::of(it)));
         Some(match name {
             Some(_) => (*first).clone(),
             None => {
-                json!({"apiVersion": api, "kind": Key::of(first).kind + "List", "items": items})
+                json!({"apiVersion": api, "kind": RenderedObjectKey::of(first).kind + "List", "items": items})
             }
         })
     }
 }
 
-fn discovery(api: &str) -> Value {
+fn discovery_document(api: &str) -> Value {
     let resources = KINDS.iter().filter(|(of, _)| *of == api).map(|(_, kind)| {
         json!({"name": plural(kind), "kind": kind, "namespaced": api == "v1", "verbs": ["get", "list"]})
     });

@@ -16,7 +16,7 @@ const PREFIX: &str = "windlass-render-";
 const OLD: SignedDuration = SignedDuration::from_mins(5);
 
 /// Deletes the directories that a killed hub left behind. Keeps recent ones, which another hub may be using.
-pub(super) fn sweep(parent: &Path) {
+pub(super) fn remove_stale_dirs(parent: &Path) {
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
     for entry in entries {
         let is_named = entry
@@ -38,9 +38,9 @@ pub(super) fn sweep(parent: &Path) {
 
 /// A directory that only its owner can access. It is deleted on drop.
 #[derive(Debug)]
-pub(super) struct Scratch(PathBuf);
+pub(super) struct ScratchDir(PathBuf);
 
-impl Scratch {
+impl ScratchDir {
     /// Creates a directory with a random name in `parent`.
     pub(super) fn new(parent: &Path) -> io::Result<Self> {
         let mut last = io::Error::from(ErrorKind::AlreadyExists);
@@ -69,7 +69,7 @@ impl Scratch {
     }
 }
 
-impl Drop for Scratch {
+impl Drop for ScratchDir {
     fn drop(&mut self) {
         // Retry, because a process that was just killed may still finish a write.
         for _ in 0..TRIES {
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn sweep_deletes_only_old_render_directories() {
-        let parent = Scratch::new(&std::env::temp_dir()).unwrap();
+        let parent = ScratchDir::new(&std::env::temp_dir()).unwrap();
         let old = fs::FileTimes::new()
             .set_modified(std::time::UNIX_EPOCH + Duration::from_secs(1_700_000_000));
         let made = |name: &str, aged: bool| {
@@ -109,7 +109,7 @@ mod tests {
             ("somebody-else", true, true),
         ] {
             let path = made(name, aged);
-            sweep(parent.path());
+            remove_stale_dirs(parent.path());
             assert_eq!(path.exists(), stays, "{name}");
         }
     }

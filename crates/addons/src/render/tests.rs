@@ -46,7 +46,7 @@ fn invalid_render_requests_are_rejected() {
         namespace: "team".to_owned(),
         ..RenderRequest::default()
     };
-    assert_eq!(good.check(), Ok(()));
+    assert_eq!(good.validate(), Ok(()));
     let changes: [fn(&mut RenderRequest); 8] = [
         |r| r.release.clear(),
         |r| r.release = "--post-renderer".to_owned(),
@@ -60,7 +60,7 @@ fn invalid_render_requests_are_rejected() {
     for change in changes {
         let mut bad = good.clone();
         change(&mut bad);
-        let error = bad.check().unwrap_err();
+        let error = bad.validate().unwrap_err();
         assert_eq!(error.fault, RenderFault::InvalidRequest, "{bad:?}");
     }
 }
@@ -100,7 +100,7 @@ fn helm_version_is_rechecked_after_failure_or_replacement() {
             answer,
         };
         assert_eq!(
-            known.holds(Path::new(path), file, at + later),
+            known.is_valid_for(Path::new(path), file, at + later),
             holds,
             "{what}"
         );

@@ -12,7 +12,7 @@ use windlass_addons::catalogue::{InUse, object_name};
 use windlass_addons::manifests::Scopes;
 use windlass_addons::pack::Mark;
 use windlass_addons::placed::{Outcome, Placed};
-use windlass_addons::release::{Order, Scope};
+use windlass_addons::release::{ReleaseRenderRequest, RenderScope};
 use windlass_addons::render::{Limits, Renderer};
 use windlass_addons::{Before, Reading};
 use windlass_api::addon::extended::ExtendedAddon;
@@ -160,7 +160,7 @@ impl Drafter<'_> {
                 .await
                 .map_err(|it| unanswered(&it))?,
         );
-        let order = Order {
+        let order = ReleaseRenderRequest {
             renderer: &renderer,
             helm: &helm,
             addon: &addon.name_any(),
@@ -170,7 +170,7 @@ impl Drafter<'_> {
             scope_of: &|group: &str, kind: &str| scopes.get(group, kind),
             fleet: &rendering::fleet(addon, &members).map_err(|it| it.message)?,
             previous: &previous,
-            scope: Scope::All,
+            scope: RenderScope::All,
         };
         let release = order.render().await;
         release

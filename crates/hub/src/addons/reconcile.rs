@@ -14,8 +14,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
 use serde_json::json;
 use windlass_addons::placed::{self, Outcome, Placed, Terms, Why};
-use windlass_addons::release::fleet::Fleet;
-use windlass_addons::release::{self, Scope};
+use windlass_addons::release::fleet::FleetVariants;
+use windlass_addons::release::{self, RenderScope};
 use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_api::ObjectKey;
 use windlass_api::addon::extended::{Details, ExtendedAddon};
@@ -137,7 +137,7 @@ impl AddonActor {
                 return Ok((Outcome::Refused(why), None));
             }
         };
-        fleet.count(&mut known.details);
+        fleet.update_cluster_counts(&mut known.details);
         let chosen = match choice::choose(&self.world.addons, addon, known) {
             Ok(chosen) => chosen,
             Err(outcome) => {
@@ -174,7 +174,7 @@ impl AddonActor {
         }
     }
 
-    fn fleet(&self, addon: &ExtendedAddon) -> Result<Fleet, Why> {
+    fn fleet(&self, addon: &ExtendedAddon) -> Result<FleetVariants, Why> {
         match addon.options.rules().is_empty() {
             true => rendering::fleet(addon, &[]),
             false => rendering::fleet(addon, &self.world.clusters.list()),
@@ -182,8 +182,8 @@ impl AddonActor {
     }
 
     /// Whether clusters need a variant that the hub has not tried to render with their values.
-    fn lacks_variant(&self, addon: &Addon, known: &Known, fleet: &Fleet) -> bool {
-        let missing = fleet.missing(&known.details);
+    fn lacks_variant(&self, addon: &Addon, known: &Known, fleet: &FleetVariants) -> bool {
+        let missing = fleet.missing_variants_digest(&known.details);
         missing.is_some_and(|it| self.tried.lock().get(&addon.name_any()) != Some(&it))
     }
 
@@ -193,7 +193,7 @@ impl AddonActor {
         live: &mut Arc<ExtendedAddon>,
         known: &mut Known,
         chosen: &Chosen,
-        fleet: &Fleet,
+        fleet: &FleetVariants,
     ) -> Result<Result<(), Outcome>, ApiError> {
         let helm = match self.renderer.version().await {
             Ok(version) => version,
@@ -212,9 +212,9 @@ impl AddonActor {
             return Ok(Ok(()));
         }
         let scope = if is_current {
-            Scope::MissingVariants
+            RenderScope::MissingVariants
         } else {
-            Scope::All
+            RenderScope::All
         };
         let job = Job {
             chosen,
@@ -333,7 +333,7 @@ impl AddonActor {
         let name = addon.name_any();
         let variants = job
             .fleet
-            .missing(&Details::default())
+            .missing_variants_digest(&Details::default())
             .map(|it| it.to_string());
         let digest = Digest::of_json(&json!([job.digest.to_string(), variants, addon.options]));
         let before = self.refused.lock().get(&name).cloned();
@@ -378,7 +378,7 @@ impl AddonActor {
         known.render_digest = Some(digest);
         known.helm_version = Some(job.helm.to_owned());
         known.details = made.details;
-        job.fleet.count(&mut known.details);
+        job.fleet.update_cluster_counts(&mut known.details);
         known.envelopes = Some(listed);
         known.objects = Some(made.objects);
         known.skipped_hooks = (!made.skipped_hooks.is_empty()).then_some(made.skipped_hooks);
@@ -389,7 +389,7 @@ impl AddonActor {
         ));
         known.decide(live, writing);
         *live = self.write(live, known).await?;
-        match job.fleet.missing(&known.details) {
+        match job.fleet.missing_variants_digest(&known.details) {
             Some(missing) => self.tried.lock().insert(live.name_any(), missing),
             None => self.tried.lock().remove(&live.name_any()),
         };

@@ -9,8 +9,8 @@ use windlass_addons::archive::Archive;
 use windlass_addons::manifests::{Content, Scopes};
 use windlass_addons::pack::{Envelope, Rules, pack};
 use windlass_addons::placed::{Outcome, Placed, Why};
-use windlass_addons::release::fleet::Fleet;
-use windlass_addons::release::{Order, Release, Scope, add_missing};
+use windlass_addons::release::fleet::FleetVariants;
+use windlass_addons::release::{Release, ReleaseRenderRequest, RenderScope, add_missing};
 use windlass_addons::render::RenderRequest;
 use windlass_addons::{Fault, Source, archive};
 use windlass_api::ObjectKey;
@@ -39,12 +39,12 @@ const KINDS: usize = 20;
 /// A render that is due.
 pub(super) struct Job<'a> {
     pub chosen: &'a Chosen,
-    pub fleet: &'a Fleet,
+    pub fleet: &'a FleetVariants,
     /// Helm's version.
     pub helm: &'a str,
     /// Digest of the render's inputs.
     pub digest: Digest,
-    pub scope: Scope,
+    pub scope: RenderScope,
 }
 
 pub(super) struct Made {
@@ -94,13 +94,16 @@ pub(super) fn input(addon: &Addon, known: &AddonStatus, chosen: &Chosen) -> Opti
 }
 
 /// Groups the clusters by the values that an Addon's rules give them.
-pub(super) fn fleet(addon: &ExtendedAddon, members: &[Arc<MemberCluster>]) -> Result<Fleet, Why> {
+pub(super) fn fleet(
+    addon: &ExtendedAddon,
+    members: &[Arc<MemberCluster>],
+) -> Result<FleetVariants, Why> {
     let labels = Vec::from_iter(members.iter().map(|it| values::with_labels(it)));
     let clusters = members.iter().zip(&labels).map(|(member, labels)| Cluster {
         name: member.metadata.name.as_deref().unwrap_or_default(),
         labels,
     });
-    Fleet::of(addon.options.rules(), &Vec::from_iter(clusters))
+    FleetVariants::of(addon.options.rules(), &Vec::from_iter(clusters))
 }
 
 impl AddonActor {
@@ -193,7 +196,7 @@ pub(super) async fn make(
     let previous = actor
         .previous(addon, known.envelopes.as_deref().unwrap_or_default())
         .await?;
-    let order = Order {
+    let order = ReleaseRenderRequest {
         renderer: &actor.renderer,
         helm: job.helm,
         addon: &addon.name_any(),
@@ -206,12 +209,12 @@ pub(super) async fn make(
         scope: if previous.is_listed {
             job.scope
         } else {
-            Scope::All
+            RenderScope::All
         },
     };
     Ok(order.render().await.and_then(|mut release| {
         // The status describes the variants that were not rendered again.
-        if order.scope == Scope::MissingVariants {
+        if order.scope == RenderScope::MissingVariants {
             add_missing(
                 &mut release.content.skipped_hooks,
                 known.skipped_hooks.clone().unwrap_or_default(),
@@ -228,7 +231,7 @@ pub(super) async fn make(
 
 pub(super) fn packed(
     filter: &ApiFilter,
-    order: &Order<'_>,
+    order: &ReleaseRenderRequest<'_>,
     release: Release,
 ) -> Result<Made, Outcome> {
     let Content {

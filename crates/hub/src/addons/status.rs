@@ -38,7 +38,7 @@ impl Known {
             Placed::Available(message) | Placed::Progressing(message) | Placed::Failing(message),
         ) = &mut outcome
         {
-            for note in notes::of(&addon.options, &self.status, &self.details) {
+            for note in notes::render_notes(&addon.options, &self.status, &self.details) {
                 *message = format!("{}. {note}", message.trim_end_matches('.'));
             }
         }

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use windlass_addons::manifests::{KindScope, defined_kinds, identify, settle};
+use windlass_addons::manifests::{
+    KindScope, check_identity_fields, crd_scopes, normalize_namespace,
+};
 use windlass_addons::pack::check_size;
 use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::names::{is_hub_namespace, is_name};
@@ -253,7 +255,7 @@ fn malformed(value: &Value) -> Option<String> {
         Some(unbuilt("FOLDER"))
     } else if !value.is_object() {
         Some("this is not a Kubernetes object".to_owned())
-    } else if let Err(why) = identify(value) {
+    } else if let Err(why) = check_identity_fields(value) {
         Some(why)
     } else if [PLACEMENT_GROUP, CLUSTER_GROUP, class::GROUP, addon::GROUP].contains(&id.group) {
         Some(format!(
@@ -321,7 +323,7 @@ fn sounds_cluster_scoped(id: &ObjectId<'_>) -> bool {
 impl Rules<'_> {
     /// Adds and removes namespaces as kubectl does. Returns the guesses that have done so.
     fn settle_namespaces(&self, all: &mut [Located]) -> BTreeSet<String> {
-        let defined = defined_kinds(all.iter().filter_map(|it| it.value.as_object()));
+        let defined = crd_scopes(all.iter().filter_map(|it| it.value.as_object()));
         let own = Some(self.key.namespace.as_str()).filter(|it| !it.is_empty());
         let usual = own
             .or(self.flags.default_namespace.as_deref())
@@ -357,7 +359,7 @@ impl Rules<'_> {
                 );
                 is_so
             });
-            settle(
+            normalize_namespace(
                 object,
                 if is_cluster_wide {
                     KindScope::Cluster

@@ -20,30 +20,32 @@ const DRAFTS: [&str; 6] = [
 ];
 
 /// Returns the references that were removed.
-pub(super) fn confine(schema: &mut Value) -> Vec<String> {
+pub(super) fn remove_external_refs(schema: &mut Value) -> Vec<String> {
     if let Value::Object(root) = schema {
         root.retain(|key, _| !BASES.contains(&key.as_str()));
     }
     let mut removed = Vec::new();
     // Try it on a copy first, because `loosen` must still see the references.
-    visit(&mut schema.clone(), Base::Root, &mut removed);
+    remove_refs_recursively(&mut schema.clone(), SchemaBaseUri::Root, &mut removed);
     if !removed.is_empty() {
-        loosen(schema);
+        remove_ref_sensitive_keywords(schema);
     }
-    visit(schema, Base::Root, &mut Vec::new());
+    remove_refs_recursively(schema, SchemaBaseUri::Root, &mut Vec::new());
     removed
 }
 
 /// Removes the keywords that may reject valid values once a reference is gone, from them or from another place.
-fn loosen(value: &mut Value) {
+fn remove_ref_sensitive_keywords(value: &mut Value) {
     match value {
-        Value::Array(items) => items.iter_mut().for_each(loosen),
+        Value::Array(items) => items.iter_mut().for_each(remove_ref_sensitive_keywords),
         Value::Object(fields) => fields.retain(|key, field| {
             let may_invert = INVERTING.contains(&key.as_str()) && may_be_looser(field);
             match field.as_object_mut().filter(|_| key == "properties") {
                 // These keys are property names, not keywords.
-                Some(properties) => properties.values_mut().for_each(loosen),
-                None => loosen(field),
+                Some(properties) => properties
+                    .values_mut()
+                    .for_each(remove_ref_sensitive_keywords),
+                None => remove_ref_sensitive_keywords(field),
             }
             !may_invert && !UNEVALUATED.contains(&key.as_str())
         }),
@@ -63,32 +65,34 @@ fn may_be_looser(value: &Value) -> bool {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-enum Base {
+enum SchemaBaseUri {
     Root,
     Other,
 }
 
 /// Visits examples and defaults too, because a reference can point to them.
-fn visit(value: &mut Value, mut base: Base, removed: &mut Vec<String>) {
+fn remove_refs_recursively(value: &mut Value, mut base: SchemaBaseUri, removed: &mut Vec<String>) {
     match value {
-        Value::Array(items) => items.iter_mut().for_each(|it| visit(it, base, removed)),
+        Value::Array(items) => items
+            .iter_mut()
+            .for_each(|it| remove_refs_recursively(it, base, removed)),
         Value::Object(fields) => {
             if BASES
                 .iter()
                 .filter_map(|it| fields.get(*it)?.as_str())
                 .any(|it| !it.starts_with('#'))
             {
-                base = Base::Other;
+                base = SchemaBaseUri::Other;
             }
             fields.retain(|key, field| match field.as_str() {
                 Some(target) if REFERENCES.contains(&key.as_str()) => {
-                    let stays = base == Base::Root && target.starts_with('#');
+                    let stays = base == SchemaBaseUri::Root && target.starts_with('#');
                     removed.extend((!stays).then(|| target.to_owned()));
                     stays
                 }
-                Some(draft) if key == "$schema" => is_built_in(draft),
+                Some(draft) if key == "$schema" => is_built_in_draft(draft),
                 _ => {
-                    visit(field, base, removed);
+                    remove_refs_recursively(field, base, removed);
                     true
                 }
             });
@@ -97,7 +101,7 @@ fn visit(value: &mut Value, mut base: Base, removed: &mut Vec<String>) {
     }
 }
 
-fn is_built_in(draft: &str) -> bool {
+fn is_built_in_draft(draft: &str) -> bool {
     let draft = draft.strip_suffix('#').unwrap_or(draft);
     let mut sites = ["http://json-schema.org/", "https://json-schema.org/"].into_iter();
     sites.any(|site| {
@@ -165,7 +169,11 @@ mod tests {
                 2,
             ),
         ] {
-            assert_eq!(confine(&mut schema).len(), removed, "{expected}");
+            assert_eq!(
+                remove_external_refs(&mut schema).len(),
+                removed,
+                "{expected}"
+            );
             assert_eq!(schema, expected);
         }
     }
@@ -178,11 +186,11 @@ mod tests {
             "properties": {"not": local}, "unevaluatedProperties": false})
         };
         let mut whole = schema(json!({}));
-        confine(&mut whole);
+        remove_external_refs(&mut whole);
         assert_eq!(whole, schema(json!({})));
 
         let mut open = schema(json!({"$ref": "https://example.com/a"}));
-        confine(&mut open);
+        remove_external_refs(&mut open);
         let expected =
             json!({"$defs": {"a": {}}, "not": {"type": "null"}, "properties": {"not": local}});
         assert_eq!(open, expected);

@@ -3,7 +3,7 @@ use windlass_api::addon::extended::VariantStatus;
 use super::*;
 
 /// Each cluster is a list of `key=value`, and is named by its position.
-fn fleet(rules: Value, clusters: &[&str]) -> Result<Fleet, Why> {
+fn fleet(rules: Value, clusters: &[&str]) -> Result<FleetVariants, Why> {
     let pairs = |all: &&str| {
         let pairs = all.split(' ').filter_map(|it| it.split_once('='));
         BTreeMap::from_iter(pairs.map(|(key, text)| (key.to_owned(), text.to_owned())))
@@ -16,7 +16,7 @@ fn fleet(rules: Value, clusters: &[&str]) -> Result<Fleet, Why> {
             .map(|(at, labels)| (at.to_string(), labels)),
     );
     let clusters = Vec::from_iter(all.iter().map(|(name, labels)| Cluster { name, labels }));
-    Fleet::of(&serde_json::from_value::<Vec<_>>(rules).unwrap(), &clusters)
+    FleetVariants::of(&serde_json::from_value::<Vec<_>>(rules).unwrap(), &clusters)
 }
 
 fn rules() -> Value {
@@ -70,7 +70,10 @@ fn only_a_variant_that_can_be_rendered_now_is_missing() {
             ..Details::default()
         };
         assert_eq!(
-            fleet(rules(), &[cluster]).unwrap().missing(&last).is_some(),
+            fleet(rules(), &[cluster])
+                .unwrap()
+                .missing_variants_digest(&last)
+                .is_some(),
             is_missing,
             "{state:?} {cluster}"
         );
@@ -94,9 +97,9 @@ fn invalid_rules_and_too_many_variants_are_refused() {
 fn variant_inherits_only_from_the_one_that_its_clusters_had() {
     let rule = |name: &str, label: &str| json!({"name": name, "labelSelector": {"matchLabels": {label: "yes"}}, "values": {}});
     let earlier = fleet(json!([rule("a", "a")]), &["", "a=yes"]).unwrap();
-    let rendered = |group: &Group| Variant {
+    let rendered = |group: &VariantGroup| Variant {
         state: VariantState::Rendered,
-        ..group.unrendered()
+        ..group.unrendered_variant()
     };
     let table = Table {
         addon: "app".to_owned(),
@@ -123,7 +126,9 @@ fn variant_inherits_only_from_the_one_that_its_clusters_had() {
         ("removed", json!([]), "", None),
     ] {
         let matched = Vec::from_iter(matched.split_whitespace().map(str::to_owned));
-        let found = fleet(rules, &[]).unwrap().predecessor(&table, &matched);
+        let found = fleet(rules, &[])
+            .unwrap()
+            .previous_variant(&table, &matched);
         assert_eq!(
             found.map(|it| it.rules.concat()).as_deref(),
             expected,

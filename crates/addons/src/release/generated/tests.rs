@@ -20,10 +20,10 @@ fn marks(object: &Value) -> Option<[Vec<String>; 3]> {
 
 fn evidence<'a>(
     first: &'a [Value],
-    looked_up: &'a BTreeSet<Key>,
+    looked_up: &'a BTreeSet<RenderedObjectKey>,
     rotations: &'a Rotations,
-) -> Evidence<'a> {
-    Evidence {
+) -> VariantRuns<'a> {
+    VariantRuns {
         values: &[],
         previous: &[],
         first,
@@ -39,17 +39,17 @@ fn evidence<'a>(
 fn runs_show_which_fields_are_kept_copied_or_derived() {
     let (first, blind) = (render("password-1", 1), render("password-2", 3));
     let (looked_up, rotations) = (
-        [Key::of(&first[0])].into(),
+        [RenderedObjectKey::of(&first[0])].into(),
         Rotations::of(&Options::default(), &[]),
     );
-    let evidence = Evidence {
+    let evidence = VariantRuns {
         blind: Some(&blind),
         ..evidence(&first, &looked_up, &rotations)
     };
     // The second chart omits the Secret once it exists.
     for skipped in [0, 1] {
         let mut objects = render("password-1", 2).split_off(skipped);
-        mark(&evidence, &mut objects).unwrap();
+        mark_generated_values(&evidence, &mut objects).unwrap();
         objects.rotate_right(skipped);
         assert_eq!(
             json!(marks(&objects[0])),
@@ -81,15 +81,15 @@ fn random_secret_stays_only_if_the_chart_may_want_that() {
             ..Options::default()
         };
         let rotations = Rotations::of(&options, &previous);
-        let evidence = Evidence {
+        let evidence = VariantRuns {
             previous: &previous,
             has_unanswered_lookups,
             ..evidence(&first, &none, &rotations)
         };
         let mut objects = render("password-2", 2);
-        mark(&evidence, &mut objects).unwrap();
+        mark_generated_values(&evidence, &mut objects).unwrap();
         assert_eq!(
-            fields::text(&stored(&objects[0]), "/data/password").unwrap(),
+            fields::text(&normalize_string_data(&objects[0]), "/data/password").unwrap(),
             expected
         );
         assert_eq!(objects[1]["data"]["url"], format!("db://{expected}@host"));
@@ -105,16 +105,16 @@ fn blindly(previous: &[Value], rotation: u64, runs: [Vec<Value>; 2]) -> Result<V
     };
     let ([first, mut objects], none) = (runs, BTreeSet::new());
     let rotations = Rotations::of(&options, previous);
-    let evidence = Evidence {
+    let evidence = VariantRuns {
         previous,
         has_unanswered_lookups: true,
         ..evidence(&first, &none, &rotations)
     };
-    mark(&evidence, &mut objects).map(|()| objects)
+    mark_generated_values(&evidence, &mut objects).map(|()| objects)
 }
 
 fn password_of(objects: &[Value]) -> String {
-    fields::text(&stored(&objects[0]), "/data/password").unwrap()
+    fields::text(&normalize_string_data(&objects[0]), "/data/password").unwrap()
 }
 
 #[test]
@@ -157,7 +157,10 @@ fn new_variant_starts_with_the_highest_rotation_of_the_others() {
         object
     });
     let rotations = Rotations::of(&Options::default(), &previous);
-    assert_eq!(rotations.number(&Key::of(&previous[0])), 2);
+    assert_eq!(
+        rotations.effective_count(&RenderedObjectKey::of(&previous[0])),
+        2
+    );
 }
 
 #[test]
@@ -174,14 +177,14 @@ fn hash_that_stays_is_refused_only_if_a_given_password_changes() {
     let (first, none) = (render("password-1", 1), BTreeSet::new());
     let marked = |previous: &[Value], values: Value| {
         let (rotations, values) = (Rotations::of(&Options::default(), previous), [values]);
-        let evidence = Evidence {
+        let evidence = VariantRuns {
             values: &values,
             previous,
             has_unanswered_lookups: true,
             ..evidence(&first, &none, &rotations)
         };
         let mut objects = render("password-2", 2);
-        let marked = mark(&evidence, &mut objects);
+        let marked = mark_generated_values(&evidence, &mut objects);
         marked.map(|()| objects)
     };
     let mut previous = marked(&[], json!({"adminPassword": "a"})).unwrap();

@@ -17,15 +17,15 @@ fn proof(chart: Chart) -> Result<usize, String> {
         name: "007",
         labels: &BTreeMap::new(),
     };
-    let sample = Sample {
+    let sample = SampleCluster {
         cluster: "007".to_owned(),
         filling: Filling::of(&[Variable::Name], cluster).unwrap(),
     };
-    let mut group = Group::default();
+    let mut group = VariantGroup::default();
     group.variables = vec![Variable::Name];
     let [first, result] = [1, 2].map(|run| chart(&placeholder(&Variable::Name), run));
-    let checked = Proof::new(&group, &first, &result).and_then(|mut proof| {
-        proof.compare(&sample, &chart("007", 3))?;
+    let checked = PlaceholderVerifier::new(&group, &first, &result).and_then(|mut proof| {
+        proof.compare_sample(&sample, &chart("007", 3))?;
         Ok(proof.checksums.len())
     });
     checked.map_err(|it| format!("{it:?}"))
