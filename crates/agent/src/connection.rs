@@ -12,6 +12,6 @@ mod link;
 mod mounted;
 mod token;
 
-pub(crate) use credentials::Credentials;
-pub(crate) use link::Link;
-pub(crate) use token::Validity;
+pub(crate) use credentials::HubCredentialManager;
+pub(crate) use link::HubLink;
+pub(crate) use token::CredentialValidity;

@@ -39,9 +39,9 @@ use windlass_member::watches::Wake;
 use windlass_member::{Member, MemberOptions};
 use windlass_plan::works::names::placements_of;
 
-use self::copies::Copies;
-use self::loaded::{Compiled, Loaded};
-use self::pass::{Engine, Progress};
+use self::copies::LocalCopyStore;
+use self::loaded::{CompiledRulesCache, LoadedDesiredState};
+use self::pass::{AgentSyncEngine, PlacementSyncState};
 use self::reporter::Reporter;
 use self::work::{BY_PLACEMENT, HubWork};
 
@@ -55,7 +55,7 @@ const REPORTERS: usize = 2;
 /// The Secret on the member that exists while the agent may repair the objects of an AppliedWork.
 #[must_use]
 pub fn copy_name(applied_work: &str) -> String {
-    copies::name_of(applied_work, 0)
+    copies::copy_secret_name(applied_work, 0)
 }
 
 /// What a [`Delivery`] needs.
@@ -72,7 +72,7 @@ pub(crate) struct DeliveryOptions {
 
 /// The hub's last instruction about the cluster's membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Membership {
+enum DesiredMembership {
     Unknown,
     Joined,
     Left,
@@ -82,13 +82,13 @@ enum Membership {
 pub(crate) struct Delivery {
     namespace: String,
     works: Cache<HubWork>,
-    engine: Engine,
-    copies: Copies,
+    engine: AgentSyncEngine,
+    copies: LocalCopyStore,
     reporter: Arc<Reporter>,
-    rules: Compiled,
+    rules: CompiledRulesCache,
     queue: Queue<String>,
-    placements: Mutex<BTreeMap<String, Progress>>,
-    membership: watch::Sender<Membership>,
+    placements: Mutex<BTreeMap<String, PlacementSyncState>>,
+    membership: watch::Sender<DesiredMembership>,
     /// Whether the copies are loaded, and the hub has answered or is overdue.
     is_started: AtomicBool,
     /// Passes share this lock, so that leaving can wait for them.
@@ -118,7 +118,7 @@ impl Delivery {
         let (queue, namespace) = (Queue::new(), names::member_namespace(&options.cluster));
         let reporter = Arc::new(Reporter::new(writer(&options.hub), namespace.clone()));
         let cache = CacheOptions {
-            indexes: vec![HubWork::by_placement()],
+            indexes: vec![HubWork::placement_index()],
             on_change: on_work_change(queue.clone(), Arc::clone(&reporter)),
             ..CacheOptions::default()
         };
@@ -132,16 +132,16 @@ impl Delivery {
         });
         Ok(Arc::new(Self {
             works: Cache::start("works", api, watcher::Config::default(), cache),
-            engine: Engine::new(member, namespace.clone()),
-            copies: Copies::new(
+            engine: AgentSyncEngine::new(member, namespace.clone()),
+            copies: LocalCopyStore::new(
                 writer(&options.member),
                 &options.cluster,
                 queue.clone(),
                 registry,
             )?,
-            rules: Compiled::default(),
+            rules: CompiledRulesCache::default(),
             placements: Mutex::default(),
-            membership: watch::Sender::new(Membership::Unknown),
+            membership: watch::Sender::new(DesiredMembership::Unknown),
             is_started: AtomicBool::new(false),
             passes: RwLock::default(),
             namespace,
@@ -154,16 +154,19 @@ impl Delivery {
 
     /// Starts the workers. Call it once, when the process leads.
     pub fn run(self: &Arc<Self>, tasks: &mut Tasks) {
-        tasks.spawn("start of delivery", Arc::clone(self).begin());
-        tasks.spawn_many("delivery", WORKERS, || Arc::clone(self).work());
+        tasks.spawn(
+            "start of delivery",
+            Arc::clone(self).start_from_local_copies(),
+        );
+        tasks.spawn_many("delivery", WORKERS, || Arc::clone(self).run_worker());
         tasks.spawn_many("reports", REPORTERS, || {
-            Arc::clone(&self.reporter).work(self.works.clone())
+            Arc::clone(&self.reporter).run_worker(self.works.clone())
         });
     }
 
     /// Records that the hub wants the cluster in the fleet. The agent uses the hub's Works only after this call.
     pub fn join(&self) {
-        if self.membership.send_replace(Membership::Joined) != Membership::Joined {
+        if self.membership.send_replace(DesiredMembership::Joined) != DesiredMembership::Joined {
             self.wake_all();
         }
     }
@@ -173,7 +176,7 @@ impl Delivery {
     /// # Errors
     /// The member did not answer.
     pub async fn leave(&self) -> Result<(), ApiError> {
-        self.membership.send_replace(Membership::Left);
+        self.membership.send_replace(DesiredMembership::Left);
         let _exclusive = self.passes.write().await;
         let names: Vec<String> = self.placements.lock().keys().cloned().collect();
         for name in names {
@@ -202,18 +205,24 @@ impl Delivery {
     }
 
     /// Loads the copies, and starts with them if the hub does not answer.
-    async fn begin(self: Arc<Self>) {
+    async fn start_from_local_copies(self: Arc<Self>) {
         let exclusive = self.passes.write().await;
         for (name, stored) in self.copies.load().await {
-            if let Some(loaded) = Loaded::of(&stored, &self.rules) {
-                self.placements.lock().insert(name, Progress::new(loaded));
+            if let Some(loaded) = LoadedDesiredState::of(&stored, &self.rules) {
+                self.placements
+                    .lock()
+                    .insert(name, PlacementSyncState::new(loaded));
             }
         }
         drop(exclusive);
         let online = || async {
             self.works.wait_synced().await;
             let mut membership = self.membership.subscribe();
-            drop(membership.wait_for(|it| *it != Membership::Unknown).await);
+            drop(
+                membership
+                    .wait_for(|it| *it != DesiredMembership::Unknown)
+                    .await,
+            );
         };
         if tokio::time::timeout(HUB_WAIT, online()).await.is_err() {
             let placements = self.placements.lock().len();
@@ -231,7 +240,9 @@ impl Delivery {
 
     fn wake_all(&self) {
         let works = self.works.list();
-        let heads = works.iter().filter(|work| work.order().is_some());
+        let heads = works
+            .iter()
+            .filter(|work| work.desired_state_json().is_some());
         let mut names: Vec<String> = heads.map(|work| work.name().to_owned()).collect();
         names.extend(self.copies.names());
         names.extend(self.placements.lock().keys().cloned());
@@ -240,24 +251,24 @@ impl Delivery {
         }
     }
 
-    async fn work(self: Arc<Self>) {
+    async fn run_worker(self: Arc<Self>) {
         let span = |name: &String| tracing::error_span!("work", work = name);
         let count = |_, failed| {
             let result = if failed { "error" } else { "success" };
             self.reconciles.with_label_values(&[result]).inc();
         };
         let this = &self;
-        let process = |name: String| async move { this.process(&name).await };
+        let process = |name: String| async move { this.sync_placement(&name).await };
         worker::work(self.queue.clone(), span, count, process).await;
     }
 
-    async fn process(&self, name: &str) -> Result<Next, ApiError> {
+    async fn sync_placement(&self, name: &str) -> Result<Next, ApiError> {
         let _shared = self.passes.read().await;
         let membership = *self.membership.borrow();
-        if membership == Membership::Left || !self.is_started.load(Ordering::SeqCst) {
+        if membership == DesiredMembership::Left || !self.is_started.load(Ordering::SeqCst) {
             return Ok(Next::Event);
         }
-        let is_online = membership == Membership::Joined && self.works.is_synced();
+        let is_online = membership == DesiredMembership::Joined && self.works.is_synced();
         let key = ObjectKey::namespaced(&self.namespace, name);
         let head = self.works.get(&key).filter(|_| is_online);
         let is_withdrawn = match &head {
@@ -270,32 +281,32 @@ impl Delivery {
             return Ok(Next::Event);
         }
         if let Some(head) = &head {
-            self.load(head).await?;
+            self.load_desired_state(head).await?;
         }
         let Some(mut progress) = self.placements.lock().get(name).cloned() else {
             return Ok(Next::Event);
         };
-        let head = head.filter(|head| progress.loaded.is_order_of(head));
+        let head = head.filter(|head| progress.loaded.matches_work(head));
         // Only the hub can tell whether somebody has deleted the AppliedWork on purpose.
         let is_confirmed = head.is_some() && self.works.failure().is_none();
         let parent = &progress.loaded.order.parent;
-        progress.work = self.engine.applied_work(name, parent).await?;
+        progress.work = self.engine.applied_work_name(name, parent).await?;
         if !is_confirmed && !self.engine.member().has_work(&progress.work).await? {
             return Ok(Next::Backoff(Some(HUB_WAIT)));
         }
-        let others = head.iter().flat_map(|head| self.works_beside(head));
+        let others = head.iter().flat_map(|head| self.sibling_work_names(head));
         let others: Vec<String> = others.collect();
-        let pass = self.engine.pass(&mut progress, head.as_deref(), &others);
+        let pass = self.engine.sync(&mut progress, head.as_deref(), &others);
         let (result, next) = Box::pin(pass).await;
-        self.remember(name, Some(progress));
+        self.replace_sync_state(name, Some(progress));
         if head.is_some() {
-            self.reporter.send(name, result);
+            self.reporter.enqueue_result(name, result);
         }
         Ok(next)
     }
 
     /// The names of the placement's other Works.
-    fn works_beside(&self, head: &HubWork) -> impl Iterator<Item = String> {
+    fn sibling_work_names(&self, head: &HubWork) -> impl Iterator<Item = String> {
         let placement = head.placement().to_string();
         let keys = self.works.keys_by_index(BY_PLACEMENT, &placement);
         let names = keys.into_iter().map(|key| key.name);
@@ -304,12 +315,12 @@ impl Delivery {
 
     /// Takes a new order if all its Works have arrived. The copy is stored first, so that it is never older than the
     /// objects on the cluster.
-    async fn load(&self, head: &HubWork) -> Result<(), ApiError> {
+    async fn load_desired_state(&self, head: &HubWork) -> Result<(), ApiError> {
         let name = head.name();
         let previous = self.placements.lock().get(name).cloned();
         if previous
             .as_ref()
-            .is_some_and(|it| it.loaded.is_order_of(head))
+            .is_some_and(|it| it.loaded.matches_work(head))
             && !self.copies.is_changed(name)
         {
             return Ok(());
@@ -318,31 +329,36 @@ impl Delivery {
             self.works
                 .get(&ObjectKey::namespaced(&self.namespace, name))
         };
-        let Some(stored) = work::gather(head, find) else {
+        let Some(stored) = work::assemble_desired_state(head, find) else {
             return Ok(());
         };
-        let Some(loaded) = Loaded::of(&stored, &self.rules) else {
+        let Some(loaded) = LoadedDesiredState::of(&stored, &self.rules) else {
             return Ok(());
         };
-        match loaded.applies() {
+        match loaded.writes_objects() {
             true => self.copies.store(name, &stored).await?,
             false => self.copies.delete(name).await?,
         }
-        let progress = Progress::following(previous, loaded, clock::monotonic());
-        self.remember(name, Some(progress));
+        let progress =
+            PlacementSyncState::for_new_desired_state(previous, loaded, clock::monotonic());
+        self.replace_sync_state(name, Some(progress));
         Ok(())
     }
 
     /// Stops managing a placement, and leaves its objects unchanged.
     async fn forget(&self, name: &str) {
-        if let Some(progress) = self.remember(name, None) {
+        if let Some(progress) = self.replace_sync_state(name, None) {
             self.engine.member().forget(&progress.work).await;
         }
         self.reporter.forget(name);
     }
 
     /// Sets or removes the state of a placement. Returns the previous one.
-    fn remember(&self, name: &str, progress: Option<Progress>) -> Option<Progress> {
+    fn replace_sync_state(
+        &self,
+        name: &str,
+        progress: Option<PlacementSyncState>,
+    ) -> Option<PlacementSyncState> {
         let mut placements = self.placements.lock();
         let previous = match progress {
             Some(progress) => placements.insert(name.to_owned(), progress),
@@ -358,7 +374,10 @@ impl Delivery {
 fn on_object_change(queue: Queue<String>) -> Wake {
     Arc::new(move |work, delay| {
         let rivals = work.contains('.').then(|| placements_of(work));
-        let others = rivals.into_iter().flatten().flat_map(work::head_names);
+        let others = rivals
+            .into_iter()
+            .flatten()
+            .flat_map(work::first_work_names);
         for name in others.chain([work.to_owned()]) {
             match delay.is_zero() {
                 true => queue.add(name),
@@ -372,7 +391,7 @@ fn on_object_change(queue: Queue<String>) -> Wake {
 fn on_work_change(queue: Queue<String>, reporter: Arc<Reporter>) -> OnChange<HubWork> {
     Arc::new(move |change| {
         if let (Some(old), Some(new)) = (&change.old, &change.new)
-            && old.has_instructions_of(new)
+            && old.equals_ignoring_status(new)
             && (old.status == new.status || reporter.has_sent(new))
         {
             return;
@@ -382,7 +401,7 @@ fn on_work_change(queue: Queue<String>, reporter: Arc<Reporter>) -> OnChange<Hub
         }
         queue.add(change.key.name.clone());
         for work in [&change.old, &change.new].into_iter().flatten() {
-            work::head_names(work.placement())
+            work::first_work_names(work.placement())
                 .into_iter()
                 .for_each(|name| queue.add(name));
         }

@@ -19,13 +19,13 @@ const CHECK: Duration = Duration::from_secs(1);
 
 /// The hub's instructions for the agent. Clones share the watch.
 #[derive(Clone)]
-pub(crate) struct Instructions {
+pub(crate) struct InternalMemberClusterWatch {
     key: ObjectKey,
     pub cache: Cache<InternalMemberCluster>,
     pub changed: Signal,
 }
 
-impl Instructions {
+impl InternalMemberClusterWatch {
     /// Starts the watch. The process is ready after its first list, but leads without it. So a rolling update keeps
     /// the old Pod until the new one has reached the hub, and a later outage of the hub changes nothing.
     pub fn watch(name: &str, hub: &Client, caches: &CacheSet) -> Self {
@@ -53,7 +53,7 @@ impl Instructions {
     }
 
     /// Shows in a metric and in the log whether the watches on the hub work.
-    pub async fn monitor(self, delivery: Arc<Delivery>, connected: IntGauge) {
+    pub async fn monitor_hub_connection(self, delivery: Arc<Delivery>, connected: IntGauge) {
         let mut logged = None;
         loop {
             let failure = self.cache.failure().or_else(|| delivery.hub_failure());
@@ -61,13 +61,13 @@ impl Instructions {
             connected.set(i64::from(is_known && failure.is_none()));
             let state = (failure.as_ref().map(discriminant), self.get().is_some());
             if is_known && logged.replace(state) != Some(state) {
-                self.log(failure.as_ref());
+                self.log_connection_state(failure.as_ref());
             }
             clock::sleep(CHECK).await;
         }
     }
 
-    fn log(&self, failure: Option<&ApiError>) {
+    fn log_connection_state(&self, failure: Option<&ApiError>) {
         let name = &self.key.name;
         let advice = format!("run windlass join {name} --pull --member-context CONTEXT");
         match failure {

@@ -23,11 +23,11 @@ use windlass_cluster::signal::Signal;
 use windlass_cluster::{ApiError, Writer};
 use windlass_member::properties::Collector;
 
-use crate::connection::Validity;
+use crate::connection::CredentialValidity;
 use crate::delivery::Delivery;
-use crate::instructions::Instructions;
-use crate::report::{self, Facts};
-use crate::site::Site;
+use crate::instructions::InternalMemberClusterWatch;
+use crate::report::{self, AgentClusterFacts};
+use crate::site::AgentLocation;
 
 /// The heartbeat period if the hub sets none, in seconds.
 const DEFAULT_PERIOD: i32 = 60;
@@ -42,43 +42,43 @@ const LIST_WAIT: Duration = Duration::from_secs(3);
 /// Minimum time between a heartbeat and a report of changes, so that many new nodes cause few writes.
 const SPACING: Duration = Duration::from_secs(1);
 
-/// What [`Membership`] works with.
-pub(crate) struct Parts {
-    pub instructions: Instructions,
+/// What [`MembershipController`] works with.
+pub(crate) struct MembershipDependencies {
+    pub instructions: InternalMemberClusterWatch,
     pub hub: Writer,
     pub member: Writer,
     pub delivery: Arc<Delivery>,
-    pub validity: Arc<Mutex<Validity>>,
+    pub validity: Arc<Mutex<CredentialValidity>>,
     /// Notified when something has changed that the agent reports.
     pub changed: Signal,
 }
 
 /// The last heartbeat.
-struct Sent {
+struct LastHeartbeat {
     /// The UID and generation of the object that it answered.
     object: (Option<String>, Option<i64>),
-    facts: Facts,
+    facts: AgentClusterFacts,
     at: Instant,
     next: Instant,
 }
 
 /// The leader's loop.
-pub(crate) struct Membership {
-    parts: Parts,
+pub(crate) struct MembershipController {
+    parts: MembershipDependencies,
     collector: Collector,
     /// The UID of the cluster's namespace `kube-system`.
     uid: Option<String>,
     is_stopped: bool,
     /// Whether the watch of Nodes failed at the last step. A change triggers a probe.
     is_failing: bool,
-    sent: Option<Sent>,
+    sent: Option<LastHeartbeat>,
     /// The last refusal that was reported. It is not repeated, because the right cluster may have an agent, too.
     refusal: Option<String>,
 }
 
-impl Membership {
+impl MembershipController {
     /// Starts to collect the properties, and follows the instructions for as long as the process runs.
-    pub async fn run(parts: Parts) {
+    pub async fn run(parts: MembershipDependencies) {
         let changed = parts.changed.clone();
         let collector = Collector::start(parts.member.client(), Arc::new(move || changed.notify()));
         let this = Self {
@@ -90,10 +90,10 @@ impl Membership {
             sent: None,
             refusal: None,
         };
-        this.follow().await;
+        this.run_loop().await;
     }
 
-    async fn follow(mut self) {
+    async fn run_loop(mut self) {
         let mut instructions = self.parts.instructions.changed.waiter();
         let mut facts = self.parts.changed.waiter();
         let mut failures = 0;
@@ -105,7 +105,7 @@ impl Membership {
                 instructions.changed().await;
                 continue;
             };
-            match self.step(&object).await {
+            match self.reconcile(&object).await {
                 Ok(None) => {
                     failures = 0;
                     instructions.changed().await;
@@ -125,7 +125,7 @@ impl Membership {
                     if failures == 0 && !matches!(error, ApiError::Conflict(_)) {
                         tracing::warn!(%error, "can't report to the hub; will retry");
                     }
-                    let delay = retry_delay(failures, period(&object));
+                    let delay = retry_delay(failures, heartbeat_period(&object));
                     failures = failures.saturating_add(1);
                     clock::sleep(error.retry_after().unwrap_or_default().min(LONGEST_HINT)).await;
                     drop(tokio::time::timeout(delay, instructions.changed()).await);
@@ -135,47 +135,53 @@ impl Membership {
     }
 
     /// Returns when to check again, even without new instructions.
-    async fn step(&mut self, object: &InternalMemberCluster) -> Result<Option<Instant>, ApiError> {
+    async fn reconcile(
+        &mut self,
+        object: &InternalMemberCluster,
+    ) -> Result<Option<Instant>, ApiError> {
         if matches!(object.spec.state, MembershipState::Other(_)) {
             return Ok(None);
         }
-        self.identify().await?;
-        let site = Site::of(object, self.uid.as_deref());
-        if site == Site::Member && object.spec.state == MembershipState::Join {
+        self.read_cluster_uid().await?;
+        let site = AgentLocation::of(object, self.uid.as_deref());
+        if site == AgentLocation::Member && object.spec.state == MembershipState::Join {
             self.is_stopped = false;
             self.parts.delivery.join();
         } else if !self.is_stopped {
             self.parts.delivery.leave().await?;
             self.is_stopped = true;
             match &site {
-                Site::Member => {
+                AgentLocation::Member => {
                     tracing::info!("the agent leaves the fleet; the placed objects stay");
                 }
-                Site::Hub => tracing::error!(
+                AgentLocation::Hub => tracing::error!(
                     "the agent runs on the hub's own cluster, so it applies nothing"
                 ),
-                Site::Another(why) => tracing::error!("{why}"),
+                AgentLocation::Another(why) => tracing::error!("{why}"),
             }
         }
-        if let Site::Another(why) = site {
+        if let AgentLocation::Another(why) = site {
             if self.refusal.as_ref() != Some(&why) {
-                self.write(object, report::refused(object, &why, clock::now()))
-                    .await?;
+                self.write_status(
+                    object,
+                    report::wrong_cluster_status(object, &why, clock::now()),
+                )
+                .await?;
                 self.refusal = Some(why);
             }
             return Ok(None);
         }
         self.refusal = None;
         if object.spec.state == MembershipState::Leave {
-            self.write(object, report::left(object, clock::now()))
+            self.write_status(object, report::left_status(object, clock::now()))
                 .await?;
             return Ok(None);
         }
-        self.heartbeat(object).await.map(Some)
+        self.send_heartbeat_if_due(object).await.map(Some)
     }
 
     /// Reads the cluster's UID. An account without that right must still work.
-    async fn identify(&mut self) -> Result<(), ApiError> {
+    async fn read_cluster_uid(&mut self) -> Result<(), ApiError> {
         if self.uid.is_none() {
             let read = self.parts.member.get::<Namespace>(None, "kube-system");
             self.uid = if_permitted(read.await)?.and_then(|it| it?.metadata.uid);
@@ -184,7 +190,10 @@ impl Membership {
     }
 
     /// Sends a heartbeat if one is due, or if there is news. Returns when to check again.
-    async fn heartbeat(&mut self, object: &InternalMemberCluster) -> Result<Instant, ApiError> {
+    async fn send_heartbeat_if_due(
+        &mut self,
+        object: &InternalMemberCluster,
+    ) -> Result<Instant, ApiError> {
         let has_reported = object
             .status
             .as_ref()
@@ -195,7 +204,7 @@ impl Membership {
         if self.sent.is_none() {
             drop(tokio::time::timeout(LIST_WAIT, self.collector.wait_listed()).await);
         }
-        let facts = Facts {
+        let facts = AgentClusterFacts {
             uid: self.uid.clone(),
             usage: self.collector.usage(),
             refusal: self.collector.refusal(),
@@ -208,7 +217,8 @@ impl Membership {
         let is_listing = facts.usage.is_none() && facts.refusal.is_none();
         let asked = (object.metadata.uid.clone(), object.metadata.generation);
         if let Some(sent) = self.sent.as_ref().filter(|sent| sent.object == asked) {
-            let has_news = facts.differ_from(&sent.facts) || report::is_lost(object);
+            let has_news =
+                facts.has_urgent_change(&sent.facts) || report::is_report_missing(object);
             let due = if has_news {
                 sent.next.min(sent.at + SPACING)
             } else {
@@ -224,14 +234,14 @@ impl Membership {
             }
         }
         let version = self.probe().await;
-        self.write(
+        self.write_status(
             object,
-            report::joined(object, &facts, &version, clock::now()),
+            report::joined_status(object, &facts, &version, clock::now()),
         )
         .await?;
         let at = clock::monotonic();
-        let next = at + clock::jitter(period(object), 0.1);
-        self.sent = Some(Sent {
+        let next = at + clock::jitter(heartbeat_period(object), 0.1);
+        self.sent = Some(LastHeartbeat {
             object: asked,
             facts,
             at,
@@ -258,7 +268,7 @@ impl Membership {
         Err(format!("the cluster's API server does not answer: {why}"))
     }
 
-    async fn write(
+    async fn write_status(
         &self,
         object: &InternalMemberCluster,
         status: InternalMemberClusterStatus,
@@ -274,7 +284,7 @@ impl Membership {
     }
 }
 
-fn period(object: &InternalMemberCluster) -> Duration {
+fn heartbeat_period(object: &InternalMemberCluster) -> Duration {
     let seconds = object
         .spec
         .heartbeat_period_seconds

@@ -16,7 +16,7 @@ use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::agent::{AgentKind, SIGNATURE};
 use windlass_status::conditions::{NewCondition, find, set};
 
-use crate::connection::Validity;
+use crate::connection::CredentialValidity;
 
 /// The conditions that tell the hub what it may send, with their messages.
 const ABILITIES: [(&str, &str); 2] = [
@@ -32,7 +32,7 @@ const ABILITIES: [(&str, &str); 2] = [
 
 /// What the agent knows about its cluster. What it does not know stays as it was last reported.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Facts {
+pub(crate) struct AgentClusterFacts {
     /// The UID of namespace `kube-system`.
     pub uid: Option<String>,
     pub usage: Option<Usage>,
@@ -40,14 +40,14 @@ pub(crate) struct Facts {
     pub refusal: Option<String>,
     pub custom: Option<Custom>,
     pub hosting: Hosting,
-    pub validity: Validity,
+    pub validity: CredentialValidity,
     /// Whether the watch of Nodes fails.
     pub is_failing: bool,
 }
 
-impl Facts {
+impl AgentClusterFacts {
     /// Whether a difference should not wait for the next heartbeat. The requests of Pods change too often for that.
-    pub fn differ_from(&self, other: &Self) -> bool {
+    pub fn has_urgent_change(&self, other: &Self) -> bool {
         let nodes = |facts: &Self| {
             let mut usage = facts.usage.clone()?;
             usage.requested.clear();
@@ -65,9 +65,9 @@ impl Facts {
 
 /// The status of an agent that has joined, with a new heartbeat. `version` is that of Kubernetes, or why the API
 /// server does not answer.
-pub(crate) fn joined(
+pub(crate) fn joined_status(
     object: &InternalMemberCluster,
-    facts: &Facts,
+    facts: &AgentClusterFacts,
     version: &Result<String, String>,
     now: Timestamp,
 ) -> InternalMemberClusterStatus {
@@ -79,13 +79,13 @@ pub(crate) fn joined(
             properties.retain(|name, _| name == NODE_COUNT);
         }
     }
-    let put = setter(object, now);
-    let agent = own_entry(&mut status);
+    let put = condition_setter(object, now);
+    let agent = member_agent_entry(&mut status);
     agent.last_received_heartbeat = Some(Time(now));
     let list = agent.conditions.get_or_insert_default();
     let (reason, message) = (
         reasons::INTERNAL_MEMBER_CLUSTER_JOINED,
-        signed("has joined"),
+        with_agent_signature("has joined"),
     );
     put(
         list,
@@ -112,7 +112,7 @@ pub(crate) fn joined(
     }
 
     let list = status.conditions.get_or_insert_default();
-    let (reason, message) = facts.validity.describe(&object.name_any());
+    let (reason, message) = facts.validity.reason_and_message(&object.name_any());
     put(
         list,
         condition_types::CREDENTIALS_VALID,
@@ -161,14 +161,14 @@ pub(crate) fn joined(
 }
 
 /// The status with the refusal of an agent on the wrong cluster. It says nothing about the right one.
-pub(crate) fn refused(
+pub(crate) fn wrong_cluster_status(
     object: &InternalMemberCluster,
     why: &str,
     now: Timestamp,
 ) -> InternalMemberClusterStatus {
     let mut status = object.status.clone().unwrap_or_default();
     let list = status.conditions.get_or_insert_default();
-    setter(object, now)(
+    condition_setter(object, now)(
         list,
         condition_types::CREDENTIALS_VALID,
         Status::False,
@@ -178,8 +178,8 @@ pub(crate) fn refused(
     status
 }
 
-/// Whether the agent's report is missing, as after a restore of the hub, or was overwritten with [`refused`].
-pub(crate) fn is_lost(object: &InternalMemberCluster) -> bool {
+/// Whether the agent's report is missing, as after a restore of the hub, or was overwritten with [`wrong_cluster_status`].
+pub(crate) fn is_report_missing(object: &InternalMemberCluster) -> bool {
     let Some(status) = &object.status else {
         return true;
     };
@@ -192,11 +192,19 @@ pub(crate) fn is_lost(object: &InternalMemberCluster) -> bool {
 }
 
 /// The status of an agent that has left. Its last heartbeat and health stay.
-pub(crate) fn left(object: &InternalMemberCluster, now: Timestamp) -> InternalMemberClusterStatus {
+pub(crate) fn left_status(
+    object: &InternalMemberCluster,
+    now: Timestamp,
+) -> InternalMemberClusterStatus {
     let mut status = object.status.clone().unwrap_or_default();
-    let list = own_entry(&mut status).conditions.get_or_insert_default();
-    let (reason, message) = (reasons::INTERNAL_MEMBER_CLUSTER_LEFT, signed("has left"));
-    setter(object, now)(
+    let list = member_agent_entry(&mut status)
+        .conditions
+        .get_or_insert_default();
+    let (reason, message) = (
+        reasons::INTERNAL_MEMBER_CLUSTER_LEFT,
+        with_agent_signature("has left"),
+    );
+    condition_setter(object, now)(
         list,
         condition_types::JOINED,
         Status::False,
@@ -206,11 +214,11 @@ pub(crate) fn left(object: &InternalMemberCluster, now: Timestamp) -> InternalMe
     status
 }
 
-fn signed(what: &str) -> String {
+fn with_agent_signature(what: &str) -> String {
     format!("{SIGNATURE} {} {what}", env!("CARGO_PKG_VERSION"))
 }
 
-fn setter(
+fn condition_setter(
     object: &InternalMemberCluster,
     now: Timestamp,
 ) -> impl Fn(&mut Vec<Condition>, &str, Status, &str, &str) {
@@ -227,7 +235,7 @@ fn setter(
 }
 
 /// The member agent's entry. Other agents, such as those for networking, have their own.
-fn own_entry(status: &mut InternalMemberClusterStatus) -> &mut AgentStatus {
+fn member_agent_entry(status: &mut InternalMemberClusterStatus) -> &mut AgentStatus {
     let agents = status.agent_status.get_or_insert_default();
     let found = agents.iter().position(|agent| agent.type_ == MEMBER_AGENT);
     let position = found.unwrap_or_else(|| {
@@ -253,15 +261,15 @@ mod tests {
         serde_json::from_value(object).unwrap()
     }
 
-    fn facts(nodes: usize, requested: i128) -> Facts {
+    fn facts(nodes: usize, requested: i128) -> AgentClusterFacts {
         let requested = [("cpu".to_owned(), requested)].into();
-        Facts {
+        AgentClusterFacts {
             usage: Some(Usage {
                 nodes,
                 requested,
                 ..Usage::default()
             }),
-            ..Facts::default()
+            ..AgentClusterFacts::default()
         }
     }
 
@@ -285,7 +293,7 @@ mod tests {
             "properties": {"cost": {"value": "1", "observationTime": time}},
             "namespaces": {"web": ""},
         }));
-        let status = joined(&before, &facts(2, 0), &Ok("v1.34.0".to_owned()), NOW);
+        let status = joined_status(&before, &facts(2, 0), &Ok("v1.34.0".to_owned()), NOW);
         let agents = status.agent_status.as_deref().unwrap();
         assert_eq!(agents[0].type_, "ServiceExportImportAgent");
         assert_eq!(AgentKind::of(Some(agents)), Some(AgentKind::Windlass));
@@ -314,15 +322,15 @@ mod tests {
 
     #[test]
     fn unknown_facts_stay_as_reported_and_leaving_changes_only_joined() {
-        let first = joined(
+        let first = joined_status(
             &object(&json!({})),
             &facts(2, 0),
             &Ok("v1.34.0".to_owned()),
             NOW,
         );
-        let silent = joined(
+        let silent = joined_status(
             &object(&json!(first)),
-            &Facts::default(),
+            &AgentClusterFacts::default(),
             &Err("no answer".to_owned()),
             NOW,
         );
@@ -330,7 +338,9 @@ mod tests {
             (&silent.properties, &silent.resource_usage),
             (&first.properties, &first.resource_usage)
         );
-        let agents = left(&object(&json!(silent)), NOW).agent_status.unwrap();
+        let agents = left_status(&object(&json!(silent)), NOW)
+            .agent_status
+            .unwrap();
         assert_eq!(AgentKind::of(Some(&agents)), Some(AgentKind::Windlass));
         assert_eq!(
             summary(agents[0].conditions.as_ref()),
@@ -345,7 +355,7 @@ mod tests {
 
     #[test]
     fn new_nodes_are_news_and_new_pods_are_not() {
-        assert!(facts(3, 0).differ_from(&facts(2, 0)));
-        assert!(!facts(2, 500).differ_from(&facts(2, 0)));
+        assert!(facts(3, 0).has_urgent_change(&facts(2, 0)));
+        assert!(!facts(2, 500).has_urgent_change(&facts(2, 0)));
     }
 }

@@ -17,10 +17,10 @@ use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Se
 use windlass_cluster::signal::Signal;
 use windlass_cluster::{ConnectOptions, Writer};
 
-use crate::connection::{Credentials, Link, Validity};
+use crate::connection::{CredentialValidity, HubCredentialManager, HubLink};
 use crate::delivery::{Delivery, DeliveryOptions};
-use crate::instructions::Instructions;
-use crate::membership::{Membership, Parts};
+use crate::instructions::InternalMemberClusterWatch;
+use crate::membership::{MembershipController, MembershipDependencies};
 
 const IDENTITY: Identity = Identity {
     field_manager: names::AGENT,
@@ -72,13 +72,13 @@ pub async fn run(
     options: AgentOptions,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), ProcessError> {
-    boxed(options, shutdown.boxed()).await
+    serve_boxed(options, shutdown.boxed()).await
 }
 
 /// A future is compiled in the crate that polls or boxes it. Boxing it here keeps the agent's code together in the
 /// binary, so the process loads fewer pages.
 #[inline(never)]
-fn boxed(
+fn serve_boxed(
     options: AgentOptions,
     shutdown: BoxFuture<'_, ()>,
 ) -> BoxFuture<'_, Result<(), ProcessError>> {
@@ -95,11 +95,11 @@ async fn serve(options: AgentOptions, shutdown: BoxFuture<'_, ()>) -> Result<(),
         "1 while the agent's watches on the hub work, else 0.",
     )?;
     setup.registry.register(Box::new(connected.clone()))?;
-    let (link, changed) = (Link::new(), Signal::default());
+    let (link, changed) = (HubLink::new(), Signal::default());
     let hub = link.client();
     let credentials =
-        Credentials::load(options.hub_kubeconfig, link, &setup, changed.clone()).await?;
-    let instructions = Instructions::watch(&options.name, &hub, &setup.caches);
+        HubCredentialManager::load(options.hub_kubeconfig, link, &setup, changed.clone()).await?;
+    let instructions = InternalMemberClusterWatch::watch(&options.name, &hub, &setup.caches);
     let addresses = options.metrics_bind_address.as_slice();
     let process = setup
         .start(addresses, names::HUB_NAMESPACE, options.leader_election)
@@ -112,7 +112,7 @@ async fn serve(options: AgentOptions, shutdown: BoxFuture<'_, ()>) -> Result<(),
         member,
         gate,
     };
-    let agent = Agent {
+    let agent = AgentProcess {
         delivery: Delivery::new(&delivery, &process.setup.registry)?,
         instructions,
         hub: writer,
@@ -125,29 +125,29 @@ async fn serve(options: AgentOptions, shutdown: BoxFuture<'_, ()>) -> Result<(),
     let monitor = agent
         .instructions
         .clone()
-        .monitor(Arc::clone(&agent.delivery), connected);
+        .monitor_hub_connection(Arc::clone(&agent.delivery), connected);
     tasks.spawn("monitor of the hub", monitor);
     let result = process.run(&agent, shutdown).await;
     agent.delivery.stop();
     result
 }
 
-struct Agent {
+struct AgentProcess {
     delivery: Arc<Delivery>,
-    instructions: Instructions,
+    instructions: InternalMemberClusterWatch,
     hub: Writer,
-    validity: Arc<Mutex<Validity>>,
+    validity: Arc<Mutex<CredentialValidity>>,
     changed: Signal,
 }
 
-impl Controllers for Agent {
+impl Controllers for AgentProcess {
     type Error = ProcessError;
 
     async fn start(&self, process: &Process, workers: &mut Tasks) -> Result<(), ProcessError> {
         process.lead.leads().await;
         tracing::info!("the agent leads");
         self.delivery.run(workers);
-        let parts = Parts {
+        let parts = MembershipDependencies {
             instructions: self.instructions.clone(),
             hub: self.hub.clone(),
             member: process.writer.clone(),
@@ -155,7 +155,7 @@ impl Controllers for Agent {
             validity: Arc::clone(&self.validity),
             changed: self.changed.clone(),
         };
-        workers.spawn("membership", Membership::run(parts));
+        workers.spawn("membership", MembershipController::run(parts));
         Ok(())
     }
 

@@ -10,7 +10,7 @@ use windlass_member::claim::HUB_UID;
 
 /// Where the agent runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Site {
+pub(crate) enum AgentLocation {
     /// On the member, as far as anybody knows.
     Member,
     /// On the hub's own cluster, where it would overwrite the sources of placements.
@@ -19,7 +19,7 @@ pub(crate) enum Site {
     Another(String),
 }
 
-impl Site {
+impl AgentLocation {
     /// `uid` is that of the agent's cluster, if the agent may read it.
     pub fn of(object: &InternalMemberCluster, uid: Option<&str>) -> Self {
         let Some(uid) = uid else { return Self::Member };
@@ -55,7 +55,7 @@ mod tests {
             let annotations = object.annotations_mut();
             annotations.insert(HUB_UID.to_owned(), "hub".to_owned());
             annotations.extend(recorded.map(|uid| (CLUSTER_UID.to_owned(), uid.to_owned())));
-            let site = format!("{:?}", Site::of(&object, uid));
+            let site = format!("{:?}", AgentLocation::of(&object, uid));
             assert!(site.starts_with(expected), "{uid:?} {recorded:?}: {site}");
         }
     }

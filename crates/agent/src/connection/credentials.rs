@@ -31,9 +31,9 @@ use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, Writer, connect
 use windlass_member::credentials::request_token_with_life;
 use windlass_member::lifetime::next_life;
 
-use super::link::Link;
-use super::mounted::Mounted;
-use super::token::{Renewable, Validity, lifetime};
+use super::link::HubLink;
+use super::mounted::MountedKubeconfig;
+use super::token::{CredentialValidity, RenewableToken, lifetime};
 
 /// The Secret with the renewed token, and its keys: the token, and the digest of the one that it derives from.
 const SECRET: &str = "windlass-agent-token";
@@ -47,39 +47,39 @@ const READ_LIMIT: Duration = Duration::from_secs(5);
 const LONGEST_RETRY: Duration = Duration::from_secs(600);
 
 /// A token that the link uses.
-struct Held {
+struct ActiveToken {
     /// The token, if it is not the kubeconfig's.
     renewed: Option<String>,
-    token: Option<Renewable>,
+    token: Option<RenewableToken>,
     since: Instant,
     /// Whether this process has requested it.
     is_own: bool,
 }
 
 /// Keeps the link supplied with credentials.
-pub(crate) struct Credentials {
+pub(crate) struct HubCredentialManager {
     path: PathBuf,
-    link: Link,
+    link: HubLink,
     secrets: Api<Secret>,
     requests: RequestCounter,
-    mounted: Option<Mounted>,
+    mounted: Option<MountedKubeconfig>,
     /// Why the kubeconfig is unusable, as last logged.
     problem: Option<String>,
-    held: Option<Held>,
+    held: Option<ActiveToken>,
     /// Whether the Secret must be read, because another process may have written it.
     is_outdated: bool,
     /// The number of attempts to replace a token that is due, and the time of the next one.
     retry: Option<(u32, Instant)>,
-    validity: Arc<Mutex<Validity>>,
+    validity: Arc<Mutex<CredentialValidity>>,
     changed: Signal,
     expiry: IntGaugeVec,
 }
 
-impl Credentials {
+impl HubCredentialManager {
     /// Reads the credentials for the first time. `changed` is notified when [`Self::validity`] changes.
     pub async fn load(
         path: PathBuf,
-        link: Link,
+        link: HubLink,
         setup: &Setup,
         changed: Signal,
     ) -> prometheus::Result<Self> {
@@ -103,11 +103,11 @@ impl Credentials {
             changed,
             expiry,
         };
-        this.follow_files().await;
+        this.reload_if_files_changed().await;
         Ok(this)
     }
 
-    pub fn validity(&self) -> Arc<Mutex<Validity>> {
+    pub fn validity(&self) -> Arc<Mutex<CredentialValidity>> {
         Arc::clone(&self.validity)
     }
 
@@ -115,20 +115,20 @@ impl Credentials {
     pub async fn run(mut self, member: Writer) {
         let mut has_led = false;
         loop {
-            self.follow_files().await;
+            self.reload_if_files_changed().await;
             let leads = member.gate().is_open();
             self.is_outdated |= leads && !has_led;
             has_led |= leads;
             let is_rejected = self.link.take_rejection();
             if is_rejected || self.is_outdated {
-                self.follow_secret(is_rejected).await;
+                self.sync_with_stored_token(is_rejected).await;
             }
-            match self.due().filter(|_| !self.is_outdated) {
+            match self.token_due_for_renewal().filter(|_| !self.is_outdated) {
                 Some(token) if leads => self.try_to_renew(token, &member).await,
                 Some(token) => {
                     // The leader has probably renewed it.
-                    self.postpone(&token, None);
-                    self.follow_secret(false).await;
+                    self.postpone_renewal(&token, None);
+                    self.sync_with_stored_token(false).await;
                 }
                 None => {}
             }
@@ -136,7 +136,7 @@ impl Credentials {
         }
     }
 
-    async fn follow_files(&mut self) {
+    async fn reload_if_files_changed(&mut self) {
         if self
             .mounted
             .as_ref()
@@ -156,18 +156,18 @@ impl Credentials {
             tracing::warn!("{problem}");
         }
         if self.mounted.is_none() {
-            self.link.set(Err(problem.clone()));
+            self.link.set_client(Err(problem.clone()));
         }
         self.problem = Some(problem);
     }
 
     async fn reload(&mut self) -> Result<(), String> {
-        let mounted = Mounted::read(&self.path)?;
+        let mounted = MountedKubeconfig::read(&self.path)?;
         let old = self.mounted.as_ref();
         let renewed = match old.is_some_and(|old| old.token == mounted.token) {
             true => self.held.as_ref().and_then(|held| held.renewed.clone()),
             false => {
-                let stored = self.stored(&mounted).await;
+                let stored = self.read_stored_token(&mounted).await;
                 self.is_outdated = stored.is_err();
                 stored.unwrap_or_default()
             }
@@ -180,14 +180,14 @@ impl Credentials {
             }
         }
         self.mounted = Some(mounted);
-        self.hold(client, renewed, false);
+        self.activate_client(client, renewed, false);
         Ok(())
     }
 
     /// Changes to the stored token, or back to the kubeconfig's if the hub rejects the stored one.
-    async fn follow_secret(&mut self, is_rejected: bool) {
+    async fn sync_with_stored_token(&mut self, is_rejected: bool) {
         let Some(mounted) = &self.mounted else { return };
-        let stored = self.stored(mounted).await;
+        let stored = self.read_stored_token(mounted).await;
         self.is_outdated = stored.is_err();
         let Ok(stored) = stored else { return };
         let current = self.held.as_ref().and_then(|held| held.renewed.as_ref());
@@ -197,13 +197,21 @@ impl Credentials {
             _ => return,
         };
         if let Ok(client) = self.connect(mounted, next.as_deref()).await {
-            self.hold(client, next, false);
+            self.activate_client(client, next, false);
         }
     }
 
     /// The stored token, if it derives from the token of this kubeconfig.
-    async fn stored(&self, mounted: &Mounted) -> Result<Option<String>, ApiError> {
-        if mounted.token.as_deref().and_then(Renewable::of).is_none() {
+    async fn read_stored_token(
+        &self,
+        mounted: &MountedKubeconfig,
+    ) -> Result<Option<String>, ApiError> {
+        if mounted
+            .token
+            .as_deref()
+            .and_then(RenewableToken::of)
+            .is_none()
+        {
             return Ok(None);
         }
         let only = ListParams::default().fields(&format!("metadata.name={SECRET}"));
@@ -219,34 +227,38 @@ impl Credentials {
         };
         let mut data = secret.and_then(|secret| secret.data).unwrap_or_default();
         let mut text = |key| String::from_utf8(data.remove(key)?.0).ok();
-        let is_derived = text(ORIGIN) == mounted.origin();
-        Ok(text(TOKEN).filter(|token| is_derived && Renewable::of(token).is_some()))
+        let is_derived = text(ORIGIN) == mounted.token_fingerprint();
+        Ok(text(TOKEN).filter(|token| is_derived && RenewableToken::of(token).is_some()))
     }
 
     /// The token, if it is time to replace it.
-    fn due(&self) -> Option<Renewable> {
+    fn token_due_for_renewal(&self) -> Option<RenewableToken> {
         let (now, held) = (clock::monotonic(), self.held.as_ref()?);
         let (token, time) = (held.token.as_ref()?, self.link.hub_time()?);
         let is_due = token.is_due(time, now.saturating_duration_since(held.since), held.is_own);
         (is_due && self.retry.is_none_or(|(_, at)| now >= at)).then(|| token.clone())
     }
 
-    fn postpone(&mut self, token: &Renewable, hint: Option<Duration>) {
+    fn postpone_renewal(&mut self, token: &RenewableToken, hint: Option<Duration>) {
         let attempts = self.retry.map_or(0, |(attempts, _)| attempts);
-        let delay = backoff::delay(CHECK, attempts, LONGEST_RETRY.min(token.life() / 20));
+        let delay = backoff::delay(
+            CHECK,
+            attempts,
+            LONGEST_RETRY.min(token.granted_lifetime() / 20),
+        );
         let delay = clock::jitter(delay, 0.3) + hint.unwrap_or_default().min(LONGEST_RETRY);
         self.retry = Some((attempts.saturating_add(1), clock::monotonic() + delay));
     }
 
-    async fn try_to_renew(&mut self, token: Renewable, member: &Writer) {
+    async fn try_to_renew(&mut self, token: RenewableToken, member: &Writer) {
         let Err(error) = self.renew(&token, member).await else {
             return;
         };
         tracing::warn!(%error, expires = %token.expires, "can't renew the token for the hub; will retry");
-        self.postpone(&token, error.retry_after());
+        self.postpone_renewal(&token, error.retry_after());
         if !error.is_outage() {
             let lifetime = self.validity.lock().lifetime;
-            self.publish(Validity {
+            self.publish_validity(CredentialValidity {
                 lifetime,
                 token: Some(token),
                 refusal: Some(error.message().to_owned()),
@@ -254,7 +266,7 @@ impl Credentials {
         }
     }
 
-    async fn renew(&mut self, old: &Renewable, member: &Writer) -> Result<(), ApiError> {
+    async fn renew(&mut self, old: &RenewableToken, member: &Writer) -> Result<(), ApiError> {
         let Some(mounted) = &self.mounted else {
             return Ok(());
         };
@@ -262,7 +274,7 @@ impl Credentials {
             &self.link.client(),
             &old.namespace,
             &old.account,
-            next_life(Some(old.life())),
+            next_life(Some(old.granted_lifetime())),
             clock::now(),
         )
         .await?;
@@ -271,20 +283,20 @@ impl Credentials {
             .await
             .map_err(ApiError::Rejected)?;
         let bytes = |text: &str| ByteString(text.as_bytes().to_vec());
-        let data = json!({ TOKEN: bytes(&new.secret), ORIGIN: bytes(&mounted.origin().unwrap_or_default()) });
+        let data = json!({ TOKEN: bytes(&new.secret), ORIGIN: bytes(&mounted.token_fingerprint().unwrap_or_default()) });
         let kind = ApiResource::erase::<Secret>(&());
         let secret = DynamicObject::new(SECRET, &kind)
             .within(HUB_NAMESPACE)
             .data(json!({ "data": data }));
         member.apply_dyn(&kind, &secret, true).await?;
         tracing::info!("the agent has renewed its token for the hub");
-        self.hold(client, Some(new.secret), true);
+        self.activate_client(client, Some(new.secret), true);
         Ok(())
     }
 
     async fn connect(
         &self,
-        mounted: &Mounted,
+        mounted: &MountedKubeconfig,
         token: Option<&str>,
     ) -> Result<kube::Client, String> {
         let client = connect(
@@ -297,11 +309,11 @@ impl Credentials {
     }
 
     /// Sends all further requests with this client.
-    fn hold(&mut self, client: kube::Client, renewed: Option<String>, is_own: bool) {
+    fn activate_client(&mut self, client: kube::Client, renewed: Option<String>, is_own: bool) {
         let mounted = self.mounted.as_ref().and_then(|it| it.token.as_deref());
         let text = renewed.as_deref().or(mounted);
-        let (token, lifetime) = (text.and_then(Renewable::of), text.and_then(lifetime));
-        self.link.set(Ok(client));
+        let (token, lifetime) = (text.and_then(RenewableToken::of), text.and_then(lifetime));
+        self.link.set_client(Ok(client));
         match &token {
             Some(token) => self
                 .expiry
@@ -309,13 +321,13 @@ impl Credentials {
                 .set(token.expires.as_second()),
             None => self.expiry.reset(),
         }
-        self.publish(Validity {
+        self.publish_validity(CredentialValidity {
             token: token.clone(),
             refusal: None,
             lifetime,
         });
         self.retry = None;
-        self.held = Some(Held {
+        self.held = Some(ActiveToken {
             renewed,
             token,
             since: clock::monotonic(),
@@ -323,7 +335,7 @@ impl Credentials {
         });
     }
 
-    fn publish(&self, validity: Validity) {
+    fn publish_validity(&self, validity: CredentialValidity) {
         *self.validity.lock() = validity;
         self.changed.notify();
     }

@@ -17,18 +17,18 @@ use tower::BoxError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::signal::Signal;
 
-/// How long [`Link::interrupt`] lasts. A cache lists again after an outage of more than a second.
+/// How long [`HubLink::interrupt`] lasts. A cache lists again after an outage of more than a second.
 const INTERRUPTION: Duration = Duration::from_millis(1500);
 const REPLACED: &str = "the hub's kubeconfig has changed, and the agent reconnects";
 
 /// The switch between the agent and the hub. Clones share it.
 #[derive(Clone)]
-pub(crate) struct Link {
-    state: Arc<Mutex<State>>,
+pub(crate) struct HubLink {
+    state: Arc<Mutex<HubLinkState>>,
     interrupted: Signal,
 }
 
-struct State {
+struct HubLinkState {
     /// The current client, or why there is none.
     client: Result<Client, String>,
     /// Counts the clients, so that a late answer is not attributed to the next one.
@@ -39,9 +39,9 @@ struct State {
     time: Option<(Timestamp, Instant)>,
 }
 
-impl Link {
+impl HubLink {
     pub fn new() -> Self {
-        let state = State {
+        let state = HubLinkState {
             client: Err("the agent has not read the hub's kubeconfig yet".to_owned()),
             generation: 0,
             is_rejected: false,
@@ -90,7 +90,7 @@ impl Link {
             state.is_rejected = response.status() == StatusCode::UNAUTHORIZED;
             if response.status().is_success() {
                 // Every API server sends its time, but a proxy may remove it.
-                let time = date(&response).unwrap_or_else(clock::now);
+                let time = parse_date_header(&response).unwrap_or_else(clock::now);
                 state.time = Some((time, clock::monotonic()));
             }
         }
@@ -98,7 +98,7 @@ impl Link {
     }
 
     /// Replaces the client. Open watches continue, and use the new one when they reconnect.
-    pub(super) fn set(&self, client: Result<Client, String>) {
+    pub(super) fn set_client(&self, client: Result<Client, String>) {
         let mut state = self.state.lock();
         state.client = client;
         state.generation += 1;
@@ -108,7 +108,7 @@ impl Link {
     /// Ends all requests and watches, and simulates a short outage. The next client may lead to another hub, where
     /// the versions that the caches know mean nothing.
     pub(super) async fn interrupt(&self) {
-        self.set(Err(REPLACED.to_owned()));
+        self.set_client(Err(REPLACED.to_owned()));
         self.state.lock().time = None;
         self.interrupted.notify();
         clock::sleep(INTERRUPTION).await;
@@ -132,7 +132,7 @@ fn is_watch(request: &Request<Body>) -> bool {
     query.split('&').any(|pair| pair == "watch=true")
 }
 
-fn date(response: &Response<Body>) -> Option<Timestamp> {
+fn parse_date_header(response: &Response<Body>) -> Option<Timestamp> {
     let text = response.headers().get(DATE)?.to_str().ok()?;
     DateTimeParser::new().parse_timestamp(text).ok()
 }
@@ -153,18 +153,18 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn link_follows_its_client_and_learns_the_hubs_time() {
-        let link = Link::new();
+        let link = HubLink::new();
         let client = link.client();
         let send = || client.send(Request::new(Body::empty()));
         assert!(send().await.is_err());
-        link.set(Ok(answering(401)));
+        link.set_client(Ok(answering(401)));
         send().await.unwrap();
         assert_eq!(
             (link.take_rejection(), link.take_rejection()),
             (true, false)
         );
         assert_eq!(link.hub_time(), None);
-        link.set(Ok(answering(200)));
+        link.set_client(Ok(answering(200)));
         send().await.unwrap();
         clock::sleep(Duration::from_secs(5)).await;
         assert_eq!(link.hub_time().map(Timestamp::as_second), Some(605));

@@ -8,7 +8,7 @@ use serde_json::json;
 use windlass_status::digest::Digest;
 
 /// One version of the files.
-pub(super) struct Mounted {
+pub(super) struct MountedKubeconfig {
     config: Kubeconfig,
     /// The digest of the kubeconfig itself.
     pub digest: Digest,
@@ -18,7 +18,7 @@ pub(super) struct Mounted {
     pub token: Option<String>,
 }
 
-impl Mounted {
+impl MountedKubeconfig {
     /// Reads the files, or says why that is impossible.
     pub fn read(path: &Path) -> Result<Self, String> {
         // The digest comes first, so that a change during this call is noticed later.
@@ -59,7 +59,7 @@ impl Mounted {
     }
 
     /// Identifies the kubeconfig's token, from which all renewed ones derive.
-    pub fn origin(&self) -> Option<String> {
+    pub fn token_fingerprint(&self) -> Option<String> {
         Some(Digest::of_bytes(self.token.as_ref()?.as_bytes()).to_string())
     }
 

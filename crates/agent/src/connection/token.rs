@@ -12,14 +12,14 @@ const LASTING: Duration = Duration::from_hours(60 * 24);
 
 /// An expiring token of a ServiceAccount. Its times are by the hub's clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Renewable {
+pub(super) struct RenewableToken {
     pub namespace: String,
     pub account: String,
     pub expires: Timestamp,
     issued: Timestamp,
 }
 
-impl Renewable {
+impl RenewableToken {
     /// Reads a token. One that is bound to an object is not renewed, because the new one would outlive that object.
     pub fn of(token: &str) -> Option<Self> {
         let claims = claims(token)?;
@@ -41,7 +41,7 @@ impl Renewable {
     }
 
     /// The lifetime that the hub has granted.
-    pub fn life(&self) -> Duration {
+    pub fn granted_lifetime(&self) -> Duration {
         self.expires.duration_since(self.issued).unsigned_abs()
     }
 
@@ -51,17 +51,17 @@ impl Renewable {
     /// Only the hub's time shows the age of a token after a restart or a suspension. If a proxy reports a wrong time,
     /// `held` keeps the renewal from coming too late, or again and again.
     pub fn is_due(&self, hub_time: Timestamp, held: Duration, is_own: bool) -> bool {
-        let due = renewal_age(self.life());
+        let due = renewal_age(self.granted_lifetime());
         let age = Duration::try_from(hub_time.duration_since(self.issued)).unwrap_or_default();
-        held >= due || age >= due && (!is_own || held >= self.life() / 10)
+        held >= due || age >= due && (!is_own || held >= self.granted_lifetime() / 10)
     }
 }
 
 /// The lifetime of a ServiceAccount's token; none if somebody else replaces it.
 pub(super) fn lifetime(token: &str) -> Option<Lifetime> {
-    if let Some(Renewable {
+    if let Some(RenewableToken {
         issued, expires, ..
-    }) = Renewable::of(token)
+    }) = RenewableToken::of(token)
     {
         return Some(Lifetime::Limited { issued, expires });
     }
@@ -72,16 +72,16 @@ pub(super) fn lifetime(token: &str) -> Option<Lifetime> {
 
 /// What the agent reports about credentials that the hub accepts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Validity {
-    pub(super) token: Option<Renewable>,
+pub(crate) struct CredentialValidity {
+    pub(super) token: Option<RenewableToken>,
     /// Why the last renewal failed, if somebody must act.
     pub(super) refusal: Option<String>,
     pub lifetime: Option<Lifetime>,
 }
 
-impl Validity {
+impl CredentialValidity {
     /// The reason and message of the condition `CredentialsValid`.
-    pub fn describe(&self, cluster: &str) -> (&'static str, String) {
+    pub fn reason_and_message(&self, cluster: &str) -> (&'static str, String) {
         let accepted = "The hub accepts the agent's credentials";
         let Some(token) = &self.token else {
             return (
@@ -98,7 +98,7 @@ impl Validity {
                      {cluster} --pull --member-context CONTEXT"
                 ),
             ),
-            None if token.life() < LASTING => (
+            None if token.granted_lifetime() < LASTING => (
                 condition_types::CREDENTIALS_VALID,
                 format!(
                     "{expiry}; if the agent can't reach the hub until then, the cluster must join again"
@@ -118,12 +118,12 @@ mod tests {
 
     const SUBJECT: &str = "system:serviceaccount:fleet-agents:east";
 
-    fn read(claims: &Value) -> Option<Renewable> {
+    fn read(claims: &Value) -> Option<RenewableToken> {
         let encoded = json!(ByteString(claims.to_string().into_bytes()));
-        Renewable::of(&format!("head.{}.signature", encoded.as_str().unwrap()))
+        RenewableToken::of(&format!("head.{}.signature", encoded.as_str().unwrap()))
     }
 
-    fn lasting(seconds: i64) -> Renewable {
+    fn lasting(seconds: i64) -> RenewableToken {
         read(&json!({"sub": SUBJECT, "iat": 5000, "exp": 5000 + seconds})).unwrap()
     }
 
@@ -145,7 +145,7 @@ mod tests {
         ] {
             assert_eq!(read(&claims).is_some(), expected, "{claims}");
         }
-        assert_eq!(Renewable::of("static-token"), None);
+        assert_eq!(RenewableToken::of("static-token"), None);
     }
 
     #[test]
@@ -191,12 +191,12 @@ mod tests {
                 "--member-context CONTEXT",
             ),
         ] {
-            let validity = Validity {
+            let validity = CredentialValidity {
                 token: life.map(lasting),
                 refusal: refusal.map(str::to_owned),
                 lifetime: None,
             };
-            let found = validity.describe("east");
+            let found = validity.reason_and_message("east");
             assert!(found.0 == reason && found.1.ends_with(end), "{found:?}");
         }
     }

@@ -29,7 +29,7 @@ use windlass_cluster::error::if_permitted;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Propagation, Queue, Writer, clock};
 use windlass_status::digest::Digest;
 
-use super::work::Stored;
+use super::work::StoredDesiredState;
 
 /// The key of the data in each Secret.
 const KEY: &str = "works.json.gz";
@@ -40,22 +40,22 @@ const RETRY: Duration = Duration::from_secs(1);
 /// The delay before a changed copy is stored again. It slows down a fight with a program that deletes unknown Secrets.
 const REWRITE: Duration = Duration::from_secs(5);
 
-type Meta = PartialObjectMeta<DynamicObject>;
+type CopySecretMeta = PartialObjectMeta<DynamicObject>;
 /// The resource versions of the Secrets as the agent has stored or loaded them, by name.
-type Versions = Arc<Mutex<BTreeMap<String, Option<String>>>>;
+type CopySecretVersions = Arc<Mutex<BTreeMap<String, Option<String>>>>;
 
 /// The copies of one cluster.
-pub(super) struct Copies {
+pub(super) struct LocalCopyStore {
     writer: Writer,
     cluster: String,
     /// The number of Secrets that may exist, by Work.
     parts: Mutex<BTreeMap<String, usize>>,
-    versions: Versions,
-    live: Cache<Meta>,
+    versions: CopySecretVersions,
+    live: Cache<CopySecretMeta>,
     failures: IntCounter,
 }
 
-impl Copies {
+impl LocalCopyStore {
     /// Starts the watch. A Work whose copy somebody else has changed is added to `queue`.
     pub fn new(
         writer: Writer,
@@ -66,9 +66,9 @@ impl Copies {
         let about = "Copies of Works that the member refused to store or list";
         let failures = IntCounter::new("windlass_agent_copy_failures_total", about)?;
         registry.register(Box::new(failures.clone()))?;
-        let versions = Versions::default();
+        let versions = CopySecretVersions::default();
         let known = Arc::clone(&versions);
-        let on_change = move |change: &Change<Meta>| {
+        let on_change = move |change: &Change<CopySecretMeta>| {
             let now = change.new.as_ref().and_then(|it| it.resource_version());
             let differs = known
                 .lock()
@@ -117,7 +117,8 @@ impl Copies {
             let live = self.live.get(&ObjectKey::namespaced(HUB_NAMESPACE, name));
             known.is_some_and(|known| known != live.and_then(|it| it.resource_version()))
         };
-        self.live.is_synced() && (0..self.count(work)).any(|part| differs(name_of(work, part)))
+        self.live.is_synced()
+            && (0..self.part_count(work)).any(|part| differs(copy_secret_name(work, part)))
     }
 
     /// Ends the watch.
@@ -126,8 +127,8 @@ impl Copies {
     }
 
     /// Records a Secret that the agent has stored or loaded.
-    fn note(&self, secret: ObjectMeta) {
-        let secret: Meta = secret.into_response_partial();
+    fn record_secret_version(&self, secret: ObjectMeta) {
+        let secret: CopySecretMeta = secret.into_response_partial();
         self.versions
             .lock()
             .insert(secret.name_any(), secret.resource_version());
@@ -135,12 +136,12 @@ impl Copies {
     }
 
     /// Reads the complete copies. This waits for a member that does not answer.
-    pub async fn load(&self) -> Vec<(String, Stored)> {
+    pub async fn load(&self) -> Vec<(String, StoredDesiredState)> {
         let secrets = loop {
             match self.list(&format!("{WORK_COPY}={}", self.cluster)).await {
                 Ok(secrets) => break secrets,
                 Err(ApiError::Rejected(why)) => {
-                    self.failed(&why);
+                    self.report_failure(&why);
                     return Vec::new();
                 }
                 Err(_) => clock::sleep(clock::jitter(RETRY, 0.5)).await,
@@ -154,7 +155,7 @@ impl Copies {
             if let (Some(work), Some(part)) = (annotation(keys::WORK), part) {
                 let copy = copies.entry(work.clone()).or_default();
                 copy.insert(part, data.unwrap_or_default().0);
-                self.note(secret.metadata);
+                self.record_secret_version(secret.metadata);
             }
         }
         let count = |parts: &BTreeMap<usize, _>| parts.keys().last().map_or(0, |last| last + 1);
@@ -170,18 +171,18 @@ impl Copies {
     }
 
     /// Stores a copy. If the member refuses that, the delivery continues without a copy.
-    pub async fn store(&self, work: &str, stored: &Stored) -> Result<(), ApiError> {
+    pub async fn store(&self, work: &str, stored: &StoredDesiredState) -> Result<(), ApiError> {
         let bytes = encode(stored).map_err(|error| ApiError::transient(error.to_string()))?;
         let count = bytes.len().div_ceil(PART_BYTES);
-        let most = self.count(work).max(count);
+        let most = self.part_count(work).max(count);
         self.parts.lock().insert(work.to_owned(), most);
         for (part, data) in bytes.chunks(PART_BYTES).enumerate() {
-            let secret = self.secret(work, part, data);
+            let secret = self.build_secret(work, part, data);
             let applied = self.writer.apply_dyn(&kind(), &secret, true).await;
-            match applied.map_err(webhook_as_refusal) {
-                Ok(live) => self.note(live.metadata),
+            match applied.map_err(webhook_failure_as_rejection) {
+                Ok(live) => self.record_secret_version(live.metadata),
                 Err(ApiError::Rejected(why) | ApiError::NotFound(why)) => {
-                    self.failed(&why);
+                    self.report_failure(&why);
                     return self.delete(work).await;
                 }
                 Err(error) => return Err(error),
@@ -205,14 +206,14 @@ impl Copies {
         Ok(())
     }
 
-    fn count(&self, work: &str) -> usize {
+    fn part_count(&self, work: &str) -> usize {
         self.parts.lock().get(work).copied().unwrap_or_default()
     }
 
     /// Deletes the Secrets of a copy, except for the first `count`.
     async fn truncate(&self, work: &str, count: usize) -> Result<(), ApiError> {
-        for part in count..self.count(work) {
-            self.delete_secret(&name_of(work, part)).await?;
+        for part in count..self.part_count(work) {
+            self.delete_secret(&copy_secret_name(work, part)).await?;
         }
         match count {
             0 => self.parts.lock().remove(work),
@@ -228,11 +229,11 @@ impl Copies {
             .writer
             .delete_dyn(&kind, Some(HUB_NAMESPACE), name, None, now)
             .await
-            .map_err(webhook_as_refusal)
+            .map_err(webhook_failure_as_rejection)
         {
             Err(ApiError::NotFound(_)) => Ok(()),
             Err(ApiError::Rejected(why)) => {
-                self.failed(&why);
+                self.report_failure(&why);
                 Ok(())
             }
             result => result,
@@ -245,7 +246,7 @@ impl Copies {
         Ok(list.map_err(ApiError::from_kube)?.items)
     }
 
-    fn failed(&self, why: &str) {
+    fn report_failure(&self, why: &str) {
         self.failures.inc();
         tracing::warn!(
             why,
@@ -254,8 +255,9 @@ impl Copies {
         );
     }
 
-    fn secret(&self, work: &str, part: usize, data: &[u8]) -> DynamicObject {
-        let mut secret = DynamicObject::new(&name_of(work, part), &kind()).within(HUB_NAMESPACE);
+    fn build_secret(&self, work: &str, part: usize, data: &[u8]) -> DynamicObject {
+        let mut secret =
+            DynamicObject::new(&copy_secret_name(work, part), &kind()).within(HUB_NAMESPACE);
         secret
             .labels_mut()
             .insert(WORK_COPY.to_owned(), self.cluster.clone());
@@ -271,7 +273,7 @@ impl Copies {
 }
 
 /// An admission webhook that is down causes a 500. Waiting for it would also block the delivery that repairs it.
-fn webhook_as_refusal(error: ApiError) -> ApiError {
+fn webhook_failure_as_rejection(error: ApiError) -> ApiError {
     match error.message().contains("failed calling webhook") {
         true => ApiError::Rejected(error.message().to_owned()),
         false => error,
@@ -283,20 +285,20 @@ fn kind() -> ApiResource {
 }
 
 /// The name of a Work may already have the maximum length, so a hash replaces it.
-pub(super) fn name_of(work: &str, part: usize) -> String {
+pub(super) fn copy_secret_name(work: &str, part: usize) -> String {
     let mut hash = Digest::of_bytes(work.as_bytes()).to_string();
     hash.truncate(20);
     format!("{AGENT}-work-{hash}-{part}")
 }
 
-fn encode(stored: &Stored) -> std::io::Result<Vec<u8>> {
+fn encode(stored: &StoredDesiredState) -> std::io::Result<Vec<u8>> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
     encoder.write_all(&serde_json::to_vec(stored)?)?;
     encoder.finish()
 }
 
 /// The checksum of gzip detects parts of different copies.
-fn decode(bytes: &[u8]) -> Option<Stored> {
+fn decode(bytes: &[u8]) -> Option<StoredDesiredState> {
     let mut text = Vec::new();
     GzDecoder::new(bytes).read_to_end(&mut text).ok()?;
     serde_json::from_slice(&text).ok()
@@ -310,7 +312,7 @@ mod tests {
     fn only_a_complete_copy_is_read() {
         let stored = |seed: &str| {
             let lines = (0..200).map(|at| Digest::of_bytes(format!("{seed}{at}").as_bytes()));
-            Stored {
+            StoredDesiredState {
                 order: seed.to_owned(),
                 works: lines.map(|it| it.to_string()).collect(),
             }

@@ -33,17 +33,17 @@ use windlass_render::revision::Counts;
 const PATIENCE: Duration = Duration::from_secs(10);
 /// How often [`PATIENCE`] doubles at most.
 const MAX_DOUBLINGS: u32 = 6;
-/// The first and the longest [`Inquiry::pause`].
+/// The first and the longest [`RemovalInquiry::min_retry_delay`].
 const PAUSE: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(30));
 /// The longest time for which an answer is current.
 pub(super) const MAX_PATIENCE: Duration = PATIENCE.saturating_mul(1 << MAX_DOUBLINGS);
 
 /// When the agent last worked on the removal of each placement.
-pub(super) type Removals = Arc<Mutex<BTreeMap<ObjectKey, Instant>>>;
+pub(super) type LastRemovalTimes = Arc<Mutex<BTreeMap<ObjectKey, Instant>>>;
 
 /// The agent's question about one order.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Inquiry {
+pub(super) struct RemovalInquiry {
     /// The question, and when it was asked.
     asked: Option<(Question, Instant)>,
     /// When the answer for the running pass stops being current, if it is new.
@@ -55,7 +55,7 @@ pub(super) struct Inquiry {
 
 /// What one pass may rely on.
 #[derive(Debug, Default)]
-pub(super) struct Knowledge {
+pub(super) struct AnsweredHubFacts {
     facts: BTreeMap<ManifestId, Facts>,
     replaced: BTreeMap<(ManifestId, String), bool>,
     heirs: Vec<Parent>,
@@ -65,7 +65,7 @@ pub(super) struct Knowledge {
 
 /// What a pass has asked about, and what it has deleted.
 #[derive(Debug, Default)]
-pub(super) struct Needs {
+pub(super) struct InquiryLog {
     objects: BTreeSet<ManifestId>,
     replaced: BTreeSet<(ManifestId, String)>,
     /// The answer lacked an object.
@@ -79,14 +79,14 @@ pub(super) struct Needs {
     pub missing: Vec<ManifestId>,
 }
 
-impl Inquiry {
+impl RemovalInquiry {
     pub fn question(&self) -> Option<&Question> {
         self.asked.as_ref().map(|(question, _)| question)
     }
 
     /// The shortest delay before a retry. The engine retries some removals several times a second, and each attempt
     /// would cost writes on the hub.
-    pub fn pause(&self) -> Duration {
+    pub fn min_retry_delay(&self) -> Duration {
         match self.repeats.checked_sub(1) {
             None => Duration::ZERO,
             Some(earlier) => backoff::delay(PAUSE.0, earlier, PAUSE.1),
@@ -94,18 +94,18 @@ impl Inquiry {
     }
 
     /// Reads the hub's answer at the start of a pass.
-    pub fn begin(&mut self, answer: Option<Answer>) -> Knowledge {
+    pub fn begin_sync(&mut self, answer: Option<Answer>) -> AnsweredHubFacts {
         self.expiry = None;
         let (Some((question, at)), Some(answer)) = (&mut self.asked, answer) else {
-            return Knowledge::default();
+            return AnsweredHubFacts::default();
         };
         let Some(facts) = answer.facts(question) else {
-            return Knowledge::default();
+            return AnsweredHubFacts::default();
         };
         let until = *at + PATIENCE * (1 << self.late_answers);
         let is_new = std::mem::take(&mut question.is_open);
         self.expiry = is_new.then_some(until);
-        Knowledge {
+        AnsweredHubFacts {
             facts,
             replaced: question
                 .replaced
@@ -119,7 +119,7 @@ impl Inquiry {
     }
 
     /// Updates the question at the end of a pass. `is_settled`: no object waits for anything.
-    pub fn end(&mut self, needs: &Needs, is_settled: bool, now: Instant) {
+    pub fn finish_sync(&mut self, needs: &InquiryLog, is_settled: bool, now: Instant) {
         if !needs.is_incomplete && !needs.is_outdated {
             if is_settled {
                 *self = Self::default();
@@ -151,9 +151,9 @@ impl Inquiry {
     }
 }
 
-impl Knowledge {
+impl AnsweredHubFacts {
     /// The objects that a new answer allows to recreate.
-    pub fn newly_replaced(&self) -> impl Iterator<Item = &ManifestId> {
+    pub fn newly_recreatable(&self) -> impl Iterator<Item = &ManifestId> {
         let replaced = self.replaced.iter();
         let new = replaced.filter(|(_, is_replaced)| **is_replaced && self.current.is_some());
         new.map(|((id, _), _)| id)
@@ -174,7 +174,7 @@ impl Knowledge {
 }
 
 /// Answers the apply engine during one pass, and records what it asks.
-pub(super) struct HubDemand {
+pub(super) struct HubAnswerReferences {
     placement: ObjectKey,
     protection: Protection,
     counts: Option<Counts>,
@@ -182,13 +182,13 @@ pub(super) struct HubDemand {
     skips_delete_hooks: bool,
     allows_recreation: bool,
     related: Vec<ManifestId>,
-    knowledge: Knowledge,
-    removals: Removals,
-    needs: Mutex<Needs>,
+    knowledge: AnsweredHubFacts,
+    removals: LastRemovalTimes,
+    needs: Mutex<InquiryLog>,
 }
 
-impl HubDemand {
-    pub fn new(order: &Order, knowledge: Knowledge, removals: Removals) -> Self {
+impl HubAnswerReferences {
+    pub fn new(order: &Order, knowledge: AnsweredHubFacts, removals: LastRemovalTimes) -> Self {
         let version = match &order.task {
             Task::Deliver(version) => Some(version),
             _ => None,
@@ -209,12 +209,12 @@ impl HubDemand {
         }
     }
 
-    pub fn take_needs(&self) -> Needs {
+    pub fn take_inquiry_log(&self) -> InquiryLog {
         std::mem::take(&mut self.needs.lock())
     }
 }
 
-impl Demand for HubDemand {
+impl Demand for HubAnswerReferences {
     fn placement(&self) -> &ObjectKey {
         &self.placement
     }

@@ -9,7 +9,7 @@ fn id(name: &str) -> ManifestId {
     }
 }
 
-fn answer_to(inquiry: &Inquiry) -> Option<Answer> {
+fn answer_to(inquiry: &RemovalInquiry) -> Option<Answer> {
     let question = inquiry.question()?;
     let facts = vec![Facts::new(Cause::Removed, Vec::new()); question.objects().len()];
     Some(Answer::new(question, facts, Vec::new(), Vec::new()))
@@ -17,32 +17,32 @@ fn answer_to(inquiry: &Inquiry) -> Option<Answer> {
 
 /// One pass over these objects. `removes`: the engine would remove them, instead of holding them.
 fn pass(
-    inquiry: &mut Inquiry,
+    inquiry: &mut RemovalInquiry,
     answer: Option<Answer>,
     names: &[&str],
     removes: bool,
     now: Instant,
 ) -> Vec<Freshness> {
-    let knowledge = inquiry.begin(answer);
+    let knowledge = inquiry.begin_sync(answer);
     let seen: Vec<_> = names
         .iter()
         .map(|it| knowledge.assess(&id(it), now).freshness)
         .collect();
-    let needs = Needs {
+    let needs = InquiryLog {
         objects: names.iter().map(|it| id(it)).collect(),
         is_incomplete: seen.contains(&Freshness::Missing),
         is_outdated: removes && seen.contains(&Freshness::Earlier),
-        ..Needs::default()
+        ..InquiryLog::default()
     };
     let is_settled = seen.iter().all(|it| removes && *it == Freshness::Current);
-    inquiry.end(&needs, is_settled, now);
+    inquiry.finish_sync(&needs, is_settled, now);
     seen
 }
 
 #[test]
 fn only_a_new_answer_to_a_recent_question_allows_a_removal() {
     use Freshness::{Current, Earlier, Missing};
-    let (mut inquiry, start) = (Inquiry::default(), clock::monotonic());
+    let (mut inquiry, start) = (RemovalInquiry::default(), clock::monotonic());
     // Columns: second, whether the hub has answered, whether the engine would remove the object, what it sees,
     // whether it asks anew.
     for (second, is_answered, removes, expected, asks) in [
@@ -74,10 +74,10 @@ fn only_a_new_answer_to_a_recent_question_allows_a_removal() {
 
 #[test]
 fn answer_to_an_earlier_question_is_ignored() {
-    let (mut inquiry, now) = (Inquiry::default(), clock::monotonic());
+    let (mut inquiry, now) = (RemovalInquiry::default(), clock::monotonic());
     pass(&mut inquiry, None, &["a"], true, now);
     let old = answer_to(&inquiry);
-    let mut restarted = Inquiry::default();
+    let mut restarted = RemovalInquiry::default();
     for _ in 0..2 {
         assert_eq!(
             pass(&mut restarted, old.clone(), &["a"], true, now),
@@ -88,7 +88,7 @@ fn answer_to_an_earlier_question_is_ignored() {
 
 #[test]
 fn objects_that_take_turns_stay_in_one_question() {
-    let (mut inquiry, now) = (Inquiry::default(), clock::monotonic());
+    let (mut inquiry, now) = (RemovalInquiry::default(), clock::monotonic());
     let mut questions = BTreeSet::new();
     for name in ["a", "a", "b", "b", "a", "b", "a"] {
         let answer = answer_to(&inquiry);
@@ -100,7 +100,7 @@ fn objects_that_take_turns_stay_in_one_question() {
 
 #[test]
 fn member_that_answers_slowly_gets_more_time() {
-    let (mut inquiry, mut now) = (Inquiry::default(), clock::monotonic());
+    let (mut inquiry, mut now) = (RemovalInquiry::default(), clock::monotonic());
     let mut seen = Vec::new();
     for _ in 0..4 {
         let answer = answer_to(&inquiry);
@@ -114,15 +114,15 @@ fn member_that_answers_slowly_gets_more_time() {
 
 #[test]
 fn removal_that_never_succeeds_asks_less_and_less_often() {
-    let (mut inquiry, start) = (Inquiry::default(), clock::monotonic());
+    let (mut inquiry, start) = (RemovalInquiry::default(), clock::monotonic());
     let (mut now, mut questions) = (start, 0);
     while now < start + Duration::from_secs(600) {
-        let needs = Needs {
+        let needs = InquiryLog {
             is_outdated: true,
-            ..Needs::default()
+            ..InquiryLog::default()
         };
-        inquiry.end(&needs, false, now);
-        now += inquiry.pause().max(Duration::from_millis(200));
+        inquiry.finish_sync(&needs, false, now);
+        now += inquiry.min_retry_delay().max(Duration::from_millis(200));
         questions += 1;
     }
     assert!(questions < 30, "{questions}");

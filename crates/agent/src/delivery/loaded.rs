@@ -12,10 +12,10 @@ use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
-use super::work::{HubWork, Stored};
+use super::work::{HubWork, StoredDesiredState};
 
 /// An order with its manifests and health rules.
-pub(super) struct Loaded {
+pub(super) struct LoadedDesiredState {
     pub id: OrderId,
     pub order: Order,
     pub manifests: Arc<[Arc<Manifest>]>,
@@ -25,9 +25,9 @@ pub(super) struct Loaded {
     pub rules: Result<Option<Arc<Rules>>, String>,
 }
 
-impl Loaded {
+impl LoadedDesiredState {
     /// Prepares an order; none if it does not fit its manifests.
-    pub fn of(stored: &Stored, compiled: &Compiled) -> Option<Arc<Self>> {
+    pub fn of(stored: &StoredDesiredState, compiled: &CompiledRulesCache) -> Option<Arc<Self>> {
         let (id, order) = (
             OrderId::of(&stored.order)?,
             Order::parse(&stored.order).ok()?,
@@ -41,7 +41,7 @@ impl Loaded {
                     tracing::error!(%placement, "the Works lack objects that their order lists; the agent ignores them");
                     return None;
                 };
-                (placed, compiled.get(&version.health_rules))
+                (placed, compiled.get_or_compile(&version.health_rules))
             }
             _ => (Vec::new(), Ok(None)),
         };
@@ -63,24 +63,24 @@ impl Loaded {
     }
 
     /// Whether the order writes objects. Only then is there drift to repair.
-    pub fn applies(&self) -> bool {
+    pub fn writes_objects(&self) -> bool {
         self.version()
             .is_some_and(|version| !EffectiveApply::of(Some(&version.strategy)).reports_diff())
     }
 
     /// Whether a Work has this order.
-    pub fn is_order_of(&self, head: &HubWork) -> bool {
-        let text = head.order().unwrap_or_default();
+    pub fn matches_work(&self, head: &HubWork) -> bool {
+        let text = head.desired_state_json().unwrap_or_default();
         Digest::of_bytes(text.as_bytes()) == self.id.text
     }
 }
 
 /// The health rules in use. Placements of one class share them.
 #[derive(Default)]
-pub(super) struct Compiled(Mutex<BTreeMap<Digest, Weak<Rules>>>);
+pub(super) struct CompiledRulesCache(Mutex<BTreeMap<Digest, Weak<Rules>>>);
 
-impl Compiled {
-    fn get(&self, source: &[HealthRule]) -> Result<Option<Arc<Rules>>, String> {
+impl CompiledRulesCache {
+    fn get_or_compile(&self, source: &[HealthRule]) -> Result<Option<Arc<Rules>>, String> {
         if source.is_empty() {
             return Ok(None);
         }

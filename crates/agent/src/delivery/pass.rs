@@ -19,8 +19,8 @@ use windlass_render::availability::{Availability, HealthRules};
 use windlass_render::deletion::Protection;
 use windlass_render::report::ManifestOutcome;
 
-use super::inquiry::{HubDemand, Inquiry, MAX_PATIENCE, Removals};
-use super::loaded::Loaded;
+use super::inquiry::{HubAnswerReferences, LastRemovalTimes, MAX_PATIENCE, RemovalInquiry};
+use super::loaded::LoadedDesiredState;
 use super::work::HubWork;
 
 /// How long the first report on an order waits for objects to become available. This usually saves a write.
@@ -28,29 +28,33 @@ const SETTLING: Duration = Duration::from_secs(1);
 
 /// What the agent remembers about a placement between passes.
 #[derive(Clone)]
-pub(super) struct Progress {
-    pub loaded: Arc<Loaded>,
-    /// Name of the placement's AppliedWork ([`Engine::applied_work`]); empty before the first pass.
+pub(super) struct PlacementSyncState {
+    pub loaded: Arc<LoadedDesiredState>,
+    /// Name of the placement's AppliedWork ([`AgentSyncEngine::applied_work_name`]); empty before the first pass.
     pub work: String,
-    inquiry: Inquiry,
+    inquiry: RemovalInquiry,
     deleted_claims: Vec<Deleted>,
     /// When the order arrived; none if it comes from a copy.
     arrived: Option<Instant>,
 }
 
-impl Progress {
-    pub fn new(loaded: Arc<Loaded>) -> Self {
+impl PlacementSyncState {
+    pub fn new(loaded: Arc<LoadedDesiredState>) -> Self {
         Self {
             loaded,
             work: String::new(),
-            inquiry: Inquiry::default(),
+            inquiry: RemovalInquiry::default(),
             deleted_claims: Vec::new(),
             arrived: None,
         }
     }
 
     /// The state for an order from the hub.
-    pub fn following(previous: Option<Self>, loaded: Arc<Loaded>, now: Instant) -> Self {
+    pub fn for_new_desired_state(
+        previous: Option<Self>,
+        loaded: Arc<LoadedDesiredState>,
+        now: Instant,
+    ) -> Self {
         let work = previous.as_ref().map(|it| it.work.clone());
         match previous.filter(|it| it.loaded.id.essence == loaded.id.essence) {
             Some(previous) => Self { loaded, ..previous },
@@ -64,8 +68,8 @@ impl Progress {
 }
 
 /// The result of a pass.
-pub(super) struct Passed {
-    pub loaded: Arc<Loaded>,
+pub(super) struct AgentSyncResult {
+    pub loaded: Arc<LoadedDesiredState>,
     pub report: AgentReport,
     /// The results for the objects; empty unless the state is [`State::Delivered`].
     pub outcome: Outcome,
@@ -76,21 +80,21 @@ pub(super) struct Passed {
 }
 
 /// Runs the apply engine for orders.
-pub(super) struct Engine {
+pub(super) struct AgentSyncEngine {
     member: Arc<Member>,
     /// The cluster's namespace on the hub.
     namespace: String,
-    removals: Removals,
+    removals: LastRemovalTimes,
 }
 
 /// How an attempt has ended.
-struct Attempt {
+struct SyncAttempt {
     state: State,
     outcome: Outcome,
     next: Next,
 }
 
-impl Attempt {
+impl SyncAttempt {
     fn new(state: State, next: Next) -> Self {
         let outcome = Outcome::default();
         Self {
@@ -110,7 +114,7 @@ impl Attempt {
     }
 
     /// Whether no object waits for anything.
-    fn is_settled(&self) -> bool {
+    fn has_nothing_pending(&self) -> bool {
         match &self.state {
             State::Delivered(results) => results.leftovers.is_empty() && self.outcome.is_applied(),
             State::Kept(_) | State::Removed | State::OtherPlacement => true,
@@ -119,7 +123,7 @@ impl Attempt {
     }
 
     /// Whether all that is missing may happen by itself within a moment.
-    fn is_settling(&self) -> bool {
+    fn may_finish_soon(&self) -> bool {
         let is_starting = |it: &ManifestOutcome| match &it.problem {
             Some(problem) => problem.reason == ManifestReason::PreparingToProcess,
             None => matches!(it.available, Some(Availability::NotYet(_))),
@@ -128,12 +132,12 @@ impl Attempt {
     }
 }
 
-impl Engine {
+impl AgentSyncEngine {
     pub fn new(member: Arc<Member>, namespace: String) -> Self {
         Self {
             member,
             namespace,
-            removals: Removals::default(),
+            removals: LastRemovalTimes::default(),
         }
     }
 
@@ -143,7 +147,7 @@ impl Engine {
 
     /// The name of a placement's AppliedWork. That is the name of its first Work, unless two placements compete for a
     /// name and the cluster has decided otherwise. A hub that has lost its Works doesn't know that decision.
-    pub async fn applied_work(&self, head: &str, parent: &Parent) -> Result<String, ApiError> {
+    pub async fn applied_work_name(&self, head: &str, parent: &Parent) -> Result<String, ApiError> {
         if parent.rival.is_none() {
             return Ok(head.to_owned());
         }
@@ -160,20 +164,20 @@ impl Engine {
 
     /// Takes the next step for a placement. `head` is its first Work, if that still has the order. `others` are the
     /// names of its other Works.
-    pub async fn pass(
+    pub async fn sync(
         &self,
-        progress: &mut Progress,
+        progress: &mut PlacementSyncState,
         head: Option<&HubWork>,
         others: &[String],
-    ) -> (Passed, Next) {
+    ) -> (AgentSyncResult, Next) {
         let loaded = Arc::clone(&progress.loaded);
         let answer = head.and_then(HubWork::answer);
-        let knowledge = progress.inquiry.begin(answer);
+        let knowledge = progress.inquiry.begin_sync(answer);
         knowledge
-            .newly_replaced()
+            .newly_recreatable()
             .for_each(|id| self.member.retry(id));
         let removals = Arc::clone(&self.removals);
-        let demand = Arc::new(HubDemand::new(&loaded.order, knowledge, removals));
+        let demand = Arc::new(HubAnswerReferences::new(&loaded.order, knowledge, removals));
         let reports_back = head.is_some_and(HubWork::reports_back);
         let attempt = self.attempt(
             &progress.work,
@@ -184,11 +188,11 @@ impl Engine {
         );
         let attempt = attempt
             .await
-            .unwrap_or_else(|error| Attempt::failed(&error));
-        let needs = demand.take_needs();
+            .unwrap_or_else(|error| SyncAttempt::failed(&error));
+        let needs = demand.take_inquiry_log();
         progress
             .inquiry
-            .end(&needs, attempt.is_settled(), clock::monotonic());
+            .finish_sync(&needs, attempt.has_nothing_pending(), clock::monotonic());
         progress.deleted_claims.extend(needs.deleted_claims);
         let surplus = progress.deleted_claims.len().saturating_sub(LIMIT);
         progress.deleted_claims.drain(..surplus);
@@ -197,7 +201,7 @@ impl Engine {
         let is_open = question.as_ref().is_some_and(|it| it.is_open);
         let settles = progress
             .arrived
-            .filter(|_| attempt.is_settling() && !is_open);
+            .filter(|_| attempt.may_finish_soon() && !is_open);
         let mut report = AgentReport::new(loaded.id.text, attempt.state);
         (report.question, report.data, report.replicas) = (question, needs.data, needs.replicas);
         report.hooks = needs.hooks;
@@ -210,11 +214,11 @@ impl Engine {
         let next = match attempt.next {
             // The answer triggers the next step of a removal.
             Next::Backoff(None) if is_open => Next::Event,
-            Next::After(delay) => Next::After(delay.max(progress.inquiry.pause())),
+            Next::After(delay) => Next::After(delay.max(progress.inquiry.min_retry_delay())),
             next => next,
         };
-        let passed = Passed {
-            resources: self.resources(&attempt.outcome).await,
+        let passed = AgentSyncResult {
+            resources: self.plurals_by_kind(&attempt.outcome).await,
             outcome: attempt.outcome,
             not_before: settles.map(|arrived| arrived + SETTLING),
             loaded,
@@ -226,11 +230,11 @@ impl Engine {
     async fn attempt(
         &self,
         name: &str,
-        loaded: &Loaded,
+        loaded: &LoadedDesiredState,
         others: &[String],
         demand: Arc<dyn Demand>,
         reports_back: bool,
-    ) -> Result<Attempt, ApiError> {
+    ) -> Result<SyncAttempt, ApiError> {
         // KubeFleet's agent has one AppliedWork per Work.
         let mut taken = Vec::new();
         for other in others {
@@ -238,7 +242,7 @@ impl Engine {
                 taken.push(other.clone());
             }
         }
-        let parent = &named(&loaded.order.parent, name);
+        let parent = &parent_with_work_name(&loaded.order.parent, name);
         self.member
             .absorb(parent, name, &self.namespace, &taken)
             .await?;
@@ -255,29 +259,31 @@ impl Engine {
                 self.remove(name, *mode, placement_uid.as_deref(), &*demand)
                     .await
             }
-            _ => Ok(unsupported("the agent does not know the hub's order")),
+            _ => Ok(unsupported_attempt(
+                "the agent does not know the hub's order",
+            )),
         }
     }
 
     async fn deliver(
         &self,
         name: &str,
-        loaded: &Loaded,
+        loaded: &LoadedDesiredState,
         version: &Version,
         demand: &Arc<dyn Demand>,
         reports_back: bool,
-    ) -> Result<Attempt, ApiError> {
+    ) -> Result<SyncAttempt, ApiError> {
         let rules = match &loaded.rules {
             Ok(rules) => rules.clone().map(|rules| rules as Arc<dyn HealthRules>),
             Err(why) => {
-                return Ok(unsupported(&format!(
+                return Ok(unsupported_attempt(&format!(
                     "the agent can't compile the health rules: {why}"
                 )));
             }
         };
         self.member.set_health_rules(name, rules);
         let desired = Desired {
-            parent: named(&loaded.order.parent, name),
+            parent: parent_with_work_name(&loaded.order.parent, name),
             work_name: name.to_owned(),
             work_namespace: self.namespace.clone(),
             digest: version.digest,
@@ -293,14 +299,14 @@ impl Engine {
             .await
         {
             Ok(outcome) => outcome,
-            Err(kept) => return Ok(Attempt::new(State::Kept(kept), Next::Event)),
+            Err(kept) => return Ok(SyncAttempt::new(State::Kept(kept), Next::Event)),
         };
         let next = Next::Event.sooner(outcome.retry);
         if let Some(error) = outcome.error.take() {
             return Err(error);
         }
         if let Some(why) = outcome.unsupported.take() {
-            return Ok(Attempt::new(State::Unsupported(why), next));
+            return Ok(SyncAttempt::new(State::Unsupported(why), next));
         }
         let diagnoses = self.member.diagnoses(name);
         let results = Results::new(
@@ -310,7 +316,7 @@ impl Engine {
             version.mirror,
         );
         let state = State::Delivered(results.with_leftovers(&outcome.leftovers, &outcome.stuck));
-        Ok(Attempt {
+        Ok(SyncAttempt {
             state,
             outcome,
             next,
@@ -323,7 +329,7 @@ impl Engine {
         mode: RemovalMode,
         uid: Option<&str>,
         demand: &dyn Demand,
-    ) -> Result<Attempt, ApiError> {
+    ) -> Result<SyncAttempt, ApiError> {
         {
             let (now, mut removals) = (clock::monotonic(), self.removals.lock());
             removals.retain(|_, at| now.saturating_duration_since(*at) <= MAX_PATIENCE);
@@ -331,8 +337,8 @@ impl Engine {
         }
         let step = self.member.remove_among(name, uid, mode, demand).await;
         Ok(match step.removal {
-            Removal::Done => Attempt::new(State::Removed, Next::Event),
-            Removal::OtherPlacement => Attempt::new(State::OtherPlacement, Next::Event),
+            Removal::Done => SyncAttempt::new(State::Removed, Next::Event),
+            Removal::OtherPlacement => SyncAttempt::new(State::OtherPlacement, Next::Event),
             Removal::Failed(error) => return Err(error),
             Removal::Waiting {
                 mut for_what,
@@ -343,13 +349,13 @@ impl Engine {
                     RemovalProgress::Routine => State::Removing(for_what),
                     RemovalProgress::Blocked => State::Blocked(for_what),
                 };
-                Attempt::new(state, retry.map_or(Next::Backoff(None), Next::After))
+                SyncAttempt::new(state, retry.map_or(Next::Backoff(None), Next::After))
             }
         })
     }
 
     /// The plural names of the applied kinds. The pass has just looked them up, so this sends no request.
-    async fn resources(&self, outcome: &Outcome) -> BTreeMap<(String, String), String> {
+    async fn plurals_by_kind(&self, outcome: &Outcome) -> BTreeMap<(String, String), String> {
         let mut resources = BTreeMap::new();
         let is_known = |it: &&ManifestOutcome| {
             let problem = it.problem.as_ref();
@@ -368,7 +374,7 @@ impl Engine {
 }
 
 /// A placement whose AppliedWork has this name.
-fn named(parent: &Parent, work: &str) -> Parent {
+fn parent_with_work_name(parent: &Parent, work: &str) -> Parent {
     let rival = parent.rival.map(|_| match work == parent.usual_name() {
         true => Rival::Loses,
         false => Rival::Wins,
@@ -377,7 +383,7 @@ fn named(parent: &Parent, work: &str) -> Parent {
     Parent { placement, rival }
 }
 
-fn unsupported(why: &str) -> Attempt {
+fn unsupported_attempt(why: &str) -> SyncAttempt {
     let message = format!("{why}; upgrade the agent to the hub's release");
-    Attempt::new(State::Unsupported(message), Next::Event)
+    SyncAttempt::new(State::Unsupported(message), Next::Event)
 }

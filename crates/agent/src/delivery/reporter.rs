@@ -11,9 +11,9 @@ use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, Cache, Queue, Writer, clock};
 use windlass_status::digest::Digest;
 
-use super::pass::Passed;
+use super::pass::AgentSyncResult;
 use super::status::status_of;
-use super::work::{HubWork, Status};
+use super::work::{HubWork, HubWorkStatus};
 
 /// Sends reports to the hub.
 pub(super) struct Reporter {
@@ -21,7 +21,7 @@ pub(super) struct Reporter {
     namespace: String,
     queue: Queue<String>,
     /// The results that are not sent yet, by the name of the placement's first Work.
-    pending: Mutex<BTreeMap<String, Arc<Passed>>>,
+    pending: Mutex<BTreeMap<String, Arc<AgentSyncResult>>>,
     /// The digest of the last status that was sent, by Work.
     sent: Mutex<BTreeMap<String, Digest>>,
 }
@@ -38,7 +38,7 @@ impl Reporter {
     }
 
     /// Replaces the result that waits to be sent.
-    pub fn send(&self, name: &str, passed: Passed) {
+    pub fn enqueue_result(&self, name: &str, passed: AgentSyncResult) {
         self.pending
             .lock()
             .insert(name.to_owned(), Arc::new(passed));
@@ -60,14 +60,18 @@ impl Reporter {
         self.queue.shutdown();
     }
 
-    pub async fn work(self: Arc<Self>, works: Cache<HubWork>) {
+    pub async fn run_worker(self: Arc<Self>, works: Cache<HubWork>) {
         let span = |name: &String| tracing::error_span!("report", work = name);
         let (this, works) = (&self, &works);
-        let process = |name: String| async move { this.process(&name, works).await };
+        let process = |name: String| async move { this.send_pending_result(&name, works).await };
         worker::work(self.queue.clone(), span, |_, _| {}, process).await;
     }
 
-    async fn process(&self, name: &str, works: &Cache<HubWork>) -> Result<Next, ApiError> {
+    async fn send_pending_result(
+        &self,
+        name: &str,
+        works: &Cache<HubWork>,
+    ) -> Result<Next, ApiError> {
         // The watch reconnects with a backoff. Until then, a write would only add to the load on the hub.
         works.wait_failing(false).await;
         let Some(passed) = self.pending.lock().get(name).cloned() else {
@@ -79,15 +83,15 @@ impl Reporter {
         }
         let find = |name: &str| works.get(&ObjectKey::namespaced(&self.namespace, name));
         // A new order triggers a new pass.
-        if let Some(head) = find(name).filter(|head| passed.loaded.is_order_of(head)) {
+        if let Some(head) = find(name).filter(|head| passed.loaded.matches_work(head)) {
             let parts = passed.loaded.version().map_or(&[][..], |it| &it.works);
             // The head comes last, so that all statuses are current when the hub reads the report.
             for (index, part) in parts.iter().enumerate().skip(1) {
-                if let Some(work) = find(&part.name).filter(|work| work.is(part)) {
-                    self.write(&passed, index, &work, works).await?;
+                if let Some(work) = find(&part.name).filter(|work| work.matches_part(part)) {
+                    self.write_status(&passed, index, &work, works).await?;
                 }
             }
-            self.write(&passed, 0, &head, works).await?;
+            self.write_status(&passed, 0, &head, works).await?;
         }
         let mut pending = self.pending.lock();
         if pending.get(name).is_some_and(|it| Arc::ptr_eq(it, &passed)) {
@@ -96,15 +100,15 @@ impl Reporter {
         Ok(Next::Event)
     }
 
-    async fn write(
+    async fn write_status(
         &self,
-        passed: &Passed,
+        passed: &AgentSyncResult,
         index: usize,
         work: &HubWork,
         works: &Cache<HubWork>,
     ) -> Result<(), ApiError> {
         let status = status_of(passed, index, work, clock::now());
-        if *work.status.as_ref().unwrap_or(&Status::default()) == status {
+        if *work.status.as_ref().unwrap_or(&HubWorkStatus::default()) == status {
             return Ok(());
         }
         self.sent
@@ -133,6 +137,6 @@ impl Reporter {
     }
 }
 
-fn digest(status: &Status) -> Digest {
+fn digest(status: &HubWorkStatus) -> Digest {
     Digest::of_json(&json!(status))
 }

@@ -25,16 +25,21 @@ use windlass_render::report::ManifestOutcome;
 use windlass_status::conditions::{NewCondition, find, is_true, time};
 use windlass_status::defaults::EffectiveApply;
 
-use super::pass::Passed;
-use super::work::{HubWork, Status};
+use super::pass::AgentSyncResult;
+use super::work::{HubWork, HubWorkStatus};
 
 /// The size of a Work above which its status is shortened. etcd accepts 1.5 MiB.
 const MAX_BYTES: usize = 1_415_578;
 
 /// The status for the Work with this index in the order. The first one gets the report.
-pub(super) fn status_of(passed: &Passed, index: usize, work: &HubWork, now: Timestamp) -> Status {
+pub(super) fn status_of(
+    passed: &AgentSyncResult,
+    index: usize,
+    work: &HubWork,
+    now: Timestamp,
+) -> HubWorkStatus {
     let previous = work.status.clone().unwrap_or_default();
-    let writer = Conditions {
+    let writer = WorkConditionBuilder {
         generation: work.metadata.generation,
         previous: &previous.conditions,
         now,
@@ -42,30 +47,30 @@ pub(super) fn status_of(passed: &Passed, index: usize, work: &HubWork, now: Time
     let version = passed.loaded.version();
     let compares = version.is_some_and(|it| EffectiveApply::of(Some(&it.strategy)).reports_diff());
     let has_packs = version.is_some_and(Version::has_packs);
-    let mut status = Status::default();
+    let mut status = HubWorkStatus::default();
     match &passed.report.state {
         State::Delivered(_) => {
             let covers = |at| at == index || has_packs && index == 0;
-            let mut all = manifests(passed, covers, work, compares, now);
-            status.conditions = summary(&all, compares, &writer);
-            all.retain(|it| !has_packs || index > 0 && needs_reporting(it) && !only_waits(it));
+            let mut all = build_manifest_conditions(passed, covers, work, compares, now);
+            status.conditions = summarize_conditions(&all, compares, &writer);
+            all.retain(|it| !has_packs || index > 0 && needs_reporting(it) && !is_only_waiting(it));
             status.manifest_conditions = all;
         }
         State::Kept(_) => {
             let why =
                 "The cluster keeps a version that the hub does not know; see the binding's status";
-            status.conditions = vec![not_done(compares, why, &writer)];
+            status.conditions = vec![incomplete_condition(compares, why, &writer)];
         }
         State::Unsupported(why) | State::Rejected(why) => {
-            status.conditions = vec![not_done(compares, why, &writer)];
+            status.conditions = vec![incomplete_condition(compares, why, &writer)];
         }
         _ => status = previous.clone(),
     }
     if has_packs && index > 0 && status.manifest_conditions.is_empty() {
-        return Status::default();
+        return HubWorkStatus::default();
     }
     status.report = (index == 0).then(|| passed.report.text());
-    fit(
+    shrink_to_size(
         status,
         MAX_BYTES.saturating_sub(work.size()),
         &passed.report,
@@ -74,7 +79,7 @@ pub(super) fn status_of(passed: &Passed, index: usize, work: &HubWork, now: Time
 }
 
 /// Whether an entry reports only a wait, as for every new CustomResourceDefinition. The head counts these.
-fn only_waits(entry: &ManifestCondition) -> bool {
+fn is_only_waiting(entry: &ManifestCondition) -> bool {
     let waits = [
         ManifestReason::PreparingToProcess,
         ManifestReason::ManifestNotAvailableYet,
@@ -84,8 +89,13 @@ fn only_waits(entry: &ManifestCondition) -> bool {
 }
 
 /// Shortens a status until it has at most `room` bytes.
-fn fit(mut status: Status, room: usize, report: &AgentReport, writer: &Conditions<'_>) -> Status {
-    let size = |status: &Status| serde_json::to_string(status).map_or(0, |text| text.len());
+fn shrink_to_size(
+    mut status: HubWorkStatus,
+    room: usize,
+    report: &AgentReport,
+    writer: &WorkConditionBuilder<'_>,
+) -> HubWorkStatus {
+    let size = |status: &HubWorkStatus| serde_json::to_string(status).map_or(0, |text| text.len());
     if size(&status) <= room {
         return status;
     }
@@ -108,13 +118,13 @@ fn fit(mut status: Status, room: usize, report: &AgentReport, writer: &Condition
 }
 
 /// Builds the conditions of one object or Work.
-struct Conditions<'a> {
+struct WorkConditionBuilder<'a> {
     generation: Option<i64>,
     previous: &'a [Condition],
     now: Timestamp,
 }
 
-impl Conditions<'_> {
+impl WorkConditionBuilder<'_> {
     fn build(&self, type_: &str, is_true: bool, reason: &str, message: &str) -> Condition {
         let new = NewCondition {
             type_,
@@ -127,7 +137,7 @@ impl Conditions<'_> {
     }
 }
 
-fn not_done(compares: bool, why: &str, writer: &Conditions<'_>) -> Condition {
+fn incomplete_condition(compares: bool, why: &str, writer: &WorkConditionBuilder<'_>) -> Condition {
     let (stage, reason) = match compares {
         true => (
             Stage::DiffReported,
@@ -139,7 +149,11 @@ fn not_done(compares: bool, why: &str, writer: &Conditions<'_>) -> Condition {
 }
 
 /// The conditions of a Work, from those of its objects.
-fn summary(all: &[ManifestCondition], compares: bool, writer: &Conditions<'_>) -> Vec<Condition> {
+fn summarize_conditions(
+    all: &[ManifestCondition],
+    compares: bool,
+    writer: &WorkConditionBuilder<'_>,
+) -> Vec<Condition> {
     let count = |stage: Stage, verb: &str| {
         let good = all
             .iter()
@@ -160,7 +174,7 @@ fn summary(all: &[ManifestCondition], compares: bool, writer: &Conditions<'_>) -
     };
     let (is_done, message) = count(stage, verb);
     if !is_done {
-        return vec![not_done(compares, &message, writer)];
+        return vec![incomplete_condition(compares, &message, writer)];
     }
     let mut conditions = vec![writer.build(stage.as_str(), true, reason, &message)];
     if !compares {
@@ -182,8 +196,8 @@ fn summary(all: &[ManifestCondition], compares: bool, writer: &Conditions<'_>) -
 }
 
 /// One entry per manifest of the Works whose indexes `covers` accepts, in order.
-fn manifests(
-    passed: &Passed,
+fn build_manifest_conditions(
+    passed: &AgentSyncResult,
     covers: impl Fn(usize) -> bool,
     work: &HubWork,
     compares: bool,
@@ -201,7 +215,7 @@ fn manifests(
     let entry = |(ordinal, outcome): (i32, &ManifestOutcome)| {
         let identifier = identifier(ordinal, &outcome.id, passed);
         let old = previous.get(&key(&identifier)).copied();
-        let writer = Conditions {
+        let writer = WorkConditionBuilder {
             generation: Some(outcome.generation).filter(|it| *it != 0),
             previous: old.map_or(&[], |old| &old.conditions),
             now,
@@ -212,18 +226,19 @@ fn manifests(
         ManifestCondition {
             identifier,
             conditions: match compares {
-                true => vec![compared(outcome, difference, &writer)],
-                false => applied(outcome, &writer),
+                true => vec![diff_reported_condition(outcome, difference, &writer)],
+                false => applied_conditions(outcome, &writer),
             },
-            drift_details: listed(DiffKind::Drift).map(|it| drift(it, old, &now)),
-            diff_details: listed(DiffKind::Diff).map(|it| diff(it, old, &now)),
-            back_reported_status: back_reported(outcome, old, &now).filter(|_| work.reports_back()),
+            drift_details: listed(DiffKind::Drift).map(|it| build_drift_details(it, old, &now)),
+            diff_details: listed(DiffKind::Diff).map(|it| build_diff_details(it, old, &now)),
+            back_reported_status: build_back_reported_status(outcome, old, &now)
+                .filter(|_| work.reports_back()),
         }
     };
     (0..).zip(own).map(entry).collect()
 }
 
-fn identifier(ordinal: i32, id: &ManifestId, passed: &Passed) -> WorkResourceIdentifier {
+fn identifier(ordinal: i32, id: &ManifestId, passed: &AgentSyncResult) -> WorkResourceIdentifier {
     let some = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
     WorkResourceIdentifier {
         ordinal,
@@ -239,7 +254,10 @@ fn identifier(ordinal: i32, id: &ManifestId, passed: &Passed) -> WorkResourceIde
     }
 }
 
-fn applied(outcome: &ManifestOutcome, writer: &Conditions<'_>) -> Vec<Condition> {
+fn applied_conditions(
+    outcome: &ManifestOutcome,
+    writer: &WorkConditionBuilder<'_>,
+) -> Vec<Condition> {
     let applied = Stage::Applied.as_str();
     if let Some(problem) = &outcome.problem {
         return vec![writer.build(applied, false, problem.reason.as_str(), &problem.message)];
@@ -269,10 +287,10 @@ fn applied(outcome: &ManifestOutcome, writer: &Conditions<'_>) -> Vec<Condition>
     std::iter::once(applied).chain(available).collect()
 }
 
-fn compared(
+fn diff_reported_condition(
     outcome: &ManifestOutcome,
     found: Option<&ObjectDiff>,
-    writer: &Conditions<'_>,
+    writer: &WorkConditionBuilder<'_>,
 ) -> Condition {
     let fields = found.map(|it| &it.fields).filter(|it| !it.is_empty());
     let (reason, message) = match (&outcome.problem, fields) {
@@ -296,7 +314,7 @@ fn compared(
 }
 
 /// `new`, unless it equals `old` apart from the time of its observation.
-fn unless_same<T: Clone + PartialEq>(
+fn keep_old_if_unchanged<T: Clone + PartialEq>(
     old: Option<&T>,
     new: T,
     time: impl Fn(&mut T) -> &mut Time,
@@ -309,7 +327,11 @@ fn unless_same<T: Clone + PartialEq>(
     if dated == old { old } else { new }
 }
 
-fn drift(found: &ObjectDiff, old: Option<&ManifestCondition>, now: &Time) -> DriftDetails {
+fn build_drift_details(
+    found: &ObjectDiff,
+    old: Option<&ManifestCondition>,
+    now: &Time,
+) -> DriftDetails {
     let old = old.and_then(|old| old.drift_details.as_ref());
     let new = DriftDetails {
         observation_time: now.clone(),
@@ -319,10 +341,14 @@ fn drift(found: &ObjectDiff, old: Option<&ManifestCondition>, now: &Time) -> Dri
             .clone(),
         observed_drifts: Some(found.fields.listed.clone()),
     };
-    unless_same(old, new, |it| &mut it.observation_time)
+    keep_old_if_unchanged(old, new, |it| &mut it.observation_time)
 }
 
-fn diff(found: &ObjectDiff, old: Option<&ManifestCondition>, now: &Time) -> DiffDetails {
+fn build_diff_details(
+    found: &ObjectDiff,
+    old: Option<&ManifestCondition>,
+    now: &Time,
+) -> DiffDetails {
     let old = old.and_then(|old| old.diff_details.as_ref());
     let new = DiffDetails {
         observation_time: now.clone(),
@@ -332,10 +358,10 @@ fn diff(found: &ObjectDiff, old: Option<&ManifestCondition>, now: &Time) -> Diff
             .clone(),
         observed_diffs: Some(found.fields.listed.clone()),
     };
-    unless_same(old, new, |it| &mut it.observation_time)
+    keep_old_if_unchanged(old, new, |it| &mut it.observation_time)
 }
 
-fn back_reported(
+fn build_back_reported_status(
     outcome: &ManifestOutcome,
     old: Option<&ManifestCondition>,
     now: &Time,
@@ -347,5 +373,7 @@ fn back_reported(
         observation_time: now.clone(),
     };
     let old = old.and_then(|old| old.back_reported_status.as_ref());
-    Some(unless_same(old, new, |it| &mut it.observation_time))
+    Some(keep_old_if_unchanged(old, new, |it| {
+        &mut it.observation_time
+    }))
 }

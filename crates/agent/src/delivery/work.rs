@@ -25,27 +25,27 @@ pub(super) const BY_PLACEMENT: &str = "placement";
 pub(super) struct HubWork {
     pub metadata: ObjectMeta,
     #[serde(default, skip_serializing)]
-    spec: Spec,
+    spec: HubWorkSpec,
     #[serde(default)]
-    pub status: Option<Status>,
+    pub status: Option<HubWorkStatus>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct Spec {
-    workload: Workload,
+struct HubWorkSpec {
+    workload: HubWorkManifests,
     report_back_strategy: Option<ReportBackStrategy>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
-struct Workload {
+struct HubWorkManifests {
     /// A JSON array. As text, it needs a tenth of the memory.
-    #[serde(deserialize_with = "as_text")]
+    #[serde(deserialize_with = "deserialize_raw_json")]
     manifests: Option<Box<str>>,
 }
 
-fn as_text<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Box<str>>, D::Error> {
+fn deserialize_raw_json<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Box<str>>, D::Error> {
     let list = Option::<Value>::deserialize(from)?;
     Ok(list.map(|list| list.to_string().into()))
 }
@@ -53,7 +53,7 @@ fn as_text<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Box<str>>, D::Er
 /// KubeFleet's status of a Work, with the report for the hub.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Status {
+pub(super) struct HubWorkStatus {
     pub conditions: Vec<Condition>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub manifest_conditions: Vec<ManifestCondition>,
@@ -63,7 +63,7 @@ pub(super) struct Status {
 
 /// An order with the manifests of its Works: all that the agent needs to carry it out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Stored {
+pub(super) struct StoredDesiredState {
     /// The text of the order.
     pub order: String,
     /// For each Work of the order, its manifests as a JSON array.
@@ -71,7 +71,7 @@ pub(super) struct Stored {
 }
 
 impl HubWork {
-    pub fn by_placement() -> Index<Self> {
+    pub fn placement_index() -> Index<Self> {
         Index {
             name: BY_PLACEMENT,
             values: |work| vec![work.placement().to_string()],
@@ -90,12 +90,14 @@ impl HubWork {
         )
     }
 
-    pub fn order(&self) -> Option<&str> {
+    pub fn desired_state_json(&self) -> Option<&str> {
         self.annotations().get(labels::ORDER).map(String::as_str)
     }
 
     pub fn is_paused(&self) -> bool {
-        let both = self.order().zip(self.annotations().get(labels::PAUSED));
+        let both = self
+            .desired_state_json()
+            .zip(self.annotations().get(labels::PAUSED));
         both.is_some_and(|(order, paused)| Digest::of_bytes(order.as_bytes()).is(paused))
     }
 
@@ -120,20 +122,20 @@ impl HubWork {
     }
 
     /// Whether the Work has the content that an order lists, and nobody has edited it since the hub wrote it.
-    pub fn is(&self, part: &Part) -> bool {
+    pub fn matches_part(&self, part: &Part) -> bool {
         let generation = self.metadata.generation.unwrap_or_default();
         self.annotations().get(labels::WRITTEN) == Some(&written(generation, part.digest))
     }
 
     /// Whether two versions of a Work differ only in their status.
-    pub fn has_instructions_of(&self, other: &Self) -> bool {
+    pub fn equals_ignoring_status(&self, other: &Self) -> bool {
         let (own, other) = (&self.metadata, &other.metadata);
         (own.generation, &own.uid, &own.annotations)
             == (other.generation, &other.uid, &other.annotations)
     }
 
     /// The request that replaces the status of this version of the Work.
-    pub fn with_status(&self, status: Status) -> Self {
+    pub fn with_status(&self, status: HubWorkStatus) -> Self {
         let metadata = ObjectMeta {
             name: self.metadata.name.clone(),
             namespace: self.metadata.namespace.clone(),
@@ -143,25 +145,25 @@ impl HubWork {
         };
         Self {
             metadata,
-            spec: Spec::default(),
+            spec: HubWorkSpec::default(),
             status: Some(status),
         }
     }
 }
 
 /// The names that the first Work of a placement may have.
-pub(super) fn head_names(placement: ObjectKey) -> [String; 2] {
+pub(super) fn first_work_names(placement: ObjectKey) -> [String; 2] {
     let rival = None;
     let parent = Parent { placement, rival };
     [parent.usual_name(), parent.hashed_name()]
 }
 
 /// The order on a Work, with its manifests. None if the Work has no order, or if the hub has not written all Works yet.
-pub(super) fn gather(
+pub(super) fn assemble_desired_state(
     head: &HubWork,
     find: impl Fn(&str) -> Option<Arc<HubWork>>,
-) -> Option<Stored> {
-    let text = head.order()?;
+) -> Option<StoredDesiredState> {
+    let text = head.desired_state_json()?;
     let order = Order::parse(text).inspect_err(|error| {
         // The message of a data error may quote the order.
         let column = error.column();
@@ -171,7 +173,7 @@ pub(super) fn gather(
         );
     });
     let manifests = |part: &Part| {
-        let work = find(&part.name).filter(|work| work.is(part))?;
+        let work = find(&part.name).filter(|work| work.matches_part(part))?;
         Some(work.manifests().to_owned())
     };
     let works = match order.ok()?.task {
@@ -183,7 +185,7 @@ pub(super) fn gather(
         _ => Vec::new(),
     };
     let order = text.to_owned();
-    Some(Stored { order, works })
+    Some(StoredDesiredState { order, works })
 }
 
 impl Resource for HubWork {
@@ -290,7 +292,11 @@ mod tests {
                     .cloned()
                     .map(Arc::new)
             };
-            assert_eq!(gather(&works[0], find).is_some(), counts, "{about}");
+            assert_eq!(
+                assemble_desired_state(&works[0], find).is_some(),
+                counts,
+                "{about}"
+            );
         }
     }
 }
