@@ -20,8 +20,8 @@ use windlass_status::omissions::{self, available_note, omitted_note};
 use windlass_status::transitions::failing_entry;
 use windlass_status::{NewCondition, conditions};
 
-use crate::budget::{self, Class, Ranked};
-use crate::cluster::{self, Cluster, Target};
+use crate::budget::{self, EntryPriority, PrioritizedEntry};
+use crate::cluster::{self, ClusterStatusEntry, ClusterVersionState};
 use crate::reachable::{self, Unreachable};
 use crate::rollup::{self, Rollup};
 use crate::short;
@@ -97,10 +97,10 @@ pub fn aggregate_extended(
     match view.scheduling {
         Scheduling::InvalidSelectors(message) => {
             let message = format!("The resource selectors are invalid: {message}");
-            standing(view, unreachable, Status::False, &message, now)
+            aggregate_while_scheduling(view, unreachable, Status::False, &message, now)
         }
         Scheduling::Undecided(message) => {
-            standing(view, unreachable, Status::Unknown, message, now)
+            aggregate_while_scheduling(view, unreachable, Status::Unknown, message, now)
         }
         Scheduling::Pending => {
             let kept = PlacementStatus {
@@ -112,11 +112,11 @@ pub fn aggregate_extended(
                 "Scheduling has not finished for generation {} yet",
                 view.generation
             );
-            let mut out = unscheduled(view, kept, Status::Unknown, message, now);
+            let mut out = mark_not_scheduled(view, kept, Status::Unknown, message, now);
             out.fill_resources(view, view.latest.map(|latest| latest.resources), &[]);
             out.record_omissions(view, None, now)
         }
-        Scheduling::Decided { message, .. } if names_nobody(view.policy) => {
+        Scheduling::Decided { message, .. } if lacks_cluster_names(view.policy) => {
             // Keep the notes about omissions, and replace the rest of the message.
             let notes = message
                 .split_once("; ")
@@ -125,10 +125,10 @@ pub fn aggregate_extended(
                 "spec.policy.clusterNames does not name a cluster yet{}",
                 notes.unwrap_or_default()
             );
-            decided(
+            aggregate_decisions(
                 view,
                 unreachable,
-                not_done(view, Status::Unknown, message),
+                not_scheduled_condition(view, Status::Unknown, message),
                 now,
             )
         }
@@ -148,13 +148,13 @@ pub fn aggregate_extended(
                 message: message.to_owned(),
                 observed_generation: Some(view.generation),
             };
-            decided(view, unreachable, scheduled, now)
+            aggregate_decisions(view, unreachable, scheduled, now)
         }
     }
 }
 
 /// Whether a policy must name its clusters but does not name one yet.
-fn names_nobody(policy: Option<&PlacementPolicy>) -> bool {
+fn lacks_cluster_names(policy: Option<&PlacementPolicy>) -> bool {
     policy.is_some_and(|policy| {
         policy.placement_type == Some(PlacementType::PickFixed)
             && policy.cluster_names.as_ref().is_none_or(Vec::is_empty)
@@ -162,7 +162,7 @@ fn names_nobody(policy: Option<&PlacementPolicy>) -> bool {
 }
 
 /// The status while scheduling is incomplete. It still reports the current state, per cluster and in total.
-fn standing(
+fn aggregate_while_scheduling(
     view: &AggregateView<'_>,
     unreachable: &Unreachable<'_>,
     scheduled: Status,
@@ -172,18 +172,22 @@ fn standing(
     let Some(generation) = view.in_force else {
         let kept = view.previous.cloned().unwrap_or_default();
         let omitted = omissions::omitted(&kept, &PlacementExtension::default());
-        return unscheduled(view, kept, scheduled, message.to_owned(), now)
+        return mark_not_scheduled(view, kept, scheduled, message.to_owned(), now)
             .with_omitted(view, omitted);
     };
-    let scheduled = not_done(view, scheduled, message.to_owned());
+    let scheduled = not_scheduled_condition(view, scheduled, message.to_owned());
     let view = AggregateView {
         generation,
         ..*view
     };
-    decided(&view, unreachable, scheduled, now)
+    aggregate_decisions(&view, unreachable, scheduled, now)
 }
 
-fn not_done<'a>(view: &AggregateView<'_>, status: Status, message: String) -> NewCondition<'a> {
+fn not_scheduled_condition<'a>(
+    view: &AggregateView<'_>,
+    status: Status,
+    message: String,
+) -> NewCondition<'a> {
     let reason = match status {
         Status::False => Reason::InvalidResourceSelectors,
         Status::True | Status::Unknown => Reason::SchedulePending,
@@ -197,42 +201,44 @@ fn not_done<'a>(view: &AggregateView<'_>, status: Status, message: String) -> Ne
     }
 }
 
-fn unscheduled(
+fn mark_not_scheduled(
     view: &AggregateView<'_>,
     mut status: PlacementStatus,
     scheduled: Status,
     message: String,
     now: Timestamp,
 ) -> Aggregate {
-    let new = not_done(view, scheduled, message);
+    let new = not_scheduled_condition(view, scheduled, message);
     conditions::set(status.conditions.get_or_insert_default(), new, now);
     order(view.scope, status.conditions.get_or_insert_default());
     Aggregate::new(status)
 }
 
-fn decided(
+fn aggregate_decisions(
     view: &AggregateView<'_>,
     unreachable: &Unreachable<'_>,
     scheduled: NewCondition<'_>,
     now: Timestamp,
 ) -> Extended<Aggregate> {
-    let (chosen, refused) = split(view.decisions);
-    let previous = Previous::of(view.previous);
-    let clusters: Vec<Cluster<'_>> = chosen
+    let (chosen, refused) = partition_by_selected(view.decisions);
+    let previous = PreviousStatusEntries::of(view.previous);
+    let clusters: Vec<ClusterStatusEntry<'_>> = chosen
         .iter()
         .map(|decision| {
             let old = previous.named.get(decision.cluster_name.as_str()).copied();
-            let mut cluster = cluster::selected(view, decision, old, now);
+            let mut cluster = cluster::selected_cluster_entry(view, decision, old, now);
             if view.status_form != StatusForm::KubeFleet {
-                short::drop_repeats(&mut cluster.entry);
+                short::trim_redundant_messages(&mut cluster.entry);
             }
-            add_cause(view, &mut cluster);
+            add_workload_failure_cause(view, &mut cluster);
             reachable::mark(&mut cluster.entry, unreachable, view.generation);
             cluster
         })
         .collect();
     let slots = match view.scheduling {
-        Scheduling::Decided { .. } => slots(view, chosen.len(), &refused, &previous, now),
+        Scheduling::Decided { .. } => {
+            unfilled_entries(view, chosen.len(), &refused, &previous, now)
+        }
         _ => previous.nameless.iter().copied().cloned().collect(),
     };
 
@@ -244,11 +250,11 @@ fn decided(
         }
     } else {
         match view.strategy {
-            RolloutStrategyType::RollingUpdate => rollup::rolling(view, &clusters),
-            RolloutStrategyType::External => rollup::external(view, &clusters),
+            RolloutStrategyType::RollingUpdate => rollup::rolling_update_rollup(view, &clusters),
+            RolloutStrategyType::External => rollup::external_strategy_rollup(view, &clusters),
         }
     };
-    let resources = resources(view, rollup.snapshot);
+    let resources = snapshot_resources(view, rollup.snapshot);
     let mut out = Aggregate::new(PlacementStatus {
         observed_resource_index: rollup
             .index
@@ -262,52 +268,55 @@ fn decided(
             .verdicts
             .iter()
             .all(|verdict| verdict.status == Status::True);
-    out.status.conditions = Some(stamp(view, scheduled, rollup, now));
-    let entries = clusters.into_iter().map(|cluster| out.rank(view, cluster));
+    out.status.conditions = Some(build_placement_conditions(view, scheduled, rollup, now));
+    let entries = clusters
+        .into_iter()
+        .map(|cluster| out.count_and_prioritize(view, cluster));
     let slots = slots
         .into_iter()
-        .map(|slot| Ranked::new(Class::Unfilled, slot));
-    let entries: Vec<Ranked> = entries.chain(slots).collect();
+        .map(|slot| PrioritizedEntry::new(EntryPriority::Unfilled, slot));
+    let entries: Vec<PrioritizedEntry> = entries.chain(slots).collect();
     out.fill_resources(view, resources, &entries);
     let available = out.fill_entries(view, entries);
     out.record_omissions(view, available, now)
 }
 
 /// Copies the condition that says why a workload is not available.
-fn add_cause(view: &AggregateView<'_>, cluster: &mut Cluster<'_>) {
+fn add_workload_failure_cause(view: &AggregateView<'_>, cluster: &mut ClusterStatusEntry<'_>) {
     if view.status_form == StatusForm::KubeFleet || cluster.status(Stage::Available).is_none() {
         return;
     }
     let binding = view.bindings.get(cluster.name);
-    let cause =
-        binding.and_then(|found| Report::of(found.binding, found.desired_digest).workload());
+    let cause = binding.and_then(|found| {
+        Report::of(found.binding, found.desired_digest).workload_failing_condition()
+    });
     if let Some(cause) = cause {
         let copy = Condition {
             observed_generation: Some(view.generation),
             ..cause.clone()
         };
-        cluster::extend(&mut cluster.entry, copy);
+        cluster::insert_extra_condition(&mut cluster.entry, copy);
     }
 }
 
 /// Entries of the slots that found no cluster. They have no identity, so the n-th entry continues the previous n-th
 /// one.
-fn slots(
+fn unfilled_entries(
     view: &AggregateView<'_>,
     chosen: usize,
     refused: &[&ClusterDecision],
-    previous: &Previous<'_>,
+    previous: &PreviousStatusEntries<'_>,
     now: Timestamp,
 ) -> Vec<PerClusterPlacementStatus> {
     let count = unfilled_slots(view.policy, chosen, refused.len());
     let entry = |(at, decision): (usize, &&ClusterDecision)| {
-        cluster::unfilled(view, decision, previous.nameless.get(at).copied(), now)
+        cluster::unfilled_entry(view, decision, previous.nameless.get(at).copied(), now)
     };
     refused.iter().take(count).enumerate().map(entry).collect()
 }
 
 /// The placement's conditions: new ones, and unchanged ones of other types.
-fn stamp(
+fn build_placement_conditions(
     view: &AggregateView<'_>,
     scheduled: NewCondition<'_>,
     rollup: Rollup<'_>,
@@ -330,14 +339,14 @@ fn stamp(
     }));
     let others = previous
         .iter()
-        .filter(|old| position(view.scope, &old.type_).is_none());
+        .filter(|old| condition_position(view.scope, &old.type_).is_none());
     list.extend(others.cloned());
     order(view.scope, &mut list);
     list
 }
 
 /// Position of the roll-up's own condition types; none for other types.
-pub(crate) fn position(scope: Scope, type_: &str) -> Option<usize> {
+pub(crate) fn condition_position(scope: Scope, type_: &str) -> Option<usize> {
     if type_ == placement_scheduled(scope) {
         return Some(0);
     }
@@ -351,7 +360,9 @@ pub(crate) fn position(scope: Scope, type_: &str) -> Option<usize> {
 /// Sorts the conditions of a placement as the roll-up does: its own first, then the others by type.
 pub fn order(scope: Scope, list: &mut [Condition]) {
     list.stable_sort_by(|a, b| {
-        let place = |condition: &Condition| position(scope, &condition.type_).unwrap_or(usize::MAX);
+        let place = |condition: &Condition| {
+            condition_position(scope, &condition.type_).unwrap_or(usize::MAX)
+        };
         place(a).cmp(&place(b)).then_with(|| a.type_.cmp(&b.type_))
     });
 }
@@ -364,7 +375,7 @@ fn latest_index<'a>(view: &AggregateView<'a>) -> Option<&'a str> {
     }
 }
 
-fn resources<'a>(
+fn snapshot_resources<'a>(
     view: &AggregateView<'a>,
     snapshot: Option<&str>,
 ) -> Option<&'a [ResourceIdentifier]> {
@@ -376,7 +387,9 @@ fn resources<'a>(
 }
 
 /// Decisions for selected and for other clusters, each sorted by the cluster's name.
-fn split(decisions: &[ClusterDecision]) -> (Vec<&ClusterDecision>, Vec<&ClusterDecision>) {
+fn partition_by_selected(
+    decisions: &[ClusterDecision],
+) -> (Vec<&ClusterDecision>, Vec<&ClusterDecision>) {
     let (mut chosen, mut refused): (Vec<_>, Vec<_>) =
         decisions.iter().partition(|decision| decision.selected);
     for list in [&mut chosen, &mut refused] {
@@ -387,12 +400,12 @@ fn split(decisions: &[ClusterDecision]) -> (Vec<&ClusterDecision>, Vec<&ClusterD
 }
 
 /// The entries of the previous status, for lookups.
-struct Previous<'a> {
+struct PreviousStatusEntries<'a> {
     named: BTreeMap<&'a str, &'a PerClusterPlacementStatus>,
     nameless: Vec<&'a PerClusterPlacementStatus>,
 }
 
-impl<'a> Previous<'a> {
+impl<'a> PreviousStatusEntries<'a> {
     fn of(status: Option<&'a PlacementStatus>) -> Self {
         let mut found = Self {
             named: BTreeMap::new(),
@@ -423,7 +436,7 @@ impl Aggregate {
     }
 
     /// How many bytes of the size budget the status has not used yet.
-    fn room(&self, view: &AggregateView<'_>) -> usize {
+    fn remaining_bytes(&self, view: &AggregateView<'_>) -> usize {
         let used = view.budget.rest + stored_size(&self.status) + RESERVE;
         view.budget.total.saturating_sub(used)
     }
@@ -432,51 +445,64 @@ impl Aggregate {
         &mut self,
         view: &AggregateView<'_>,
         list: Option<&[ResourceIdentifier]>,
-        entries: &[Ranked],
+        entries: &[PrioritizedEntry],
     ) {
         // The previous record of omissions must not take up room.
         omissions::clear(&mut self.status);
         let list = list.unwrap_or_default();
-        let kept = &list[..budget::prefix(list, budget::for_resources(entries, self.room(view)))];
+        let kept = &list[..budget::fitting_prefix_len(
+            list,
+            budget::bytes_for_resources(entries, self.remaining_bytes(view)),
+        )];
         self.omitted_resources = list.len() - kept.len();
         self.status.selected_resources = (!kept.is_empty()).then(|| kept.to_vec());
     }
 
     /// Counts a cluster, and returns its entry with its importance.
-    fn rank(&mut self, view: &AggregateView<'_>, cluster: Cluster<'_>) -> Ranked {
+    fn count_and_prioritize(
+        &mut self,
+        view: &AggregateView<'_>,
+        cluster: ClusterStatusEntry<'_>,
+    ) -> PrioritizedEntry {
         let rolling = view.strategy == RolloutStrategyType::RollingUpdate;
-        let class = if cluster.has(Status::False) {
+        let class = if cluster.has_condition_with_status(Status::False) {
             self.clusters.failing += 1;
             // During a large rollout, most False conditions only say that something is in progress.
             match failing_entry(&cluster.entry) {
-                Some(_) => Class::Failing,
-                None => Class::Changing,
+                Some(_) => EntryPriority::Failing,
+                None => EntryPriority::Changing,
             }
-        } else if cluster.has(Status::Unknown) || rolling && cluster.target != Target::Current {
+        } else if cluster.has_condition_with_status(Status::Unknown)
+            || rolling && cluster.target != ClusterVersionState::Current
+        {
             self.clusters.changing += 1;
-            Class::Changing
+            EntryPriority::Changing
         } else {
             self.clusters.settled += 1;
-            Class::Settled
+            EntryPriority::Settled
         };
         let entry = cluster.entry;
         let list = entry.conditions.as_deref().unwrap_or_default();
         let class = if conditions::is_true(list, WORKLOAD_FAILING) {
-            Class::Failing
+            EntryPriority::Failing
         } else if reachable::mark_of(&entry).is_some() {
-            class.min(Class::Changing)
-        } else if short::Listed::of(&entry).is_some() {
-            class.min(Class::Differing)
+            class.min(EntryPriority::Changing)
+        } else if short::ObjectListKind::of(&entry).is_some() {
+            class.min(EntryPriority::Differing)
         } else {
             class
         };
-        Ranked::new(class, entry)
+        PrioritizedEntry::new(class, entry)
     }
 
     /// Adds the entries that fit, and notes in the Scheduled message what was left out. Returns how many of the omitted
     /// clusters are available, unless that is evident.
-    fn fill_entries(&mut self, view: &AggregateView<'_>, entries: Vec<Ranked>) -> Option<usize> {
-        let fitted = budget::fit(entries, self.room(view));
+    fn fill_entries(
+        &mut self,
+        view: &AggregateView<'_>,
+        entries: Vec<PrioritizedEntry>,
+    ) -> Option<usize> {
+        let fitted = budget::fit_entries(entries, self.remaining_bytes(view));
         let mut notes = Vec::new();
         if fitted.shortened > 0 {
             let clusters = text::count(fitted.shortened, "cluster");

@@ -20,7 +20,7 @@ use crate::{reachable, short};
 
 /// The priority of an entry when space is short. Earlier classes come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Class {
+pub enum EntryPriority {
     /// A requested cluster that the scheduler did not find. There are few, and each is a failure.
     Unfilled,
     /// A stage has failed, or a workload can't run.
@@ -33,31 +33,31 @@ pub enum Class {
     Settled,
 }
 
-/// An entry and its class. [`fit`] takes a list in the order of the status.
-pub struct Ranked {
-    class: Class,
+/// An entry and its class. [`fit_entries`] takes a list in the order of the status.
+pub struct PrioritizedEntry {
+    class: EntryPriority,
     entry: Entry,
     full: usize,
 }
 
-impl Ranked {
-    pub fn new(class: Class, entry: Entry) -> Self {
+impl PrioritizedEntry {
+    pub fn new(class: EntryPriority, entry: Entry) -> Self {
         let full = size(&entry);
         Self { class, entry, full }
     }
 
     /// The entry in a shorter form; none if it stays as it is.
-    fn shortened(&self, form: Form) -> Option<Entry> {
+    fn shortened_entry(&self, form: EntryDetailLevel) -> Option<Entry> {
         match form {
-            _ if self.class == Class::Unfilled => None,
-            Form::Minimal => Some(short::minimal(&self.entry)),
-            Form::Brief => Some(short::brief(&self.entry)),
-            Form::Full => None,
+            _ if self.class == EntryPriority::Unfilled => None,
+            EntryDetailLevel::Minimal => Some(short::minimal_entry(&self.entry)),
+            EntryDetailLevel::Brief => Some(short::brief_entry(&self.entry)),
+            EntryDetailLevel::Full => None,
         }
     }
 
-    fn size(&self, form: Form) -> usize {
-        self.shortened(form).as_ref().map_or(self.full, size)
+    fn size(&self, form: EntryDetailLevel) -> usize {
+        self.shortened_entry(form).as_ref().map_or(self.full, size)
     }
 
     fn is_available(&self) -> bool {
@@ -67,7 +67,7 @@ impl Ranked {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Form {
+enum EntryDetailLevel {
     Minimal,
     Brief,
     Full,
@@ -75,7 +75,7 @@ enum Form {
 
 /// The entries that fit, in their order, and how many clusters were omitted or shortened.
 #[derive(Default)]
-pub struct Fitted {
+pub struct FittedEntries {
     pub entries: Vec<Entry>,
     pub shortened: usize,
     pub omitted: usize,
@@ -89,13 +89,18 @@ fn size(entry: &Entry) -> usize {
 
 /// How many bytes of `room` the selected resources may use: the space left after the minimal entries and the details of
 /// some failures, but between 1/32 and half of `room`.
-pub fn for_resources(entries: &[Ranked], room: usize) -> usize {
+pub fn bytes_for_resources(entries: &[PrioritizedEntry], room: usize) -> usize {
     let full: usize = entries.iter().map(|ranked| ranked.full).sum();
     if full <= room / 2 {
         return room / 2;
     }
-    let least: usize = entries.iter().map(|one| one.size(Form::Minimal)).sum();
-    let failing = entries.iter().filter(|one| one.class == Class::Failing);
+    let least: usize = entries
+        .iter()
+        .map(|one| one.size(EntryDetailLevel::Minimal))
+        .sum();
+    let failing = entries
+        .iter()
+        .filter(|one| one.class == EntryPriority::Failing);
     let details = failing.map(|one| one.full).sum::<usize>().min(room / 8);
     let name = r#","selectedResources":[]"#.len();
     room.saturating_sub(least + details + name)
@@ -104,20 +109,20 @@ pub fn for_resources(entries: &[Ranked], room: usize) -> usize {
 
 /// Fits the entries into `room` bytes. A form that is too large for the remaining space is skipped, but later, smaller
 /// ones are still included.
-pub fn fit(entries: Vec<Ranked>, room: usize) -> Fitted {
+pub fn fit_entries(entries: Vec<PrioritizedEntry>, room: usize) -> FittedEntries {
     let forms = match entries.iter().map(|ranked| ranked.full).sum::<usize>() <= room {
-        true => vec![Some(Form::Full); entries.len()],
-        false => choose(&entries, room),
+        true => vec![Some(EntryDetailLevel::Full); entries.len()],
+        false => choose_detail_levels(&entries, room),
     };
-    let mut fitted = Fitted::default();
+    let mut fitted = FittedEntries::default();
     for (ranked, form) in entries.into_iter().zip(forms) {
-        match form.map(|form| ranked.shortened(form)) {
+        match form.map(|form| ranked.shortened_entry(form)) {
             Some(None) => fitted.entries.push(ranked.entry),
             Some(Some(entry)) => {
                 fitted.shortened += 1;
                 fitted.entries.push(entry);
             }
-            None if ranked.class == Class::Unfilled => {}
+            None if ranked.class == EntryPriority::Unfilled => {}
             None => {
                 fitted.omitted += 1;
                 fitted.omitted_available += usize::from(ranked.is_available());
@@ -128,54 +133,61 @@ pub fn fit(entries: Vec<Ranked>, room: usize) -> Fitted {
 }
 
 /// The form of each entry; none if it is omitted.
-fn choose(entries: &[Ranked], room: usize) -> Vec<Option<Form>> {
+fn choose_detail_levels(
+    entries: &[PrioritizedEntry],
+    room: usize,
+) -> Vec<Option<EntryDetailLevel>> {
     let mut order: Vec<usize> = (0..entries.len()).collect();
     order.stable_sort_by_key(|at| entries[*at].class); // Entries stay sorted by name within a class.
-    let of = |class: Class| {
+    let of = |class: EntryPriority| {
         let all = order.iter().copied();
         all.filter(move |at| entries[*at].class == class)
     };
-    let mut space = Space {
+    let mut space = StatusSizeBudget {
         entries,
         taken: vec![None; entries.len()],
         room,
     };
-    let first = order
-        .iter()
-        .enumerate()
-        .take_while(|(place, at)| *place < ALWAYS_LISTED || entries[**at].class < Class::Differing);
+    let first = order.iter().enumerate().take_while(|(place, at)| {
+        *place < ALWAYS_LISTED || entries[**at].class < EntryPriority::Differing
+    });
     let first: Vec<usize> = first.map(|(_, at)| *at).collect();
-    space.add(&first);
-    space.widen(of(Class::Failing), Form::Brief);
-    space.widen(of(Class::Failing), Form::Full);
-    space.widen(of(Class::Differing), Form::Full);
-    let more = of(Class::Changing).map(|at| entries[at].full.saturating_sub(space.size_of(at)));
+    space.add_minimal_entries(&first);
+    space.raise_detail_level(of(EntryPriority::Failing), EntryDetailLevel::Brief);
+    space.raise_detail_level(of(EntryPriority::Failing), EntryDetailLevel::Full);
+    space.raise_detail_level(of(EntryPriority::Differing), EntryDetailLevel::Full);
+    let more =
+        of(EntryPriority::Changing).map(|at| entries[at].full.saturating_sub(space.size_of(at)));
     match more.sum::<usize>() <= space.room {
-        true => space.widen(of(Class::Changing), Form::Full),
+        true => space.raise_detail_level(of(EntryPriority::Changing), EntryDetailLevel::Full),
         false => {
             // Only the minimal form says that objects differ without listing them.
-            let lists_nothing = |at: &usize| short::Listed::of(&entries[*at].entry).is_none();
-            space.widen(of(Class::Changing).filter(lists_nothing), Form::Brief);
+            let lists_nothing =
+                |at: &usize| short::ObjectListKind::of(&entries[*at].entry).is_none();
+            space.raise_detail_level(
+                of(EntryPriority::Changing).filter(lists_nothing),
+                EntryDetailLevel::Brief,
+            );
         }
     }
-    space.add(&order[first.len()..]);
+    space.add_minimal_entries(&order[first.len()..]);
     let forms = space.taken.into_iter();
     forms.map(|taken| Some(taken?.0)).collect()
 }
 
 /// The form and size that each entry has so far, and the remaining bytes.
-struct Space<'a> {
-    entries: &'a [Ranked],
-    taken: Vec<Option<(Form, usize)>>,
+struct StatusSizeBudget<'a> {
+    entries: &'a [PrioritizedEntry],
+    taken: Vec<Option<(EntryDetailLevel, usize)>>,
     room: usize,
 }
 
-impl Space<'_> {
+impl StatusSizeBudget<'_> {
     fn size_of(&self, at: usize) -> usize {
         self.taken[at].map_or(0, |(_, size)| size)
     }
 
-    fn take(&mut self, at: usize, form: Form) {
+    fn allocate_if_fits(&mut self, at: usize, form: EntryDetailLevel) {
         let size = self.entries[at].size(form);
         if let Some(left) = (self.room + self.size_of(at)).checked_sub(size) {
             self.room = left;
@@ -183,23 +195,27 @@ impl Space<'_> {
         }
     }
 
-    fn add(&mut self, positions: &[usize]) {
+    fn add_minimal_entries(&mut self, positions: &[usize]) {
         for at in positions {
-            self.take(*at, Form::Minimal);
+            self.allocate_if_fits(*at, EntryDetailLevel::Minimal);
         }
     }
 
-    fn widen(&mut self, positions: impl Iterator<Item = usize>, form: Form) {
+    fn raise_detail_level(
+        &mut self,
+        positions: impl Iterator<Item = usize>,
+        form: EntryDetailLevel,
+    ) {
         for at in positions {
             if self.taken[at].is_some() {
-                self.take(at, form);
+                self.allocate_if_fits(at, form);
             }
         }
     }
 }
 
 /// How many of the first `items` fit into `room` bytes as JSON.
-pub fn prefix<T: Serialize>(items: &[T], room: usize) -> usize {
+pub fn fitting_prefix_len<T: Serialize>(items: &[T], room: usize) -> usize {
     let mut room = room;
     items
         .iter()
@@ -217,27 +233,27 @@ pub fn prefix<T: Serialize>(items: &[T], room: usize) -> usize {
 mod tests {
     use super::*;
 
-    fn ranked(class: Class, name: &str) -> Ranked {
-        let cluster_name = (class != Class::Unfilled).then(|| name.to_owned());
+    fn ranked(class: EntryPriority, name: &str) -> PrioritizedEntry {
+        let cluster_name = (class != EntryPriority::Unfilled).then(|| name.to_owned());
         let entry = Entry {
             cluster_name,
             ..Entry::default()
         };
-        Ranked::new(class, entry)
+        PrioritizedEntry::new(class, entry)
     }
 
     fn names(room: usize) -> (Vec<String>, usize) {
         let entries = vec![
-            ranked(Class::Settled, "a"),
-            ranked(Class::Changing, "b"),
-            ranked(Class::Failing, "c-with-a-long-name"),
-            ranked(Class::Settled, "d"),
-            ranked(Class::Failing, "e"),
-            ranked(Class::Unfilled, ""),
+            ranked(EntryPriority::Settled, "a"),
+            ranked(EntryPriority::Changing, "b"),
+            ranked(EntryPriority::Failing, "c-with-a-long-name"),
+            ranked(EntryPriority::Settled, "d"),
+            ranked(EntryPriority::Failing, "e"),
+            ranked(EntryPriority::Unfilled, ""),
         ];
-        let Fitted {
+        let FittedEntries {
             entries, omitted, ..
-        } = fit(entries, room);
+        } = fit_entries(entries, room);
         let names = entries
             .into_iter()
             .map(|entry| entry.cluster_name.unwrap_or_default());
@@ -247,7 +263,7 @@ mod tests {
     #[test]
     fn truncation_keeps_failing_clusters_in_order() {
         assert_eq!(stored_size(&"a<b"), 10);
-        let one = 1 + stored_size(&ranked(Class::Settled, "a").entry);
+        let one = 1 + stored_size(&ranked(EntryPriority::Settled, "a").entry);
         let long = one + "c-with-a-long-name".len() - 1;
         let rows = [
             (1_000, vec!["a", "b", "c-with-a-long-name", "d", "e", ""], 0),
@@ -286,7 +302,7 @@ mod tests {
     fn prefix_counts_the_items_that_fit_the_byte_limit() {
         let items = ["a", "bb", "c"];
         for (room, count) in [(0, 0), (3, 0), (4, 1), (8, 1), (9, 2), (13, 3), (99, 3)] {
-            assert_eq!(prefix(&items, room), count, "{room}");
+            assert_eq!(fitting_prefix_len(&items, room), count, "{room}");
         }
     }
 }

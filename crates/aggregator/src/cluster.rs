@@ -21,13 +21,13 @@ use windlass_status::freshness::{self, Freshness};
 use windlass_status::{NewCondition, conditions};
 
 use crate::view::{AggregateView, BindingView, StatusForm};
-use crate::words::{self, Gap};
+use crate::words::{self, UnknownStatusCause};
 
 /// Longest detail list that the API accepts.
 const LIST_LIMIT: usize = 100;
 
 /// A cluster's entry, and the facts that the roll-up needs.
-pub struct Cluster<'a> {
+pub struct ClusterStatusEntry<'a> {
     /// Name of the cluster.
     pub name: &'a str,
     /// The entry in the status.
@@ -37,13 +37,13 @@ pub struct Cluster<'a> {
     /// Name of the snapshot that the cluster runs.
     pub snapshot: Option<&'a str>,
     /// The cluster's state relative to the latest desired state.
-    pub target: Target,
+    pub target: ClusterVersionState,
     statuses: [Option<Status>; 6],
 }
 
 /// The state of a cluster relative to the latest desired state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target {
+pub enum ClusterVersionState {
     /// There is no binding, or no latest snapshot.
     Unknown,
     /// The cluster waits for its turn in the rollout.
@@ -52,14 +52,14 @@ pub enum Target {
     Current,
 }
 
-impl Cluster<'_> {
+impl ClusterStatusEntry<'_> {
     /// Returns the status of a stage's condition, or `None` if the chain ended before that stage.
     pub const fn status(&self, stage: Stage) -> Option<Status> {
         self.statuses[stage as usize]
     }
 
     /// Whether any condition has this status.
-    pub fn has(&self, status: Status) -> bool {
+    pub fn has_condition_with_status(&self, status: Status) -> bool {
         self.statuses.contains(&Some(status))
     }
 
@@ -71,14 +71,14 @@ impl Cluster<'_> {
 }
 
 /// The entry of a selected cluster. `previous` is its entry in the last status.
-pub fn selected<'a>(
+pub fn selected_cluster_entry<'a>(
     view: &AggregateView<'a>,
     decision: &'a ClusterDecision,
     previous: Option<&PerClusterPlacementStatus>,
     now: Timestamp,
-) -> Cluster<'a> {
+) -> ClusterStatusEntry<'a> {
     let name = decision.cluster_name.as_str();
-    let mut builder = Builder {
+    let mut builder = StatusEntryBuilder {
         generation: view.generation,
         previous: previous_conditions(previous),
         now,
@@ -90,26 +90,28 @@ pub fn selected<'a>(
         statuses: [None; 6],
     };
     let (reason, message) = (Reason::Scheduled.as_str(), decision.reason.clone());
-    let scheduled = builder.build(SCHEDULED, Status::True, reason, message);
+    let scheduled = builder.build_condition(SCHEDULED, Status::True, reason, message);
     builder.conditions.push(scheduled);
     let binding = view.bindings.get(name).filter(|found| found.is_live());
-    let target = target(view, binding);
+    let target = cluster_version_state(view, binding);
     // KubeFleet's hub reports only the latest version.
     let latest = view.latest.filter(|_| {
         view.status_form == StatusForm::KubeFleet
             && view.strategy == RolloutStrategyType::RollingUpdate
     });
     match binding {
-        None => builder.unknown(Stage::RolloutStarted, Gap::Unbound),
-        Some(_) if latest.is_some() && target == Target::Waiting => builder.not_started(),
-        Some(found) => builder.copy(found, view.mode.chain()),
+        None => builder.add_unknown_condition(Stage::RolloutStarted, UnknownStatusCause::Unbound),
+        Some(_) if latest.is_some() && target == ClusterVersionState::Waiting => {
+            builder.add_rollout_not_started()
+        }
+        Some(found) => builder.copy_binding_conditions(found, view.mode.chain()),
     }
     let has_latest = |found: &BindingView<'_>| {
         let snapshot = &found.binding.spec.resource_snapshot_name;
         view.latest.is_some_and(|latest| latest.name == snapshot)
     };
     if binding.is_some_and(|found| found.held_back && has_latest(found)) {
-        builder.awaits_change();
+        builder.add_change_pending();
     }
     builder.entry.conditions = Some(builder.conditions);
     let runs = binding
@@ -121,26 +123,26 @@ pub fn selected<'a>(
     let index = binding.and(latest).map(|latest| latest.index).or(index);
     // A cluster whose binding has no version yet may run one from an earlier binding.
     builder.entry.observed_resource_index = index.or(runs).map(str::to_owned);
-    Cluster {
+    ClusterStatusEntry {
         name,
         entry: builder.entry,
         index,
         snapshot: binding
             .zip(index)
-            .map(|(found, index)| snapshot_with(found.binding, index)),
+            .map(|(found, index)| snapshot_name_for_index(found.binding, index)),
         target,
         statuses: builder.statuses,
     }
 }
 
 /// Adds a condition that KubeFleet lacks. It goes before the last condition, which scripts read as the result.
-pub fn extend(entry: &mut PerClusterPlacementStatus, condition: Condition) {
+pub fn insert_extra_condition(entry: &mut PerClusterPlacementStatus, condition: Condition) {
     let list = entry.conditions.get_or_insert_default();
     list.insert(list.len().saturating_sub(1), condition);
 }
 
 /// Builds the nameless entry for a slot that has no cluster. `decision` explains why a cluster was not selected.
-pub fn unfilled(
+pub fn unfilled_entry(
     view: &AggregateView<'_>,
     decision: &ClusterDecision,
     previous: Option<&PerClusterPlacementStatus>,
@@ -170,7 +172,7 @@ pub fn is_change_pending(entry: &PerClusterPlacementStatus) -> bool {
 }
 
 /// Name of the snapshot with the given index, from the binding's spec or else from its status.
-fn snapshot_with<'a>(binding: &'a Binding, index: &str) -> &'a str {
+fn snapshot_name_for_index<'a>(binding: &'a Binding, index: &str) -> &'a str {
     let wanted = binding.spec.resource_snapshot_name.as_str();
     let before_index = wanted
         .strip_suffix("-snapshot")
@@ -189,20 +191,23 @@ fn previous_conditions(previous: Option<&PerClusterPlacementStatus>) -> &[Condit
         .unwrap_or_default()
 }
 
-fn target(view: &AggregateView<'_>, binding: Option<&BindingView<'_>>) -> Target {
+fn cluster_version_state(
+    view: &AggregateView<'_>,
+    binding: Option<&BindingView<'_>>,
+) -> ClusterVersionState {
     match (view.latest, binding) {
-        (None, _) | (_, None) => Target::Unknown,
+        (None, _) | (_, None) => ClusterVersionState::Unknown,
         (Some(latest), Some(found)) => {
             if found.held_back || found.binding.spec.resource_snapshot_name != latest.name {
-                Target::Waiting
+                ClusterVersionState::Waiting
             } else {
-                Target::Current
+                ClusterVersionState::Current
             }
         }
     }
 }
 
-struct Builder<'p> {
+struct StatusEntryBuilder<'p> {
     generation: i64,
     previous: &'p [Condition],
     now: Timestamp,
@@ -211,8 +216,14 @@ struct Builder<'p> {
     statuses: [Option<Status>; 6],
 }
 
-impl Builder<'_> {
-    fn build(&self, type_: &str, status: Status, reason: &str, message: String) -> Condition {
+impl StatusEntryBuilder<'_> {
+    fn build_condition(
+        &self,
+        type_: &str,
+        status: Status,
+        reason: &str,
+        message: String,
+    ) -> Condition {
         let new = NewCondition {
             type_,
             status,
@@ -224,26 +235,26 @@ impl Builder<'_> {
     }
 
     /// Adds the condition of a stage that is not copied from the binding.
-    fn add(&mut self, stage: Stage, status: Status, message: String) {
-        let reason = words::reason(stage, status).as_str();
-        let condition = self.build(stage.as_str(), status, reason, message);
+    fn add_condition(&mut self, stage: Stage, status: Status, message: String) {
+        let reason = words::condition_reason(stage, status).as_str();
+        let condition = self.build_condition(stage.as_str(), status, reason, message);
         self.conditions.push(condition);
         self.statuses[stage as usize] = Some(status);
     }
 
-    fn not_started(&mut self) {
+    fn add_rollout_not_started(&mut self) {
         let message = "The rollout of the latest version has not started on the cluster yet";
-        self.add(Stage::RolloutStarted, Status::False, message.to_owned());
+        self.add_condition(Stage::RolloutStarted, Status::False, message.to_owned());
     }
 
-    fn awaits_change(&mut self) {
+    fn add_change_pending(&mut self) {
         let is_started = |condition: &Condition| {
             condition.type_ == Stage::RolloutStarted.as_str()
                 && conditions::status(condition) == Status::True
         };
         if let Some(at) = self.conditions.iter().position(is_started) {
             self.conditions[at].message += AWAITS_CHANGE;
-            let pending = self.build(
+            let pending = self.build_condition(
                 condition_types::CHANGE_PENDING,
                 Status::True,
                 condition_types::CHANGE_PENDING,
@@ -253,11 +264,11 @@ impl Builder<'_> {
         }
     }
 
-    fn unknown(&mut self, stage: Stage, gap: Gap) {
-        self.add(stage, Status::Unknown, gap.message(stage));
+    fn add_unknown_condition(&mut self, stage: Stage, gap: UnknownStatusCause) {
+        self.add_condition(stage, Status::Unknown, gap.message(stage));
     }
 
-    fn copy(&mut self, view: &BindingView<'_>, chain: &[Stage]) {
+    fn copy_binding_conditions(&mut self, view: &BindingView<'_>, chain: &[Stage]) {
         let fresh = Freshness::of(view.binding, view.desired_digest);
         let rolled_out = !view.binding.spec.resource_snapshot_name.is_empty();
         for stage in chain {
@@ -265,19 +276,19 @@ impl Builder<'_> {
                 .map(|condition| (condition, conditions::status(condition)));
             match known {
                 Some((_, Status::True)) if !rolled_out => {
-                    return self.unknown(*stage, Gap::NotRolledOut);
+                    return self.add_unknown_condition(*stage, UnknownStatusCause::NotRolledOut);
                 }
                 None | Some((_, Status::Unknown)) => {
                     let gap = match (rolled_out, view.unreachable) {
-                        (false, _) => Gap::NotRolledOut,
-                        (true, false) => Gap::Unreported,
-                        (true, true) => Gap::Unreachable,
+                        (false, _) => UnknownStatusCause::NotRolledOut,
+                        (true, false) => UnknownStatusCause::Unreported,
+                        (true, true) => UnknownStatusCause::Unreachable,
                     };
-                    return self.unknown(*stage, gap);
+                    return self.add_unknown_condition(*stage, gap);
                 }
                 Some((condition, status)) => {
-                    self.take(*stage, status, condition);
-                    self.details(*stage, status, view.binding);
+                    self.copy_condition(*stage, status, condition);
+                    self.copy_condition_details(*stage, status, view.binding);
                     if status == Status::False {
                         return;
                     }
@@ -286,7 +297,7 @@ impl Builder<'_> {
         }
     }
 
-    fn take(&mut self, stage: Stage, status: Status, condition: &Condition) {
+    fn copy_condition(&mut self, stage: Stage, status: Status, condition: &Condition) {
         let new = NewCondition {
             type_: stage.as_str(),
             status,
@@ -309,7 +320,7 @@ impl Builder<'_> {
     /// | Applied or Available True | | | | yes |
     /// | Applied or Available False | | yes | yes | yes |
     /// | DiffReported True | | | yes | |
-    fn details(&mut self, stage: Stage, status: Status, binding: &Binding) {
+    fn copy_condition_details(&mut self, stage: Stage, status: Status, binding: &Binding) {
         let entry = &mut self.entry;
         let none = BindingStatus::default();
         let reported = binding.status.as_ref().unwrap_or(&none);
@@ -317,37 +328,37 @@ impl Builder<'_> {
             (Stage::RolloutStarted, Status::True) => {
                 let spec = &binding.spec;
                 entry.applicable_resource_overrides =
-                    filled(spec.resource_override_snapshots.as_ref());
+                    clone_if_not_empty(spec.resource_override_snapshots.as_ref());
                 entry.applicable_cluster_resource_overrides =
-                    filled(spec.cluster_resource_override_snapshots.as_ref());
+                    clone_if_not_empty(spec.cluster_resource_override_snapshots.as_ref());
             }
             (Stage::Applied | Stage::Available, Status::True | Status::False) => {
                 let drifted = reported.drifted_placements.as_ref();
-                entry.drifted_placements = sorted(drifted, |item| &item.identifier);
+                entry.drifted_placements = sort_and_truncate(drifted, |item| &item.identifier);
                 let leftovers = reported.leftover_placements.as_ref();
-                entry.leftover_placements = sorted(leftovers, |item| &item.identifier);
+                entry.leftover_placements = sort_and_truncate(leftovers, |item| &item.identifier);
                 if status == Status::False {
                     let failed = reported.failed_placements.as_ref();
-                    entry.failed_placements = sorted(failed, |item| &item.identifier);
+                    entry.failed_placements = sort_and_truncate(failed, |item| &item.identifier);
                     let diffed = reported.diffed_placements.as_ref();
-                    entry.diffed_placements = sorted(diffed, |item| &item.identifier);
+                    entry.diffed_placements = sort_and_truncate(diffed, |item| &item.identifier);
                 }
             }
             (Stage::DiffReported, Status::True) => {
                 let diffed = reported.diffed_placements.as_ref();
-                entry.diffed_placements = sorted(diffed, |item| &item.identifier);
+                entry.diffed_placements = sort_and_truncate(diffed, |item| &item.identifier);
             }
             _ => {}
         }
     }
 }
 
-fn filled<T: Clone>(list: Option<&Vec<T>>) -> Option<Vec<T>> {
+fn clone_if_not_empty<T: Clone>(list: Option<&Vec<T>>) -> Option<Vec<T>> {
     list.filter(|items| !items.is_empty()).cloned()
 }
 
 /// Sorts by identity and then truncates, so that the same items remain every time. Clones only those items.
-fn sorted<T: Clone>(
+fn sort_and_truncate<T: Clone>(
     list: Option<&Vec<T>>,
     identity: impl Fn(&T) -> &ResourceIdentifier,
 ) -> Option<Vec<T>> {

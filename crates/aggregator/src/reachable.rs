@@ -53,7 +53,7 @@ pub fn mark(entry: &mut PerClusterPlacementStatus, unreachable: &Unreachable<'_>
         observed_generation: Some(generation),
         last_transition_time: Time(*since),
     };
-    cluster::extend(entry, mark);
+    cluster::insert_extra_condition(entry, mark);
 }
 
 /// The condition that says that an entry's cluster is unreachable.

@@ -19,7 +19,7 @@ use windlass_api::{Condition, text};
 use windlass_status::processing::is_timeout;
 use windlass_status::{NewCondition, conditions};
 
-use crate::aggregate::position;
+use crate::aggregate::condition_position;
 
 /// The reason of a cluster's condition after `spec.strategy.timeout`.
 const TIMEOUT: &str = BindingReason::Timeout.as_str();
@@ -79,7 +79,7 @@ impl Readiness {
     pub fn of(placement: &Placement, status: &PlacementStatus) -> Self {
         let scope = Scope::of(placement);
         let all = status.conditions.iter().flatten();
-        let chain = all.filter(|c| position(scope, &c.type_).is_some());
+        let chain = all.filter(|c| condition_position(scope, &c.type_).is_some());
         let is_current = |c: &&Condition| c.observed_generation >= placement.metadata.generation;
         let is_true = |c: &Condition| conditions::status(c) == Status::True;
         let open = chain.clone().find(|c| !is_true(c) || !is_current(c));
@@ -157,7 +157,7 @@ impl Readiness {
         let list = status.conditions.get_or_insert_default();
         let chain = list
             .iter()
-            .take_while(|c| position(Scope::of(placement), &c.type_).is_some());
+            .take_while(|c| condition_position(Scope::of(placement), &c.type_).is_some());
         let at = chain.count();
         list.splice(at..at, new);
     }

@@ -7,25 +7,25 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status};
 use windlass_api::scoped::Scope;
 
-use crate::cluster::{Cluster, Target};
+use crate::cluster::{ClusterStatusEntry, ClusterVersionState};
 use crate::view::{AggregateView, ExternalUnset, StatusForm};
 use crate::words;
 
 /// A condition of the placement, still without generation and time.
-pub struct Verdict {
+pub struct RollupCondition {
     pub stage: Stage,
     pub status: Status,
     pub reason: Reason,
     pub message: String,
 }
 
-impl Verdict {
+impl RollupCondition {
     fn of(stage: Stage, status: Status, clusters: &str) -> Self {
         Self {
             stage,
             status,
-            reason: words::reason(stage, status),
-            message: words::message(stage, status, clusters),
+            reason: words::condition_reason(stage, status),
+            message: words::condition_message(stage, status, clusters),
         }
     }
 }
@@ -37,12 +37,12 @@ pub struct Rollup<'a> {
     /// Name of the snapshot that the placement's conditions describe.
     pub snapshot: Option<&'a str>,
     /// The conditions after Scheduled, in order.
-    pub verdicts: Vec<Verdict>,
+    pub verdicts: Vec<RollupCondition>,
 }
 
 /// Whether False or Unknown takes precedence.
 #[derive(Clone, Copy)]
-enum Precedence {
+enum StatusPrecedence {
     FalseFirst,
     UnknownFirst,
 }
@@ -51,34 +51,45 @@ enum Precedence {
 /// RolloutStarted, whatever it reports about its older snapshot, and does not count for later conditions. False takes
 /// precedence over Unknown, so that a silent cluster never hides a failure. (In KubeFleet's hub, Unknown takes
 /// precedence.) At least one cluster is required.
-pub fn rolling<'a>(view: &AggregateView<'a>, clusters: &[Cluster<'a>]) -> Rollup<'a> {
-    let status = |cluster: &Cluster<'a>, stage| match (stage, cluster.target) {
-        (Stage::RolloutStarted, Target::Waiting) => Some(Status::False),
-        (Stage::RolloutStarted, Target::Unknown) => Some(Status::Unknown),
+pub fn rolling_update_rollup<'a>(
+    view: &AggregateView<'a>,
+    clusters: &[ClusterStatusEntry<'a>],
+) -> Rollup<'a> {
+    let status = |cluster: &ClusterStatusEntry<'a>, stage| match (stage, cluster.target) {
+        (Stage::RolloutStarted, ClusterVersionState::Waiting) => Some(Status::False),
+        (Stage::RolloutStarted, ClusterVersionState::Unknown) => Some(Status::Unknown),
         _ => cluster.status(stage),
     };
     let precedence = match view.status_form {
-        StatusForm::Observed(_) => Precedence::FalseFirst,
-        StatusForm::KubeFleet => Precedence::UnknownFirst,
+        StatusForm::Observed(_) => StatusPrecedence::FalseFirst,
+        StatusForm::KubeFleet => StatusPrecedence::UnknownFirst,
     };
     Rollup {
         index: view.latest.map(|latest| latest.index),
         snapshot: view.latest.map(|latest| latest.name),
-        verdicts: chain(view, clusters, precedence, status),
+        verdicts: roll_up_conditions(view, clusters, precedence, status),
     }
 }
 
 /// External: the conditions are about the index that all clusters observe. If there is none, nothing is known for the
 /// placement as a whole. Unknown takes precedence over False. At least one cluster is required.
-pub fn external<'a>(view: &AggregateView<'a>, clusters: &[Cluster<'a>]) -> Rollup<'a> {
-    let Some((index, snapshot)) = common(clusters) else {
+pub fn external_strategy_rollup<'a>(
+    view: &AggregateView<'a>,
+    clusters: &[ClusterStatusEntry<'a>],
+) -> Rollup<'a> {
+    let Some((index, snapshot)) = common_index_and_snapshot(clusters) else {
         return Rollup {
             index: None,
             snapshot: None,
-            verdicts: unset(view, clusters),
+            verdicts: conditions_without_common_index(view, clusters),
         };
     };
-    let mut verdicts = chain(view, clusters, Precedence::UnknownFirst, Cluster::status);
+    let mut verdicts = roll_up_conditions(
+        view,
+        clusters,
+        StatusPrecedence::UnknownFirst,
+        ClusterStatusEntry::status,
+    );
     if let Some(first) = verdicts.first_mut()
         && first.status == Status::Unknown
     {
@@ -87,7 +98,11 @@ pub fn external<'a>(view: &AggregateView<'a>, clusters: &[Cluster<'a>]) -> Rollu
     if let (Some(first), Some(latest)) = (verdicts.first_mut(), view.latest)
         && latest.index != index
     {
-        let newer = format!("; the latest is index {}; {}", latest.index, mover(view));
+        let newer = format!(
+            "; the latest is index {}; {}",
+            latest.index,
+            controlling_run_message(view)
+        );
         first.message += &newer;
     }
     Rollup {
@@ -98,7 +113,9 @@ pub fn external<'a>(view: &AggregateView<'a>, clusters: &[Cluster<'a>]) -> Rollu
 }
 
 /// The index and snapshot that all clusters share.
-fn common<'a>(clusters: &[Cluster<'a>]) -> Option<(&'a str, &'a str)> {
+fn common_index_and_snapshot<'a>(
+    clusters: &[ClusterStatusEntry<'a>],
+) -> Option<(&'a str, &'a str)> {
     let first = clusters.first()?;
     let pair = (first.index?, first.snapshot?);
     clusters
@@ -108,12 +125,12 @@ fn common<'a>(clusters: &[Cluster<'a>]) -> Option<(&'a str, &'a str)> {
 }
 
 /// One verdict per type, up to the first that is not True.
-fn chain<'a>(
+fn roll_up_conditions<'a>(
     view: &AggregateView<'_>,
-    clusters: &[Cluster<'a>],
-    precedence: Precedence,
-    status: impl Fn(&Cluster<'a>, Stage) -> Option<Status>,
-) -> Vec<Verdict> {
+    clusters: &[ClusterStatusEntry<'a>],
+    precedence: StatusPrecedence,
+    status: impl Fn(&ClusterStatusEntry<'a>, Stage) -> Option<Status>,
+) -> Vec<RollupCondition> {
     let mut verdicts = Vec::with_capacity(view.mode.chain().len());
     for stage in view.mode.chain() {
         let with = |wanted| -> Vec<&str> {
@@ -124,8 +141,8 @@ fn chain<'a>(
                 .collect()
         };
         let order = match precedence {
-            Precedence::FalseFirst => [Status::False, Status::Unknown],
-            Precedence::UnknownFirst => [Status::Unknown, Status::False],
+            StatusPrecedence::FalseFirst => [Status::False, Status::Unknown],
+            StatusPrecedence::UnknownFirst => [Status::Unknown, Status::False],
         };
         let stopped = order
             .into_iter()
@@ -133,45 +150,59 @@ fn chain<'a>(
             .find(|(_, names)| !names.is_empty());
         match stopped {
             Some((status, names)) => {
-                verdicts.push(Verdict::of(*stage, status, &words::clusters(&names)));
+                verdicts.push(RollupCondition::of(
+                    *stage,
+                    status,
+                    &words::format_cluster_list(&names),
+                ));
                 return verdicts;
             }
-            None => verdicts.push(holds(*stage, clusters)),
+            None => verdicts.push(all_true_condition(*stage, clusters)),
         }
     }
     verdicts
 }
 
-fn holds(stage: Stage, clusters: &[Cluster<'_>]) -> Verdict {
-    let mut verdict = Verdict::of(stage, Status::True, &words::all(clusters.len()));
-    if stage == Stage::Overridden && !clusters.iter().any(Cluster::is_overridden) {
+fn all_true_condition(stage: Stage, clusters: &[ClusterStatusEntry<'_>]) -> RollupCondition {
+    let mut verdict = RollupCondition::of(
+        stage,
+        Status::True,
+        &words::format_all_clusters(clusters.len()),
+    );
+    if stage == Stage::Overridden && !clusters.iter().any(ClusterStatusEntry::is_overridden) {
         verdict.reason = Reason::NoOverrideSpecified;
         verdict.message = match clusters.len() {
             1 => "No overrides apply to the cluster".to_owned(),
-            number => format!("No overrides apply to any of {}", words::count(number)),
+            number => format!(
+                "No overrides apply to any of {}",
+                words::format_cluster_count(number)
+            ),
         };
     }
     verdict
 }
 
 /// The placement's conditions when its clusters have no common index.
-fn unset(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> Vec<Verdict> {
+fn conditions_without_common_index(
+    view: &AggregateView<'_>,
+    clusters: &[ClusterStatusEntry<'_>],
+) -> Vec<RollupCondition> {
     let stages = match view.status_form.external_unset() {
         ExternalUnset::Unknown => view.mode.chain(),
         ExternalUnset::Omit => &view.mode.chain()[..1],
     };
     let unknown = |stage: &Stage| {
         match stage {
-        Stage::RolloutStarted => Verdict {
+        Stage::RolloutStarted => RollupCondition {
             stage: *stage,
             status: Status::Unknown,
             reason: Reason::RolloutControlledByExternalController,
-            message: disagreement(view, clusters),
+            message: index_mismatch_message(view, clusters),
         },
-        _ => Verdict {
+        _ => RollupCondition {
             stage: *stage,
             status: Status::Unknown,
-            reason: words::reason(*stage, Status::Unknown),
+            reason: words::condition_reason(*stage, Status::Unknown),
             message:
                 "Unknown for the placement as a whole until all its clusters observe the same resource index; see \
                  the entry of each cluster"
@@ -183,14 +214,14 @@ fn unset(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> Vec<Verdict> {
 }
 
 /// Lists the indexes with the number of clusters that observe each, the most common first.
-fn disagreement(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> String {
+fn index_mismatch_message(view: &AggregateView<'_>, clusters: &[ClusterStatusEntry<'_>]) -> String {
     /// Maximum number of listed indexes, because a fleet may use very many.
     const NAMED: usize = 10;
     let mut groups: BTreeMap<Option<&str>, usize> = BTreeMap::new();
     for cluster in clusters {
         *groups.entry(cluster.index).or_default() += 1;
     }
-    let who = mover(view);
+    let who = controlling_run_message(view);
     if groups.keys().all(Option::is_none) {
         return match clusters.len() {
             1 => format!("The cluster has no known version yet; {who}"),
@@ -211,8 +242,8 @@ fn disagreement(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> String {
         .into_iter()
         .take(NAMED)
         .map(|(index, count)| match index {
-            Some(index) => format!("index {index} on {}", words::count(count)),
-            None => format!("none on {}", words::count(count)),
+            Some(index) => format!("index {index} on {}", words::format_cluster_count(count)),
+            None => format!("none on {}", words::format_cluster_count(count)),
         })
         .collect();
     if more > 0 {
@@ -225,7 +256,7 @@ fn disagreement(view: &AggregateView<'_>, clusters: &[Cluster<'_>]) -> String {
 }
 
 /// A text that says which update run controls the rollout, or how to start one.
-fn mover(view: &AggregateView<'_>) -> String {
+fn controlling_run_message(view: &AggregateView<'_>) -> String {
     let kind = match view.scope {
         Scope::Cluster => "ClusterStagedUpdateRun",
         Scope::Namespaced => "StagedUpdateRun",

@@ -11,13 +11,13 @@ use crate::reachable;
 
 /// The objects that a full entry lists.
 #[derive(Clone, Copy)]
-pub enum Listed {
+pub enum ObjectListKind {
     Diffed,
     Drifted,
     Leftovers,
 }
 
-impl Listed {
+impl ObjectListKind {
     /// The first kind of object list that the entry contains.
     pub fn of(entry: &Entry) -> Option<Self> {
         let lists = [
@@ -31,7 +31,7 @@ impl Listed {
     }
 
     /// The message that replaces the list in a minimal entry, and what it means.
-    const fn words(self) -> (&'static str, &'static str) {
+    const fn marker_and_meaning(self) -> (&'static str, &'static str) {
         match self {
             Self::Diffed => ("Differs", "objects differ; the binding lists them"),
             Self::Drifted => ("Drifted", "objects have drifted; the binding lists them"),
@@ -49,14 +49,18 @@ pub fn unlisted_objects(entry: &Entry) -> Option<&'static str> {
     let [only] = entry.conditions.as_deref()? else {
         return None;
     };
-    let mut all = [Listed::Diffed, Listed::Drifted, Listed::Leftovers]
-        .map(Listed::words)
-        .into_iter();
+    let mut all = [
+        ObjectListKind::Diffed,
+        ObjectListKind::Drifted,
+        ObjectListKind::Leftovers,
+    ]
+    .map(ObjectListKind::marker_and_meaning)
+    .into_iter();
     all.find_map(|(word, text)| (word == only.message).then_some(text))
 }
 
 /// Shortens or removes the messages of True conditions that only repeat the reason or the entry's index.
-pub fn drop_repeats(entry: &mut Entry) {
+pub fn trim_redundant_messages(entry: &mut Entry) {
     let is_pending = is_change_pending(entry);
     let conditions = entry.conditions.as_deref_mut().unwrap_or_default();
     let is_done = !is_pending && conditions.iter().all(|c| status(c) == Status::True);
@@ -74,18 +78,18 @@ pub fn drop_repeats(entry: &mut Entry) {
 }
 
 /// A shortened entry: the name, the index, the last condition, and the conditions that KubeFleet does not have.
-pub fn brief(entry: &Entry) -> Entry {
+pub fn brief_entry(entry: &Entry) -> Entry {
     let Some((last, earlier)) = entry.conditions.as_deref().and_then(<[_]>::split_last) else {
-        return with(entry, None);
+        return entry_with_conditions(entry, None);
     };
     let is_extension = |c: &&Condition| c.type_ != SCHEDULED && Stage::parse(&c.type_).is_none();
     let kept = earlier.iter().filter(is_extension).chain([last]);
-    with(entry, Some(kept.cloned().collect()))
+    entry_with_conditions(entry, Some(kept.cloned().collect()))
 }
 
 /// The name, the index and one condition without its message: Reachable if that is False, and else the last one.
 /// There is no room for the condition ChangePending or for lists of objects, so one word in the message stands for them.
-pub fn minimal(entry: &Entry) -> Entry {
+pub fn minimal_entry(entry: &Entry) -> Entry {
     let last = entry.conditions.iter().flatten().next_back();
     let kept = reachable::mark_of(entry).or(last).map(|kept| Condition {
         type_: kept.type_.clone(),
@@ -93,17 +97,17 @@ pub fn minimal(entry: &Entry) -> Entry {
         reason: kept.reason.clone(),
         message: match is_change_pending(entry) {
             true => condition_types::CHANGE_PENDING.to_owned(),
-            false => Listed::of(entry)
-                .map_or("", |list| list.words().0)
+            false => ObjectListKind::of(entry)
+                .map_or("", |list| list.marker_and_meaning().0)
                 .to_owned(),
         },
         observed_generation: kept.observed_generation,
         last_transition_time: kept.last_transition_time.clone(),
     });
-    with(entry, kept.map(|kept| vec![kept]))
+    entry_with_conditions(entry, kept.map(|kept| vec![kept]))
 }
 
-fn with(entry: &Entry, conditions: Option<Vec<Condition>>) -> Entry {
+fn entry_with_conditions(entry: &Entry, conditions: Option<Vec<Condition>>) -> Entry {
     Entry {
         cluster_name: entry.cluster_name.clone(),
         observed_resource_index: entry.observed_resource_index.clone(),

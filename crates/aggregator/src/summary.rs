@@ -39,10 +39,10 @@ pub struct Summary {
     mode: Mode,
     counts: Counts,
     /// The failing clusters, grouped by problem, with the largest group first.
-    failing: Vec<Group>,
+    failing: Vec<ClusterProblemGroup>,
     /// The clusters that have the latest version and don't have it available yet.
-    updating: Option<Group>,
-    unreachable: Option<Group>,
+    updating: Option<ClusterProblemGroup>,
+    unreachable: Option<ClusterProblemGroup>,
     /// An unreachable cluster uses up part of the rollout's budget, which other clusters need.
     takes_room: bool,
     has_timed_out: bool,
@@ -68,7 +68,7 @@ pub struct Counts {
 
 /// Clusters with the same problem.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Group {
+struct ClusterProblemGroup {
     cause: Option<Cause>,
     /// The names of the first few clusters, in natural order.
     names: Vec<String>,
@@ -115,16 +115,16 @@ pub fn summarize<'a>(
     Summary {
         mode,
         counts,
-        failing: by_cause(failing),
-        updating: Group::of(None, updating),
-        unreachable: silent(&unreachable),
+        failing: group_failing_clusters(failing),
+        updating: ClusterProblemGroup::of(None, updating),
+        unreachable: unreachable_group(&unreachable),
         takes_room,
         has_timed_out,
     }
 }
 
 /// Groups the failing clusters by problem, or by cause if there are too many problems for a summary.
-fn by_cause(failing: Vec<(Cause, &str, String)>) -> Vec<Group> {
+fn group_failing_clusters(failing: Vec<(Cause, &str, String)>) -> Vec<ClusterProblemGroup> {
     let mut problems: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (cause, name, text) in failing {
         let problem = (cause, text.replace(&format!("cluster {name}"), ""));
@@ -136,8 +136,8 @@ fn by_cause(failing: Vec<(Cause, &str, String)>) -> Vec<Group> {
         let key = (cause, is_detailed.then_some(detail));
         merged.entry(key).or_default().extend(clusters);
     }
-    let group = |((cause, _), clusters)| Group::of(Some(cause), clusters);
-    let mut groups: Vec<Group> = merged.into_iter().filter_map(group).collect();
+    let group = |((cause, _), clusters)| ClusterProblemGroup::of(Some(cause), clusters);
+    let mut groups: Vec<ClusterProblemGroup> = merged.into_iter().filter_map(group).collect();
     groups.stable_sort_by(|a, b| {
         let by_name = || text::natural_order(&a.names[0], &b.names[0]);
         b.size.cmp(&a.size).then_with(by_name)
@@ -145,7 +145,7 @@ fn by_cause(failing: Vec<(Cause, &str, String)>) -> Vec<Group> {
     groups
 }
 
-fn silent(clusters: &[(&str, Timestamp)]) -> Option<Group> {
+fn unreachable_group(clusters: &[(&str, Timestamp)]) -> Option<ClusterProblemGroup> {
     let first = clusters.iter().map(|(_, since)| *since).min()?;
     let later = match clusters.iter().all(|(_, since)| *since == first) {
         true => "",
@@ -153,10 +153,10 @@ fn silent(clusters: &[(&str, Timestamp)]) -> Option<Group> {
     };
     let text = format!("unreachable since {first}{later}");
     let clusters = clusters.iter().map(|(name, _)| (*name, text.clone()));
-    Group::of(Some(Cause::Unreachable), clusters.collect())
+    ClusterProblemGroup::of(Some(Cause::Unreachable), clusters.collect())
 }
 
-impl Group {
+impl ClusterProblemGroup {
     fn of(cause: Option<Cause>, mut clusters: Vec<(&str, String)>) -> Option<Self> {
         clusters.stable_sort_by(|a, b| text::natural_order(a.0, b.0));
         let (_, first) = clusters.first()?;
@@ -171,7 +171,7 @@ impl Group {
     }
 
     /// Names the group's clusters: "member-2", "a, b and c", "37 clusters" or "2 clusters, such as a".
-    fn place(&self) -> String {
+    fn describe_clusters(&self) -> String {
         let count = text::count(self.size, "cluster");
         match self.names.as_slice() {
             [first, ..] if self.varies => format!("{count}, such as {first}"),
@@ -185,8 +185,8 @@ impl Group {
     fn explain(&self, bytes: usize) -> String {
         let text = text::shortened(self.text.trim_end_matches('.'), bytes);
         match text.is_empty() {
-            true => format!("on {}", self.place()),
-            false => format!("on {}: {text}", self.place()),
+            true => format!("on {}", self.describe_clusters()),
+            false => format!("on {}: {text}", self.describe_clusters()),
         }
     }
 }
@@ -230,13 +230,13 @@ impl Summary {
     /// The sentence "Blocked on member-2: …"; none if nothing blocks the rollout.
     #[must_use]
     pub fn blocked(&self) -> Option<String> {
-        Self::sentence(&self.blockers().collect::<Vec<_>>())
+        Self::blocked_message(&self.blockers().collect::<Vec<_>>())
     }
 
     /// Like [`Self::blocked`], for a caller that waits for every cluster, including unreachable ones.
     #[must_use]
     pub fn blocked_by_any(&self) -> Option<String> {
-        Self::sentence(
+        Self::blocked_message(
             &self
                 .failing
                 .iter()
@@ -245,7 +245,7 @@ impl Summary {
         )
     }
 
-    fn sentence(groups: &[&Group]) -> Option<String> {
+    fn blocked_message(groups: &[&ClusterProblemGroup]) -> Option<String> {
         let (shown, rest) = groups.split_at(groups.len().min(SHOWN));
         let bytes = ROOM.checked_div(shown.len())?;
         let mut parts: Vec<String> = shown.iter().map(|group| group.explain(bytes)).collect();
@@ -259,13 +259,16 @@ impl Summary {
         Some(format!("Blocked {}.", parts.join("; ")))
     }
 
-    fn blockers(&self) -> impl Iterator<Item = &Group> {
-        let unreachable = self.unreachable.as_ref().filter(|_| self.silence_blocks());
+    fn blockers(&self) -> impl Iterator<Item = &ClusterProblemGroup> {
+        let unreachable = self
+            .unreachable
+            .as_ref()
+            .filter(|_| self.is_blocked_by_unreachable());
         self.failing.iter().chain(unreachable)
     }
 
     /// An unreachable cluster blocks the rollout only if other clusters wait, and none is being updated.
-    const fn silence_blocks(&self) -> bool {
+    const fn is_blocked_by_unreachable(&self) -> bool {
         self.takes_room && self.counts.waiting > 0 && self.counts.updating == 0
     }
 
@@ -300,9 +303,18 @@ impl fmt::Display for Summary {
         if let Some(group) = self.updating.as_ref().filter(|_| self.failing.is_empty()) {
             write!(out, "In progress {}. ", group.explain(ROOM))?;
         }
-        if let Some(group) = self.unreachable.as_ref().filter(|_| !self.silence_blocks()) {
+        if let Some(group) = self
+            .unreachable
+            .as_ref()
+            .filter(|_| !self.is_blocked_by_unreachable())
+        {
             let verb = if group.size == 1 { "has" } else { "have" };
-            write!(out, "{} {verb} been {}. ", group.place(), group.text)?;
+            write!(
+                out,
+                "{} {verb} been {}. ",
+                group.describe_clusters(),
+                group.text
+            )?;
         }
         self.write_counts(out)?;
         if self.has_timed_out {

@@ -8,7 +8,7 @@ const NAMED: usize = 3;
 
 /// Reason of a placement's condition. Entries of clusters use only the reasons for Unknown; their other reasons come
 /// from the binding.
-pub const fn reason(stage: Stage, status: Status) -> Reason {
+pub const fn condition_reason(stage: Stage, status: Status) -> Reason {
     match (stage, status) {
         (Stage::RolloutStarted, Status::Unknown) => Reason::RolloutStartedUnknown,
         (Stage::RolloutStarted, Status::False) => Reason::RolloutNotStartedYet,
@@ -31,8 +31,8 @@ pub const fn reason(stage: Stage, status: Status) -> Reason {
     }
 }
 
-/// Message of a placement's condition about the clusters in the text `clusters` (see [`clusters`]).
-pub fn message(stage: Stage, status: Status, clusters: &str) -> String {
+/// Message of a placement's condition about the clusters in the text `clusters` (see [`format_cluster_list`]).
+pub fn condition_message(stage: Stage, status: Status, clusters: &str) -> String {
     let what = match (stage, status) {
         (Stage::RolloutStarted, Status::Unknown) => {
             "No report yet whether the rollout has started on"
@@ -63,23 +63,31 @@ pub fn message(stage: Stage, status: Status, clusters: &str) -> String {
 }
 
 /// Formats a list of clusters, such as "5 clusters: a, b, c and 2 more".
-pub fn clusters(names: &[&str]) -> String {
-    format!("{}: {}", count(names.len()), text::some_of(names, NAMED))
+pub fn format_cluster_list(names: &[&str]) -> String {
+    format!(
+        "{}: {}",
+        format_cluster_count(names.len()),
+        text::some_of(names, NAMED)
+    )
 }
 
 /// Formats a number of clusters, such as "5 clusters".
-pub fn count(clusters: usize) -> String {
+pub fn format_cluster_count(clusters: usize) -> String {
     text::count(clusters, "cluster")
 }
 
 /// Formats the total number of clusters, such as "all 5 clusters" or "1 cluster".
-pub fn all(clusters: usize) -> String {
-    format!("{}{}", text::agree(clusters, "", "all "), count(clusters))
+pub fn format_all_clusters(clusters: usize) -> String {
+    format!(
+        "{}{}",
+        text::agree(clusters, "", "all "),
+        format_cluster_count(clusters)
+    )
 }
 
 /// Why a condition of a cluster's entry is Unknown.
 #[derive(Clone, Copy)]
-pub enum Gap {
+pub enum UnknownStatusCause {
     /// The cluster has no live binding.
     Unbound,
     /// The binding refers to no snapshot.
@@ -90,7 +98,7 @@ pub enum Gap {
     Unreachable,
 }
 
-impl Gap {
+impl UnknownStatusCause {
     /// The message of the condition for `stage`.
     pub fn message(self, stage: Stage) -> String {
         match self {

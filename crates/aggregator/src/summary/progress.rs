@@ -69,7 +69,7 @@ impl<'a> Report<'a> {
     /// Derives the progress by the module's table. `is_latest` says whether the spec asks for the latest version.
     #[must_use]
     pub fn progress(self, is_latest: bool, unreachable_since: Option<Timestamp>) -> Progress {
-        let reported = self.reported(is_latest);
+        let reported = self.reported_progress(is_latest);
         match unreachable_since {
             None => reported,
             Some(since) => Progress::Unreachable {
@@ -79,7 +79,7 @@ impl<'a> Report<'a> {
         }
     }
 
-    fn reported(self, is_latest: bool) -> Progress {
+    fn reported_progress(self, is_latest: bool) -> Progress {
         let spec = &self.binding.spec;
         if spec.resource_snapshot_name.is_empty() {
             return Progress::Waiting;
@@ -97,7 +97,7 @@ impl<'a> Report<'a> {
         let unmet = unmet.filter(|(_, found)| status(found) == Status::False);
         let problem = match (open, unmet) {
             // A Job counts as available even if its Pods can't run.
-            (None, _) => self.cause(),
+            (None, _) => self.workload_failure_cause(),
             (_, unmet) => unmet.and_then(|(stage, found)| self.problem(stage, found)),
         };
         if let Some((cause, text)) = problem {
@@ -112,7 +112,9 @@ impl<'a> Report<'a> {
             (false, ..) => Progress::Waiting,
             (true, None, _) => Progress::Updated,
             (true, Some(_), None) => Progress::Updating(String::new()),
-            (true, Some(_), Some((stage, found))) => Progress::Updating(self.detail(stage, found)),
+            (true, Some(_), Some((stage, found))) => {
+                Progress::Updating(self.detail_message(stage, found))
+            }
         }
     }
 
@@ -123,12 +125,14 @@ impl<'a> Report<'a> {
         }
         let has_hook = unfinished_hook(self.binding, self.fresh).is_some();
         if let Some(found) = self
-            .cause()
+            .workload_failure_cause()
             .filter(|_| stage == Stage::Available || has_hook)
         {
             return Some(found);
         }
-        let failed = self.objects(stage).find(|object| !needs_time(object));
+        let failed = self
+            .failed_objects(stage)
+            .find(|object| !is_still_progressing(object));
         if failed.is_none() && !is_failure(stage, condition) {
             return None;
         }
@@ -140,40 +144,40 @@ impl<'a> Report<'a> {
             Stage::Available => Cause::ObjectFailed,
             Stage::DiffReported => Cause::DiffFailed,
         };
-        let text = failed.map_or_else(|| self.detail(stage, condition), describe);
+        let text = failed.map_or_else(|| self.detail_message(stage, condition), describe);
         Some((cause, text))
     }
 
-    fn cause(self) -> Option<(Cause, String)> {
-        let workload = self.workload()?;
+    fn workload_failure_cause(self) -> Option<(Cause, String)> {
+        let workload = self.workload_failing_condition()?;
         let cause = Cause::parse(&workload.reason).unwrap_or(Cause::ObjectFailed);
         Some((cause, workload.message.clone()))
     }
 
     /// The condition that says why a workload is not available.
-    pub(crate) fn workload(self) -> Option<&'a Condition> {
+    pub(crate) fn workload_failing_condition(self) -> Option<&'a Condition> {
         let conditions = self.binding.status.as_ref()?.conditions.as_deref()?;
         find(conditions, WORKLOAD_FAILING)
             .filter(|found| self.fresh.covers(found) && status(found) == Status::True)
     }
 
     /// The objects that keep a condition from being True.
-    fn objects(self, stage: Stage) -> impl Iterator<Item = &'a FailedResourcePlacement> {
+    fn failed_objects(self, stage: Stage) -> impl Iterator<Item = &'a FailedResourcePlacement> {
         let lists = self.binding.status.iter();
         let objects = lists.flat_map(|status| status.failed_placements.iter().flatten());
         objects.filter(move |object| object.condition.type_ == stage.as_str())
     }
 
-    fn detail(self, stage: Stage, condition: &Condition) -> String {
+    fn detail_message(self, stage: Stage, condition: &Condition) -> String {
         if let Some(hook) = unfinished_hook(self.binding, self.fresh) {
             return hook.message.clone();
         }
-        let first = self.objects(stage).next();
+        let first = self.failed_objects(stage).next();
         first.map_or_else(|| condition.message.clone(), describe)
     }
 }
 
-fn needs_time(object: &FailedResourcePlacement) -> bool {
+fn is_still_progressing(object: &FailedResourcePlacement) -> bool {
     matches!(
         ManifestReason::parse(&object.condition.reason),
         Some(ManifestReason::ManifestNotAvailableYet | ManifestReason::PreparingToProcess)
