@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use windlass_api::addon::extended::{
-    Details, HookPolicy, Options, VariantState, VariantStatus, variant_name,
+    AddonSpecExtension, AddonStatusExtension, HookPolicy, VariantState, VariantStatus, variant_name,
 };
 use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
@@ -49,7 +49,7 @@ pub struct ReleaseRenderRequest<'a> {
     pub helm: &'a str,
     pub addon: &'a str,
     pub request: &'a RenderRequest,
-    pub options: &'a Options,
+    pub options: &'a AddonSpecExtension,
     pub archive: &'a [u8],
     pub scope_of: &'a ScopeOf<'a>,
     pub fleet: &'a FleetVariants,
@@ -72,13 +72,13 @@ pub struct Release {
     /// The number of objects of each kind, in any variant.
     pub counts: BTreeMap<String, i32>,
     pub is_reproducible: bool,
-    pub details: Details,
+    pub details: AddonStatusExtension,
 }
 
 /// The digest of a render's inputs. Without options, it is that of earlier hubs, so an upgrade renders nothing.
 #[must_use]
-pub fn digest(request: &RenderRequest, options: &Options, helm: &str) -> Digest {
-    let effective = Options {
+pub fn digest(request: &RenderRequest, options: &AddonSpecExtension, helm: &str) -> Digest {
+    let effective = AddonSpecExtension {
         hooks: options.hooks.filter(|it| *it != HookPolicy::Skip),
         crds: options.crds.filter(|it| *it != Default::default()),
         // It changes no object.
@@ -86,7 +86,7 @@ pub fn digest(request: &RenderRequest, options: &Options, helm: &str) -> Digest 
         cluster_values: options.cluster_values.clone().filter(|it| !it.is_empty()),
         rotations: options.rotations.clone().filter(|it| !it.is_empty()),
     };
-    match effective == Options::default() {
+    match effective == AddonSpecExtension::default() {
         true => request.digest(helm),
         false => Digest::of_json(&json!([request.digest(helm).to_string(), effective])),
     }
@@ -101,7 +101,7 @@ impl ReleaseRenderRequest<'_> {
             content: Content::default(),
             counts: BTreeMap::new(),
             is_reproducible: true,
-            details: Details::default(),
+            details: AddonStatusExtension::default(),
         };
         if self.fleet.rules.is_empty() {
             let made = variant::render(

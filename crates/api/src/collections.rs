@@ -17,7 +17,7 @@ pub trait StableSort<T> {
 impl<T> StableSort<T> for [T] {
     fn stable_sort_by(&mut self, mut compare: impl FnMut(&T, &T) -> Ordering) {
         let order = sorted_positions(self.len(), &mut |a, b| compare(&self[a], &self[b]));
-        rearrange(self, order);
+        apply_permutation(self, order);
     }
 
     fn stable_sort_by_key<K: Ord>(&mut self, mut key: impl FnMut(&T) -> K) {
@@ -26,7 +26,7 @@ impl<T> StableSort<T> for [T] {
             keys.push(key(item));
         }
         let order = sorted_positions(keys.len(), &mut |a, b| keys[a].cmp(&keys[b]));
-        rearrange(self, order);
+        apply_permutation(self, order);
     }
 }
 
@@ -37,7 +37,7 @@ fn sorted_positions(len: usize, compare: &mut dyn FnMut(usize, usize) -> Orderin
 }
 
 /// Moves the item at `order[n]` to position `n`, by following each cycle of the permutation.
-fn rearrange<T>(items: &mut [T], mut order: Vec<usize>) {
+fn apply_permutation<T>(items: &mut [T], mut order: Vec<usize>) {
     for start in 0..order.len() {
         let mut at = start;
         while order[at] != start {

@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 
 pub use self::admit::{Admitted, admit};
 pub use self::fields::HUB_FIELDS;
-use self::twin::Twin;
+use self::twin::NamespacedTwin;
 use crate::addon::{self, Addon, AddonChart, AddonRepository};
 use crate::binding::ClusterResourceBinding;
 use crate::eviction::{ClusterResourcePlacementDisruptionBudget, ClusterResourcePlacementEviction};
@@ -66,16 +66,17 @@ pub fn hub_crds() -> Result<Vec<Value>, serde_json::Error> {
         Work::crd(),
     ]
     .into_iter()
-    .map(finished)
+    .map(finish_crd)
     .collect::<Result<Vec<_>, _>>()?;
-    crds.extend(namespaced()?);
-    let copy = status_copy::of(serde_json::to_value(ClusterResourcePlacement::crd())?);
-    crds.push(finished_in(copy, &SERVED_VERSIONS)?);
-    crds.extend(overrides()?);
-    crds.extend(evictions()?);
+    crds.extend(namespaced_crds()?);
+    let copy =
+        status_copy::from_placement_crd(serde_json::to_value(ClusterResourcePlacement::crd())?);
+    crds.push(finish_with_served_versions(copy, &SERVED_VERSIONS)?);
+    crds.extend(override_crds()?);
+    crds.extend(eviction_crds()?);
     crds.extend(envelope::crds());
     crds.extend(runs::crds()?);
-    crds.extend(addons()?);
+    crds.extend(addon_crds()?);
     crds.extend(classes::crds()?);
     Ok(crds)
 }
@@ -85,7 +86,7 @@ pub fn hub_crds() -> Result<Vec<Value>, serde_json::Error> {
 /// # Errors
 /// As [`all_crds`].
 pub fn applied_work() -> Result<Value, serde_json::Error> {
-    finished(AppliedWork::crd())
+    finish_crd(AppliedWork::crd())
 }
 
 /// The CRD for a cluster that runs `windlass operator`. A hub needs it only to place Runtimes.
@@ -94,7 +95,11 @@ pub fn applied_work() -> Result<Value, serde_json::Error> {
 /// As [`all_crds`].
 pub fn runtime() -> Result<Value, serde_json::Error> {
     let crd = serde_json::to_value(Runtime::crd())?;
-    let mut crd = unobserved(finished_as(crd, &[runtime::VERSION], runtime::VERSION)?);
+    let mut crd = default_observed_generation(finish_with_storage_version(
+        crd,
+        &[runtime::VERSION],
+        runtime::VERSION,
+    )?);
     let spec = "/spec/versions/0/schema/openAPIV3Schema/properties/spec";
     if let Some(spec) = crd.pointer_mut(spec) {
         bounds::add(spec);
@@ -102,7 +107,7 @@ pub fn runtime() -> Result<Value, serde_json::Error> {
     Ok(crd)
 }
 
-fn overrides() -> Result<Vec<Value>, serde_json::Error> {
+fn override_crds() -> Result<Vec<Value>, serde_json::Error> {
     [
         ClusterResourceOverride::crd(),
         ResourceOverride::crd(),
@@ -110,23 +115,27 @@ fn overrides() -> Result<Vec<Value>, serde_json::Error> {
         ResourceOverrideSnapshot::crd(),
     ]
     .into_iter()
-    .map(|crd| finished_in(serde_json::to_value(crd)?, &SERVED_VERSIONS_OF_OVERRIDES))
+    .map(|crd| {
+        finish_with_served_versions(serde_json::to_value(crd)?, &SERVED_VERSIONS_OF_OVERRIDES)
+    })
     .collect()
 }
 
-fn evictions() -> Result<Vec<Value>, serde_json::Error> {
+fn eviction_crds() -> Result<Vec<Value>, serde_json::Error> {
     [
         ClusterResourcePlacementEviction::crd(),
         ClusterResourcePlacementDisruptionBudget::crd(),
     ]
     .into_iter()
-    .map(|crd| finished_in(serde_json::to_value(crd)?, &SERVED_VERSIONS_OF_OVERRIDES))
+    .map(|crd| {
+        finish_with_served_versions(serde_json::to_value(crd)?, &SERVED_VERSIONS_OF_OVERRIDES)
+    })
     .collect()
 }
 
-fn addons() -> Result<Vec<Value>, serde_json::Error> {
+fn addon_crds() -> Result<Vec<Value>, serde_json::Error> {
     let finished = |crd| {
-        finished_as(
+        finish_with_storage_version(
             serde_json::to_value(crd)?,
             &[addon::VERSION],
             addon::VERSION,
@@ -135,14 +144,18 @@ fn addons() -> Result<Vec<Value>, serde_json::Error> {
     let mut extended = serde_json::to_value(Addon::crd())?;
     addon::extended::add_to_crd(&mut extended);
     Ok(vec![
-        unobserved(finished(AddonRepository::crd())?),
+        default_observed_generation(finished(AddonRepository::crd())?),
         finished(AddonChart::crd())?,
-        unobserved(finished_as(extended, &[addon::VERSION], addon::VERSION)?),
+        default_observed_generation(finish_with_storage_version(
+            extended,
+            &[addon::VERSION],
+            addon::VERSION,
+        )?),
     ])
 }
 
 /// Defaults `status.observedGeneration` to -1, so that kstatus doesn't report an unreconciled object as Current.
-fn unobserved(mut crd: Value) -> Value {
+fn default_observed_generation(mut crd: Value) -> Value {
     let status = "/spec/versions/0/schema/openAPIV3Schema/properties/status";
     if let Some(status) = crd.pointer_mut(status) {
         status["default"] = json!({ "observedGeneration": -1 });
@@ -151,11 +164,11 @@ fn unobserved(mut crd: Value) -> Value {
 }
 
 /// The namespaced kinds that have the same schema as a cluster-scoped one.
-fn namespaced() -> Result<Vec<Value>, serde_json::Error> {
+fn namespaced_crds() -> Result<Vec<Value>, serde_json::Error> {
     let twins = [
         (
             ClusterResourcePlacement::crd(),
-            Twin {
+            NamespacedTwin {
                 kind: "ResourcePlacement",
                 plural: "resourceplacements",
                 short: "rp",
@@ -166,7 +179,7 @@ fn namespaced() -> Result<Vec<Value>, serde_json::Error> {
         ),
         (
             ClusterSchedulingPolicySnapshot::crd(),
-            Twin {
+            NamespacedTwin {
                 kind: "SchedulingPolicySnapshot",
                 plural: "schedulingpolicysnapshots",
                 short: "sps",
@@ -177,7 +190,7 @@ fn namespaced() -> Result<Vec<Value>, serde_json::Error> {
         ),
         (
             ClusterResourceSnapshot::crd(),
-            Twin {
+            NamespacedTwin {
                 kind: "ResourceSnapshot",
                 plural: "resourcesnapshots",
                 short: "rs",
@@ -187,7 +200,7 @@ fn namespaced() -> Result<Vec<Value>, serde_json::Error> {
         ),
         (
             ClusterResourceBinding::crd(),
-            Twin {
+            NamespacedTwin {
                 kind: "ResourceBinding",
                 plural: "resourcebindings",
                 short: "rb",
@@ -199,23 +212,29 @@ fn namespaced() -> Result<Vec<Value>, serde_json::Error> {
     ];
     twins
         .into_iter()
-        .map(|(crd, twin, versions)| finished_in(twin.of(serde_json::to_value(crd)?), versions))
+        .map(|(crd, twin, versions)| {
+            finish_with_served_versions(twin.convert_crd(serde_json::to_value(crd)?), versions)
+        })
         .collect()
 }
 
-fn finished(crd: CustomResourceDefinition) -> Result<Value, serde_json::Error> {
-    finished_in(serde_json::to_value(crd)?, &SERVED_VERSIONS)
+fn finish_crd(crd: CustomResourceDefinition) -> Result<Value, serde_json::Error> {
+    finish_with_served_versions(serde_json::to_value(crd)?, &SERVED_VERSIONS)
 }
 
-fn finished_in(crd: Value, served: &[&str]) -> Result<Value, serde_json::Error> {
+fn finish_with_served_versions(crd: Value, served: &[&str]) -> Result<Value, serde_json::Error> {
     let crd = match crd["spec"]["names"]["kind"].as_str() {
-        Some("ClusterResourcePlacement" | "ResourcePlacement") => unobserved(crd),
+        Some("ClusterResourcePlacement" | "ResourcePlacement") => default_observed_generation(crd),
         _ => crd,
     };
-    finished_as(crd, served, STORAGE_VERSION)
+    finish_with_storage_version(crd, served, STORAGE_VERSION)
 }
 
-fn finished_as(mut crd: Value, served: &[&str], stored: &str) -> Result<Value, serde_json::Error> {
+fn finish_with_storage_version(
+    mut crd: Value,
+    served: &[&str],
+    stored: &str,
+) -> Result<Value, serde_json::Error> {
     let kind = crd["spec"]["names"]["kind"]
         .as_str()
         .unwrap_or_default()
@@ -223,7 +242,7 @@ fn finished_as(mut crd: Value, served: &[&str], stored: &str) -> Result<Value, s
     let mut version = crd["spec"]["versions"][0].take();
     let schema = &mut version["schema"]["openAPIV3Schema"];
     normalise::schema(schema);
-    normalise::root(schema);
+    normalise::complete_root_schema(schema);
     rules::add(&kind, schema);
     checks::add(&kind, schema);
     // A Work doesn't require a spec; without one, it has no manifests.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::registry::keys;
 
-/// The stage that the request [`now_request`] names.
+/// The stage that the request [`rollback_now_request_name`] names.
 pub const NOW_STAGE: &str = "now";
 
 /// Value of a skip on a placement until the hub has replaced it with the digest of the latest version.
@@ -17,38 +17,38 @@ pub const SKIP_ENDED: &str = "ended";
 
 /// Whether a value of `windlass.dev/pause` pauses. One that can't be read does, because nothing is lost by waiting.
 #[must_use]
-pub const fn pauses(value: &str) -> bool {
+pub const fn is_pausing_value(value: &str) -> bool {
     !value.is_empty() && !value.eq_ignore_ascii_case("false")
 }
 
 /// Name of the approval request that lets a rollback skip its waiting times and approvals.
 #[must_use]
-pub fn now_request(run: &str) -> String {
+pub fn rollback_now_request_name(run: &str) -> String {
     format!("{run}-{NOW_STAGE}")
 }
 
 /// A gate that one version may pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Gate {
+pub enum SkippableGate {
     Windows,
     Dependencies,
 }
 
-impl Gate {
+impl SkippableGate {
     pub const ALL: [Self; 2] = [Self::Windows, Self::Dependencies];
 
     /// On a placement: the version that passes the gate.
     #[must_use]
-    pub const fn skip(self) -> &'static str {
+    pub const fn skip_annotation(self) -> &'static str {
         match self {
             Self::Windows => keys::SKIP_WINDOWS,
             Self::Dependencies => keys::SKIP_DEPENDENCIES,
         }
     }
 
-    /// On a placement: the user who has set [`Self::skip`]. On an update run: the user who lets it pass the gate.
+    /// On a placement: the user who has set [`Self::skip_annotation`]. On an update run: the user who lets it pass the gate.
     #[must_use]
-    pub const fn skip_by(self) -> &'static str {
+    pub const fn skipped_by_annotation(self) -> &'static str {
         match self {
             Self::Windows => keys::SKIP_WINDOWS_BY,
             Self::Dependencies => keys::SKIP_DEPENDENCIES_BY,
@@ -56,7 +56,7 @@ impl Gate {
     }
 
     #[must_use]
-    pub const fn text(self) -> &'static str {
+    pub const fn display_name(self) -> &'static str {
         match self {
             Self::Windows => "windows",
             Self::Dependencies => "dependencies",
@@ -72,8 +72,14 @@ pub const OF_PLACEMENT: [&[&str]; 3] = [
         keys::PAUSE_REASON,
         keys::ROLLBACK_TO,
     ],
-    &[Gate::Windows.skip(), Gate::Windows.skip_by()],
-    &[Gate::Dependencies.skip(), Gate::Dependencies.skip_by()],
+    &[
+        SkippableGate::Windows.skip_annotation(),
+        SkippableGate::Windows.skipped_by_annotation(),
+    ],
+    &[
+        SkippableGate::Dependencies.skip_annotation(),
+        SkippableGate::Dependencies.skipped_by_annotation(),
+    ],
 ];
 
 /// The version that a rolling update goes back to. Overrides that it doesn't name stay as the clusters have them.
@@ -93,7 +99,7 @@ pub struct RollbackTarget {
 
 /// Says who has made a decision, if that is recorded: ` by alice`.
 #[must_use]
-pub fn by(user: Option<&str>) -> String {
+pub fn by_user_suffix(user: Option<&str>) -> String {
     let user = user.filter(|user| !user.is_empty());
     user.map_or_else(String::new, |user| {
         format!(" by {}", crate::text::cut_chars(user, 256))

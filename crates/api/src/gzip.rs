@@ -22,7 +22,7 @@ pub fn compress(plain: &[u8]) -> io::Result<String> {
 
 /// Reverses [`compress`]; none for any other text.
 #[must_use]
-pub fn expand(compressed: &str) -> Option<Vec<u8>> {
+pub fn decompress(compressed: &str) -> Option<Vec<u8>> {
     let bytes = STANDARD.decode(compressed).ok()?;
     let mut plain = Vec::new();
     let mut decoder = GzDecoder::new(&*bytes).take(EXPANDED);

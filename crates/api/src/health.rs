@@ -22,7 +22,7 @@ pub enum Cause {
 
 /// The state of an unhealthy cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Unhealthy {
+pub struct UnhealthyState {
     /// The first cause that applies.
     pub cause: Cause,
     /// When the earliest of the causes began.
@@ -50,7 +50,7 @@ pub fn are_nodes_down(cluster: &MemberCluster) -> bool {
 /// Whether only credentials keep the hub from knowing a cluster's health. Its apps probably run, so it does not fail
 /// over. An agent that reports invalid credentials is on another cluster, which says nothing for the right one.
 #[must_use]
-pub fn is_locked_out(cluster: &MemberCluster) -> bool {
+pub fn has_only_credential_failure(cluster: &MemberCluster) -> bool {
     let invalid =
         condition(cluster, condition_types::CREDENTIALS_VALID).filter(|it| it.status == "False");
     invalid.is_some_and(|it| cluster.is_push() || it.reason == reasons::TOKEN_EXPIRED)
@@ -58,7 +58,7 @@ pub fn is_locked_out(cluster: &MemberCluster) -> bool {
 
 /// None if nothing speaks against a cluster.
 #[must_use]
-pub fn unhealthy(cluster: &MemberCluster) -> Option<Unhealthy> {
+pub fn unhealthy_state(cluster: &MemberCluster) -> Option<UnhealthyState> {
     let failing = |type_| condition(cluster, type_).filter(|it| it.status != "True");
     let (unreachable, idle) = (
         failing(condition_types::HEALTHY),
@@ -75,14 +75,14 @@ pub fn unhealthy(cluster: &MemberCluster) -> Option<Unhealthy> {
     let since = times.map(|it| it.last_transition_time.0).min();
     // The hub has not yet written the condition for the annotation.
     let since = since.or_else(|| last_change(cluster)).unwrap_or_default();
-    Some(Unhealthy { cause, since })
+    Some(UnhealthyState { cause, since })
 }
 
 /// Since when a cluster has been healthy; none if it is not, or has never reported.
 #[must_use]
 pub fn healthy_since(cluster: &MemberCluster) -> Option<Timestamp> {
     condition(cluster, condition_types::HEALTHY)?;
-    last_change(cluster).filter(|_| unhealthy(cluster).is_none())
+    last_change(cluster).filter(|_| unhealthy_state(cluster).is_none())
 }
 
 fn last_change(cluster: &MemberCluster) -> Option<Timestamp> {
@@ -134,12 +134,12 @@ mod tests {
             let cluster = json!({"metadata": {"annotations": {LOST: annotation}},
                 "spec": {"identity": {"kind": "User", "name": "x"}}, "status": {"conditions": conditions}});
             let cluster = serde_json::from_value(cluster).unwrap();
-            let ill = ill.map(|(cause, second)| Unhealthy {
+            let ill = ill.map(|(cause, second)| UnhealthyState {
                 cause,
                 since: at(second),
             });
             assert_eq!(
-                (unhealthy(&cluster), healthy_since(&cluster)),
+                (unhealthy_state(&cluster), healthy_since(&cluster)),
                 (ill, well.map(at)),
                 "{conditions}"
             );

@@ -4,17 +4,17 @@ use std::net::IpAddr;
 
 /// A list of allowed hosts. An empty one allows none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct AllowedHosts(Vec<Entry>);
+pub struct AllowedHosts(Vec<AllowedHostEntry>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Entry {
-    hosts: Hosts,
+struct AllowedHostEntry {
+    hosts: HostPattern,
     /// `None` allows all ports.
     port: Option<u16>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Hosts {
+enum HostPattern {
     Name(String),
     /// All names below a domain. The text begins with a dot.
     Below(String),
@@ -25,7 +25,7 @@ impl AllowedHosts {
     /// Reads names, names that begin with `*.`, IP addresses and CIDR ranges. All but ranges can have a port.
     pub fn new(entries: &[String]) -> Result<Self, String> {
         let read = |text: &String| {
-            Entry::new(&text.trim().to_ascii_lowercase()).ok_or_else(|| {
+            AllowedHostEntry::new(&text.trim().to_ascii_lowercase()).ok_or_else(|| {
                 format!(
                     "allowedHosts has {text:?}; use a host such as api.example.com:6443, *.example.com or 10.0.0.0/16"
                 )
@@ -36,14 +36,16 @@ impl AllowedHosts {
 
     /// Whether the list has a host, which is written as in a URL.
     #[must_use]
-    pub fn allow(&self, host: &str, port: u16) -> bool {
-        let address = address(host);
+    pub fn allows(&self, host: &str, port: u16) -> bool {
+        let address = parse_ip(host);
         let name = host.trim_end_matches('.').to_ascii_lowercase();
         self.0.iter().any(|entry| {
             let has_host = match (&entry.hosts, address) {
-                (Hosts::Range(range, bits), Some(address)) => is_within(*range, *bits, address),
-                (Hosts::Name(own), None) => name == *own,
-                (Hosts::Below(domain), None) => name.ends_with(domain) && is_name(&name),
+                (HostPattern::Range(range, bits), Some(address)) => {
+                    is_in_cidr(*range, *bits, address)
+                }
+                (HostPattern::Name(own), None) => name == *own,
+                (HostPattern::Below(domain), None) => name.ends_with(domain) && is_name(&name),
                 _ => false,
             };
             has_host && entry.port.is_none_or(|own| own == port)
@@ -51,23 +53,23 @@ impl AllowedHosts {
     }
 }
 
-impl Entry {
+impl AllowedHostEntry {
     fn new(text: &str) -> Option<Self> {
         if let Some((range, bits)) = text.split_once('/') {
-            let (range, bits) = (address(range)?, bits.parse().ok()?);
-            let hosts = (1..=width(range)).contains(&bits);
-            let hosts = hosts.then_some(Hosts::Range(range, bits))?;
+            let (range, bits) = (parse_ip(range)?, bits.parse().ok()?);
+            let hosts = (1..=address_bits(range)).contains(&bits);
+            let hosts = hosts.then_some(HostPattern::Range(range, bits))?;
             return Some(Self { hosts, port: None });
         }
-        let (host, port) = match text.rsplit_once(':').filter(|_| address(text).is_none()) {
+        let (host, port) = match text.rsplit_once(':').filter(|_| parse_ip(text).is_none()) {
             Some((host, port)) => (host, Some(port.parse().ok()?)),
             None => (text, None),
         };
         let name = host.trim_end_matches('.');
-        let hosts = match (address(host), name.strip_prefix("*.")) {
-            (Some(address), _) => Hosts::Range(address, width(address)),
-            (None, Some(domain)) if is_name(domain) => Hosts::Below(format!(".{domain}")),
-            (None, None) if is_name(name) => Hosts::Name(name.to_owned()),
+        let hosts = match (parse_ip(host), name.strip_prefix("*.")) {
+            (Some(address), _) => HostPattern::Range(address, address_bits(address)),
+            (None, Some(domain)) if is_name(domain) => HostPattern::Below(format!(".{domain}")),
+            (None, None) if is_name(name) => HostPattern::Name(name.to_owned()),
             _ => return None,
         };
         Some(Self { hosts, port })
@@ -76,18 +78,18 @@ impl Entry {
 
 /// The IP address that a host is, if it is one.
 #[must_use]
-pub fn address(host: &str) -> Option<IpAddr> {
+pub fn parse_ip(host: &str) -> Option<IpAddr> {
     let bare = host.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
     bare.unwrap_or(host).parse().ok()
 }
 
-const fn width(address: IpAddr) -> u8 {
+const fn address_bits(address: IpAddr) -> u8 {
     if address.is_ipv4() { 32 } else { 128 }
 }
 
 /// Whether a text is one label of a host name.
 #[must_use]
-pub fn is_label(text: &str) -> bool {
+pub fn is_dns_label(text: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
     !text.is_empty() && text.bytes().all(is_allowed)
 }
@@ -95,12 +97,12 @@ pub fn is_label(text: &str) -> bool {
 /// Whether a text is a host name or an IPv4 address.
 #[must_use]
 pub fn is_name(text: &str) -> bool {
-    text.split('.').all(is_label)
+    text.split('.').all(is_dns_label)
 }
 
 /// Whether the first bits of two addresses are equal.
 #[must_use]
-pub fn is_within(range: IpAddr, bits: u8, address: IpAddr) -> bool {
+pub fn is_in_cidr(range: IpAddr, bits: u8, address: IpAddr) -> bool {
     let differ = |differing: u128, all: u32| {
         all.checked_sub(bits.into())
             .is_none_or(|rest| differing.checked_shr(rest).unwrap_or(0) != 0)
@@ -143,9 +145,9 @@ mod tests {
             ("fd00::/8", "[fd12::1]", 443, true),
         ] {
             let hosts = AllowedHosts::new(&[entry.to_owned()]).unwrap();
-            assert_eq!(hosts.allow(host, port), expected, "{entry} {host}:{port}");
+            assert_eq!(hosts.allows(host, port), expected, "{entry} {host}:{port}");
         }
-        assert!(!AllowedHosts::default().allow("example.com", 443));
+        assert!(!AllowedHosts::default().allows("example.com", 443));
     }
 
     #[test]

@@ -40,18 +40,18 @@ pub fn master_snapshot(placement: &str, index: u64) -> String {
 /// The index in the name of a placement's master resource snapshot; none if it is the name of anything else.
 #[must_use]
 pub fn master_snapshot_index(placement: &str, name: &str) -> Option<u64> {
-    index(name.strip_suffix("-snapshot")?, placement)
+    parse_index_suffix(name.strip_suffix("-snapshot")?, placement)
 }
 
 /// The index in the name of a snapshot of a policy or of an override; none if it is the name of anything else.
 #[must_use]
 pub fn snapshot_index(of: &str, name: &str) -> Option<u64> {
-    index(name, of)
+    parse_index_suffix(name, of)
 }
 
 /// The number after `{of}-`, in the form that hubs write. It must fit in an `i32`, because KubeFleet can't read a
 /// larger one on every platform.
-fn index(name: &str, of: &str) -> Option<u64> {
+fn parse_index_suffix(name: &str, of: &str) -> Option<u64> {
     let digits = name.strip_prefix(of)?.strip_prefix('-')?;
     let index = digits.parse::<u32>().ok()?;
     (index.to_string() == digits && i32::try_from(index).is_ok()).then_some(index.into())
@@ -74,7 +74,11 @@ pub fn override_snapshot(of: &str, index: u64) -> String {
 /// first.
 #[must_use]
 pub fn binding(placement: &str, cluster: &str, suffix: &str) -> String {
-    let name = format!("{}-{}-{suffix}", cut(placement, 26), cut(cluster, 27));
+    let name = format!(
+        "{}-{}-{suffix}",
+        truncate_name(placement, 26),
+        truncate_name(cluster, 27)
+    );
     debug_assert!(name.len() <= LABEL_LIMIT);
     name
 }
@@ -84,7 +88,7 @@ pub fn binding(placement: &str, cluster: &str, suffix: &str) -> String {
 #[must_use]
 pub fn drain_eviction(placement: &str, cluster: &str, unique: &str) -> String {
     let rest = "drain-eviction---".len() + cluster.len() + unique.len();
-    let placement = cut(placement, OBJECT_LIMIT.saturating_sub(rest));
+    let placement = truncate_name(placement, OBJECT_LIMIT.saturating_sub(rest));
     format!("drain-eviction-{placement}-{cluster}-{unique}")
 }
 
@@ -201,7 +205,7 @@ pub fn is_hub_namespace(name: &str) -> bool {
         .any(|prefix| name.starts_with(prefix))
 }
 
-fn cut(text: &str, length: usize) -> &str {
+fn truncate_name(text: &str, length: usize) -> &str {
     text::start(text, length).trim_end_matches(['-', '.'])
 }
 

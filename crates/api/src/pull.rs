@@ -183,7 +183,7 @@ pub struct ManifestCondition {
 #[serde(rename_all = "camelCase")]
 pub struct WorkResourceIdentifier {
     /// Position among the manifests.
-    #[schemars(transform = crate::raw::plain_integer)]
+    #[schemars(transform = crate::raw::remove_integer_format)]
     pub ordinal: i32,
     /// API group.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -30,7 +30,7 @@ impl std::error::Error for QuantityError {}
 const SCALE: i64 = 9;
 
 /// The factor of a suffix.
-enum Factor {
+enum SuffixFactor {
     Ten(i64),
     Two(u32),
 }
@@ -42,7 +42,7 @@ impl Quantity {
     ///
     /// `text` is not a quantity, or is too large.
     pub fn parse(text: &str) -> Result<Self, QuantityError> {
-        read(text).map(|(quantity, _)| quantity)
+        parse_with_exactness(text).map(|(quantity, _)| quantity)
     }
 
     /// The amount in units of 10⁻⁹.
@@ -55,12 +55,12 @@ impl Quantity {
 /// A quantity in units of 10⁻⁹. None if the text is not a quantity, or is too fine or too large to be exact.
 #[must_use]
 pub fn nanos(text: &str) -> Option<i128> {
-    let (quantity, is_exact) = read(text).ok()?;
+    let (quantity, is_exact) = parse_with_exactness(text).ok()?;
     is_exact.then_some(quantity.0)
 }
 
 /// Parses a quantity, and returns whether it needed no rounding.
-fn read(text: &str) -> Result<(Quantity, bool), QuantityError> {
+fn parse_with_exactness(text: &str) -> Result<(Quantity, bool), QuantityError> {
     let (negative, unsigned) = match text.as_bytes().first() {
         Some(b'-') => (true, &text[1..]),
         Some(b'+') => (false, &text[1..]),
@@ -74,38 +74,38 @@ fn read(text: &str) -> Result<(Quantity, bool), QuantityError> {
     if fraction.contains('.') || (whole.is_empty() && fraction.is_empty()) {
         return Err(QuantityError::Malformed);
     }
-    let factor = factor(suffix)?;
-    let mantissa = digits(whole, fraction)?;
+    let factor = parse_suffix(suffix)?;
+    let mantissa = parse_mantissa(whole, fraction)?;
     let places = i64::try_from(fraction.len()).map_err(|_| QuantityError::OutOfRange)?;
     let (amount, is_exact) = match factor {
-        Factor::Ten(exponent) => shift(mantissa, exponent + SCALE - places),
-        Factor::Two(exponent) => mantissa
+        SuffixFactor::Ten(exponent) => scale_by_power_of_ten(mantissa, exponent + SCALE - places),
+        SuffixFactor::Two(exponent) => mantissa
             .checked_mul(1_i128 << exponent)
             .ok_or(QuantityError::OutOfRange)
-            .and_then(|scaled| shift(scaled, SCALE - places)),
+            .and_then(|scaled| scale_by_power_of_ten(scaled, SCALE - places)),
     }?;
     let amount = if negative { -amount } else { amount };
     Ok((Quantity(amount), is_exact))
 }
 
-fn factor(suffix: &str) -> Result<Factor, QuantityError> {
+fn parse_suffix(suffix: &str) -> Result<SuffixFactor, QuantityError> {
     Ok(match suffix {
-        "n" => Factor::Ten(-9),
-        "u" => Factor::Ten(-6),
-        "m" => Factor::Ten(-3),
-        "" => Factor::Ten(0),
-        "k" => Factor::Ten(3),
-        "M" => Factor::Ten(6),
-        "G" => Factor::Ten(9),
-        "T" => Factor::Ten(12),
-        "P" => Factor::Ten(15),
-        "E" => Factor::Ten(18),
-        "Ki" => Factor::Two(10),
-        "Mi" => Factor::Two(20),
-        "Gi" => Factor::Two(30),
-        "Ti" => Factor::Two(40),
-        "Pi" => Factor::Two(50),
-        "Ei" => Factor::Two(60),
+        "n" => SuffixFactor::Ten(-9),
+        "u" => SuffixFactor::Ten(-6),
+        "m" => SuffixFactor::Ten(-3),
+        "" => SuffixFactor::Ten(0),
+        "k" => SuffixFactor::Ten(3),
+        "M" => SuffixFactor::Ten(6),
+        "G" => SuffixFactor::Ten(9),
+        "T" => SuffixFactor::Ten(12),
+        "P" => SuffixFactor::Ten(15),
+        "E" => SuffixFactor::Ten(18),
+        "Ki" => SuffixFactor::Two(10),
+        "Mi" => SuffixFactor::Two(20),
+        "Gi" => SuffixFactor::Two(30),
+        "Ti" => SuffixFactor::Two(40),
+        "Pi" => SuffixFactor::Two(50),
+        "Ei" => SuffixFactor::Two(60),
         _ => {
             let exponent = suffix
                 .strip_prefix(['e', 'E'])
@@ -115,12 +115,12 @@ fn factor(suffix: &str) -> Result<Factor, QuantityError> {
                 return Err(QuantityError::Malformed);
             }
             let exponent: i32 = exponent.parse().map_err(|_| QuantityError::OutOfRange)?;
-            Factor::Ten(i64::from(exponent))
+            SuffixFactor::Ten(i64::from(exponent))
         }
     })
 }
 
-fn digits(whole: &str, fraction: &str) -> Result<i128, QuantityError> {
+fn parse_mantissa(whole: &str, fraction: &str) -> Result<i128, QuantityError> {
     whole
         .bytes()
         .chain(fraction.bytes())
@@ -131,7 +131,7 @@ fn digits(whole: &str, fraction: &str) -> Result<i128, QuantityError> {
 }
 
 /// `amount × 10^exponent` for an amount that is not negative, rounded up, and whether that is exact.
-fn shift(amount: i128, exponent: i64) -> Result<(i128, bool), QuantityError> {
+fn scale_by_power_of_ten(amount: i128, exponent: i64) -> Result<(i128, bool), QuantityError> {
     if amount == 0 {
         return Ok((0, true));
     }
@@ -152,6 +152,6 @@ fn shift(amount: i128, exponent: i64) -> Result<(i128, bool), QuantityError> {
 /// A size such as `2Gi`, in whole bytes.
 #[doc(hidden)]
 #[must_use]
-pub fn bytes(text: &str) -> Option<u64> {
+pub fn parse_byte_size(text: &str) -> Option<u64> {
     u64::try_from(nanos(text)? / 1_000_000_000).ok()
 }

@@ -52,7 +52,7 @@ impl JsonSchema for RawValue {
 /// separators as `\u003c` and the like.
 #[must_use]
 pub fn stored_size(value: &impl Serialize) -> usize {
-    let mut size = Size(0);
+    let mut size = ByteCounter(0);
     match serde_json::to_writer(&mut size, value) {
         Ok(()) => size.0,
         // A value that can't be serialized never fits. Sums of a few thousand of these do not overflow.
@@ -60,9 +60,9 @@ pub fn stored_size(value: &impl Serialize) -> usize {
     }
 }
 
-struct Size(usize);
+struct ByteCounter(usize);
 
-impl io::Write for Size {
+impl io::Write for ByteCounter {
     // Inline this, because this crate is optimised less than its callers.
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
@@ -85,12 +85,12 @@ impl io::Write for Size {
 }
 
 /// Schema of a JSON object with arbitrary fields.
-pub(crate) fn any_object(_: &mut SchemaGenerator) -> Schema {
+pub(crate) fn any_object_schema(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "object", "x-kubernetes-preserve-unknown-fields": true })
 }
 
 /// Removes the format from an integer's schema, because Go's `int` has none.
-pub(crate) fn plain_integer(schema: &mut Schema) {
+pub(crate) fn remove_integer_format(schema: &mut Schema) {
     schema.remove("format");
 }
 

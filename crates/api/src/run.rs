@@ -11,7 +11,7 @@ use kube_derive::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use self::stored::Stored;
+use self::stored::StoredRunStatus;
 pub use self::stored::compressed_size;
 use crate::placement::{ApplyStrategy, NamespacedName};
 use crate::schema;
@@ -173,15 +173,19 @@ pub enum OnExceeded {
 
 /// Progress of the run.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
-#[serde(rename_all = "camelCase", into = "Stored", try_from = "Stored")]
-#[schemars(!into, !try_from, transform = stored::add_field)]
+#[serde(
+    rename_all = "camelCase",
+    into = "StoredRunStatus",
+    try_from = "StoredRunStatus"
+)]
+#[schemars(!into, !try_from, transform = stored::add_compressed_field)]
 pub struct UpdateRunStatus {
     /// Index of the policy snapshot that chose the clusters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_snapshot_index_used: Option<String>,
     /// Number of clusters that the policy snapshot chose.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(transform = crate::raw::plain_integer)]
+    #[schemars(transform = crate::raw::remove_integer_format)]
     pub policy_observed_cluster_count: Option<i64>,
     /// Index of the resource snapshot that the run rolls out.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -19,18 +19,18 @@ macro_rules! stand_ins {
 
             impl JsonSchema for $name {
                 fn schema_name() -> Cow<'static, str> {
-                    recorded(stringify!($name)).0.as_str().into()
+                    recorded_schema(stringify!($name)).0.as_str().into()
                 }
 
                 fn json_schema(_: &mut SchemaGenerator) -> Schema {
-                    recorded(stringify!($name)).1.clone()
+                    recorded_schema(stringify!($name)).1.clone()
                 }
             }
         )*
 
         #[cfg(test)]
-        fn originals() -> Recording {
-            Recording::from([$((stringify!($name).to_owned(), tests::record::<$original>())),*])
+        fn originals() -> RecordedSchemas {
+            RecordedSchemas::from([$((stringify!($name).to_owned(), tests::record::<$original>())),*])
         }
     };
 }
@@ -45,14 +45,14 @@ stand_ins! {
 }
 
 /// For each stand-in, the name and the schema of the original.
-type Recording = BTreeMap<String, (String, Schema)>;
+type RecordedSchemas = BTreeMap<String, (String, Schema)>;
 
 #[allow(
     clippy::expect_used,
     reason = "the file is compiled in, and a test reads every entry"
 )]
-fn recorded(name: &str) -> &'static (String, Schema) {
-    static ALL: LazyLock<Option<Recording>> =
+fn recorded_schema(name: &str) -> &'static (String, Schema) {
+    static ALL: LazyLock<Option<RecordedSchemas>> =
         LazyLock::new(|| serde_json::from_str(include_str!("schema.json")).ok());
     let entry = ALL.as_ref().and_then(|all| all.get(name));
     entry.expect("schema.json has each stand-in")
@@ -80,7 +80,7 @@ mod tests {
         }
         for (name, original) in originals {
             assert!(
-                *recorded(&name) == original,
+                *recorded_schema(&name) == original,
                 "{name} has changed; run this test with WINDLASS_RECORD=1"
             );
         }

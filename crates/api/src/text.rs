@@ -114,7 +114,7 @@ pub fn part_are(part: impl Display, total: impl Display, noun: &str) -> String {
 /// "a, b and 3 more": the first `most` names in [`natural_order`], and the number of the others.
 #[must_use]
 pub fn some_of(names: impl IntoIterator<Item = impl ToString>, most: usize) -> String {
-    fn listed(mut names: Vec<String>, most: usize) -> String {
+    fn format_name_list(mut names: Vec<String>, most: usize) -> String {
         let more = names.len().saturating_sub(most);
         if more > 0 {
             names.select_nth_unstable_by(most, |a, b| natural_order(a, b));
@@ -127,7 +127,7 @@ pub fn some_of(names: impl IntoIterator<Item = impl ToString>, most: usize) -> S
             more => format!("{named} and {more} more"),
         }
     }
-    listed(
+    format_name_list(
         names.into_iter().map(|name| name.to_string()).collect(),
         most,
     )
@@ -143,25 +143,25 @@ pub fn list(names: impl IntoIterator<Item = impl ToString>) -> String {
 #[must_use]
 pub fn natural(name: &str) -> impl Ord + use<> {
     #[derive(PartialEq, Eq)]
-    struct Key(String);
-    impl Ord for Key {
+    struct NaturalOrderKey(String);
+    impl Ord for NaturalOrderKey {
         fn cmp(&self, other: &Self) -> Ordering {
             natural_order(&self.0, &other.0)
         }
     }
-    impl PartialOrd for Key {
+    impl PartialOrd for NaturalOrderKey {
         fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
             Some(self.cmp(other))
         }
     }
-    Key(name.to_owned())
+    NaturalOrderKey(name.to_owned())
 }
 
 /// Orders names as people do: `member-2` comes before `member-10`. Only equal names compare as equal.
 #[must_use]
 pub fn natural_order(a: &str, b: &str) -> Ordering {
     /// Runs of digits compare by their value: first by length without leading zeros, then by digits.
-    fn parts(name: &str) -> impl Iterator<Item = (u8, usize, &[u8])> {
+    fn natural_sort_parts(name: &str) -> impl Iterator<Item = (u8, usize, &[u8])> {
         let runs = name
             .as_bytes()
             .chunk_by(|a, b| a.is_ascii_digit() && b.is_ascii_digit());
@@ -173,7 +173,9 @@ pub fn natural_order(a: &str, b: &str) -> Ordering {
             (b'0', digits.len(), digits)
         })
     }
-    parts(a).cmp(parts(b)).then_with(|| a.cmp(b))
+    natural_sort_parts(a)
+        .cmp(natural_sort_parts(b))
+        .then_with(|| a.cmp(b))
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use crate::registry::keys;
 const AMONG_LABELS: &str = "value:";
 
 /// The keys and texts of a cluster's values.
-pub fn of(cluster: &MemberCluster) -> impl Iterator<Item = (&str, &str)> {
+pub fn entries(cluster: &MemberCluster) -> impl Iterator<Item = (&str, &str)> {
     let annotations = cluster.annotations().iter();
     annotations
         .filter_map(|(key, text)| Some((key.strip_prefix(keys::VALUE_PREFIX)?, text.as_str())))
@@ -21,15 +21,15 @@ pub fn of(cluster: &MemberCluster) -> impl Iterator<Item = (&str, &str)> {
 /// Everything about a cluster that its manifests can depend on, in one map. So values are compared, pinned and restored
 /// wherever labels are.
 #[must_use]
-pub fn with_labels(cluster: &MemberCluster) -> Cow<'_, BTreeMap<String, String>> {
+pub fn labels_and_values(cluster: &MemberCluster) -> Cow<'_, BTreeMap<String, String>> {
     let mut all = Cow::Borrowed(cluster.labels());
-    for (key, text) in of(cluster) {
+    for (key, text) in entries(cluster) {
         all.to_mut().insert(label_key(key), text.to_owned());
     }
     all
 }
 
-/// The key of a value in the result of [`with_labels`].
+/// The key of a value in the result of [`labels_and_values`].
 #[must_use]
 pub fn label_key(key: &str) -> String {
     format!("{AMONG_LABELS}{key}")

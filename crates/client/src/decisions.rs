@@ -10,7 +10,9 @@ use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::Addon;
-use windlass_api::decisions::{Gate, RollbackTarget, SKIP_LATEST, now_request, pauses};
+use windlass_api::decisions::{
+    RollbackTarget, SKIP_LATEST, SkippableGate, is_pausing_value, rollback_now_request_name,
+};
 use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Placement, PolicySnapshot, Scope, UpdateRun};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
@@ -92,7 +94,7 @@ pub async fn placement_when(
 /// Whether a placement's annotation pauses it.
 pub fn is_paused(placement: &Placement) -> bool {
     let value = placement.annotations().get(keys::PAUSE);
-    value.is_some_and(|it| pauses(it))
+    value.is_some_and(|it| is_pausing_value(it))
 }
 
 /// Pauses a placement. With a target, a rolling update goes back to it.
@@ -172,22 +174,29 @@ pub async fn resume(hub: &Writer, placement: &Placement) -> Result<(), Failure> 
 pub async fn skip_for_placement(
     hub: &Writer,
     placement: &Placement,
-    gates: &[Gate],
+    gates: &[SkippableGate],
 ) -> Result<(), Failure> {
     let user = user(hub).await;
-    let values = gates
-        .iter()
-        .flat_map(|it| [(it.skip(), SKIP_LATEST), (it.skip_by(), &*user)]);
+    let values = gates.iter().flat_map(|it| {
+        [
+            (it.skip_annotation(), SKIP_LATEST),
+            (it.skipped_by_annotation(), &*user),
+        ]
+    });
     annotate(hub, placement, &Vec::from_iter(values), "skipping the gate").await
 }
 
 /// Lets a run pass these gates.
-pub async fn skip_for_run(hub: &Writer, run: &UpdateRun, gates: &[Gate]) -> Result<(), Failure> {
+pub async fn skip_for_run(
+    hub: &Writer,
+    run: &UpdateRun,
+    gates: &[SkippableGate],
+) -> Result<(), Failure> {
     let user = user(hub).await;
     let new = gates
         .iter()
-        .filter(|it| !run.annotations().contains_key(it.skip_by()));
-    let values = Vec::from_iter(new.map(|it| (it.skip_by(), &*user)));
+        .filter(|it| !run.annotations().contains_key(it.skipped_by_annotation()));
+    let values = Vec::from_iter(new.map(|it| (it.skipped_by_annotation(), &*user)));
     annotate(hub, run, &values, "skipping the gate").await
 }
 
@@ -237,7 +246,7 @@ pub async fn hurry(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
         annotate(hub, &run, &[(keys::NOW, "true")], "changing the run").await?;
     }
     let (name, requests) = (
-        now_request(&key.name),
+        rollback_now_request_name(&key.name),
         api_in::<ApprovalRequest>(hub.client().clone(), &key.namespace),
     );
     let is_asked = confirmed(async || match requests.get_opt(&name).await.ok()? {

@@ -14,7 +14,7 @@
 use std::net::IpAddr;
 
 use http::Uri;
-use windlass_api::hosts::is_within;
+use windlass_api::hosts::is_in_cidr;
 
 /// The proxy settings in an environment.
 #[derive(Clone, Default)]
@@ -140,7 +140,7 @@ impl Direct {
     fn means(&self, host: &str, address: Option<IpAddr>, port: u16) -> bool {
         match (self, address) {
             (Self::All, _) => true,
-            (Self::Range(range, bits), Some(address)) => is_within(*range, *bits, address),
+            (Self::Range(range, bits), Some(address)) => is_in_cidr(*range, *bits, address),
             (Self::Address(known, only), Some(address)) => {
                 *known == address && only.is_none_or(|only| only == port)
             }

@@ -102,7 +102,7 @@ impl Delivery {
             overrides.insert(key, version);
         }
         let labels = &match &self.cluster {
-            Ok(cluster) => values::with_labels(cluster),
+            Ok(cluster) => values::labels_and_values(cluster),
             Err(_) if overrides.is_empty() && Table::opened(&content.manifests).is_empty() => {
                 Cow::default()
             }

@@ -181,7 +181,7 @@ impl Default for Settings {
             context: None,
             data_retention: DEFAULT_RETENTION,
             providers: Providers::default(),
-            etcd_quota: quantity::bytes(DEFAULT_ETCD_QUOTA).unwrap_or_default(),
+            etcd_quota: quantity::parse_byte_size(DEFAULT_ETCD_QUOTA).unwrap_or_default(),
         }
     }
 }

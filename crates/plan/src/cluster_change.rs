@@ -18,7 +18,7 @@
 use std::collections::BTreeMap;
 
 use kube_core::ResourceExt;
-use windlass_api::health::unhealthy;
+use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ClusterSelectorTerm, PlacementPolicy};
 use windlass_api::values;
@@ -48,10 +48,10 @@ impl ClusterChange {
         };
         Self {
             to_all: old.labels() != new.labels()
-                || !values::of(old).eq(values::of(new))
+                || !values::entries(old).eq(values::entries(new))
                 || old.spec.taints != new.spec.taints
                 || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
-                || unhealthy(old) != unhealthy(new)
+                || unhealthy_state(old) != unhealthy_state(new)
                 || takes_part_differently(old, new),
             to_properties: properties_differ(old, new),
             to_namespaced: namespaces(old) != namespaces(new),

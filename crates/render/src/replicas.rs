@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use windlass_api::division::DIVIDED_FIELD;
 #[doc(hidden)]
-pub use windlass_api::extension::binding::Rival;
+pub use windlass_api::extension::binding::ReplicaConflict;
 
 use crate::manifest::ManifestId;
 use crate::object::ObjectId;
@@ -35,7 +35,7 @@ pub struct Running {
     pub available: Option<u32>,
     /// Who else has a say about the count.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub rival: Option<Rival>,
+    pub rival: Option<ReplicaConflict>,
     /// All replicas are available, but containers have crashed a moment ago.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_between_crashes: bool,

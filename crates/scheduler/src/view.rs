@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use windlass_api::binding::BindingState;
 use windlass_api::conditions::Status;
-use windlass_api::health::{Cause, unhealthy};
+use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::member::{
     AgentStatus, MemberCluster, MemberClusterStatus, PropertyValue, ResourceUsage, Taint,
 };
@@ -118,7 +118,7 @@ impl<'a> ClusterView<'a> {
             .map(Membership::of)
             .unwrap_or_default();
         // The last report of a silent agent says that its cluster is healthy.
-        let verdict = unhealthy(member).filter(|it| it.cause != Cause::NoNodes);
+        let verdict = unhealthy_state(member).filter(|it| it.cause != Cause::NoNodes);
         if let Some((health, verdict)) = membership
             .health
             .as_mut()

@@ -316,7 +316,7 @@ impl State {
             Some(custom) => {
                 let mut unknown = Vec::new();
                 structural::prune(&custom.schema, &mut object, "", true, &mut unknown);
-                structural::default(&custom.schema, &mut object);
+                structural::apply_defaults(&custom.schema, &mut object);
                 let metadata = decode(&crate::builtin::metadata(), &at.id(), &object["metadata"]);
                 unknown.extend(
                     metadata
@@ -366,7 +366,7 @@ impl State {
         shown["apiVersion"] = json!(api_version);
         if let Some(custom) = &at.version.custom {
             structural::prune(&custom.schema, &mut shown, "", true, &mut Vec::new());
-            structural::default(&custom.schema, &mut shown);
+            structural::apply_defaults(&custom.schema, &mut shown);
         }
         Arc::new(shown)
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use regex::Regex;
 use serde_json::{Map, Value};
-use windlass_api::crd::structural::{is_enabled, join};
+use windlass_api::crd::structural::{is_enabled, join_field_path};
 use windlass_api::text::agree;
 
 use crate::jsonpath;
@@ -109,7 +109,7 @@ fn check_map(
 ) {
     for key in schema["required"].strings() {
         if !map.contains_key(key) {
-            causes.push(Cause::required(join(path, key), ""));
+            causes.push(Cause::required(join_field_path(path, key), ""));
         }
     }
     if let Some(most) = count(schema, "maxProperties")
@@ -128,7 +128,7 @@ fn check_map(
         let known = schema["properties"].get(key);
         if let Some(schema) = known.or(others) {
             let old = old.and_then(|old| old.get(key));
-            validate(schema, value, old, &join(path, key), causes);
+            validate(schema, value, old, &join_field_path(path, key), causes);
         }
     }
 }

@@ -86,7 +86,7 @@ pub fn details(addon: &ExtendedAddon, clusters: &[MemberCluster]) -> String {
         }));
     }
     if let Some(variants) = &addon.details.variants {
-        let rules = addon.options.rules().iter().map(|it| Rule {
+        let rules = addon.options.values_rules().iter().map(|it| Rule {
             name: it.name.clone(),
             label_selector: it.label_selector.clone(),
         });

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use windlass_api::addon::extended::{Details, ValuesRule, VariantState, variant_name};
+use windlass_api::addon::extended::{AddonStatusExtension, ValuesRule, VariantState, variant_name};
 use windlass_api::registry::reasons;
 use windlass_render::Cluster;
 use windlass_render::variables::{Variable, substitute_with};
@@ -115,7 +115,7 @@ impl FleetVariants {
 
     /// A digest of what a render would try that the last one lacks; none if it lacks nothing.
     #[must_use]
-    pub fn missing_variants_digest(&self, last: &Details) -> Option<Digest> {
+    pub fn missing_variants_digest(&self, last: &AddonStatusExtension) -> Option<Digest> {
         let is_missing = |group: &&VariantGroup| {
             let found = last
                 .variants
@@ -136,7 +136,7 @@ impl FleetVariants {
     }
 
     /// Updates the number of clusters of each variant.
-    pub fn update_cluster_counts(&self, details: &mut Details) {
+    pub fn update_cluster_counts(&self, details: &mut AddonStatusExtension) {
         for variant in details.variants.iter_mut().flatten() {
             let clusters = self.group(&variant.rules).map_or(0, |it| it.clusters);
             variant.clusters = i32::try_from(clusters).unwrap_or(i32::MAX);

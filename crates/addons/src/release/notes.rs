@@ -1,12 +1,18 @@
 //! What an Addon's Ready condition says about its render, because people read that condition first. Pure.
 
 use windlass_api::addon::AddonStatus;
-use windlass_api::addon::extended::{Details, HookPolicy, Options, VariantState, variant_name};
+use windlass_api::addon::extended::{
+    AddonSpecExtension, AddonStatusExtension, HookPolicy, VariantState, variant_name,
+};
 use windlass_api::text;
 
 /// One or two sentences for each thing that the user should know.
 #[must_use]
-pub fn render_notes(options: &Options, status: &AddonStatus, details: &Details) -> Vec<String> {
+pub fn render_notes(
+    options: &AddonSpecExtension,
+    status: &AddonStatus,
+    details: &AddonStatusExtension,
+) -> Vec<String> {
     let mut notes = Vec::new();
     if let Some(skipped) = &status.skipped_hooks {
         let has = |event: &str| {

@@ -12,7 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::Value;
 
 use super::Addon;
-use crate::raw::any_object;
+use crate::raw::any_object_schema;
 use crate::schema;
 
 /// An Addon with all its fields. Whoever replaces an Addon must use this type, or the write would erase some.
@@ -20,14 +20,14 @@ use crate::schema;
 pub struct ExtendedAddon {
     pub addon: Addon,
     /// The rest of the spec.
-    pub options: Options,
+    pub options: AddonSpecExtension,
     /// The rest of the status.
-    pub details: Details,
+    pub details: AddonStatusExtension,
 }
 
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Options {
+pub struct AddonSpecExtension {
     /// Whether the chart's hooks run on the clusters. `Run` runs those of installs, upgrades and rollbacks.
     /// `RunWithDelete` also runs `pre-delete` hooks, which may delete data. Defaults to Skip.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -91,13 +91,13 @@ pub struct ValuesRule {
     pub label_selector: Option<LabelSelector>,
     /// The values. Strings and keys can contain `${MEMBER-CLUSTER-NAME}`, `${MEMBER-CLUSTER-LABEL-KEY-key}` and
     /// `${MEMBER-CLUSTER-VALUE-key}`.
-    #[schemars(schema_with = "any_object")]
+    #[schemars(schema_with = "any_object_schema")]
     pub values: Value,
 }
 
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Details {
+pub struct AddonStatusExtension {
     /// The combinations of `spec.clusterValues` that the hub has rendered, or has tried to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variants: Option<Vec<VariantStatus>>,
@@ -131,9 +131,9 @@ pub enum VariantState {
     WaitingForValues,
 }
 
-impl Options {
+impl AddonSpecExtension {
     #[must_use]
-    pub fn rules(&self) -> &[ValuesRule] {
+    pub fn values_rules(&self) -> &[ValuesRule] {
         self.cluster_values.as_deref().unwrap_or_default()
     }
 }
@@ -226,8 +226,14 @@ pub(crate) fn add_to_crd(crd: &mut Value) {
         settings.into_generator()
     };
     for (part, schema) in [
-        ("spec", generator().into_root_schema_for::<Options>()),
-        ("status", generator().into_root_schema_for::<Details>()),
+        (
+            "spec",
+            generator().into_root_schema_for::<AddonSpecExtension>(),
+        ),
+        (
+            "status",
+            generator().into_root_schema_for::<AddonStatusExtension>(),
+        ),
     ] {
         let path = format!("/spec/versions/0/schema/openAPIV3Schema/properties/{part}/properties");
         add_fields(

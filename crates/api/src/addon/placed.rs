@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::placement::{PlacementPolicy, RolloutStrategy};
-use crate::raw::any_object;
+use crate::raw::any_object_schema;
 use crate::schema;
 
 /// Addon renders a chart from an AddonRepository with the given values and places it on member clusters.
@@ -76,7 +76,7 @@ pub struct AddonSpec {
     pub release_name: Option<String>,
     /// Values that override the chart's defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(schema_with = "any_object")]
+    #[schemars(schema_with = "any_object_schema")]
     pub values: Option<Value>,
     /// How the hub handles a newer version in the range, or a republished version. Defaults to Manual.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -27,9 +27,9 @@ pub fn admit(crds: &[Value], manifest: &mut Value) -> Option<Admitted> {
             continue;
         }
         if let Some(value) = manifest.get_mut(name) {
-            structural::default(schema, value);
+            structural::apply_defaults(schema, value);
             validate(schema, value, name, &mut admitted.refused);
-        } else if required(root).any(|known| known == name) {
+        } else if required_fields(root).any(|known| known == name) {
             admitted.refused.push(format!("{name}: it is required"));
         }
     }
@@ -37,7 +37,7 @@ pub fn admit(crds: &[Value], manifest: &mut Value) -> Option<Admitted> {
     Some(admitted)
 }
 
-fn version_of<'a>(crds: &'a [Value], manifest: &Value) -> Option<&'a Value> {
+fn find_crd_version<'a>(crds: &'a [Value], manifest: &Value) -> Option<&'a Value> {
     let (group, version) = manifest.get("apiVersion")?.as_str()?.split_once('/')?;
     let kind = manifest.get("kind")?;
     let crd = crds.iter().find(|crd| {
@@ -51,22 +51,22 @@ fn version_of<'a>(crds: &'a [Value], manifest: &Value) -> Option<&'a Value> {
 }
 
 fn schema_of<'a>(crds: &'a [Value], manifest: &Value) -> Option<&'a Value> {
-    version_of(crds, manifest)?.pointer("/schema/openAPIV3Schema")
+    find_crd_version(crds, manifest)?.pointer("/schema/openAPIV3Schema")
 }
 
-fn required(schema: &Value) -> impl Iterator<Item = &str> {
+fn required_fields(schema: &Value) -> impl Iterator<Item = &str> {
     let names = schema.get("required").and_then(Value::as_array);
     names.into_iter().flatten().filter_map(Value::as_str)
 }
 
 fn validate(schema: &Value, value: &Value, path: &str, refused: &mut Vec<String>) {
-    if let Some(wrong) = wrong(schema, value) {
+    if let Some(wrong) = schema_violation(schema, value) {
         refused.push(format!("{path}: {wrong}"));
         return;
     }
     match value {
         Value::Object(object) => {
-            let missing = required(schema).filter(|name| !object.contains_key(*name));
+            let missing = required_fields(schema).filter(|name| !object.contains_key(*name));
             refused.extend(missing.map(|name| format!("{path}.{name}: it is required")));
             let others = schema.get("additionalProperties");
             // Defaulting has dropped the nulls that the schema doesn't allow.
@@ -86,7 +86,7 @@ fn validate(schema: &Value, value: &Value, path: &str, refused: &mut Vec<String>
 }
 
 /// Why the schema rejects a value, without checking its children.
-fn wrong(schema: &Value, value: &Value) -> Option<String> {
+fn schema_violation(schema: &Value, value: &Value) -> Option<String> {
     let int_or_string = schema.get("x-kubernetes-int-or-string") == Some(&Value::Bool(true));
     let kind = schema.get("type").and_then(Value::as_str);
     let fits = match kind {

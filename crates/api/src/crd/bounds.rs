@@ -12,14 +12,14 @@ const ENTRIES: u64 = 32;
 pub fn add(node: &mut Value) {
     let Value::Object(map) = node else { return };
     match map.get("type").and_then(Value::as_str) {
-        Some("string") if !map.contains_key("enum") => limit(map, "maxLength", TEXT),
-        Some("array") => limit(map, "maxItems", ENTRIES),
+        Some("string") if !map.contains_key("enum") => set_default_limit(map, "maxLength", TEXT),
+        Some("array") => set_default_limit(map, "maxItems", ENTRIES),
         Some("object")
             if map
                 .get("additionalProperties")
                 .is_some_and(Value::is_object) =>
         {
-            limit(map, "maxProperties", ENTRIES);
+            set_default_limit(map, "maxProperties", ENTRIES);
         }
         _ => {}
     }
@@ -33,7 +33,7 @@ pub fn add(node: &mut Value) {
     }
 }
 
-fn limit(map: &mut Map<String, Value>, key: &str, most: u64) {
+fn set_default_limit(map: &mut Map<String, Value>, key: &str, most: u64) {
     map.entry(key).or_insert_with(|| json!(most));
 }
 

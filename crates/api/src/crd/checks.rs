@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 
-use super::rules::push;
+use super::rules::add_rule;
 use crate::cel::{is_label_value, is_qualified_name};
 
 /// A rule: its schema path, expression and message.
@@ -147,37 +147,37 @@ const MEMBER_CLUSTER: [CheckRule; 3] = [
 pub fn add(kind: &str, schema: &mut Value) {
     let rows: &[CheckRule] = match kind {
         "ClusterResourcePlacement" | "ResourcePlacement" => {
-            limit_placement(schema);
+            add_placement_limits(schema);
             &PLACEMENT
         }
         "MemberCluster" => {
-            limit(schema, TAINT, "key", json!({"maxLength": QUALIFIED}));
-            limit(schema, TAINT, "value", json!({"maxLength": 63}));
+            add_field_keywords(schema, TAINT, "key", json!({"maxLength": QUALIFIED}));
+            add_field_keywords(schema, TAINT, "value", json!({"maxLength": 63}));
             &MEMBER_CLUSTER
         }
         _ => return,
     };
     for (path, rule, message) in rows {
-        push(schema, path, rule, message);
+        add_rule(schema, path, rule, message);
     }
 }
 
 /// Adds the checks that need no CEL, and the size limits without which the API server rejects the rules as too costly.
-fn limit_placement(schema: &mut Value) {
-    extend(
+fn add_placement_limits(schema: &mut Value) {
+    add_schema_keywords(
         schema,
         &format!("{CLUSTER_NAMES}/items"),
         json!({"maxLength": 63}),
     );
-    limit(schema, TOLERATION, "key", json!({"maxLength": QUALIFIED}));
-    limit(schema, TOLERATION, "value", json!({"maxLength": 63}));
+    add_field_keywords(schema, TOLERATION, "key", json!({"maxLength": QUALIFIED}));
+    add_field_keywords(schema, TOLERATION, "value", json!({"maxLength": 63}));
     for terms in [
         "/properties/spec/properties/resourceSelectors/items".to_owned(),
         format!("{REQUIRED}/items"),
         PREFERRED.to_owned(),
     ] {
         let expression = format!("{terms}{LABELS}");
-        limit(
+        add_field_keywords(
             schema,
             &expression,
             "operator",
@@ -186,17 +186,17 @@ fn limit_placement(schema: &mut Value) {
     }
     let expression = format!("{REQUIRED}{EXPRESSION}");
     let operators = ["Eq", "Ge", "Gt", "Le", "Lt", "Ne"];
-    limit(schema, &expression, "operator", json!({"enum": operators}));
-    limit(schema, &expression, "values", json!({"minItems": 1}));
+    add_field_keywords(schema, &expression, "operator", json!({"enum": operators}));
+    add_field_keywords(schema, &expression, "values", json!({"minItems": 1}));
     let values = format!("{expression}/properties/values/items");
-    extend(schema, &values, json!({"pattern": QUANTITY}));
+    add_schema_keywords(schema, &values, json!({"pattern": QUANTITY}));
 }
 
-fn limit(schema: &mut Value, object: &str, field: &str, words: Value) {
-    extend(schema, &format!("{object}/properties/{field}"), words);
+fn add_field_keywords(schema: &mut Value, object: &str, field: &str, words: Value) {
+    add_schema_keywords(schema, &format!("{object}/properties/{field}"), words);
 }
 
-fn extend(schema: &mut Value, path: &str, words: Value) {
+fn add_schema_keywords(schema: &mut Value, path: &str, words: Value) {
     if let (Some(Value::Object(node)), Value::Object(words)) = (schema.pointer_mut(path), words) {
         node.extend(words);
     }

@@ -3,30 +3,30 @@
 use kube_core::CustomResourceExt;
 use serde_json::{Value, json, to_value};
 
-use super::finished_as;
-use super::twin::Twin;
+use super::finish_with_storage_version;
+use super::twin::NamespacedTwin;
 use crate::class::status::ClassStatus;
 use crate::class::{ClusterMetricCheck, PlacementClass, VERSION};
 
 /// The CRDs of these kinds.
 pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
     let check = to_value(ClusterMetricCheck::crd())?;
-    let twin = Twin {
+    let twin = NamespacedTwin {
         kind: "MetricCheck",
         plural: "metricchecks",
         short: "mcheck",
         about: "MetricCheck records the measurements of one check of a PlacementClass, for one stage of a \
                 StagedUpdateRun. The hub creates it, and it is deleted with the run.",
     };
-    let namespaced = twin.of(check.clone());
-    [class()?, check, namespaced]
+    let namespaced = twin.convert_crd(check.clone());
+    [placement_class_crd()?, check, namespaced]
         .into_iter()
-        .map(|crd| finished_as(crd, &[VERSION], VERSION))
+        .map(|crd| finish_with_storage_version(crd, &[VERSION], VERSION))
         .collect()
 }
 
 /// The type [`PlacementClass`] has no field for the status.
-fn class() -> Result<Value, serde_json::Error> {
+fn placement_class_crd() -> Result<Value, serde_json::Error> {
     let mut crd = to_value(PlacementClass::crd())?;
     let mut settings = schemars::generate::SchemaSettings::openapi3();
     (settings.inline_subschemas, settings.meta_schema) = (true, None);

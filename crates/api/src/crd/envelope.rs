@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::rules::push;
+use super::rules::add_rule;
 use crate::{PLACEMENT_GROUP, STORAGE_VERSION};
 
 /// The CRDs of both envelopes. KubeFleet serves them in the storage version only.
@@ -74,7 +74,7 @@ fn schema(about: &str) -> Value {
         },
     });
     // The name becomes the value of a label of a Work.
-    push(
+    add_rule(
         &mut schema,
         "",
         "size(self.metadata.name) < 64",

@@ -16,9 +16,9 @@ pub fn schema(node: &mut Value) {
         ) {
             map.remove("format");
         }
-        without_null(map);
-        whole_numbers(map);
-        int_or_string(map);
+        remove_null_from_enum(map);
+        convert_bounds_to_integers(map);
+        normalise_int_or_string(map);
         for key in ["properties", "items", "additionalProperties", "anyOf"] {
             match map.get_mut(key) {
                 Some(Value::Object(children)) if key == "properties" => {
@@ -29,13 +29,13 @@ pub fn schema(node: &mut Value) {
                 _ => {}
             }
         }
-        known_shapes(map);
+        add_built_in_type_limits(map);
     }
 }
 
 /// Adds apiVersion, kind and metadata to a root schema, and moves the spec's description to the root. Only the spec's
 /// type has a doc comment, because the root type is generated.
-pub fn root(node: &mut Value) {
+pub fn complete_root_schema(node: &mut Value) {
     let spec = json!("Desired state.");
     if let Some(about) = node.pointer_mut("/properties/spec/description") {
         node["description"] = std::mem::replace(about, spec);
@@ -65,14 +65,14 @@ pub fn root(node: &mut Value) {
 }
 
 /// An optional enum lists null among its values; the API leaves an absent field out instead.
-fn without_null(map: &mut Map<String, Value>) {
+fn remove_null_from_enum(map: &mut Map<String, Value>) {
     if let Some(Value::Array(values)) = map.get_mut("enum") {
         values.retain(|value| !value.is_null());
     }
 }
 
 /// Bounds are floating point numbers in Rust's schema, and integers in Go's.
-fn whole_numbers(map: &mut Map<String, Value>) {
+fn convert_bounds_to_integers(map: &mut Map<String, Value>) {
     for key in ["minimum", "maximum"] {
         let Some(bound) = map.get(key).and_then(Value::as_f64) else {
             continue;
@@ -84,7 +84,7 @@ fn whole_numbers(map: &mut Map<String, Value>) {
     }
 }
 
-fn int_or_string(map: &mut Map<String, Value>) {
+fn normalise_int_or_string(map: &mut Map<String, Value>) {
     if map.get("x-kubernetes-int-or-string") == Some(&Value::Bool(true)) {
         map.insert(
             "anyOf".into(),
@@ -96,14 +96,14 @@ fn int_or_string(map: &mut Map<String, Value>) {
 }
 
 /// Adds the limits that Kubernetes' own types have in Go but not in Rust.
-fn known_shapes(map: &mut Map<String, Value>) {
+fn add_built_in_type_limits(map: &mut Map<String, Value>) {
     let has = |map: &Map<String, Value>, names: &[&str]| {
         map.get("properties")
             .and_then(Value::as_object)
             .is_some_and(|p| names.iter().all(|name| p.contains_key(*name)))
     };
     if has(map, &["lastTransitionTime", "reason", "status", "type"]) {
-        condition(map);
+        add_condition_limits(map);
     }
     if has(map, &["matchExpressions", "matchLabels"]) {
         map.insert("x-kubernetes-map-type".into(), json!("atomic"));
@@ -137,7 +137,7 @@ fn known_shapes(map: &mut Map<String, Value>) {
     }
 }
 
-fn condition(map: &mut Map<String, Value>) {
+fn add_condition_limits(map: &mut Map<String, Value>) {
     let limits = [
         ("message", json!({ "maxLength": 32768 })),
         (

@@ -145,15 +145,15 @@ const OVERRIDES: [(&str, &str, &str); 7] = [
 
 const PLACEMENT_STAYS: &str = "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)";
 
-fn add_overrides(kind: &str, schema: &mut Value) {
+fn add_override_rules(kind: &str, schema: &mut Value) {
     let selectors = match kind {
         "ClusterResourceOverride" => "/properties/spec/properties/clusterResourceSelectors/items",
         "ResourceOverride" => "/properties/spec/properties/resourceSelectors/items",
         "ClusterResourceOverrideSnapshot" | "ResourceOverrideSnapshot" => {
             let spec = "/properties/spec/properties/overrideSpec";
-            push(schema, spec, PLACEMENT_STAYS, "placement is immutable");
+            add_rule(schema, spec, PLACEMENT_STAYS, "placement is immutable");
             let message = "a snapshot is immutable; change the override";
-            push(schema, "/properties/spec", "self == oldSelf", message);
+            add_rule(schema, "/properties/spec", "self == oldSelf", message);
             return;
         }
         _ => return,
@@ -163,23 +163,23 @@ fn add_overrides(kind: &str, schema: &mut Value) {
             TERM | PATCH => format!("{RULE}{path}"),
             _ => path.to_owned(),
         };
-        push(schema, &path, rule, message);
+        add_rule(schema, &path, rule, message);
     }
     if kind == "ClusterResourceOverride" {
-        push(
+        add_rule(
             schema,
             "",
             "!has(self.spec.placement) || !has(self.spec.placement.scope) || self.spec.placement.scope != 'Namespaced'",
             "placement of a ClusterResourceOverride must have scope Cluster",
         );
-        push(
+        add_rule(
             schema,
             selectors,
             "has(self.name) && self.name != '' && !has(self.labelSelector)",
             "clusterResourceSelectors: objects are overridden by name; give a name and no labelSelector",
         );
     } else {
-        push(
+        add_rule(
             schema,
             selectors,
             "self.name != ''",
@@ -266,23 +266,23 @@ const FAILURES: (&str, &str) = (
     "maxFailures must not be negative",
 );
 
-fn add_runs(kind: &str, schema: &mut Value) {
+fn add_update_run_rules(kind: &str, schema: &mut Value) {
     match kind {
         "ClusterStagedUpdateRun" | "StagedUpdateRun" => {
             for (path, rule, message) in RUNS {
-                push(schema, path, rule, message);
+                add_rule(schema, path, rule, message);
             }
             let path = "/properties/spec/properties/failureThreshold/properties/maxFailures";
-            push(schema, path, FAILURES.0, FAILURES.1);
+            add_rule(schema, path, FAILURES.0, FAILURES.1);
         }
         "ClusterStagedUpdateStrategy" | "StagedUpdateStrategy" => {
             for (path, rule, message) in STRATEGIES {
-                push(schema, &format!("{STAGE}{path}"), rule, message);
+                add_rule(schema, &format!("{STAGE}{path}"), rule, message);
             }
             let path = format!("{STAGE}/properties/failureThreshold/properties/maxFailures");
-            push(schema, &path, FAILURES.0, FAILURES.1);
+            add_rule(schema, &path, FAILURES.0, FAILURES.1);
             // Two stages with the same name would share their approvals.
-            push(
+            add_rule(
                 schema,
                 "/properties/spec/properties/stages",
                 "self.all(x, self.exists_one(y, y.name == x.name))",
@@ -290,7 +290,7 @@ fn add_runs(kind: &str, schema: &mut Value) {
             );
         }
         "ClusterApprovalRequest" | "ApprovalRequest" => {
-            push(
+            add_rule(
                 schema,
                 SPEC,
                 "self == oldSelf",
@@ -311,21 +311,21 @@ pub fn add(kind: &str, schema: &mut Value) {
     for (_, path, rule, message) in ROWS.iter().filter(|(of, ..)| *of == like) {
         // statusReportingScope has no effect on a ResourcePlacement.
         if kind != "ResourcePlacement" || !rule.contains("statusReportingScope") {
-            push(schema, path, rule, message);
+            add_rule(schema, path, rule, message);
         }
     }
-    add_overrides(kind, schema);
-    add_runs(kind, schema);
+    add_override_rules(kind, schema);
+    add_update_run_rules(kind, schema);
     if like == "ClusterResourcePlacement" {
         let scoped = format!("{NAMESPACE} && x.selectionScope == 'NamespaceWithResourceSelectors'");
         let path = "/properties/spec";
-        push(
+        add_rule(
             schema,
             path,
             &format!("size(self.resourceSelectors.filter(x, {scoped})) <= 1"),
             "at most one resourceSelector may have selectionScope NamespaceWithResourceSelectors",
         );
-        push(
+        add_rule(
             schema,
             path,
             &format!(
@@ -333,7 +333,7 @@ pub fn add(kind: &str, schema: &mut Value) {
             ),
             "a resourceSelector with selectionScope NamespaceWithResourceSelectors needs a name and no labelSelector",
         );
-        push(
+        add_rule(
             schema,
             path,
             &format!(
@@ -345,7 +345,7 @@ pub fn add(kind: &str, schema: &mut Value) {
 }
 
 /// Adds a rule at a path that exists in the schema.
-pub(super) fn push(schema: &mut Value, path: &str, rule: &str, message: &str) {
+pub(super) fn add_rule(schema: &mut Value, path: &str, rule: &str, message: &str) {
     let Some(Value::Object(node)) = schema.pointer_mut(path) else {
         return;
     };

@@ -4,17 +4,17 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube_core::CustomResourceExt;
 use serde_json::{Value, json};
 
-use super::finished_in;
-use super::twin::Twin;
+use super::finish_with_served_versions;
+use super::twin::NamespacedTwin;
 use crate::run::{ClusterApprovalRequest, ClusterStagedUpdateRun, ClusterStagedUpdateStrategy};
 use crate::{SERVED_VERSIONS, SERVED_VERSIONS_OF_RUNS};
 
 /// The CRDs of these kinds. Each cluster-scoped one is followed by its namespaced twin.
 pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
-    let kinds: [(CustomResourceDefinition, Twin); 3] = [
+    let kinds: [(CustomResourceDefinition, NamespacedTwin); 3] = [
         (
             ClusterStagedUpdateRun::crd(),
-            Twin {
+            NamespacedTwin {
                 kind: "StagedUpdateRun",
                 plural: "stagedupdateruns",
                 short: "sur",
@@ -23,7 +23,7 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
         ),
         (
             ClusterStagedUpdateStrategy::crd(),
-            Twin {
+            NamespacedTwin {
                 kind: "StagedUpdateStrategy",
                 plural: "stagedupdatestrategies",
                 short: "sus",
@@ -32,7 +32,7 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
         ),
         (
             ClusterApprovalRequest::crd(),
-            Twin {
+            NamespacedTwin {
                 kind: "ApprovalRequest",
                 plural: "approvalrequests",
                 short: "areq",
@@ -43,13 +43,13 @@ pub fn crds() -> Result<Vec<Value>, serde_json::Error> {
     let mut crds = Vec::new();
     for (crd, twin) in kinds {
         let mut crd = serde_json::to_value(crd)?;
-        let namespaced = twin.of(crd.clone());
+        let namespaced = twin.convert_crd(crd.clone());
         // KubeFleet's CRD has the status subresource, although there is no status.
         if crd["spec"]["names"]["kind"] == "ClusterStagedUpdateStrategy" {
             crd["spec"]["versions"][0]["subresources"] = json!({ "status": {} });
         }
-        crds.push(finished_in(crd, &SERVED_VERSIONS_OF_RUNS)?);
-        crds.push(finished_in(namespaced, &SERVED_VERSIONS)?);
+        crds.push(finish_with_served_versions(crd, &SERVED_VERSIONS_OF_RUNS)?);
+        crds.push(finish_with_served_versions(namespaced, &SERVED_VERSIONS)?);
     }
     Ok(crds)
 }

@@ -13,7 +13,7 @@ pub fn is_enabled(schema: &Value, key: &str) -> bool {
 
 /// The path of a field in messages, such as `spec.policy`.
 #[must_use]
-pub fn join(path: &str, key: &str) -> String {
+pub fn join_field_path(path: &str, key: &str) -> String {
     if path.is_empty() {
         key.to_owned()
     } else {
@@ -37,7 +37,7 @@ pub fn prune(
             if embedded && META.contains(&&**key) {
                 return true;
             }
-            let path = join(path, key);
+            let path = join_field_path(path, key);
             match schema["properties"].get(key).or(others) {
                 Some(Value::Bool(allowed)) => *allowed,
                 Some(schema) => {
@@ -63,7 +63,7 @@ pub fn prune(
 }
 
 /// Applies the schema's defaults, and drops nulls from fields that are not nullable.
-pub fn default(schema: &Value, value: &mut Value) {
+pub fn apply_defaults(schema: &Value, value: &mut Value) {
     match value {
         Value::Object(map) => {
             let others = Some(&schema["additionalProperties"]).filter(|others| others.is_object());
@@ -86,7 +86,7 @@ pub fn default(schema: &Value, value: &mut Value) {
             }
             for (key, value) in map.iter_mut() {
                 if let Some(schema) = of(key) {
-                    self::default(schema, value);
+                    self::apply_defaults(schema, value);
                 }
             }
         }
@@ -94,7 +94,7 @@ pub fn default(schema: &Value, value: &mut Value) {
             if let Some(schema) = schema.get("items") {
                 items
                     .iter_mut()
-                    .for_each(|item| self::default(schema, item));
+                    .for_each(|item| self::apply_defaults(schema, item));
             }
         }
         _ => {}

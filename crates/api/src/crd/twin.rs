@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 /// The names and the description of a namespaced kind.
-pub struct Twin {
+pub struct NamespacedTwin {
     pub kind: &'static str,
     pub plural: &'static str,
     pub short: &'static str,
@@ -11,9 +11,9 @@ pub struct Twin {
     pub about: &'static str,
 }
 
-impl Twin {
+impl NamespacedTwin {
     /// Converts a cluster-scoped CRD to its namespaced twin.
-    pub fn of(&self, mut crd: Value) -> Value {
+    pub fn convert_crd(&self, mut crd: Value) -> Value {
         let spec = &mut crd["spec"];
         let original = spec["names"]["kind"]
             .as_str()

@@ -45,12 +45,12 @@ pub struct ObservedWorkload {
     pub unschedulable: bool,
     /// What competes with the cluster's share: the count from before the division, an autoscaler or an override.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub conflict: Option<Rival>,
+    pub conflict: Option<ReplicaConflict>,
 }
 
 /// What competes with a cluster's share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Rival {
+pub enum ReplicaConflict {
     /// The workload ran with more replicas before it was divided. It stays as it is until its share includes them.
     Earlier,
     /// An autoscaler on the cluster sets the count.

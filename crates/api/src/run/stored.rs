@@ -26,7 +26,7 @@ const WITH_SUMMARY: usize = 1_300_000;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Stored {
+pub(super) struct StoredRunStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     policy_snapshot_index_used: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -52,7 +52,7 @@ pub(super) struct Stored {
 }
 
 /// Adds the field that only the stored form has.
-pub(super) fn add_field(schema: &mut Schema) {
+pub(super) fn add_compressed_field(schema: &mut Schema) {
     let description = "Extension: the entries of all clusters, if they are too large for one object. The stages then \
         show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.";
     if let Some(properties) = schema.get_mut("properties") {
@@ -65,8 +65,8 @@ fn compress(entries: &[impl Serialize]) -> io::Result<String> {
     gzip::compress(&serde_json::to_vec(entries)?)
 }
 
-fn expand(compressed: &str) -> Option<Vec<Vec<ClusterStatus>>> {
-    serde_json::from_slice(&gzip::expand(compressed)?).ok()
+fn decompress_clusters(compressed: &str) -> Option<Vec<Vec<ClusterStatus>>> {
+    serde_json::from_slice(&gzip::decompress(compressed)?).ok()
 }
 
 /// The bytes that these entries of stages take when they are compressed.
@@ -75,7 +75,7 @@ pub fn compressed_size(entries: &[Vec<ClusterStatus>]) -> usize {
     compress(entries).map_or(usize::MAX >> 16, |text| text.len())
 }
 
-fn summary(cluster: &ClusterStatus, with_condition: bool) -> ClusterStatus {
+fn summarize_cluster(cluster: &ClusterStatus, with_condition: bool) -> ClusterStatus {
     let last = cluster.conditions.iter().flatten().next_back();
     ClusterStatus {
         cluster_name: cluster.cluster_name.clone(),
@@ -86,7 +86,7 @@ fn summary(cluster: &ClusterStatus, with_condition: bool) -> ClusterStatus {
     }
 }
 
-impl Stored {
+impl StoredRunStatus {
     fn stages(&mut self) -> impl Iterator<Item = &mut StageStatus> {
         let forward = self.stages_status.iter_mut().flatten();
         let back = self.rollback_status.iter_mut().flatten();
@@ -105,7 +105,7 @@ impl Stored {
         for with_conditions in [current, 0] {
             for (at, stage) in self.stages().enumerate() {
                 for cluster in &mut stage.clusters {
-                    *cluster = summary(cluster, at + with_conditions >= stages);
+                    *cluster = summarize_cluster(cluster, at + with_conditions >= stages);
                 }
             }
             if stored_size(self) <= WITH_SUMMARY {
@@ -116,7 +116,7 @@ impl Stored {
     }
 }
 
-impl From<UpdateRunStatus> for Stored {
+impl From<UpdateRunStatus> for StoredRunStatus {
     fn from(status: UpdateRunStatus) -> Self {
         let mut stored = Self {
             policy_snapshot_index_used: status.policy_snapshot_index_used,
@@ -138,12 +138,12 @@ impl From<UpdateRunStatus> for Stored {
     }
 }
 
-impl TryFrom<Stored> for UpdateRunStatus {
+impl TryFrom<StoredRunStatus> for UpdateRunStatus {
     type Error = &'static str;
 
-    fn try_from(mut stored: Stored) -> Result<Self, Self::Error> {
+    fn try_from(mut stored: StoredRunStatus) -> Result<Self, Self::Error> {
         if let Some(compressed) = stored.compressed_clusters.take() {
-            let entries = expand(&compressed)
+            let entries = decompress_clusters(&compressed)
                 .filter(|entries| entries.len() == stored.stages().count())
                 .ok_or("compressedClusters does not contain the clusters of these stages")?;
             for (stage, clusters) in stored.stages().zip(entries) {

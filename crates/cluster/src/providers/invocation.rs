@@ -74,7 +74,7 @@ pub(super) fn permit(provider: &Provider, cluster: &Cluster) -> Result<(), Strin
             443
         };
         let port = uri.port_u16().unwrap_or(usual);
-        provider.hosts.allow(uri.host().unwrap_or_default(), port)
+        provider.hosts.allows(uri.host().unwrap_or_default(), port)
     };
     if !has(&server) {
         return Err(
@@ -87,7 +87,7 @@ pub(super) fn permit(provider: &Provider, cluster: &Cluster) -> Result<(), Strin
             "does not allow this proxy; add its host to the provider's allowedHosts".into(),
         );
     }
-    let address = server.host().and_then(hosts::address);
+    let address = server.host().and_then(hosts::parse_ip);
     let is_local = address.is_some_and(|it| it.is_loopback()) && own_proxy.is_none();
     if server.scheme_str() == Some("http") && !is_local && !provider.allows_http {
         return Err(

@@ -99,9 +99,12 @@ impl Server {
         check_parameters(&url).map_err(|why| format!("the URL {why}"))?;
         let (host, port) = (url.host_str(), url.port_or_known_default());
         match &self.hosts {
-            Some(hosts) if !hosts.allow(host.unwrap_or_default(), port.unwrap_or_default()) => Err(
-                "the URL leads to a host that the check's allowedHosts does not have".to_owned(),
-            ),
+            Some(hosts) if !hosts.allows(host.unwrap_or_default(), port.unwrap_or_default()) => {
+                Err(
+                    "the URL leads to a host that the check's allowedHosts does not have"
+                        .to_owned(),
+                )
+            }
             _ => Ok(url),
         }
     }
@@ -188,7 +191,7 @@ impl Place {
         let (is_valid, needs) = match self {
             Self::Host => (hosts::is_name(value), "host must be a host name"),
             Self::PartOfHost => (
-                hosts::is_label(value),
+                hosts::is_dns_label(value),
                 "host must have only letters, digits, - and _",
             ),
             Self::Port => (

@@ -18,7 +18,7 @@ use windlass_addons::release::fleet::FleetVariants;
 use windlass_addons::release::{self, RenderScope};
 use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::{Details, ExtendedAddon};
+use windlass_api::addon::extended::{AddonStatusExtension, ExtendedAddon};
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
 use windlass_api::registry::reasons;
 use windlass_cluster::clock::Instant;
@@ -175,7 +175,7 @@ impl AddonActor {
     }
 
     fn fleet(&self, addon: &ExtendedAddon) -> Result<FleetVariants, Why> {
-        match addon.options.rules().is_empty() {
+        match addon.options.values_rules().is_empty() {
             true => rendering::fleet(addon, &[]),
             false => rendering::fleet(addon, &self.world.clusters.list()),
         }
@@ -333,7 +333,7 @@ impl AddonActor {
         let name = addon.name_any();
         let variants = job
             .fleet
-            .missing_variants_digest(&Details::default())
+            .missing_variants_digest(&AddonStatusExtension::default())
             .map(|it| it.to_string());
         let digest = Digest::of_json(&json!([job.digest.to_string(), variants, addon.options]));
         let before = self.refused.lock().get(&name).cloned();

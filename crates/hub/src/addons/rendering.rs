@@ -14,7 +14,7 @@ use windlass_addons::release::{Release, ReleaseRenderRequest, RenderScope, add_m
 use windlass_addons::render::RenderRequest;
 use windlass_addons::{Fault, Source, archive};
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::{Details, ExtendedAddon};
+use windlass_api::addon::extended::{AddonStatusExtension, ExtendedAddon};
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
 use windlass_api::member::MemberCluster;
 use windlass_api::names::is_hub_namespace;
@@ -50,7 +50,7 @@ pub(super) struct Job<'a> {
 pub(super) struct Made {
     /// Digest of the chart.
     pub chart_digest: String,
-    pub details: Details,
+    pub details: AddonStatusExtension,
     /// The envelopes to write.
     pub envelopes: Vec<Envelope>,
     /// Number of objects of each kind.
@@ -98,12 +98,12 @@ pub(super) fn fleet(
     addon: &ExtendedAddon,
     members: &[Arc<MemberCluster>],
 ) -> Result<FleetVariants, Why> {
-    let labels = Vec::from_iter(members.iter().map(|it| values::with_labels(it)));
+    let labels = Vec::from_iter(members.iter().map(|it| values::labels_and_values(it)));
     let clusters = members.iter().zip(&labels).map(|(member, labels)| Cluster {
         name: member.metadata.name.as_deref().unwrap_or_default(),
         labels,
     });
-    FleetVariants::of(addon.options.rules(), &Vec::from_iter(clusters))
+    FleetVariants::of(addon.options.values_rules(), &Vec::from_iter(clusters))
 }
 
 impl AddonActor {

@@ -7,7 +7,7 @@ use jiff::SignedDuration;
 use windlass_addons::placed::{Inputs, Outcome, Placed, Terms, evaluate};
 use windlass_addons::release::notes;
 use windlass_api::addon::AddonStatus;
-use windlass_api::addon::extended::{Details, ExtendedAddon};
+use windlass_api::addon::extended::{AddonStatusExtension, ExtendedAddon};
 use windlass_cluster::{ApiError, clock};
 
 use super::addon::AddonActor;
@@ -17,7 +17,7 @@ use super::jitter;
 #[derive(Clone)]
 pub(super) struct Known {
     pub status: AddonStatus,
-    pub details: Details,
+    pub details: AddonStatusExtension,
 }
 
 impl Known {

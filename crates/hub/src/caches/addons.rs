@@ -175,7 +175,7 @@ impl AddonCaches {
                     enqueue_changed(queues),
                     WITH_RULES,
                     |addon: &ExtendedAddon| {
-                        Vec::from_iter((!addon.options.rules().is_empty()).then(String::new))
+                        Vec::from_iter((!addon.options.values_rules().is_empty()).then(String::new))
                     },
                 ),
             ),
@@ -258,7 +258,7 @@ impl AddonCaches {
         Arc::new(move |change| {
             next(change);
             let [old, new] =
-                [&change.old, &change.new].map(|it| it.as_deref().map(values::with_labels));
+                [&change.old, &change.new].map(|it| it.as_deref().map(values::labels_and_values));
             if !change.initial && old != new {
                 addons
                     .keys_by_index(WITH_RULES, "")

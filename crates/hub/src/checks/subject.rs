@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{CheckPhase, class_of};
 use windlass_api::conditions::RunCondition;
-use windlass_api::health::unhealthy;
+use windlass_api::health::unhealthy_state;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::run::{ClusterStatus, StageStatus};
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
@@ -195,7 +195,7 @@ impl<'a> Updated<'a> {
     fn of(world: &World, run: &'a UpdateRun, bindings: &'a [Arc<Binding>]) -> Self {
         let is_lost = |binding: &Binding| {
             let cluster = || world.cluster(&binding.spec.target_cluster);
-            FAILED_OVER.is_set(binding) && cluster().is_none_or(|it| unhealthy(&it).is_some())
+            FAILED_OVER.is_set(binding) && cluster().is_none_or(|it| unhealthy_state(&it).is_some())
         };
         // A cluster that has left and joined again has a new binding, with another version.
         let serving = selected(bindings).filter(|it| !is_lost(it));

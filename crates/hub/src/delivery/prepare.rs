@@ -135,7 +135,7 @@ impl Delivery {
         let cluster = self.world.cluster(&binding.spec.target_cluster);
         let labels = &cluster
             .as_deref()
-            .map(values::with_labels)
+            .map(values::labels_and_values)
             .unwrap_or_default();
         let find = |key| self.world.overrides.version_for(binding, key);
         let loaded = LoadedAssignment::of(binding, content, labels, &find);

@@ -17,7 +17,7 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::conditions::Status;
-use windlass_api::health::{is_declared_lost, is_locked_out, unhealthy};
+use windlass_api::health::{has_only_credential_failure, is_declared_lost, unhealthy_state};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
 use windlass_api::registry::{condition_types, reasons};
@@ -109,7 +109,7 @@ impl Members {
     ) -> (Verdict, Option<Duration>) {
         let failovers = &self.world.queues.failovers;
         let brake = failovers.brake();
-        let Some((cluster, failed)) = cluster.zip(cluster.and_then(unhealthy)) else {
+        let Some((cluster, failed)) = cluster.zip(cluster.and_then(unhealthy_state)) else {
             failovers.withdraw(name);
             return (Verdict::Absent, None);
         };
@@ -125,7 +125,7 @@ impl Members {
             return (Verdict::Unchanged, None);
         } else if is_declared_lost(cluster) {
             Verdict::Lost
-        } else if is_locked_out(cluster) && !self.is_cut_off_on_purpose(cluster) {
+        } else if has_only_credential_failure(cluster) && !self.is_cut_off_on_purpose(cluster) {
             Verdict::LockedOut
         } else if !brake.is_engaged() && condition.is_some_and(|it| is_valid(it, begun)) {
             let is_inherited = !condition.is_some_and(|it| is_valid(it, earliest));

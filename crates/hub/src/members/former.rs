@@ -47,7 +47,7 @@ impl Former {
             cluster_uid: cluster.annotations().get(labels::CLUSTER_UID).cloned(),
             identity: cluster.spec.identity.clone(),
             labels: own,
-            values: values::of(cluster)
+            values: values::entries(cluster)
                 .map(|(key, text)| (key.to_owned(), text.to_owned()))
                 .collect_map(),
             taints: cluster.spec.taints.clone().unwrap_or_default(),

@@ -37,7 +37,7 @@ pub(super) type Inputs<'a> = BTreeMap<String, Cow<'a, BTreeMap<String, String>>>
 pub(super) fn inputs(live: &HubState) -> Inputs<'_> {
     let clusters = live.picture.clusters.iter();
     clusters
-        .map(|cluster| (cluster.name_any(), values::with_labels(cluster)))
+        .map(|cluster| (cluster.name_any(), values::labels_and_values(cluster)))
         .collect_map()
 }
 

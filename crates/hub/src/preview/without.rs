@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use serde::Serialize;
 use windlass_api::class::{GateCondition, class_of};
 use windlass_api::collections::StableSort;
-use windlass_api::health::unhealthy;
+use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::MoveCondition;
 use windlass_api::registry::reasons;
@@ -101,7 +101,7 @@ impl Outage {
             failing,
             unhealthy: fleet
                 .iter()
-                .filter(|it| unhealthy(it).is_some())
+                .filter(|it| unhealthy_state(it).is_some())
                 .map(|it| it.name_any())
                 .collect(),
             brake: Brake::of(&fleet),

@@ -2,7 +2,7 @@
 
 use kube::ResourceExt;
 use windlass_api::Condition;
-use windlass_api::health::unhealthy;
+use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
 use windlass_api::scoped::Binding;
@@ -25,7 +25,7 @@ impl Triggers {
         if change.initial {
             return;
         }
-        if old.map(unhealthy) != new.map(unhealthy) {
+        if old.map(unhealthy_state) != new.map(unhealthy_state) {
             self.wake_followers();
         }
         if old.map(permission) != new.map(permission) {

@@ -161,8 +161,12 @@ fn record(stored: &ConfigMap) -> JoinProof {
 
 /// Ignores heartbeats.
 fn member_changed(change: &Change<MemberCluster>, notify: &OnChange) {
-    let view =
-        |cluster: &MemberCluster| (member(cluster), values::with_labels(cluster).into_owned());
+    let view = |cluster: &MemberCluster| {
+        (
+            member(cluster),
+            values::labels_and_values(cluster).into_owned(),
+        )
+    };
     let views = [&change.old, &change.new].map(|state| state.as_deref().map(view));
     if views[0] == views[1] {
         return;
@@ -201,9 +205,9 @@ pub fn copied(settings: &Settings, source: &Source) -> Copied {
 
 /// Gives a MemberCluster the labels and values that are copied. Returns whether that changed anything.
 pub fn copy_labels(settings: &Settings, source: &Source, cluster: &mut MemberCluster) -> bool {
-    let before = values::with_labels(cluster).into_owned();
+    let before = values::labels_and_values(cluster).into_owned();
     copied(settings, source).apply(cluster);
-    *values::with_labels(cluster) != before
+    *values::labels_and_values(cluster) != before
 }
 
 pub struct Hub {

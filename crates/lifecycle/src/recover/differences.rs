@@ -45,7 +45,7 @@ pub async fn read(
         };
         let cluster = members.get(kept.cluster());
         let labels = &cluster
-            .map(|it| values::with_labels(it))
+            .map(|it| values::labels_and_values(it))
             .unwrap_or_default();
         let manifests = wanted.of(&kept.binding, labels);
         let manifests =

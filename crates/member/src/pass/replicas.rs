@@ -7,7 +7,7 @@ use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::division::DIVIDED_FIELD;
 use windlass_render::availability::{Availability, assess};
-use windlass_render::replicas::{ReplicaReport, Rival, Running};
+use windlass_render::replicas::{ReplicaConflict, ReplicaReport, Running};
 
 use crate::pass::facts::PassFacts;
 use crate::pass::item::{Item, Todo};
@@ -94,8 +94,11 @@ fn running(item: &Item<'_>) -> Option<Running> {
     };
     // That lasts until the share is applied. Otherwise the hub would lower and raise it while the apply fails.
     let rival = match earlier(item).filter(|(_, order)| order.is_ge() && item.problem.is_some()) {
-        Some(_) => Some(Rival::Earlier),
-        None => item.ignored.is_scaled.then_some(Rival::Autoscaler),
+        Some(_) => Some(ReplicaConflict::Earlier),
+        None => item
+            .ignored
+            .is_scaled
+            .then_some(ReplicaConflict::Autoscaler),
     };
     Some(Running {
         replicas,

@@ -15,7 +15,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::{Condition, text};
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
 use windlass_render::manifest::Manifest;
-use windlass_render::replicas::{ReplicaReport, Rival, Running, divided_field};
+use windlass_render::replicas::{ReplicaConflict, ReplicaReport, Running, divided_field};
 use windlass_status::conditions::{find, status};
 use windlass_status::health::is_custom;
 
@@ -173,7 +173,7 @@ fn observed(
             .find(|(id, _)| *id == manifest.id)
             .map(|it| it.1);
         let overridden = (object["metadata"]["annotations"][keys::COUNT_OVERRIDDEN] == "true")
-            .then_some(Rival::Override);
+            .then_some(ReplicaConflict::Override);
         // KubeFleet's agent reports no numbers.
         let mut running = found.or(overridden.map(|_| Running {
             replicas: share,

@@ -7,7 +7,7 @@
 //! | `:Unschedulable`, `:Earlier`, `:Autoscaler`, `:Override` | follow a workload if they apply |
 //! | `:SteadyN` | follows a workload whose containers keep restarting. At least N replicas have stayed available |
 
-use windlass_api::extension::binding::{ObservedReplicas, ObservedWorkload, Rival};
+use windlass_api::extension::binding::{ObservedReplicas, ObservedWorkload, ReplicaConflict};
 use windlass_api::text;
 use windlass_status::digest::Digest;
 
@@ -15,10 +15,10 @@ use windlass_status::digest::Digest;
 const LONGEST: usize = 1024;
 const UNSCHEDULABLE: &str = "Unschedulable";
 const STEADY: &str = "Steady";
-const RIVALS: [(Rival, &str); 3] = [
-    (Rival::Earlier, "Earlier"),
-    (Rival::Autoscaler, "Autoscaler"),
-    (Rival::Override, "Override"),
+const RIVALS: [(ReplicaConflict, &str); 3] = [
+    (ReplicaConflict::Earlier, "Earlier"),
+    (ReplicaConflict::Autoscaler, "Autoscaler"),
+    (ReplicaConflict::Override, "Override"),
 ];
 
 /// What a reason has in place of a workload's key.

@@ -51,7 +51,7 @@ pub(crate) fn of_run(run: &UpdateRun) -> BTreeMap<String, Labels> {
     let text = run.annotations().get(CLUSTER_LABELS);
     let groups: Option<Vec<Alike>> = text.and_then(|text| match text.starts_with('[') {
         true => serde_json::from_str(text).ok(),
-        false => serde_json::from_slice(&gzip::expand(text)?).ok(),
+        false => serde_json::from_slice(&gzip::decompress(text)?).ok(),
     });
     let each = |Alike { labels, clusters }| {
         let clusters = clusters.into_iter();

@@ -163,7 +163,7 @@ impl Resolved {
             .collect();
         let with_values = clusters
             .iter()
-            .filter_map(|it| match values::with_labels(it) {
+            .filter_map(|it| match values::labels_and_values(it) {
                 Cow::Owned(all) => Some((it.name_any(), all)),
                 Cow::Borrowed(_) => None,
             });

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::{BindingSpec, BindingState};
-use windlass_api::decisions::Gate;
+use windlass_api::decisions::SkippableGate;
 use windlass_api::names;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_render::data::only_retains;
@@ -176,7 +176,7 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// As [`Self::may`], for a version that passes these gates.
-    pub fn may_skipping(&mut self, change: Change, skipped: &[Gate]) -> bool {
+    pub fn may_skipping(&mut self, change: Change, skipped: &[SkippableGate]) -> bool {
         let mut is_free = true;
         let stopping = self.holds.iter().filter(|hold| hold.stops(change));
         for hold in stopping.filter(|hold| !hold.is_skipped(skipped)) {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
-use windlass_api::health::unhealthy;
+use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::Rebalance;
 use windlass_api::names::master_snapshot;
@@ -143,14 +143,14 @@ impl<'a> Context<'a> {
     /// What overrides and variants see of a cluster.
     pub(super) fn labels_and_values(&self, cluster: &str) -> Cow<'a, Labels> {
         self.member(cluster)
-            .map(|it| values::with_labels(it))
+            .map(|it| values::labels_and_values(it))
             .unwrap_or_default()
     }
 
     /// Whether a cluster is in the fleet, and not unhealthy.
     pub(super) fn is_healthy(&self, cluster: &str) -> bool {
         let member = self.member(cluster);
-        member.is_some_and(|it| unhealthy(it).is_none())
+        member.is_some_and(|it| unhealthy_state(it).is_none())
     }
 
     /// Whether a binding's cluster is unhealthy, and other clusters run its replicas. Update runs skip it.

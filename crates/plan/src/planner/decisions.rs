@@ -9,7 +9,7 @@
 
 use kube_core::ResourceExt;
 use windlass_api::conditions::RunCondition;
-use windlass_api::decisions::{Gate, SKIP_ENDED, SKIP_LATEST, by};
+use windlass_api::decisions::{SKIP_ENDED, SKIP_LATEST, SkippableGate, by_user_suffix};
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
@@ -27,7 +27,7 @@ use super::holds::confirm_selection;
 pub(super) fn record<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     let mut next = context.gates.decided.clone();
     let mut skipped = Vec::new();
-    for gate in Gate::ALL {
+    for gate in SkippableGate::ALL {
         let Some(version) = skip_after(context, gate, draft) else {
             continue;
         };
@@ -36,13 +36,13 @@ pub(super) fn record<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
                 true => format!("Index {}", context.latest.index),
                 false => "The version of the active run".to_owned(),
             };
-            let user = by(next.get(gate.skip_by()));
+            let user = by_user_suffix(next.get(gate.skipped_by_annotation()));
             skipped.push(format!(
                 "{which} passes the {}, as decided{user}",
-                gate.text()
+                gate.display_name()
             ));
         }
-        next.0.insert(gate.skip(), version);
+        next.0.insert(gate.skip_annotation(), version);
     }
     let mut runs = context.picture.runs.iter().map(|open| &*open.run);
     if let Some(run) = runs.find(|run| needs_pause(context, run)) {
@@ -65,8 +65,11 @@ pub(super) fn record<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
 }
 
 /// The value of a skip after this plan; none if there has never been one.
-fn skip_after(context: &Context<'_>, gate: Gate, draft: &mut Draft<'_>) -> Option<String> {
-    let (picture, value) = (context.picture, context.gates.decided.get(gate.skip())?);
+fn skip_after(context: &Context<'_>, gate: SkippableGate, draft: &mut Draft<'_>) -> Option<String> {
+    let (picture, value) = (
+        context.picture,
+        context.gates.decided.get(gate.skip_annotation())?,
+    );
     if value == SKIP_ENDED || !context.is_latest_known() {
         return Some(value.to_owned());
     }
@@ -100,13 +103,13 @@ fn has_version(context: &Context<'_>, run: &UpdateRun, digest: &str) -> bool {
 }
 
 /// The gates that a run passes.
-pub(super) fn skipped_by_run(context: &Context<'_>, run: &UpdateRun) -> Vec<Gate> {
-    let is_skipped = |gate: &Gate| {
-        let version = context.gates.decided.get(gate.skip());
-        run.annotations().contains_key(gate.skip_by())
+pub(super) fn skipped_by_run(context: &Context<'_>, run: &UpdateRun) -> Vec<SkippableGate> {
+    let is_skipped = |gate: &SkippableGate| {
+        let version = context.gates.decided.get(gate.skip_annotation());
+        run.annotations().contains_key(gate.skipped_by_annotation())
             || version.is_some_and(|it| has_version(context, run, it))
     };
-    Gate::ALL.into_iter().filter(is_skipped).collect()
+    SkippableGate::ALL.into_iter().filter(is_skipped).collect()
 }
 
 /// Whether a run is a user's rollback that has not begun, and the placement would roll forward by itself afterwards.

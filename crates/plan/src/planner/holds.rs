@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use jiff::SignedDuration;
 use windlass_api::binding::BindingState;
-use windlass_api::decisions::Gate;
+use windlass_api::decisions::SkippableGate;
 use windlass_gates::SETTLE_TIME;
 use windlass_status::decisions::reported_pause;
 
@@ -79,12 +79,13 @@ pub(super) fn confirm_selection(context: &Context<'_>, draft: &mut Draft<'_>) ->
 }
 
 /// The gates that the latest version passes in a rolling update.
-fn skipped(context: &Context<'_>) -> Vec<Gate> {
+fn skipped(context: &Context<'_>) -> Vec<SkippableGate> {
     let decided = &context.gates.decided;
-    let is_skipped = |gate: &Gate| {
-        decided.get(gate.skip()).is_some() && decided.skips(*gate, &context.latest_version().digest)
+    let is_skipped = |gate: &SkippableGate| {
+        decided.get(gate.skip_annotation()).is_some()
+            && decided.skips(*gate, &context.latest_version().digest)
     };
-    Gate::ALL.into_iter().filter(is_skipped).collect()
+    SkippableGate::ALL.into_iter().filter(is_skipped).collect()
 }
 
 /// Whether a rolling update with dependencies has only just got its latest version.

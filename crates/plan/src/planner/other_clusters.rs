@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::class::class_of;
-use windlass_api::health::unhealthy;
+use windlass_api::health::unhealthy_state;
 use windlass_api::moves::REBALANCE;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -108,7 +108,10 @@ fn may_need_cluster(picture: &Picture) -> bool {
     } else if class_of(&*picture.placement).is_none() || !slots::is_pick_n(picture) {
         return false;
     }
-    let unhealthy = picture.clusters.iter().filter(|it| unhealthy(it).is_some());
+    let unhealthy = picture
+        .clusters
+        .iter()
+        .filter(|it| unhealthy_state(it).is_some());
     let unhealthy = BTreeSet::from_iter(unhealthy.map(|it| it.name_any()));
     let may_fail = |copy: &Binding| {
         unhealthy.contains(&copy.spec.target_cluster)

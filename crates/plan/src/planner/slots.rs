@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::health::unhealthy;
+use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementType;
 use windlass_api::scoped::{Binding, Placement};
@@ -34,7 +34,7 @@ pub enum CopyHealth {
 impl CopyHealth {
     #[must_use]
     pub fn of(member: Option<&MemberCluster>, is_unreachable: bool) -> Self {
-        match member.map(|it| unhealthy(it).is_none()) {
+        match member.map(|it| unhealthy_state(it).is_none()) {
             Some(true) if is_unreachable => Self::Unreachable,
             Some(true) => Self::Healthy,
             None if !is_unreachable => Self::Missing,

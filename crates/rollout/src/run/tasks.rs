@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::decisions::{NOW_STAGE, now_request};
+use windlass_api::decisions::{NOW_STAGE, rollback_now_request_name};
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{StageConfig, StageStatus, TaskStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::ApprovalRequest;
@@ -26,7 +26,12 @@ pub fn all_skipped(
     view.run.metadata.annotations.as_ref()?.get(keys::NOW)?;
     let mut task = TaskStatus {
         type_: TaskType::Approval,
-        approval_request_name: view.run.metadata.name.as_deref().map(now_request),
+        approval_request_name: view
+            .run
+            .metadata
+            .name
+            .as_deref()
+            .map(rollback_now_request_name),
         conditions: None,
     };
     approval(view, stamp, &mut task, NOW_STAGE, true, plan).ok()?;

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
-use windlass_api::decisions::{Gate, by};
+use windlass_api::decisions::{SkippableGate, by_user_suffix};
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{
     ClusterStatus, RunState, StageStatus, TaskStatus, TaskType, UpdateRunStatus,
@@ -314,13 +314,13 @@ pub fn of(run: &UpdateRun) -> View {
 
 fn decisions(run: &UpdateRun, status: &UpdateRunStatus) -> Vec<String> {
     let annotations = run.metadata.annotations.as_ref();
-    let user = |key: &str| Some(by(Some(annotations?.get(key)?)));
+    let user = |key: &str| Some(by_user_suffix(Some(annotations?.get(key)?)));
     let requested = user(keys::REQUESTED_BY).filter(|it| !it.is_empty());
-    let skips = Gate::ALL.map(|gate| {
+    let skips = SkippableGate::ALL.map(|gate| {
         Some(format!(
             "The run passes the {}, as decided{}",
-            gate.text(),
-            user(gate.skip_by())?
+            gate.display_name(),
+            user(gate.skipped_by_annotation())?
         ))
     });
     let now = note(status, condition_types::TASKS_SKIPPED).map(|it| it.message.clone());

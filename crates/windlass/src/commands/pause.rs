@@ -2,7 +2,7 @@
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::decisions::by;
+use windlass_api::decisions::by_user_suffix;
 use windlass_api::registry::keys;
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions};
@@ -28,10 +28,12 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         args.of.at.flags()
     );
     if decisions::is_paused(&placement) {
-        let user = by(placement
-            .annotations()
-            .get(keys::PAUSE_BY)
-            .map(String::as_str));
+        let user = by_user_suffix(
+            placement
+                .annotations()
+                .get(keys::PAUSE_BY)
+                .map(String::as_str),
+        );
         print_line(&line(&format!("placement {key} is already paused{user}")));
         print_line(&resume);
         return Ok(());

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kube::Api;
 use windlass_api::ObjectKey;
-use windlass_api::decisions::Gate;
+use windlass_api::decisions::SkippableGate;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::Failure;
 use windlass_client::runs::read;
@@ -187,8 +187,8 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             ..
         } => {
             let gates = [
-                windows.then_some(Gate::Windows),
-                dependencies.then_some(Gate::Dependencies),
+                windows.then_some(SkippableGate::Windows),
+                dependencies.then_some(SkippableGate::Dependencies),
             ];
             decide::skip(of, &Vec::from_iter(gates.into_iter().flatten())).await
         }

@@ -125,7 +125,7 @@ fn retention(text: &str) -> Result<Duration, String> {
 }
 
 fn bytes(text: &str) -> Result<u64, String> {
-    let bytes = quantity::bytes(text).filter(|bytes| *bytes > 0);
+    let bytes = quantity::parse_byte_size(text).filter(|bytes| *bytes > 0);
     bytes.ok_or_else(|| "use a size such as 2Gi or 8Gi".to_owned())
 }
 

@@ -65,9 +65,9 @@ fn only_a_variant_that_can_be_rendered_now_is_missing() {
             state,
             error: None,
         };
-        let last = Details {
+        let last = AddonStatusExtension {
             variants: Some(vec![variant]),
-            ..Details::default()
+            ..AddonStatusExtension::default()
         };
         assert_eq!(
             fleet(rules(), &[cluster])

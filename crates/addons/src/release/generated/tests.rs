@@ -40,7 +40,7 @@ fn runs_show_which_fields_are_kept_copied_or_derived() {
     let (first, blind) = (render("password-1", 1), render("password-2", 3));
     let (looked_up, rotations) = (
         [RenderedObjectKey::of(&first[0])].into(),
-        Rotations::of(&Options::default(), &[]),
+        Rotations::of(&AddonSpecExtension::default(), &[]),
     );
     let evidence = VariantRuns {
         blind: Some(&blind),
@@ -76,9 +76,9 @@ fn random_secret_stays_only_if_the_chart_may_want_that() {
         (true, 0, "password-0"),
         (true, 1, "password-2"),
     ] {
-        let options = Options {
+        let options = AddonSpecExtension {
             rotations: Some([("db".to_owned(), rotation)].into()),
-            ..Options::default()
+            ..AddonSpecExtension::default()
         };
         let rotations = Rotations::of(&options, &previous);
         let evidence = VariantRuns {
@@ -99,9 +99,9 @@ fn random_secret_stays_only_if_the_chart_may_want_that() {
 
 /// Marks the second of two runs of a chart whose `lookup` gets no answer.
 fn blindly(previous: &[Value], rotation: u64, runs: [Vec<Value>; 2]) -> Result<Vec<Value>, String> {
-    let options = Options {
+    let options = AddonSpecExtension {
         rotations: Some([("db".to_owned(), rotation)].into()),
-        ..Options::default()
+        ..AddonSpecExtension::default()
     };
     let ([first, mut objects], none) = (runs, BTreeSet::new());
     let rotations = Rotations::of(&options, previous);
@@ -156,7 +156,7 @@ fn new_variant_starts_with_the_highest_rotation_of_the_others() {
         generated.write_to(&mut object);
         object
     });
-    let rotations = Rotations::of(&Options::default(), &previous);
+    let rotations = Rotations::of(&AddonSpecExtension::default(), &previous);
     assert_eq!(
         rotations.effective_count(&RenderedObjectKey::of(&previous[0])),
         2
@@ -176,7 +176,10 @@ fn time_in_a_secret_is_no_setting() {
 fn hash_that_stays_is_refused_only_if_a_given_password_changes() {
     let (first, none) = (render("password-1", 1), BTreeSet::new());
     let marked = |previous: &[Value], values: Value| {
-        let (rotations, values) = (Rotations::of(&Options::default(), previous), [values]);
+        let (rotations, values) = (
+            Rotations::of(&AddonSpecExtension::default(), previous),
+            [values],
+        );
         let evidence = VariantRuns {
             values: &values,
             previous,

@@ -233,9 +233,12 @@ pub(super) fn delivered(
     let effect = overrides.effect(spec).unwrap_or(Effect::Nothing);
     let is_same = permission::granted(binding).is_none_or(|granted| granted == effect);
     let rendered = is_same.then(|| {
-        LoadedAssignment::of(binding, content, &values::with_labels(member), &|key| {
-            overrides.version(key)
-        })
+        LoadedAssignment::of(
+            binding,
+            content,
+            &values::labels_and_values(member),
+            &|key| overrides.version(key),
+        )
         .manifests(live.filter.confinement())
     });
     let rendered = rendered.and_then(Result::ok);

@@ -5,9 +5,9 @@ use std::collections::{BTreeSet, HashSet};
 use jiff::Timestamp;
 use windlass_api::binding::BindingState;
 use windlass_api::division::Shares;
-use windlass_api::health::{Cause, unhealthy};
+use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::moves::Rebalance;
-use windlass_render::replicas::Rival;
+use windlass_render::replicas::ReplicaConflict;
 use windlass_render::{Cluster, ObjectId};
 use windlass_scheduler::division::{Quota, Rules};
 use windlass_status::ready::Readiness;
@@ -86,7 +86,8 @@ impl<'a> Party<'a> {
         let (running, all) = (observed.running, count.map_or(0, |it| it.all));
         let stays = !matches!(self.role, Role::Outgoing { .. });
         let mut supply = Supply {
-            earlier: (running.rival == Some(Rival::Earlier) && stays).then_some(running.replicas),
+            earlier: (running.rival == Some(ReplicaConflict::Earlier) && stays)
+                .then_some(running.replicas),
             // With failover, that decides when the others take over.
             room: (context.failover().is_none() && self.has_no_nodes(context)).then_some(0),
             ..Supply::default()
@@ -102,7 +103,7 @@ impl<'a> Party<'a> {
             .deadline(context)
             .is_some_and(|at| at <= context.picture.now);
         supply.room = match running.rival {
-            Some(Rival::Autoscaler) => Some(running.replicas),
+            Some(ReplicaConflict::Autoscaler) => Some(running.replicas),
             _ => running
                 .available
                 .filter(|_| observed.is_short() && (observed.is_unschedulable || is_late)),
@@ -116,7 +117,7 @@ impl<'a> Party<'a> {
     }
 
     fn has_no_nodes(&self, context: &Context<'_>) -> bool {
-        let unhealthy = context.member(self.cluster()).and_then(unhealthy);
+        let unhealthy = context.member(self.cluster()).and_then(unhealthy_state);
         unhealthy.is_some_and(|it| it.cause == Cause::NoNodes)
     }
 

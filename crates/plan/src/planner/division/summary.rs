@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::text;
-use windlass_render::replicas::Rival;
+use windlass_render::replicas::ReplicaConflict;
 
 use super::counts::{Leftover, Role, Seat};
 use crate::planner::gates::division_report::Reason;
@@ -30,7 +30,7 @@ pub struct Facts<'a> {
     pub newcomers: Vec<&'a str>,
     /// The available replicas of each seat; empty if nothing runs by design.
     pub available: Vec<Option<u32>>,
-    pub rivals: Vec<(Rival, &'a str)>,
+    pub rivals: Vec<(ReplicaConflict, &'a str)>,
 }
 
 impl Finding {
@@ -199,14 +199,14 @@ impl Finding {
                 .peekable();
             names.peek().is_some().then(|| text::some_of(names, NAMED))
         };
-        if let Some(names) = with(Rival::Autoscaler) {
+        if let Some(names) = with(ReplicaConflict::Autoscaler) {
             let part = format!(
                 "but a HorizontalPodAutoscaler sets the count on {names}: delete it and what creates it, or remove the \
                  annotation {DIVIDE_REPLICAS}"
             );
             self.add(Reason::CountConflict, &part);
         }
-        if let Some(names) = with(Rival::Override) {
+        if let Some(names) = with(ReplicaConflict::Override) {
             let part = format!(
                 "but an override changes {} for {names}, which has no effect: remove that patch and set min and max in \
                  the class",

@@ -6,7 +6,9 @@
 use std::collections::BTreeMap;
 
 use kube_core::ResourceExt;
-use windlass_api::decisions::{Gate, OF_PLACEMENT, RollbackTarget, by, pauses};
+use windlass_api::decisions::{
+    OF_PLACEMENT, RollbackTarget, SkippableGate, by_user_suffix, is_pausing_value,
+};
 use windlass_api::registry::keys;
 use windlass_api::text;
 
@@ -58,7 +60,7 @@ impl Decided {
     }
 
     pub fn is_paused(&self) -> bool {
-        self.get(keys::PAUSE).is_some_and(pauses)
+        self.get(keys::PAUSE).is_some_and(is_pausing_value)
     }
 
     /// Completes a sentence that ends with "is": `paused by alice (reason)`.
@@ -69,7 +71,7 @@ impl Decided {
             .map(|it| format!(" ({})", text::cut_chars(&it, LONGEST_REASON)));
         format!(
             "paused{}{}",
-            by(self.get(keys::PAUSE_BY)),
+            by_user_suffix(self.get(keys::PAUSE_BY)),
             reason.unwrap_or_default()
         )
     }
@@ -80,8 +82,8 @@ impl Decided {
     }
 
     /// Whether the version with this digest passes a gate.
-    pub fn skips(&self, gate: Gate, digest: &str) -> bool {
-        self.get(gate.skip()) == Some(digest)
+    pub fn skips(&self, gate: SkippableGate, digest: &str) -> bool {
+        self.get(gate.skip_annotation()) == Some(digest)
     }
 }
 

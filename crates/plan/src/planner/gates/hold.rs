@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_api::decisions::Gate;
+use windlass_api::decisions::SkippableGate;
 use windlass_gates::Problem;
 use windlass_gates::windows::Closed;
 use windlass_rollout::run::Wait;
@@ -115,11 +115,11 @@ impl Hold {
     }
 
     /// The gate that a user can skip to end the hold.
-    pub const fn gate(&self) -> Option<Gate> {
+    pub const fn gate(&self) -> Option<SkippableGate> {
         match self {
-            Self::Window(_) | Self::TimeZone(_) => Some(Gate::Windows),
+            Self::Window(_) | Self::TimeZone(_) => Some(SkippableGate::Windows),
             Self::DependencyProblem | Self::Dependency(_) | Self::Upgrade(_) | Self::Settling => {
-                Some(Gate::Dependencies)
+                Some(SkippableGate::Dependencies)
             }
             Self::ClassProblem
             | Self::Paused
@@ -132,10 +132,10 @@ impl Hold {
     }
 
     pub fn is_window(&self) -> bool {
-        self.gate() == Some(Gate::Windows)
+        self.gate() == Some(SkippableGate::Windows)
     }
 
-    pub fn is_skipped(&self, skipped: &[Gate]) -> bool {
+    pub fn is_skipped(&self, skipped: &[SkippableGate]) -> bool {
         self.gate().is_some_and(|gate| skipped.contains(&gate))
     }
 

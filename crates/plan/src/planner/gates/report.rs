@@ -3,7 +3,7 @@
 use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::Status;
-use windlass_api::decisions::by;
+use windlass_api::decisions::by_user_suffix;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{condition_types, keys, reasons};
@@ -121,7 +121,7 @@ impl Report {
         } else if decided.get(keys::PAUSE).is_some() {
             self.resumed = Some(format!(
                 "The placement was resumed{}",
-                by(decided.get(keys::PAUSE_BY))
+                by_user_suffix(decided.get(keys::PAUSE_BY))
             ));
         }
         let closed = held

@@ -1,7 +1,7 @@
 //! Checks whether a failover has worked, by what the clusters report.
 
 use windlass_api::division::REPLICAS_DIVIDED;
-use windlass_api::health::{Cause, unhealthy};
+use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::moves::{MoveCondition, MoveState};
 
 use crate::planner::context::Context;
@@ -52,7 +52,7 @@ pub(in crate::planner) fn verify<'a>(context: &'a Context<'a>, draft: &mut Draft
     let answers = |it: &&StoredBinding<'_>| {
         context
             .member(it.cluster)
-            .is_some_and(|it| unhealthy(it).is_none_or(|it| it.cause == Cause::Lost))
+            .is_some_and(|it| unhealthy_state(it).is_none_or(|it| it.cause == Cause::Lost))
     };
     let mut copies = context
         .stored

@@ -5,7 +5,7 @@ use std::ops::{Deref, DerefMut};
 
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
-use windlass_api::health::{Cause, Unhealthy, unhealthy};
+use windlass_api::health::{Cause, UnhealthyState, unhealthy_state};
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::{MoveCondition, MoveReason};
 use windlass_api::run::RunState;
@@ -43,7 +43,7 @@ pub(super) struct SlotCopy<'a, 'b> {
     pub name: &'a str,
     pub stored: &'a StoredBinding<'a>,
     pub member: &'a MemberCluster,
-    pub unhealthy: Option<Unhealthy>,
+    pub unhealthy: Option<UnhealthyState>,
     pub readiness: Readiness,
 }
 
@@ -69,7 +69,7 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
             name: stored.cluster,
             stored,
             member,
-            unhealthy: unhealthy(member),
+            unhealthy: unhealthy_state(member),
             readiness: match stored.served.readiness {
                 Readiness::Ready | Readiness::ReadyAt(_) if !stored.is_reported() => {
                     Readiness::InProgress

@@ -9,7 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::{Resource, ResourceExt};
 use windlass_api::class::{CheckPhase, GateReason, MetricCheckSpec};
 use windlass_api::conditions::RunCondition;
-use windlass_api::decisions::Gate;
+use windlass_api::decisions::SkippableGate;
 use windlass_api::labels;
 use windlass_api::run::{DELETION_STAGE, StageStatus, UpdateRunStatus};
 use windlass_api::scoped::{MetricCheck, Scope, UpdateRun};
@@ -45,7 +45,7 @@ pub(super) struct GatedRun<'a> {
     context: &'a Context<'a>,
     run: &'a UpdateRun,
     /// The gates that a user lets it pass.
-    skipped: Vec<Gate>,
+    skipped: Vec<SkippableGate>,
     /// The windows, if they are closed, and the same for all clusters.
     closed: Option<Closed>,
 }
@@ -152,7 +152,7 @@ impl<'a> GatedRun<'a> {
     fn common_window(&self) -> Option<Wait> {
         let closed = self
             .closed
-            .filter(|_| !self.skipped.contains(&Gate::Windows))?;
+            .filter(|_| !self.skipped.contains(&SkippableGate::Windows))?;
         Some(Wait::expected(closed.awaited()))
     }
 

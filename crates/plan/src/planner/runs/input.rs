@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::decisions::by;
+use windlass_api::decisions::by_user_suffix;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
@@ -143,7 +143,7 @@ fn abort(context: &Context<'_>, run: &UpdateRun) -> Option<Abort> {
     if let Some(user) = run.annotations().get(keys::ABORT_BY) {
         return Some(Abort {
             reason: reasons::ABORTED_BY_USER,
-            message: format!("the run was aborted{}", by(Some(user))),
+            message: format!("the run was aborted{}", by_user_suffix(Some(user))),
         });
     }
     (wanted::fate(context, run) == Fate::Withdrawn).then(|| Abort {

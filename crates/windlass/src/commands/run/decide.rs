@@ -3,7 +3,7 @@
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{class_of, dependencies_of};
-use windlass_api::decisions::{Gate, SKIP_ENDED, SKIP_LATEST};
+use windlass_api::decisions::{SKIP_ENDED, SKIP_LATEST, SkippableGate};
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::stdio::print_line;
@@ -143,9 +143,9 @@ pub async fn retry(mut of: Either) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn skip(mut of: Either, gates: &[Gate]) -> Result<(), Failure> {
+pub async fn skip(mut of: Either, gates: &[SkippableGate]) -> Result<(), Failure> {
     let (hub, subject) = of.read().await?;
-    let which = Vec::from_iter(gates.iter().map(|it| it.text())).join(" and the ");
+    let which = Vec::from_iter(gates.iter().map(|it| it.display_name())).join(" and the ");
     let run = match subject {
         Subject::Run(run) => run,
         Subject::Placement(placement) => return skip_for_placement(&hub, &placement, gates).await,
@@ -168,15 +168,15 @@ pub async fn skip(mut of: Either, gates: &[Gate]) -> Result<(), Failure> {
 async fn skip_for_placement(
     hub: &Writer,
     placement: &Placement,
-    gates: &[Gate],
+    gates: &[SkippableGate],
 ) -> Result<(), Failure> {
     let key = ObjectKey::of(placement);
-    let lacks = |gate: &&Gate| match gate {
-        Gate::Windows => class_of(placement).is_none(),
-        Gate::Dependencies => dependencies_of(placement).next().is_none(),
+    let lacks = |gate: &&SkippableGate| match gate {
+        SkippableGate::Windows => class_of(placement).is_none(),
+        SkippableGate::Dependencies => dependencies_of(placement).next().is_none(),
     };
     if gates.iter().all(|gate| lacks(&gate)) {
-        let missing = gates.iter().find(lacks).map_or("", |it| it.text());
+        let missing = gates.iter().find(lacks).map_or("", |it| it.display_name());
         return Err(
             format!("placement {key} has no {missing}, so there is nothing to skip").into(),
         );
@@ -185,7 +185,7 @@ async fn skip_for_placement(
     let has = |it: &Placement, value: &str| {
         gates.iter().any(|gate| {
             it.annotations()
-                .get(gate.skip())
+                .get(gate.skip_annotation())
                 .is_some_and(|it| it == value)
         })
     };
