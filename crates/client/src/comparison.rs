@@ -113,7 +113,7 @@ impl<'a> Comparison<'a> {
                 return reported(cluster, target.status.unwrap_or_default(), &why);
             }
             (Ok(manifests), Ok(client)) => {
-                let answer = self.ask(&cluster, client, manifests).await;
+                let answer = self.preview_on_cluster(&cluster, client, manifests).await;
                 answer.map_err(|error| unanswered(&cluster, &error))
             }
         };
@@ -125,7 +125,7 @@ impl<'a> Comparison<'a> {
         }
     }
 
-    async fn ask(
+    async fn preview_on_cluster(
         &self,
         cluster: &str,
         client: Client,

@@ -31,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(50);
 
 /// The user's name. An API server before 1.28 doesn't tell it, and that must not stop a command on a bad day.
-pub async fn user(hub: &Writer) -> String {
+pub async fn user_name_or_default(hub: &Writer) -> String {
     checks::user_name(hub).await.unwrap_or_default()
 }
 
@@ -64,7 +64,7 @@ where
 }
 
 /// Waits briefly until `read` returns a value. None if the hub doesn't react in time.
-pub async fn confirmed<T>(mut read: impl AsyncFnMut() -> Option<T>) -> Option<T> {
+pub async fn poll_for_confirmation<T>(mut read: impl AsyncFnMut() -> Option<T>) -> Option<T> {
     let (until, mut pause) = (clock::monotonic() + PATIENCE, POLL);
     loop {
         let found = read().await;
@@ -77,12 +77,12 @@ pub async fn confirmed<T>(mut read: impl AsyncFnMut() -> Option<T>) -> Option<T>
 }
 
 /// Waits briefly until a placement is in a state.
-pub async fn placement_when(
+pub async fn wait_for_placement(
     hub: &Writer,
     key: &ObjectKey,
     is_so: impl Fn(&Placement) -> bool,
 ) -> Option<Placement> {
-    confirmed(async || {
+    poll_for_confirmation(async || {
         objects::existing(hub.client(), key)
             .await
             .ok()?
@@ -104,7 +104,10 @@ pub async fn pause(
     reason: &str,
     target: Option<&RollbackTarget>,
 ) -> Result<(), Failure> {
-    let (user, target) = (user(hub).await, target.map(|it| json!(it).to_string()));
+    let (user, target) = (
+        user_name_or_default(hub).await,
+        target.map(|it| json!(it).to_string()),
+    );
     let target = target.unwrap_or_default();
     let values = [
         (keys::PAUSE, "true"),
@@ -121,7 +124,8 @@ pub async fn pause(
 /// The command then makes that copy, if the user may.
 #[doc(hidden)]
 pub async fn confirm_pause(hub: &Writer, key: &ObjectKey, is_paused: bool) -> Option<Placement> {
-    let confirmed = placement_when(hub, key, |it| reported_pause(it).is_some() == is_paused).await;
+    let confirmed =
+        wait_for_placement(hub, key, |it| reported_pause(it).is_some() == is_paused).await;
     copy_pause(hub, key, confirmed.clone()).await;
     confirmed
 }
@@ -160,7 +164,7 @@ async fn copy_pause(hub: &Writer, key: &ObjectKey, confirmed: Option<Placement>)
 
 /// Ends a pause, and the rollback of a rolling update.
 pub async fn resume(hub: &Writer, placement: &Placement) -> Result<(), Failure> {
-    let user = user(hub).await;
+    let user = user_name_or_default(hub).await;
     let values = [
         (keys::PAUSE, "false"),
         (keys::PAUSE_BY, &user),
@@ -171,12 +175,12 @@ pub async fn resume(hub: &Writer, placement: &Placement) -> Result<(), Failure> 
 }
 
 /// Lets the latest version of a placement pass these gates.
-pub async fn skip_for_placement(
+pub async fn skip_gates_for_placement(
     hub: &Writer,
     placement: &Placement,
     gates: &[SkippableGate],
 ) -> Result<(), Failure> {
-    let user = user(hub).await;
+    let user = user_name_or_default(hub).await;
     let values = gates.iter().flat_map(|it| {
         [
             (it.skip_annotation(), SKIP_LATEST),
@@ -187,12 +191,12 @@ pub async fn skip_for_placement(
 }
 
 /// Lets a run pass these gates.
-pub async fn skip_for_run(
+pub async fn skip_gates_for_run(
     hub: &Writer,
     run: &UpdateRun,
     gates: &[SkippableGate],
 ) -> Result<(), Failure> {
-    let user = user(hub).await;
+    let user = user_name_or_default(hub).await;
     let new = gates
         .iter()
         .filter(|it| !run.annotations().contains_key(it.skipped_by_annotation()));
@@ -205,7 +209,7 @@ pub async fn abort(hub: &Writer, run: &UpdateRun) -> Result<(), Failure> {
     annotate(
         hub,
         run,
-        &[(keys::ABORT_BY, &user(hub).await)],
+        &[(keys::ABORT_BY, &user_name_or_default(hub).await)],
         "aborting the run",
     )
     .await
@@ -240,7 +244,7 @@ pub async fn require_approver(hub: &Writer, namespace: &str) -> Result<(), Failu
 }
 
 /// Lets a rollback skip its waiting times and approvals. The hub asks for one approval of that, and this gives it.
-pub async fn hurry(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
+pub async fn expedite_rollback(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
     let run = runs::read(hub, key).await?;
     if !run.annotations().contains_key(keys::NOW) {
         annotate(hub, &run, &[(keys::NOW, "true")], "changing the run").await?;
@@ -249,7 +253,7 @@ pub async fn hurry(hub: &Writer, key: &ObjectKey) -> Result<(), Failure> {
         rollback_now_request_name(&key.name),
         api_in::<ApprovalRequest>(hub.client().clone(), &key.namespace),
     );
-    let is_asked = confirmed(async || match requests.get_opt(&name).await.ok()? {
+    let is_asked = poll_for_confirmation(async || match requests.get_opt(&name).await.ok()? {
         Some(_) => Some(true),
         None => has_ended(&runs::read(hub, key).await.ok()?).then_some(false),
     });

@@ -12,13 +12,13 @@ use crate::{Failure, api_failure, objects, rollback};
 /// The versions of a placement that the hub still has.
 pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<History, Failure> {
     let placement = rollback::read_placement(hub, key).await?;
-    let (api, selector) = rollback::owned::<Snapshot>(hub, key);
+    let (api, selector) = rollback::api_and_selector::<Snapshot>(hub, key);
     let snapshots = objects::list(&api, Some(&selector)).await;
     let snapshots =
         snapshots.map_err(|error| api_failure("reading the resource snapshots", &error))?;
-    let bindings = rollback::bindings(hub, key).await?;
+    let bindings = rollback::list_bindings(hub, key).await?;
     let mut runs = match is_external(&placement) {
-        true => rollback::runs(hub, key).await?,
+        true => rollback::list_runs(hub, key).await?,
         false => Vec::new(),
     };
     runs.retain(|run| is_run_of(&placement, run));

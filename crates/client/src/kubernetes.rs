@@ -50,12 +50,12 @@ pub async fn get_object(
 }
 
 /// Turns the error of a request into a message for the user.
-pub trait Context<T> {
+pub trait ApiErrorContext<T> {
     /// `doing` names the request, such as "reading the placement". See [`api_failure`].
     fn context(self, doing: &str) -> Result<T, Failure>;
 }
 
-impl<T> Context<T> for Result<T, ApiError> {
+impl<T> ApiErrorContext<T> for Result<T, ApiError> {
     fn context(self, doing: &str) -> Result<T, Failure> {
         self.map_err(|error| api_failure(doing, &error))
     }

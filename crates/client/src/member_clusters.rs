@@ -21,7 +21,7 @@ use windlass_member::credentials::{self, KUBECONFIG_KEY};
 use windlass_plan::cluster::is_push;
 use windlass_plan::works::agent::DeliveryKind;
 
-use crate::member_credentials::{Credentials, Identity, flag_for};
+use crate::member_credentials::{Credentials, MemberIdentity, flag_for};
 use crate::{Failure, api_failure, suggest};
 
 /// How many clusters a message names.
@@ -82,14 +82,15 @@ impl Members {
     /// # Errors
     /// The credentials are for one cluster without a name, and don't lead to a member.
     pub async fn with(self, own: Credentials) -> Result<Self, Failure> {
-        let Some(kubeconfig) = own.unnamed() else {
+        let Some(kubeconfig) = own.unassigned_kubeconfig() else {
             return Ok(Self { own, ..self });
         };
-        let is_known = |identity: &Identity| self.clusters.iter().any(|it| identity.is(it));
+        let is_known =
+            |identity: &MemberIdentity| self.clusters.iter().any(|it| identity.matches_cluster(it));
         let (_, identity) = self
-            .reach("member", kubeconfig, Use::Read, &is_known)
+            .connect_and_identify("member", kubeconfig, Use::Read, &is_known)
             .await?;
-        let cluster = self.clusters.iter().find(|it| identity.is(it));
+        let cluster = self.clusters.iter().find(|it| identity.matches_cluster(it));
         let cluster = cluster.ok_or_else(|| {
             let server = server(kubeconfig).unwrap_or_default();
             format!("the hub does not recognize {server} as one of its members; {CHECK_FLAGS}")
@@ -134,7 +135,7 @@ impl Members {
 
     /// Whether the user has given credentials for the named cluster.
     pub fn has_own_credentials(&self, name: &str) -> bool {
-        matches!(self.own.of(name), Some(Ok(_)))
+        matches!(self.own.kubeconfig_for(name), Some(Ok(_)))
     }
 
     /// Whether the named cluster has an agent, and the user has given no credentials for it.
@@ -151,12 +152,12 @@ impl Members {
         );
         format!(
             "{}; to use your own credentials{contexts}: {command}{}",
-            self.no_credentials(clusters),
+            self.no_credentials_message(clusters),
             flag_for(clusters.len())
         )
     }
 
-    fn no_credentials(&self, clusters: &[&str]) -> String {
+    fn no_credentials_message(&self, clusters: &[&str]) -> String {
         let why = match clusters {
             [name] => format!("cluster {name} has an agent, so the hub has no credentials for it"),
             _ => format!(
@@ -164,7 +165,10 @@ impl Members {
                 text::some_of(clusters, NAMED)
             ),
         };
-        match clusters.first().and_then(|name| self.own.of(name)?.err()) {
+        match clusters
+            .first()
+            .and_then(|name| self.own.kubeconfig_for(name)?.err())
+        {
             Some(missing) => format!("{why}, and {missing}"),
             None => why,
         }
@@ -179,29 +183,34 @@ impl Members {
         if to == Use::Write && is_the_hub(cluster) {
             return Err(Elsewhere::the_hub(name).message);
         }
-        match self.own.of(name) {
-            Some(Ok(kubeconfig)) => Box::pin(self.as_user(cluster, &kubeconfig, to)).await,
-            _ if is_push(cluster) => self.as_hub(name, to).await,
-            _ => Err(self.no_credentials(&[name])),
+        match self.own.kubeconfig_for(name) {
+            Some(Ok(kubeconfig)) => Box::pin(self.connect_as_user(cluster, &kubeconfig, to)).await,
+            _ if is_push(cluster) => self.connect_as_hub(name, to).await,
+            _ => Err(self.no_credentials_message(&[name])),
         }
     }
 
     /// Connects with the user's credentials, and checks that they lead to the cluster.
-    async fn as_user(
+    async fn connect_as_user(
         &self,
         cluster: &MemberCluster,
         kubeconfig: &Kubeconfig,
         to: Use,
     ) -> Result<Client, String> {
-        let is_decided = |identity: &Identity| identity.has_uid_of(cluster).is_some();
+        let is_decided = |identity: &MemberIdentity| identity.has_uid_of(cluster).is_some();
         let name = cluster.name_any();
-        let (client, identity) = self.reach(&name, kubeconfig, to, &is_decided).await?;
+        let (client, identity) = self
+            .connect_and_identify(&name, kubeconfig, to, &is_decided)
+            .await?;
         if identity.has_uid_of(cluster) == Some(true) {
             return Ok(client);
         }
         let server = server(kubeconfig).unwrap_or_default();
-        let hub = Identity::read(&self.hub).await.unwrap_or_default().uid;
-        if let Some(other) = identity.other_than(cluster, &self.clusters, hub.as_deref()) {
+        let hub = MemberIdentity::read(&self.hub)
+            .await
+            .unwrap_or_default()
+            .uid;
+        if let Some(other) = identity.describe_mismatch(cluster, &self.clusters, hub.as_deref()) {
             let wrong = format!(
                 "your credentials for cluster {name} lead to {server}, which is {other}; {CHECK_FLAGS}"
             );
@@ -214,33 +223,37 @@ impl Members {
         match to {
             Use::Read => Ok(client),
             // A cluster of another fleet may have the same name, and all its apps would look like orphans.
-            Use::Write => Err(unproven(&name, &server, identity.uid.as_deref())),
+            Use::Write => Err(unverified_cluster_message(
+                &name,
+                &server,
+                identity.uid.as_deref(),
+            )),
         }
     }
 
     /// Connects with the user's credentials, and reads the cluster's identity until it is enough.
-    async fn reach(
+    async fn connect_and_identify(
         &self,
         target: &str,
         kubeconfig: &Kubeconfig,
         to: Use,
-        is_enough: &(dyn Fn(&Identity) -> bool + Sync),
-    ) -> Result<(Client, Identity), String> {
-        let client = connect(kubeconfig, &options(target, to), &self.requests).await;
+        is_enough: &(dyn Fn(&MemberIdentity) -> bool + Sync),
+    ) -> Result<(Client, MemberIdentity), String> {
+        let client = connect(kubeconfig, &connect_options(target, to), &self.requests).await;
         let client = retrying(client.map_err(|error| format!("{error}; {CHECK_FLAGS}"))?);
         let failed = |error: ApiError| {
             let server = server(kubeconfig).unwrap_or_default();
             let doing = format!("connecting to {server} with your credentials");
             api_failure(&doing, &error).to_string()
         };
-        let mut identity = Identity::read(&client).await.map_err(failed)?;
+        let mut identity = MemberIdentity::read(&client).await.map_err(failed)?;
         if !is_enough(&identity) {
-            identity.read_works(&client).await.map_err(failed)?;
+            identity.read_applied_works(&client).await.map_err(failed)?;
         }
         Ok((client, identity))
     }
 
-    async fn as_hub(&self, name: &str, to: Use) -> Result<Client, String> {
+    async fn connect_as_hub(&self, name: &str, to: Use) -> Result<Client, String> {
         let secret = names::credentials_secret(name);
         let place = format!("Secret {}/{secret}", names::HUB_NAMESPACE);
         let api: Api<Secret> = Api::namespaced(self.hub.clone(), names::HUB_NAMESPACE);
@@ -269,12 +282,12 @@ impl Members {
             .ok_or_else(|| unusable(&format!("it has no key {KUBECONFIG_KEY}")))?;
         let kubeconfig =
             parse_stored_kubeconfig(&bytes.0).map_err(|error| unusable(&error.to_string()))?;
-        let client = connect(kubeconfig, &options(name, to), &self.requests).await;
+        let client = connect(kubeconfig, &connect_options(name, to), &self.requests).await;
         client.map_err(|error| unusable(&error.to_string()))
     }
 }
 
-fn options(target: &str, to: Use) -> ConnectOptions {
+fn connect_options(target: &str, to: Use) -> ConnectOptions {
     match to {
         Use::Read => ConnectOptions::new(target).reading(),
         Use::Write => ConnectOptions::new(target),
@@ -282,7 +295,7 @@ fn options(target: &str, to: Use) -> ConnectOptions {
 }
 
 /// Says why a command does not write to a cluster whose UID it can't compare.
-fn unproven(name: &str, server: &str, uid: Option<&str>) -> String {
+fn unverified_cluster_message(name: &str, server: &str, uid: Option<&str>) -> String {
     let why = match uid {
         Some(uid) => format!(
             "the hub has no record of that cluster's UID. If it is the right cluster, record the UID, and run this \

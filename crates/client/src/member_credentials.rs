@@ -20,48 +20,51 @@ use crate::objects;
 /// Stands for the name of each cluster in `--member-context` and `--member-kubeconfig`.
 pub const PLACEHOLDER: &str = "{cluster}";
 
-type Lookup = dyn Fn(&str) -> Result<Kubeconfig, String> + Send + Sync;
+type KubeconfigLookup = dyn Fn(&str) -> Result<Kubeconfig, String> + Send + Sync;
 
 /// The credentials that a user has given for member clusters. By default there are none.
 #[derive(Clone, Default)]
-pub struct Credentials(Given);
+pub struct Credentials(GivenKubeconfigs);
 
 #[derive(Clone, Default)]
-enum Given {
+enum GivenKubeconfigs {
     #[default]
     Nothing,
     One(Option<String>, Arc<Kubeconfig>),
-    Each(Arc<Lookup>),
+    Each(Arc<KubeconfigLookup>),
 }
 
 impl Credentials {
     /// Credentials for one cluster. Without a name, they are for the member that they lead to.
     pub fn one(cluster: Option<&str>, kubeconfig: Kubeconfig) -> Self {
-        Self(Given::One(cluster.map(str::to_owned), Arc::new(kubeconfig)))
+        Self(GivenKubeconfigs::One(
+            cluster.map(str::to_owned),
+            Arc::new(kubeconfig),
+        ))
     }
 
     /// Credentials for each cluster whose name `lookup` finds. Its error says what is missing.
     pub fn each(
         lookup: impl Fn(&str) -> Result<Kubeconfig, String> + Send + Sync + 'static,
     ) -> Self {
-        Self(Given::Each(Arc::new(lookup)))
+        Self(GivenKubeconfigs::Each(Arc::new(lookup)))
     }
 
     /// The credentials whose cluster is not known yet.
-    pub(crate) fn unnamed(&self) -> Option<&Kubeconfig> {
+    pub(crate) fn unassigned_kubeconfig(&self) -> Option<&Kubeconfig> {
         match &self.0 {
-            Given::One(None, kubeconfig) => Some(kubeconfig),
+            GivenKubeconfigs::One(None, kubeconfig) => Some(kubeconfig),
             _ => None,
         }
     }
 
     /// The credentials for a cluster, or why they are missing. `None` if the user did not mean this cluster.
-    pub(crate) fn of(&self, cluster: &str) -> Option<Result<Kubeconfig, String>> {
+    pub(crate) fn kubeconfig_for(&self, cluster: &str) -> Option<Result<Kubeconfig, String>> {
         match &self.0 {
-            Given::One(Some(name), kubeconfig) if name == cluster => {
+            GivenKubeconfigs::One(Some(name), kubeconfig) if name == cluster => {
                 Some(Ok(Kubeconfig::clone(kubeconfig)))
             }
-            Given::Each(lookup) => Some(lookup(cluster)),
+            GivenKubeconfigs::Each(lookup) => Some(lookup(cluster)),
             _ => None,
         }
     }
@@ -77,14 +80,14 @@ pub fn flag_for(clusters: usize) -> String {
 
 /// What identifies a cluster, as far as the user may read it.
 #[derive(Default)]
-pub(crate) struct Identity {
+pub(crate) struct MemberIdentity {
     /// The UID of its namespace `kube-system`.
     pub uid: Option<String>,
     /// The namespaces on a hub that its AppliedWorks come from.
     namespaces: BTreeSet<String>,
 }
 
-impl Identity {
+impl MemberIdentity {
     /// Reads only the UID.
     pub async fn read(client: &Client) -> Result<Self, ApiError> {
         let api = Api::<Namespace>::all(client.clone());
@@ -96,7 +99,7 @@ impl Identity {
     }
 
     /// Adds the AppliedWorks, for a cluster that the UID does not identify.
-    pub async fn read_works(&mut self, client: &Client) -> Result<(), ApiError> {
+    pub async fn read_applied_works(&mut self, client: &Client) -> Result<(), ApiError> {
         let found = once::list::<AppliedWork>(&Api::all(client.clone()), None).await;
         let works = if_readable(found)?.unwrap_or_default().objects.into_iter();
         let namespaces = works.map(|work| work.spec.work_namespace);
@@ -111,7 +114,7 @@ impl Identity {
     }
 
     /// Whether this is the cluster. Without UIDs, an AppliedWork for its name decides.
-    pub fn is(&self, cluster: &MemberCluster) -> bool {
+    pub fn matches_cluster(&self, cluster: &MemberCluster) -> bool {
         self.has_uid_of(cluster).unwrap_or_else(|| {
             self.namespaces
                 .contains(&member_namespace(&cluster.name_any()))
@@ -119,13 +122,13 @@ impl Identity {
     }
 
     /// Describes this cluster if something shows that it is not `wanted`. `hub` is the hub's UID.
-    pub fn other_than(
+    pub fn describe_mismatch(
         &self,
         wanted: &MemberCluster,
         fleet: &[Arc<MemberCluster>],
         hub: Option<&str>,
     ) -> Option<String> {
-        if self.is(wanted) {
+        if self.matches_cluster(wanted) {
             return None;
         }
         if let Some(other) = fleet.iter().find(|it| self.has_uid_of(it) == Some(true)) {
@@ -181,11 +184,14 @@ mod tests {
         ];
         for (recorded, uid, works, expected) in rows {
             let fleet = [cluster("east", recorded), cluster("west", Some("w"))];
-            let identity = Identity {
+            let identity = MemberIdentity {
                 uid: uid.map(str::to_owned),
                 namespaces: works.iter().map(|name| member_namespace(name)).collect(),
             };
-            match (identity.other_than(&fleet[0], &fleet, Some("h")), expected) {
+            match (
+                identity.describe_mismatch(&fleet[0], &fleet, Some("h")),
+                expected,
+            ) {
                 (None, None) => {}
                 (Some(other), Some(words)) => assert!(other.contains(words), "{other}"),
                 (other, _) => panic!("{recorded:?} {uid:?} {works:?}: {other:?}"),

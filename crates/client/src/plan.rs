@@ -62,13 +62,13 @@ pub struct View {
     pub moves: Moves,
     /// What a switch from ReportDiff to an apply does on each cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    switch_to_apply: Vec<switch::Switch>,
+    switch_to_apply: Vec<switch::ClusterSwitchEffect>,
     /// The hooks that each cluster would run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     hooks: Vec<HookGroup>,
     /// How the objects on each cluster change, if the files have objects of the app.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    changes: Vec<changes::Group>,
+    changes: Vec<changes::ClusterChangeGroup>,
     /// The objects that are deleted or recreated, and those that stay although the placement drops them.
     pub deletions: Vec<Deletion>,
     /// Warnings, such as unknown fields in the manifest and failed reads.
@@ -97,7 +97,8 @@ impl View {
         filter: ApiFilter,
         own: Credentials,
     ) -> Result<Self, Failure> {
-        let (mut proposal, mut warnings) = propose(client, input.subject, set, &filter).await?;
+        let (mut proposal, mut warnings) =
+            build_proposal(client, input.subject, set, &filter).await?;
         if input.deletes {
             let since = &mut proposal.placement.metadata.deletion_timestamp;
             since.get_or_insert(Time(clock::now()));
@@ -105,7 +106,7 @@ impl View {
         let mut others = Vec::new();
         for other in input.others {
             let key = other.key.clone();
-            let other = propose(client, other, &[], &filter).await;
+            let other = build_proposal(client, other, &[], &filter).await;
             let (other, unknown) = other.map_err(|error| format!("placement {key}: {error}"))?;
             warnings.extend(
                 unknown
@@ -121,15 +122,17 @@ impl View {
         let live = visible.state;
         warnings.extend(about_gates);
         let mut view = match visible.refusal {
-            None => Self::of_fleet(client, live, gates, others, own).await?,
-            Some(refusal) => Self::of_namespace(client, live, gates, others, &refusal).await?,
+            None => Self::compute_with_clusters(client, live, gates, others, own).await?,
+            Some(refusal) => {
+                Self::compute_without_clusters(client, live, gates, others, &refusal).await?
+            }
         };
         view.warnings.splice(..0, warnings);
         Ok(view)
     }
 
     /// Computes the part of a plan that does not depend on the clusters.
-    async fn of_namespace(
+    async fn compute_without_clusters(
         client: &Client,
         live: HubState,
         gates: GateState,
@@ -154,7 +157,7 @@ impl View {
         })
     }
 
-    async fn of_fleet(
+    async fn compute_with_clusters(
         client: &Client,
         live: HubState,
         gates: GateState,
@@ -242,12 +245,12 @@ impl View {
         all: bool,
     ) -> Result<String, Failure> {
         let text = match deletes {
-            true => text::of_deletion(&self.preview, &self.warnings, &self.deletions),
+            true => text::format_deletion_preview(&self.preview, &self.warnings, &self.deletions),
             false => {
                 let outline = self.outline.as_ref().map(outline::text).transpose()?;
                 let gates = self.gates.as_ref();
                 let after_outline = gates.filter(|_| outline.is_some()).map(|it| it.text(all));
-                text::of(&self.preview, gates, &self.moves, &self.warnings, all)
+                text::format_preview(&self.preview, gates, &self.moves, &self.warnings, all)
                     + &outline.unwrap_or_default()
                     + &after_outline.unwrap_or_default()
                     + &left_out::text(left_out, all)
@@ -255,7 +258,10 @@ impl View {
             }
         };
         let changes = changes::text(&self.changes, all);
-        Ok(text + &changes + &text::of_hooks(&self.hooks) + &deletions::text(&self.deletions, all))
+        Ok(text
+            + &changes
+            + &text::format_hooks(&self.hooks)
+            + &deletions::text(&self.deletions, all))
     }
 
     /// Removes the manifests, which contain the values of Secrets.
@@ -299,14 +305,14 @@ async fn read_gates(
 }
 
 /// The placement as it would be stored, and the warnings about its manifest.
-async fn propose(
+async fn build_proposal(
     client: &Client,
-    wanted: proposal::Requested,
+    wanted: proposal::RequestedPlacement,
     set: &[String],
     filter: &ApiFilter,
 ) -> Result<(Proposal, Vec<String>), Failure> {
     let existing = existing(client, &wanted.key).await?;
-    let made = proposal::make(wanted, existing.as_ref(), set)?;
+    let made = proposal::build_placement(wanted, existing.as_ref(), set)?;
     let proposal = Proposal {
         placement: made.placement,
         exists: existing.is_some(),

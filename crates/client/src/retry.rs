@@ -33,7 +33,7 @@ pub async fn plan(
         )
         .into());
     }
-    let all = rollback::runs(hub, &key).await?;
+    let all = rollback::list_runs(hub, &key).await?;
     if let Some(active) = all
         .iter()
         .rfind(|run| is_active(run))
@@ -46,7 +46,7 @@ pub async fn plan(
         .into());
     }
     if let Some(first) = first {
-        refuse_retry(first, &key)?;
+        check_retryable(first, &key)?;
     }
     let of_class = rollback::strategy_of_class(hub.client(), placement)
         .await
@@ -83,7 +83,7 @@ pub async fn plan(
     Ok(run)
 }
 
-fn refuse_retry(run: &UpdateRun, placement: &ObjectKey) -> Result<(), Failure> {
+fn check_retryable(run: &UpdateRun, placement: &ObjectKey) -> Result<(), Failure> {
     let name = run.name_any();
     let why = if run.annotations().contains_key(OVERRIDES_BEFORE) {
         format!("{name} is a rollback; to try it again: windlass rollback {placement}")

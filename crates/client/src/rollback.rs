@@ -29,7 +29,7 @@ use windlass_views::placement::is_external;
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::{has_ended, is_under_way};
 
-pub(crate) use self::gated::strategy as strategy_of_class;
+pub(crate) use self::gated::read_class_strategy as strategy_of_class;
 use crate::{Failure, api_failure, decisions, objects};
 
 /// Longest name of a run that the CRD allows.
@@ -93,23 +93,26 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     let key = &request.placement;
     let placement = read_placement(hub, key).await?;
     require_external(&placement)?;
-    let runs = runs(hub, key).await?;
-    if let Some(returning) = runs.iter().find_map(|run| returning(run, request)) {
+    let runs = list_runs(hub, key).await?;
+    if let Some(returning) = runs.iter().find_map(|run| revert_in_progress(run, request)) {
         return Ok(Err(returning));
     }
-    let snapshots = snapshots(hub, key).await?;
-    let indexes = complete(&snapshots);
-    let bindings = bindings(hub, key).await?;
-    let running = running(&key.name, &bindings);
+    let snapshots = list_snapshot_metadata(hub, key).await?;
+    let indexes = complete_indexes(&snapshots);
+    let bindings = list_bindings(hub, key).await?;
+    let running = running_indexes(&key.name, &bindings);
     let all_bindings = Vec::from_iter(&bindings);
     let history = History::of(&placement, runs.iter().collect(), &all_bindings);
-    let undone = override_change(request, &history, &running);
+    let undone = last_override_only_change(request, &history, &running);
     let (index, before) = if let Some((index, run)) = undone {
         (index, Some(run))
     } else {
-        let mut ran = ran(&key.name, &runs, &running);
-        let unproven = gated::unproven(&placement, &runs);
-        let (rejected, hashes) = (gated::rejected(&runs), hashes(&snapshots));
+        let mut ran = ever_deployed_indexes(&key.name, &runs, &running);
+        let unproven = gated::never_succeeded_indexes(&placement, &runs);
+        let (rejected, hashes) = (
+            gated::rolled_back_indexes(&runs),
+            hashes_by_index(&snapshots),
+        );
         let now = running.last().and_then(|index| hashes.get(index));
         ran.retain(|index| {
             !history.has_only_failed(*index)
@@ -117,7 +120,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
                 && !rejected.contains(index)
                 && (now.is_none() || hashes.get(index) != now)
         });
-        let index = target(&key.name, request.to, &indexes, &running, &ran)?;
+        let index = choose_target_index(&key.name, request.to, &indexes, &running, &ran)?;
         (index, history.run_after(index))
     };
     let undoes = undone.map(|(_, run)| run);
@@ -129,7 +132,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
             index,
         }));
     }
-    let strategy = existing_strategy(hub, &placement, strategy(request, &runs)).await?;
+    let strategy = existing_strategy(hub, &placement, choose_strategy(request, &runs)).await?;
     let spec = UpdateRunSpec {
         placement_name: key.name.clone(),
         resource_snapshot_index: Some(index.to_string()),
@@ -137,11 +140,11 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
         state: Some(RunState::Run),
         ..inherited_spec(&runs)
     };
-    let name = name(&placement, index, &runs);
+    let name = rollback_run_name(&placement, index, &runs);
     let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
     let mut warning = None;
     if !request.current_overrides {
-        warning = overrides::check(hub, &history, &bindings, index, before).await?;
+        warning = overrides::check_restorable(hub, &history, &bindings, index, before).await?;
         let before = before.unwrap_or(&name).to_owned();
         let annotations = run.annotations_mut();
         annotations.insert(OVERRIDES_BEFORE.to_owned(), before);
@@ -159,7 +162,7 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
 }
 
 /// The run, if it is an automatic one that goes back after a revert on the hub.
-fn returning(run: &UpdateRun, request: &Request) -> Option<UnderWay> {
+fn revert_in_progress(run: &UpdateRun, request: &Request) -> Option<UnderWay> {
     let is_return = AutoRun::of(run).is_some() && is_rollback(run, &[]);
     let is_active = run.spec.state == Some(RunState::Run) && !has_ended(run);
     let is_plain = request.to.is_none() && request.strategy.is_none();
@@ -170,7 +173,7 @@ fn returning(run: &UpdateRun, request: &Request) -> Option<UnderWay> {
 }
 
 /// If the last change affected only overrides, returns the unchanged snapshot index and the run to undo.
-fn override_change<'a>(
+fn last_override_only_change<'a>(
     request: &Request,
     history: &History<'a>,
     running: &BTreeSet<u64>,
@@ -211,14 +214,14 @@ fn require_external(placement: &Placement) -> Result<(), Failure> {
 }
 
 /// The API and the label selector for a placement's objects of one kind.
-pub(crate) fn owned<K: Scoped>(hub: &Writer, key: &ObjectKey) -> (Api<K>, String) {
+pub(crate) fn api_and_selector<K: Scoped>(hub: &Writer, key: &ObjectKey) -> (Api<K>, String) {
     let selector = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
     (api_in(hub.client().clone(), &key.namespace), selector)
 }
 
 /// The runs of the placement, the newest last.
 #[doc(hidden)]
-pub async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> {
+pub async fn list_runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failure> {
     let api: Api<UpdateRun> = api_in(hub.client().clone(), &key.namespace);
     let runs = objects::list(&api, None).await;
     let mut runs = runs.map_err(|error| api_failure("reading the update runs", &error))?;
@@ -228,11 +231,11 @@ pub async fn runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, Failu
 }
 
 /// This reads only metadata, because the content may be large.
-async fn snapshots(
+async fn list_snapshot_metadata(
     hub: &Writer,
     key: &ObjectKey,
 ) -> Result<Vec<PartialObjectMeta<Snapshot>>, Failure> {
-    let (api, selector) = owned::<Snapshot>(hub, key);
+    let (api, selector) = api_and_selector::<Snapshot>(hub, key);
     let list = api
         .list_metadata(&ListParams::default().labels(&selector))
         .await;
@@ -243,7 +246,7 @@ async fn snapshots(
 }
 
 /// The hash of the content of each index.
-fn hashes(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeMap<u64, &str> {
+fn hashes_by_index(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeMap<u64, &str> {
     let each = snapshots.iter().filter_map(|it| {
         let index = it.labels().get(labels::RESOURCE_INDEX)?.parse().ok()?;
         Some((index, it.annotations().get(labels::RESOURCE_HASH)?.as_str()))
@@ -252,7 +255,7 @@ fn hashes(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeMap<u64, &str> {
 }
 
 /// The indexes whose snapshots all exist.
-fn complete(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
+fn complete_indexes(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
     let mut groups: BTreeMap<u64, (usize, Option<usize>)> = BTreeMap::new();
     for snapshot in snapshots {
         let index = snapshot.labels().get(labels::RESOURCE_INDEX);
@@ -272,14 +275,14 @@ fn complete(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeSet<u64> {
     whole.map(|(index, _)| index).collect()
 }
 
-pub(crate) async fn bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure> {
-    let (api, selector) = owned::<Binding>(hub, key);
+pub(crate) async fn list_bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<Binding>, Failure> {
+    let (api, selector) = api_and_selector::<Binding>(hub, key);
     let list = objects::list(&api, Some(&selector)).await;
     list.map_err(|error| api_failure("reading the bindings", &error))
 }
 
 /// The indexes that the placement's bindings refer to.
-fn running(placement: &str, bindings: &[Binding]) -> BTreeSet<u64> {
+fn running_indexes(placement: &str, bindings: &[Binding]) -> BTreeSet<u64> {
     let bound = bindings
         .iter()
         .filter(|binding| binding.spec.state != BindingState::Unscheduled);
@@ -292,7 +295,11 @@ fn running(placement: &str, bindings: &[Binding]) -> BTreeSet<u64> {
 
 /// The indexes that are known to have run on a cluster: those of the bindings, those of started runs, and those that
 /// runs have recorded as a cluster's previous version.
-fn ran(placement: &str, runs: &[UpdateRun], running: &BTreeSet<u64>) -> BTreeSet<u64> {
+fn ever_deployed_indexes(
+    placement: &str,
+    runs: &[UpdateRun],
+    running: &BTreeSet<u64>,
+) -> BTreeSet<u64> {
     let mut ran = running.clone();
     for status in runs.iter().filter_map(|run| run.status.as_ref()) {
         let stages = status.stages_status.iter().flatten();
@@ -328,7 +335,7 @@ fn inherited_spec(runs: &[UpdateRun]) -> UpdateRunSpec {
 }
 
 /// Chooses the snapshot index to roll back to.
-fn target(
+fn choose_target_index(
     placement: &str,
     to: Option<u64>,
     indexes: &BTreeSet<u64>,
@@ -384,7 +391,7 @@ fn is_rolling_out(run: &UpdateRun, index: u64) -> bool {
         && wanted.and_then(|wanted| wanted.parse().ok()) == Some(index)
 }
 
-fn strategy(request: &Request, runs: &[UpdateRun]) -> Result<String, Failure> {
+fn choose_strategy(request: &Request, runs: &[UpdateRun]) -> Result<String, Failure> {
     let newest = || Some(runs.last()?.spec.staged_rollout_strategy_name.clone());
     request.strategy.clone().or_else(newest).ok_or_else(|| {
         format!(
@@ -404,13 +411,17 @@ async fn existing_strategy(
 ) -> Result<String, Failure> {
     let name = match chosen {
         Ok(name) => name,
-        Err(none) => gated::strategy(hub.client(), placement).await.ok_or(none)?,
+        Err(none) => gated::read_class_strategy(hub.client(), placement)
+            .await
+            .ok_or(none)?,
     };
     let key = ObjectKey::of(placement);
     let api: Api<UpdateStrategy> = api_in(hub.client().clone(), &key.namespace);
     match api.get_opt(&name).await.map_err(ApiError::from_kube) {
         Ok(Some(_)) | Err(ApiError::Rejected(_)) => Ok(name),
-        Ok(None) if gated::may_share(hub.client(), placement, &name).await => Ok(name),
+        Ok(None) if gated::can_use_cluster_strategy(hub.client(), placement, &name).await => {
+            Ok(name)
+        }
         Ok(None) => {
             let scope = Scope::of_namespace(Some(&key.namespace));
             let kind = UpdateStrategy::kind(&scope);
@@ -420,7 +431,7 @@ async fn existing_strategy(
     }
 }
 
-fn name(placement: &Placement, index: u64, runs: &[UpdateRun]) -> String {
+fn rollback_run_name(placement: &Placement, index: u64, runs: &[UpdateRun]) -> String {
     run_name(placement, &format!("rollback-{index}"), runs)
 }
 
@@ -448,9 +459,10 @@ pub async fn create(hub: &Writer, new: &UpdateRun) -> Result<(), Failure> {
     let mut object = kube::core::DynamicObject::new(&new.name_any(), &kind);
     object.metadata.namespace = new.metadata.namespace.clone();
     object.metadata.annotations = new.metadata.annotations.clone();
-    object
-        .annotations_mut()
-        .insert(keys::REQUESTED_BY.to_owned(), decisions::user(hub).await);
+    object.annotations_mut().insert(
+        keys::REQUESTED_BY.to_owned(),
+        decisions::user_name_or_default(hub).await,
+    );
     object.data = serde_json::json!({ "spec": new.spec });
     match hub.create_dyn(&kind, &object).await {
         // Another user has just created the same rollback.

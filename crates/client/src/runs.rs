@@ -24,12 +24,12 @@ pub async fn read(hub: &Writer, key: &ObjectKey) -> Result<UpdateRun, Failure> {
     let run = once::get(&api, &key.name).await;
     let run = run.map_err(|error| refused("reading the run", &error, &key.namespace))?;
     let run = run.complete().map_err(|error| line(error.message()))?.pop();
-    let hint = hint(&key.namespace);
+    let hint = namespace_hint(&key.namespace);
     run.ok_or_else(|| format!("there is no {}{hint}", run_text(key)).into())
 }
 
 /// The hint to add `-n`, if the namespace is empty.
-fn hint(namespace: &str) -> &'static str {
+fn namespace_hint(namespace: &str) -> &'static str {
     match namespace {
         "" => " (for a StagedUpdateRun, add -n NAMESPACE)",
         _ => "",
@@ -40,7 +40,7 @@ fn hint(namespace: &str) -> &'static str {
 pub fn refused(doing: &str, error: &ApiError, namespace: &str) -> Failure {
     let why = api_failure(doing, error);
     match error {
-        ApiError::Rejected(_) => format!("{why}{}", hint(namespace)).into(),
+        ApiError::Rejected(_) => format!("{why}{}", namespace_hint(namespace)).into(),
         _ => why,
     }
 }
@@ -117,7 +117,7 @@ pub async fn approve_request(
             )
             .into());
         }
-        let Some(patch) = approval(&live, tool, clock::now()) else {
+        let Some(patch) = approval_patch(&live, tool, clock::now()) else {
             return Ok(Approved {
                 is_new: false,
                 by: None,
@@ -166,7 +166,7 @@ fn is_of_earlier_run(live: &ApprovalRequest, run: &UpdateRun) -> bool {
 }
 
 /// The patch that approves this version of a request. `None` if it is already approved.
-fn approval(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<Value> {
+fn approval_patch(live: &ApprovalRequest, tool: &str, now: jiff::Timestamp) -> Option<Value> {
     let status = live.status.as_ref();
     let list = status.and_then(|status| status.conditions.as_deref());
     let list = list.unwrap_or_default();
@@ -223,7 +223,7 @@ mod tests {
             ("web", "ApprovalRequestApproved"),
         ] {
             let live = request().within(namespace);
-            let patch = approval(&live, "windlass run approve", now).unwrap();
+            let patch = approval_patch(&live, "windlass run approve", now).unwrap();
             let condition = patch.pointer("/1/value/conditions/0").unwrap();
             assert_eq!(condition["type"], "Approved");
             assert_eq!(condition["status"], "True");
@@ -232,7 +232,7 @@ mod tests {
             assert_eq!(patch.pointer("/0/value").unwrap(), "7");
             let mut approved = live;
             approved.status = serde_json::from_value(json!({ "conditions": [condition] })).unwrap();
-            assert_eq!(approval(&approved, "windlass run approve", now), None);
+            assert_eq!(approval_patch(&approved, "windlass run approve", now), None);
         }
     }
 
@@ -241,11 +241,11 @@ mod tests {
         let now = "2026-01-01T00:05:00Z".parse().unwrap();
         let mut left = request();
         left.status = serde_json::from_value(json!({ "approvedBy": "ann" })).unwrap();
-        let patch = approval(&left, "windlass run approve", now).unwrap();
+        let patch = approval_patch(&left, "windlass run approve", now).unwrap();
         let removed = json!({ "op": "remove", "path": "/status/approvedBy" });
         assert_eq!(patch.pointer("/2"), Some(&removed));
         assert_eq!(
-            approval(&request(), "windlass run approve", now)
+            approval_patch(&request(), "windlass run approve", now)
                 .unwrap()
                 .pointer("/2"),
             None

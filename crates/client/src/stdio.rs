@@ -6,7 +6,7 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use crate::Failure;
 
 /// The name under which the program was started.
-pub fn program() -> String {
+pub fn program_name() -> String {
     let path = std::path::PathBuf::from(std::env::args_os().next().unwrap_or_default());
     path.file_name()
         .unwrap_or_default()
@@ -34,13 +34,13 @@ tokio::task_local! {
 }
 
 /// Returns the lines that `work` passes to [`print_line`], instead of printing them.
-pub async fn collect<T>(work: impl Future<Output = T>) -> (T, Vec<String>) {
+pub async fn capture_lines<T>(work: impl Future<Output = T>) -> (T, Vec<String>) {
     let work = async { (work.await, COLLECTED.with(RefCell::take)) };
     COLLECTED.scope(RefCell::default(), work).await
 }
 
 /// Like [`print_line`], for a command whose standard output is a file's content.
-pub fn print_note(line: &str) {
+pub fn print_line_to_stderr(line: &str) {
     drop(writeln!(std::io::stderr(), "{line}"));
 }
 
@@ -51,17 +51,17 @@ pub fn print(text: &str) -> Result<(), Failure> {
 
 /// Whether the output is still open.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Reader {
+pub enum PipeState {
     Present,
     Gone,
 }
 
 /// Like [`print()`], but tells whether the pipe is closed.
-pub fn write(text: &str) -> Result<Reader, Failure> {
+pub fn write(text: &str) -> Result<PipeState, Failure> {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        Ok(()) => Ok(Reader::Present),
-        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(Reader::Gone),
+        Ok(()) => Ok(PipeState::Present),
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(PipeState::Gone),
         Err(error) => Err(error.into()),
     }
 }

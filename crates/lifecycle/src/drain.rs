@@ -16,7 +16,7 @@ use windlass_api::eviction::{
 };
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, ObjectKey, backoff, names, text};
-use windlass_client::kubernetes::{Context, connect, wait};
+use windlass_client::kubernetes::{ApiErrorContext, connect, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::clock::{self, Instant};
@@ -83,7 +83,7 @@ async fn watch(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure>
     let api: Api<Eviction> = Api::all(hub.client().clone());
     let cache = Cache::start("drain", api, Config::default(), CacheOptions::default());
     let silence = Some("no answer in time");
-    wait::first_answer(&cache, "watching evictions", until, silence).await?;
+    wait::for_cache_sync(&cache, "watching evictions", until, silence).await?;
     Ok(cache)
 }
 

@@ -5,7 +5,7 @@ pub mod cleanup;
 use windlass_api::Condition;
 use windlass_api::member::MemberCluster;
 use windlass_client::Failure;
-use windlass_client::kubernetes::{Context, update};
+use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_cluster::Writer;
 use windlass_hub::members::claims;
 use windlass_status::conditions;
@@ -16,13 +16,13 @@ pub async fn cluster(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, 
     found.context("reading the MemberCluster")
 }
 
-/// Edits a MemberCluster as [`update::change`] does. Returns `None` if it does not exist.
+/// Edits a MemberCluster as [`update::edit_with_retry`] does. Returns `None` if it does not exist.
 pub async fn edit(
     hub: &Writer,
     name: &str,
     edit: impl Fn(&mut MemberCluster) -> bool,
 ) -> Result<Option<MemberCluster>, Failure> {
-    let changed = update::change(hub, None, name, edit).await;
+    let changed = update::edit_with_retry(hub, None, name, edit).await;
     changed.context("updating the MemberCluster")
 }
 

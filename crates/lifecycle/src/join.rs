@@ -23,7 +23,7 @@ use serde_json::Value;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::work::AppliedWork;
-use windlass_client::kubernetes::{Context, connect, resource_of, wait};
+use windlass_client::kubernetes::{ApiErrorContext, connect, resource_of, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::kubeconfig::Files;
@@ -254,7 +254,7 @@ async fn install_on_member(
         for object in install::objects(rules) {
             role = apply(member, object).await?.uid().unwrap_or_default();
         }
-        let served = wait_for(|| connect::lists::<AppliedWork>(member.client())).await;
+        let served = wait_for(|| connect::check_can_list::<AppliedWork>(member.client())).await;
         served.context("waiting for the member to serve AppliedWork")?;
         match joining.put(hub, member, &role).await {
             Ok(()) => return Ok(role),

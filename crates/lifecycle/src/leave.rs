@@ -10,7 +10,7 @@ use windlass_api::member::{Leaving, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
 use windlass_api::registry::condition_types;
 use windlass_api::{ObjectKey, labels};
-use windlass_client::kubernetes::{Context, connect, update, wait};
+use windlass_client::kubernetes::{ApiErrorContext, connect, update, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::kubeconfig::Files;
@@ -238,7 +238,7 @@ impl LeaveWatch {
             found,
         };
         let until = clock::monotonic() + wait::SYNC_TIMEOUT;
-        wait::first_answer(&watch.cache, "watching the MemberCluster", until, None).await?;
+        wait::for_cache_sync(&watch.cache, "watching the MemberCluster", until, None).await?;
         Ok(watch)
     }
 

@@ -7,7 +7,7 @@ use windlass_api::labels;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::member_namespace;
 use windlass_api::registry::condition_types;
-use windlass_client::kubernetes::{Context, connect, update, wait};
+use windlass_client::kubernetes::{ApiErrorContext, connect, update, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
@@ -253,7 +253,7 @@ async fn start_push(
     let known = |cluster: &mut MemberCluster| {
         update::annotate(cluster, labels::CLUSTER_UID, &candidate.uid)
     };
-    update::change(hub, None, name, known)
+    update::edit_with_retry(hub, None, name, known)
         .await
         .context("storing the cluster's identity")?;
     join::warn_if_replaced(name, &candidate);

@@ -5,7 +5,7 @@ use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::TaintEffect;
 use windlass_api::{labels, text};
-use windlass_client::kubernetes::{Context, update};
+use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, api_failure, objects, suggest};
 use windlass_cluster::Writer;
@@ -31,7 +31,7 @@ pub async fn cordon(hub: &Writer, name: &str, action: &str) -> Result<(), Failur
         }
         is_new
     };
-    let cluster = update::change(hub, None, name, mark)
+    let cluster = update::edit_with_retry(hub, None, name, mark)
         .await
         .context("tainting the MemberCluster")?;
     let cluster = cluster.ok_or_else(|| format!("{name} is not in the fleet"))?;
@@ -58,7 +58,7 @@ pub async fn uncordon(hub: &Writer, name: &str) -> Result<(), Failure> {
         }
         is_less
     };
-    update::change(hub, None, name, clear)
+    update::edit_with_retry(hub, None, name, clear)
         .await
         .context("removing the taint from the MemberCluster")?
         .ok_or_else(|| format!("{name} is not in the fleet"))?;

@@ -96,7 +96,7 @@ pub fn serve(args: Vec<String>) -> BoxFuture<'static, Result<(), Failure>> {
 fn parse() -> Cli {
     let mut args =
         flags::global::command_first(std::env::args_os().collect(), Command::has_subcommand);
-    let is_plugin = windlass_client::stdio::program() == "kubectl-windlass";
+    let is_plugin = windlass_client::stdio::program_name() == "kubectl-windlass";
     if is_plugin {
         args[0] = "kubectl windlass".into();
     }

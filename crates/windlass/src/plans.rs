@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use prometheus::Registry;
 use serde::Serialize;
-use windlass_client::plan::review::{Plan, comment};
+use windlass_client::plan::review::{Plan, pull_request_comment};
 use windlass_client::{Failure, stdio};
 use windlass_views::naming::fleet_name;
 use windlass_views::table::line;
@@ -91,7 +91,7 @@ impl Shown {
             (true, false) => "The rest of the files would change no placement.\n",
         };
         match self.format.common() {
-            None => stdio::print(&(comment(&plans, &warnings) + nothing))?,
+            None => stdio::print(&(pull_request_comment(&plans, &warnings) + nothing))?,
             Some(output) => {
                 let all = self.all || output.is_wide();
                 let texts = plans

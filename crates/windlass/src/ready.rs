@@ -114,9 +114,14 @@ async fn until_settled(
 ) -> Result<(), Failure> {
     let (notifier, mut changes) = watch::channel(());
     let api = api_in::<Placement>(hub.clone(), &key.namespace);
-    let cache = wait::watch_one("placement", api, &key.name, wait::notify(&notifier));
+    let cache = wait::watch_one(
+        "placement",
+        api,
+        &key.name,
+        wait::notify_on_change(&notifier),
+    );
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;
-    wait::first_answer(&cache, "watching the placement", until, None).await?;
+    wait::for_cache_sync(&cache, "watching the placement", until, None).await?;
     let mut rechecks = 0;
     loop {
         changes.mark_unchanged();

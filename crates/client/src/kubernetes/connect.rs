@@ -13,8 +13,8 @@ use crate::{Failure, api_failure, connect, suggest};
 /// Connects, and checks that the server is a hub.
 pub async fn hub(files: Files, field_manager: &'static str) -> Result<Writer, Failure> {
     let client = connect(files.read()?).await?;
-    let listed = lists_hub_kinds(&client).await;
-    listed.map_err(|(kind, error)| no_hub(&files, kind, &error))?;
+    let listed = check_hub_kinds(&client).await;
+    listed.map_err(|(kind, error)| not_a_hub_error(&files, kind, &error))?;
     Ok(Writer::new(client, field_manager))
 }
 
@@ -24,7 +24,7 @@ pub async fn require_hub_for(
     kubeconfig: &Files,
     is_namespaced: bool,
 ) -> Result<(), Failure> {
-    match lists_hub_kinds(client).await {
+    match check_hub_kinds(client).await {
         Ok(()) => Ok(()),
         Err((_, ApiError::Rejected(_))) if is_namespaced => Ok(()),
         Err((_, error @ ApiError::Rejected(_))) => Err(format!(
@@ -32,20 +32,21 @@ pub async fn require_hub_for(
             connection_error(kubeconfig, &error)
         )
         .into()),
-        Err((kind, error)) => Err(no_hub(kubeconfig, kind, &error)),
+        Err((kind, error)) => Err(not_a_hub_error(kubeconfig, kind, &error)),
     }
 }
 
 /// Lists the kinds that every hub has. The error names the first one that fails.
-pub async fn lists_hub_kinds(client: &Client) -> Result<(), (&'static str, ApiError)> {
-    let clusters = lists::<windlass_api::member::MemberCluster>(client).await;
+pub async fn check_hub_kinds(client: &Client) -> Result<(), (&'static str, ApiError)> {
+    let clusters = check_can_list::<windlass_api::member::MemberCluster>(client).await;
     clusters.map_err(|error| ("MemberCluster", error))?;
-    let placements = lists::<windlass_api::placement::ClusterResourcePlacement>(client).await;
+    let placements =
+        check_can_list::<windlass_api::placement::ClusterResourcePlacement>(client).await;
     placements.map_err(|error| ("ClusterResourcePlacement", error))
 }
 
-/// Explains an error of [`lists_hub_kinds`].
-pub fn no_hub(kubeconfig: &Files, kind: &str, error: &ApiError) -> Failure {
+/// Explains an error of [`check_hub_kinds`].
+pub fn not_a_hub_error(kubeconfig: &Files, kind: &str, error: &ApiError) -> Failure {
     match error {
         ApiError::NotFound(_) => format!(
             "the API server of {kubeconfig} has no kind {kind}; to make it a hub, run: {}",
@@ -57,7 +58,7 @@ pub fn no_hub(kubeconfig: &Files, kind: &str, error: &ApiError) -> Failure {
 }
 
 /// Checks that the client can list a kind.
-pub async fn lists<K>(client: &Client) -> Result<(), ApiError>
+pub async fn check_can_list<K>(client: &Client) -> Result<(), ApiError>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + std::fmt::Debug,
 {
@@ -82,7 +83,7 @@ fn connection_error(kubeconfig: &Files, error: &ApiError) -> Failure {
 }
 
 /// Connects a read-only client, and checks that the server is a hub.
-pub async fn reader(
+pub async fn read_only_hub(
     kubeconfig: &Files,
     registry: &Registry,
     is_namespaced: bool,

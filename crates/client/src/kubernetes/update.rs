@@ -8,7 +8,7 @@ use windlass_cluster::{ApiError, Writer};
 
 /// Reads, edits and replaces an object, and retries after a conflict. `edit` returns whether it changed anything.
 /// Returns `None` if the object does not exist.
-pub async fn change<K>(
+pub async fn edit_with_retry<K>(
     writer: &Writer,
     namespace: Option<&str>,
     name: &str,

@@ -37,14 +37,16 @@ where
 }
 
 /// An `on_change` callback that wakes the receivers of a channel.
-pub fn notify<K>(sender: &watch::Sender<()>) -> impl Fn(&Change<K>) + Send + Sync + use<K> {
+pub fn notify_on_change<K>(
+    sender: &watch::Sender<()>,
+) -> impl Fn(&Change<K>) + Send + Sync + use<K> {
     let sender = sender.clone();
     move |_| sender.send_replace(())
 }
 
 /// Waits for the first answer to a watch. A rejection ends the wait at once, and an outage ends it at `until`.
 /// `silence` is the error if the server has not answered by then. Without it, the wait lasts until the watch fails.
-pub async fn first_answer<K>(
+pub async fn for_cache_sync<K>(
     cache: &Cache<K>,
     doing: &str,
     until: Instant,

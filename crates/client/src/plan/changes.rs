@@ -24,16 +24,16 @@ const SHOWN: usize = 60;
 /// Clusters with the same changes.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Group {
+pub(super) struct ClusterChangeGroup {
     pub clusters: Vec<String>,
     /// The clusters have nothing of the placement yet, so their objects have no diffs.
     #[serde(rename = "new")]
     pub is_new: bool,
-    pub objects: Vec<Object>,
+    pub objects: Vec<ObjectChangeView>,
 }
 
 #[derive(Serialize)]
-pub(super) struct Object {
+pub(super) struct ObjectChangeView {
     #[serde(flatten)]
     id: ResourceIdentifier,
     pub action: &'static str,
@@ -42,7 +42,7 @@ pub(super) struct Object {
     diff: String,
 }
 
-impl Object {
+impl ObjectChangeView {
     fn of(changed: &Changed, is_new: bool) -> Self {
         let [before, after] =
             [&changed.before, &changed.after].map(|it| it.as_ref().map(|it| &it.object));
@@ -82,14 +82,17 @@ impl Object {
     }
 }
 
-pub(super) async fn read(client: &Client, live: Arc<HubState>) -> Result<Vec<Group>, Failure> {
+pub(super) async fn read(
+    client: &Client,
+    live: Arc<HubState>,
+) -> Result<Vec<ClusterChangeGroup>, Failure> {
     let groups = changes::read(client, live).await;
     let groups = groups.map_err(|error| api_failure("reading the hub", &error))?;
-    let shown = |group: changes::Group| Group {
+    let shown = |group: changes::Group| ClusterChangeGroup {
         objects: group
             .objects
             .iter()
-            .map(|it| Object::of(it, group.is_new))
+            .map(|it| ObjectChangeView::of(it, group.is_new))
             .collect(),
         clusters: group.clusters,
         is_new: group.is_new,
@@ -98,7 +101,7 @@ pub(super) async fn read(client: &Client, live: Arc<HubState>) -> Result<Vec<Gro
 }
 
 /// The plan's section on objects; empty if none changes.
-pub(super) fn text(groups: &[Group], all: bool) -> String {
+pub(super) fn text(groups: &[ClusterChangeGroup], all: bool) -> String {
     let most = if all { usize::MAX } else { SHOWN };
     let mut out = String::new();
     for group in groups {

@@ -8,7 +8,7 @@ use windlass_api::scoped::UpdateStrategy;
 use windlass_api::{PLACEMENT_GROUP, addon, class, crd};
 use windlass_hub::preview::gates::Proposed;
 
-use super::proposal::{is_placement, placements, read_with};
+use super::proposal::{is_placement, placements, read_files_with};
 use crate::Failure;
 
 /// The maximum number of classes, strategies and Addons in the input.
@@ -35,12 +35,12 @@ pub struct Others {
 impl Files {
     /// Reads files, folders, or the standard input (`-`). `is_named`: the arguments name a placement.
     pub fn read(paths: &[PathBuf], is_named: bool) -> Result<Self, Failure> {
-        read_with(paths, |objects| Self::of(objects, is_named))
+        read_files_with(paths, |objects| Self::of(objects, is_named))
     }
 
     /// Sorts objects. Fails if there is no placement, unless one `is_named` and there is something for its gates.
     pub fn of(objects: Vec<Value>, is_named: bool) -> Result<Self, String> {
-        let (others, rest): (Vec<_>, Vec<_>) = objects.into_iter().partition(is_for_gates);
+        let (others, rest): (Vec<_>, Vec<_>) = objects.into_iter().partition(is_gate_input);
         if others.len() > MAX_OTHERS {
             return Err(format!(
                 "it contains {} classes, strategies and Addons; use at most {MAX_OTHERS}",
@@ -76,18 +76,21 @@ impl Others {
         for manifest in manifests {
             match manifest["kind"].as_str().unwrap_or_default() {
                 "PlacementClass" => {
-                    if let Some(class) = admit(&crds, manifest, warnings) {
+                    if let Some(class) = simulate_admission(&crds, manifest, warnings) {
                         proposed.add_class(class);
                     }
                 }
-                "Addon" => proposed.addons.extend(admit(&crds, manifest, warnings)),
+                "Addon" => proposed
+                    .addons
+                    .extend(simulate_admission(&crds, manifest, warnings)),
                 kind => {
                     // An empty namespace stands for that of the placement.
                     let own = manifest["metadata"]["namespace"]
                         .as_str()
                         .unwrap_or_default();
                     let namespace = (kind == "StagedUpdateStrategy").then(|| own.to_owned());
-                    let strategy: Option<UpdateStrategy> = admit(&crds, manifest, warnings);
+                    let strategy: Option<UpdateStrategy> =
+                        simulate_admission(&crds, manifest, warnings);
                     proposed.strategies.extend(strategy.map(|mut strategy| {
                         strategy.metadata.namespace = namespace;
                         strategy
@@ -99,7 +102,7 @@ impl Others {
     }
 
     /// Puts the namespaced strategies without a namespace into that of the placement.
-    pub(super) fn within(mut self, namespace: &str) -> Self {
+    pub(super) fn with_default_namespace(mut self, namespace: &str) -> Self {
         self.proposed.strategies.retain_mut(|strategy| {
             let own = strategy.metadata.namespace.as_mut();
             own.filter(|own| own.is_empty()).is_none_or(|own| {
@@ -111,7 +114,7 @@ impl Others {
     }
 }
 
-pub(super) fn is_for_gates(value: &Value) -> bool {
+pub(super) fn is_gate_input(value: &Value) -> bool {
     let version = value["apiVersion"].as_str().unwrap_or_default();
     matches!(
         (version.split('/').next(), value["kind"].as_str()),
@@ -125,7 +128,7 @@ pub(super) fn is_for_gates(value: &Value) -> bool {
 }
 
 /// The object as the API server would store it; none, with a warning, if it would reject it.
-pub(super) fn admit<K: DeserializeOwned>(
+pub(super) fn simulate_admission<K: DeserializeOwned>(
     crds: &[Value],
     mut manifest: Value,
     warnings: &mut Vec<String>,
@@ -226,7 +229,10 @@ mod tests {
                 "{{apiVersion: {PLACEMENT_GROUP}/v1beta1, kind: {kind}, metadata: {{name: s, namespace: '{own}'}},
                   spec: {{stages: [{{name: all}}]}}}}"
             );
-            let others = of(&[&strategy], true).unwrap().others.within(of_placement);
+            let others = of(&[&strategy], true)
+                .unwrap()
+                .others
+                .with_default_namespace(of_placement);
             let key = others.proposed.strategies.first().map(ObjectKey::of);
             assert_eq!(key.map(|key| key.to_string()).as_deref(), expected);
         }

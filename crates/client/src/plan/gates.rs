@@ -98,7 +98,7 @@ pub fn of_run(run: &Run) -> [String; 2] {
         ),
         false => format!("Rolls out index {index} with strategy {strategy}"),
     };
-    let threshold = run.failure_threshold.as_ref().map(threshold);
+    let threshold = run.failure_threshold.as_ref().map(format_threshold);
     [
         what,
         format!(
@@ -118,10 +118,10 @@ pub fn steps(run: &Run, all: bool) -> Vec<(String, Vec<String>)> {
             1 => format!("stage {name}: {clusters}"),
             _ => format!(
                 "stage {name}: {clusters} ({} at a time)",
-                amount(&stage.max_concurrency)
+                format_amount(&stage.max_concurrency)
             ),
         };
-        (title, of_stage(stage))
+        (title, format_stage(stage))
     };
     let mut steps: Vec<_> = run.stages.iter().map(stage).collect();
     if !run.removes.is_empty() {
@@ -130,26 +130,29 @@ pub fn steps(run: &Run, all: bool) -> Vec<(String, Vec<String>)> {
     steps
 }
 
-fn of_stage(stage: &Stage) -> Vec<String> {
+fn format_stage(stage: &Stage) -> Vec<String> {
     let before = stage
         .before
         .iter()
-        .map(|it| format!("before: {}", task(it)));
+        .map(|it| format!("before: {}", format_task(it)));
     let own = stage.failure_threshold.iter();
-    let own = own.map(|it| format!("failure threshold: {}", threshold(it)));
-    let after = stage.after.iter().map(|it| format!("after: {}", task(it)));
-    let checks = stage.checks.iter().map(check);
+    let own = own.map(|it| format!("failure threshold: {}", format_threshold(it)));
+    let after = stage
+        .after
+        .iter()
+        .map(|it| format!("after: {}", format_task(it)));
+    let checks = stage.checks.iter().map(format_check);
     before.chain(own).chain(checks).chain(after).collect()
 }
 
-fn task(task: &StageTask) -> String {
+fn format_task(task: &StageTask) -> String {
     match task.type_ {
         TaskType::Approval => "approval".to_owned(),
         TaskType::TimedWait => format!("wait {}", task.wait_time.as_deref().unwrap_or_default()),
     }
 }
 
-fn check(check: &Check) -> String {
+fn format_check(check: &Check) -> String {
     let limits = &check.limits;
     let min = limits.min.iter().map(|min| format!("at least {min}"));
     let bounds = min.chain(limits.max.iter().map(|max| format!("at most {max}")));
@@ -161,27 +164,27 @@ fn check(check: &Check) -> String {
         check.interval,
         count(limits.passes, "measurement"),
         limits.max_failures,
-        action(check.on_failure)
+        format_action(check.on_failure)
     )
 }
 
-fn threshold(threshold: &FailureThreshold) -> String {
+fn format_threshold(threshold: &FailureThreshold) -> String {
     let clusters = match &threshold.max_failures {
         IntOrString::Int(number) => count(number, "cluster"),
         IntOrString::String(share) => format!("{} of the clusters", line(share)),
     };
-    let then = action(threshold.on_exceeded.unwrap_or_default());
+    let then = format_action(threshold.on_exceeded.unwrap_or_default());
     format!("{clusters} may fail, then the run {then}")
 }
 
-const fn action(action: OnExceeded) -> &'static str {
+const fn format_action(action: OnExceeded) -> &'static str {
     match action {
         OnExceeded::Stop => "stops without a rollback",
         OnExceeded::Rollback => "rolls back",
     }
 }
 
-fn amount(amount: &IntOrString) -> String {
+fn format_amount(amount: &IntOrString) -> String {
     match amount {
         IntOrString::Int(number) => number.to_string(),
         IntOrString::String(share) => line(share),

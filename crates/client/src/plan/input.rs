@@ -8,7 +8,7 @@ use windlass_api::ObjectKey;
 use windlass_api::labels::ADDON;
 
 use super::files::Others;
-use super::proposal::{Requested, named};
+use super::proposal::{RequestedPlacement, identify_placement};
 use crate::Failure;
 use crate::objects::existing;
 
@@ -16,9 +16,9 @@ use crate::objects::existing;
 #[non_exhaustive]
 pub struct Input {
     /// The placement that the plan is about.
-    pub(crate) subject: Requested,
+    pub(crate) subject: RequestedPlacement,
     /// The other placements in the manifest. They may take over the subject's objects.
-    pub(crate) others: Vec<Requested>,
+    pub(crate) others: Vec<RequestedPlacement>,
     /// Whether the plan previews the deletion of the placement.
     pub(crate) deletes: bool,
     /// The classes, strategies and Addons in the manifest.
@@ -34,7 +34,7 @@ impl Input {
     /// Adds the classes, strategies and Addons that are applied with the placement.
     #[must_use]
     pub fn with(mut self, others: Others) -> Self {
-        self.for_gates = others.within(&self.subject.key.namespace);
+        self.for_gates = others.with_default_namespace(&self.subject.key.namespace);
         self
     }
 
@@ -55,24 +55,27 @@ impl Input {
         });
         if let Some(name) = name.filter(|_| is_beside) {
             let key = ObjectKey::namespaced(namespace.unwrap_or_default(), name);
-            return Ok(Self::among(key, all(manifests, default_namespace)?));
+            return Ok(Self::select_from(
+                key,
+                parse_placements(manifests, default_namespace)?,
+            ));
         }
         if manifests.len() < 2 {
             return Ok(Self {
-                subject: named(manifests.pop(), name, namespace, default_namespace)?,
+                subject: identify_placement(manifests.pop(), name, namespace, default_namespace)?,
                 others: Vec::new(),
                 deletes: false,
                 for_gates: Others::default(),
             });
         }
-        let mut others = all(manifests, namespace.unwrap_or(default_namespace))?;
+        let mut others = parse_placements(manifests, namespace.unwrap_or(default_namespace))?;
         let at = match name {
             Some(name) => {
                 let key = ObjectKey::namespaced(namespace.unwrap_or_default(), name);
                 let at = others.iter().position(|wanted| wanted.key == key);
                 at.ok_or_else(|| format!("the manifest does not contain placement {key}"))?
             }
-            None => only_existing(client, &others).await?,
+            None => index_of_only_existing(client, &others).await?,
         };
         Ok(Self {
             subject: others.remove(at),
@@ -83,11 +86,11 @@ impl Input {
     }
 
     /// The input for one of several placements that are applied together, or for an existing one beside them.
-    pub(super) fn among(key: ObjectKey, mut others: Vec<Requested>) -> Self {
+    pub(super) fn select_from(key: ObjectKey, mut others: Vec<RequestedPlacement>) -> Self {
         let at = others.iter().position(|it| it.key == key);
         Self {
             subject: at.map_or(
-                Requested {
+                RequestedPlacement {
                     key,
                     manifest: None,
                 },
@@ -105,8 +108,8 @@ impl Input {
         (name, namespace): (Option<&str>, Option<&str>),
         default_namespace: &str,
     ) -> Result<Self, Failure> {
-        let mut subject = named(None, name, namespace, default_namespace)?;
-        let mut others = all(manifests, namespace.unwrap_or(default_namespace))?;
+        let mut subject = identify_placement(None, name, namespace, default_namespace)?;
+        let mut others = parse_placements(manifests, namespace.unwrap_or(default_namespace))?;
         if let Some(at) = others.iter().position(|other| other.key == subject.key) {
             subject = others.remove(at);
         }
@@ -119,13 +122,13 @@ impl Input {
     }
 }
 
-pub(super) fn all(
+pub(super) fn parse_placements(
     manifests: Vec<Value>,
     default_namespace: &str,
-) -> Result<Vec<Requested>, Failure> {
+) -> Result<Vec<RequestedPlacement>, Failure> {
     let mut keys = BTreeSet::new();
     let one = |manifest| {
-        let wanted = named(Some(manifest), None, None, default_namespace)?;
+        let wanted = identify_placement(Some(manifest), None, None, default_namespace)?;
         match keys.insert(wanted.key.clone()) {
             true => Ok(wanted),
             false => Err(format!("the manifest contains placement {} twice", wanted.key).into()),
@@ -134,7 +137,10 @@ pub(super) fn all(
     manifests.into_iter().map(one).collect()
 }
 
-async fn only_existing(client: &Client, all: &[Requested]) -> Result<usize, Failure> {
+async fn index_of_only_existing(
+    client: &Client,
+    all: &[RequestedPlacement],
+) -> Result<usize, Failure> {
     let mut found = Vec::new();
     for (at, wanted) in all.iter().enumerate() {
         found.extend(existing(client, &wanted.key).await?.map(|_| at));

@@ -9,7 +9,7 @@ use windlass_hub::preview::deletions::Deletion;
 use windlass_plan::identifier::id_of;
 use windlass_views::table::line;
 
-use super::changes::Group;
+use super::changes::ClusterChangeGroup;
 use super::names::names;
 use super::{View, deletions, ending, left_out, text as plain};
 
@@ -19,9 +19,9 @@ pub(super) const LARGEST: usize = 60_000;
 const SHOWN: usize = 40;
 
 /// A text as a code span.
-fn code(text: &str) -> String {
+fn code_span(text: &str) -> String {
     let text = text::shortened(&line(text), 1000);
-    let ticks = "`".repeat(longest_ticks(&text) + 1);
+    let ticks = "`".repeat(longest_backtick_run(&text) + 1);
     match text.contains('`') || text.is_empty() {
         true => format!("{ticks} {text} {ticks}"),
         false => format!("`{text}`"),
@@ -29,19 +29,19 @@ fn code(text: &str) -> String {
 }
 
 /// Lines as a code block.
-fn block(language: &str, text: &str) -> String {
-    let fence = "`".repeat(longest_ticks(text).max(2) + 1);
+fn code_block(language: &str, text: &str) -> String {
+    let fence = "`".repeat(longest_backtick_run(text).max(2) + 1);
     format!(
         "{fence}{language}\n{}\n{fence}\n\n",
         text.trim_matches('\n')
     )
 }
 
-fn longest_ticks(text: &str) -> usize {
+fn longest_backtick_run(text: &str) -> usize {
     text.split(|c| c != '`').map(str::len).max().unwrap_or(0)
 }
 
-fn list(title: &str, entries: impl ExactSizeIterator<Item = String>) -> String {
+fn format_list(title: &str, entries: impl ExactSizeIterator<Item = String>) -> String {
     let count = entries.len();
     let mut out: String = entries
         .take(SHOWN)
@@ -56,24 +56,24 @@ fn list(title: &str, entries: impl ExactSizeIterator<Item = String>) -> String {
     }
 }
 
-pub(super) fn warnings(all: &[String]) -> String {
-    list("Warnings", all.iter().map(|it| code(it)))
+pub(super) fn format_warnings(all: &[String]) -> String {
+    format_list("Warnings", all.iter().map(|it| code_span(it)))
 }
 
-fn deletion(one: &Deletion) -> String {
+fn format_deletion(one: &Deletion) -> String {
     let data = if one.effect.holds_data {
         ", which **holds data**,"
     } else {
         ""
     };
     let (object, clusters) = (
-        code(&id_of(&one.id).to_string()),
-        code(&names(&one.clusters)),
+        code_span(&id_of(&one.id).to_string()),
+        code_span(&names(&one.clusters)),
     );
     format!(
         "{} {object}{data} on {clusters}: {}",
         one.effect.action.as_str(),
-        code(&one.effect.message)
+        code_span(&one.effect.message)
     )
 }
 
@@ -86,21 +86,21 @@ impl View {
             format!(
                 "### {} {}\n\n{}\n\n",
                 preview.kind,
-                code(&Vec::from_iter(name).join("/")),
+                code_span(&Vec::from_iter(name).join("/")),
                 self.headline()
             ),
-            list("Deletions", self.deletions.iter().map(deletion)),
-            warnings(&self.problems()),
+            format_list("Deletions", self.deletions.iter().map(format_deletion)),
+            format_warnings(&self.problems()),
         ];
         if !self.deletions.is_empty() {
             parts[1] += &format!("{}\n\n", deletions::summary(&self.deletions));
         }
-        let course = self.course() + &left_out::text(left_out, false);
+        let course = self.rollout_forecast_text() + &left_out::text(left_out, false);
         parts.extend(
             (!course.trim().is_empty())
-                .then(|| format!("**Rollout**\n\n{}", block("text", &course))),
+                .then(|| format!("**Rollout**\n\n{}", code_block("text", &course))),
         );
-        parts.extend(self.changes.iter().flat_map(of_group));
+        parts.extend(self.changes.iter().flat_map(format_change_group));
         let mut out = String::new();
         for part in parts {
             if out.len() + part.len() > room {
@@ -170,7 +170,7 @@ impl View {
     }
 
     /// The order of the clusters, and what holds them back, as the text of a plan has it.
-    fn course(&self) -> String {
+    fn rollout_forecast_text(&self) -> String {
         let gates = self.gates.as_ref();
         let mut out = String::new();
         out.extend(self.preview.deleting.as_ref().map(ending::of));
@@ -178,16 +178,16 @@ impl View {
             self.preview
                 .decided
                 .as_ref()
-                .map(|it| plain::rollout(&it.rollout, gates)),
+                .map(|it| plain::format_rollout(&it.rollout, gates)),
         );
         out += &super::moves::text(&self.moves, false);
         out.extend(gates.map(|it| it.text(false)));
-        out + &plain::of_hooks(&self.hooks) + &self.switch_text()
+        out + &plain::format_hooks(&self.hooks) + &self.switch_text()
     }
 }
 
-fn of_group(group: &Group) -> Vec<String> {
-    let title = format!("On {}", code(&names(&group.clusters)));
+fn format_change_group(group: &ClusterChangeGroup) -> Vec<String> {
+    let title = format!("On {}", code_span(&names(&group.clusters)));
     if group.is_new {
         return vec![format!(
             "**{title}**\n\n- add {}\n\n",
@@ -197,14 +197,14 @@ fn of_group(group: &Group) -> Vec<String> {
     let entries = group
         .objects
         .iter()
-        .map(|it| format!("{} {}", it.action, code(&it.name())));
+        .map(|it| format!("{} {}", it.action, code_span(&it.name())));
     let diffs = group
         .objects
         .iter()
         .map(|it| (it.name(), it.diff(SHOWN)))
         .filter(|it| !it.1.is_empty());
-    let diffs = diffs.map(|(name, diff)| block("diff", &format!("# {name}\n{diff}")));
-    std::iter::once(list(&title, entries))
+    let diffs = diffs.map(|(name, diff)| code_block("diff", &format!("# {name}\n{diff}")));
+    std::iter::once(format_list(&title, entries))
         .chain(diffs)
         .collect()
 }
@@ -221,15 +221,15 @@ mod tests {
             ("`` [x](y) `", "``` `` [x](y) ` ```"),
             ("", "`  `"),
         ] {
-            assert_eq!(code(text), expected);
+            assert_eq!(code_span(text), expected);
         }
-        assert!(!code("a\n\n# b").contains('\n'));
+        assert!(!code_span("a\n\n# b").contains('\n'));
     }
 
     #[test]
     fn text_can_not_close_its_block() {
         assert_eq!(
-            block("diff", " ````\n+@all"),
+            code_block("diff", " ````\n+@all"),
             "`````diff\n ````\n+@all\n`````\n\n"
         );
     }

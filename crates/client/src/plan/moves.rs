@@ -14,10 +14,10 @@ pub fn text(moves: &Moves, all: bool) -> String {
     let mut text = String::new();
     if !moves.moves.is_empty() {
         text += "\nMOVES\n";
-        text.extend(moves.moves.iter().map(|step| sentence(step) + "\n"));
+        text.extend(moves.moves.iter().map(|step| describe_move(step) + "\n"));
     }
     if !moves.replicas.is_empty() {
-        let rows = moves.replicas.iter().flat_map(|it| rows(it, all));
+        let rows = moves.replicas.iter().flat_map(|it| replica_rows(it, all));
         let heading = cells(["WORKLOAD", "CLUSTER", "NOW", "THEN"]);
         text += "\nREPLICAS\n";
         text += &table(&Vec::from_iter([heading].into_iter().chain(rows)));
@@ -26,12 +26,17 @@ pub fn text(moves: &Moves, all: bool) -> String {
 }
 
 /// A step of a move, with its reason and its delay.
-fn sentence(step: &Move) -> String {
-    format!("{}{}: {}", step.reason, delay(step), line(&step.message))
+fn describe_move(step: &Move) -> String {
+    format!(
+        "{}{}: {}",
+        step.reason,
+        delay_suffix(step),
+        line(&step.message)
+    )
 }
 
 /// Such as ` in 5m`; empty if no timer delays the step.
-pub(super) fn delay(step: &Move) -> String {
+pub(super) fn delay_suffix(step: &Move) -> String {
     match step.in_seconds {
         ..=0 => String::new(),
         seconds => format!(" in {}", duration::show(SignedDuration::from_secs(seconds))),
@@ -40,8 +45,11 @@ pub(super) fn delay(step: &Move) -> String {
 
 /// The workload, a cluster, and its counts before and after, followed by a row with the sums.
 /// If rows are omitted, those that change stay.
-pub(super) fn rows(replicas: &Replicas, all: bool) -> Vec<Vec<String>> {
-    let (workload, clusters) = (workload(&replicas.workload), &replicas.clusters);
+pub(super) fn replica_rows(replicas: &Replicas, all: bool) -> Vec<Vec<String>> {
+    let (workload, clusters) = (
+        workload_display_name(&replicas.workload),
+        &replicas.clusters,
+    );
     let is_long = !all && clusters.len() > SHOWN;
     let matters = |it: &&Count| !is_long || it.unhealthy || it.before != it.after;
     let shown = clusters
@@ -76,7 +84,7 @@ pub(super) fn rows(replicas: &Replicas, all: bool) -> Vec<Vec<String>> {
 }
 
 /// `Deployment.apps/shop/web` as `Deployment shop/web`.
-fn workload(key: &str) -> String {
+fn workload_display_name(key: &str) -> String {
     let (kind, name) = key.split_once('/').unwrap_or((key, ""));
     let kind = kind.split_once('.').map_or(kind, |(kind, _)| kind);
     line(&format!("{kind} {}", name.trim_start_matches('/')))

@@ -29,7 +29,7 @@ pub(super) const MANAGER: &str = "kubectl-client-side-apply";
 const AT_ONCE: usize = 16;
 
 /// Reads the hub for the objects of some files.
-pub(super) struct Storing<'a> {
+pub(super) struct DryRunApplier<'a> {
     pub hub: &'a Writer,
     pub discovery: Discovery,
     /// The namespace of objects without one.
@@ -37,7 +37,7 @@ pub(super) struct Storing<'a> {
 }
 
 #[derive(Default)]
-pub(super) struct Stored {
+pub(super) struct PredictedObjects {
     pub objects: Vec<DynamicObject>,
     /// Why other objects are not among them.
     pub ignored: Vec<String>,
@@ -45,7 +45,7 @@ pub(super) struct Stored {
 }
 
 /// How an object was found.
-enum Found {
+enum ObjectPrediction {
     Exactly(DynamicObject),
     /// Without the server's defaults for what has changed.
     Estimated(DynamicObject),
@@ -53,27 +53,27 @@ enum Found {
     Rejected(String),
 }
 
-impl Storing<'_> {
+impl DryRunApplier<'_> {
     /// The last of two manifests for one object counts.
-    pub async fn all(&self, manifests: Vec<Value>) -> Result<Stored, ApiError> {
+    pub async fn predict_all(&self, manifests: Vec<Value>) -> Result<PredictedObjects, ApiError> {
         let crds = crd::hub_crds().map_err(|it| ApiError::Rejected(it.to_string()))?;
         let reads = manifests
             .into_iter()
             .rev()
-            .map(|it| self.one(it, &crds).boxed());
+            .map(|it| self.predict_object(it, &crds).boxed());
         let mut answers = stream::iter(Vec::from_iter(reads)).buffered(AT_ONCE);
-        let (mut all, mut seen, mut estimated) = (Stored::default(), BTreeSet::new(), 0);
+        let (mut all, mut seen, mut estimated) = (PredictedObjects::default(), BTreeSet::new(), 0);
         while let Some(found) = answers.next().await {
             let mut object = match found? {
-                Found::Rejected(why) => {
+                ObjectPrediction::Rejected(why) => {
                     all.ignored.push(why);
                     continue;
                 }
-                Found::Estimated(object) => {
+                ObjectPrediction::Estimated(object) => {
                     estimated += 1;
                     object
                 }
-                Found::Exactly(object) => object,
+                ObjectPrediction::Exactly(object) => object,
             };
             let kind = kind_of(&object);
             let identity = format!("{} {}", kind.kind, ObjectKey::of(&object));
@@ -98,7 +98,11 @@ impl Storing<'_> {
         Ok(all)
     }
 
-    async fn one(&self, mut manifest: Value, crds: &[Value]) -> Result<Found, ApiError> {
+    async fn predict_object(
+        &self,
+        mut manifest: Value,
+        crds: &[Value],
+    ) -> Result<ObjectPrediction, ApiError> {
         store_strings(&mut manifest);
         let id = Manifest::of_snapshot(json!({
             "apiVersion": manifest["apiVersion"], "kind": manifest["kind"], "metadata": manifest["metadata"],
@@ -114,24 +118,26 @@ impl Storing<'_> {
         manifest["metadata"]["namespace"] = json!(namespace);
         // The files may have its CRD, too.
         let Some(kind) = known.map(|it| it.resource) else {
-            return Ok(found(manifest, Found::Exactly));
+            return Ok(decode_prediction(manifest, ObjectPrediction::Exactly));
         };
         let live = match self.hub.get_dyn(&kind, namespace, &id.name).await {
             Err(ApiError::Rejected(why)) => {
-                return Ok(Found::Rejected(format!("this preview ignores {id}: {why}")));
+                return Ok(ObjectPrediction::Rejected(format!(
+                    "this preview ignores {id}: {why}"
+                )));
             }
             other => other?,
         };
         if id.group == PLACEMENT_GROUP {
-            return Ok(replacing(manifest, live.as_ref(), crds));
+            return Ok(predict_replace(manifest, live.as_ref(), crds));
         }
         let applied = manifest.to_string();
         let mut result = match live {
-            Some(live) => self.changed(&kind, manifest, live).await?,
-            None => self.created(&kind, manifest).await?,
+            Some(live) => self.predict_update(&kind, manifest, live).await?,
+            None => self.predict_create(&kind, manifest).await?,
         };
         // Selection tells from this record which values an author has chosen. An unchanged object has a version.
-        if let Found::Exactly(object) | Found::Estimated(object) = &mut result
+        if let ObjectPrediction::Exactly(object) | ObjectPrediction::Estimated(object) = &mut result
             && object.metadata.resource_version.is_none()
         {
             object
@@ -141,27 +147,33 @@ impl Storing<'_> {
         Ok(result)
     }
 
-    async fn created(&self, kind: &ApiResource, manifest: Value) -> Result<Found, ApiError> {
-        let Found::Exactly(object) = found(manifest.clone(), Found::Exactly) else {
-            return Ok(found(manifest, Found::Exactly));
+    async fn predict_create(
+        &self,
+        kind: &ApiResource,
+        manifest: Value,
+    ) -> Result<ObjectPrediction, ApiError> {
+        let ObjectPrediction::Exactly(object) =
+            decode_prediction(manifest.clone(), ObjectPrediction::Exactly)
+        else {
+            return Ok(decode_prediction(manifest, ObjectPrediction::Exactly));
         };
         let answer = self.hub.check_apply_dyn(kind, &object, true).await;
         // Nothing is compared with a new object, so its defaults don't matter.
-        after_dry_run(answer, &manifest, || Found::Exactly(object))
+        interpret_dry_run(answer, &manifest, || ObjectPrediction::Exactly(object))
     }
 
-    async fn changed(
+    async fn predict_update(
         &self,
         kind: &ApiResource,
         manifest: Value,
         live: DynamicObject,
-    ) -> Result<Found, ApiError> {
+    ) -> Result<ObjectPrediction, ApiError> {
         let (wanted, before) = (Manifest::of_snapshot(manifest), as_json(&live));
         let (schema, mut last) = (Schema::of(&wanted.id), applied_by_tools(&live));
         last.iter_mut().for_each(store_strings);
         let mut merged = three_way(schema, last.as_ref(), &before, &wanted.object);
         if merged == before {
-            return Ok(Found::Exactly(live));
+            return Ok(ObjectPrediction::Exactly(live));
         }
         let id = &wanted.id;
         let patch = json_patch::diff(&before, &merged);
@@ -174,43 +186,48 @@ impl Storing<'_> {
                 && it.labels() == live.labels()
                 && it.annotations() == live.annotations()
         }) {
-            return Ok(Found::Exactly(live));
+            return Ok(ObjectPrediction::Exactly(live));
         }
-        after_dry_run(answer, &wanted.object, || {
+        interpret_dry_run(answer, &wanted.object, || {
             let drops_nothing = merged == three_way(schema, None, &before, &wanted.object);
             if drops_nothing && first_difference(&wanted, &live).is_none() {
-                return Found::Exactly(live);
+                return ObjectPrediction::Exactly(live);
             }
             merged["metadata"]["resourceVersion"] = Value::Null;
-            found(merged, Found::Estimated)
+            decode_prediction(merged, ObjectPrediction::Estimated)
         })
     }
 }
 
-fn found(object: Value, how: fn(DynamicObject) -> Found) -> Found {
+fn decode_prediction(
+    object: Value,
+    how: fn(DynamicObject) -> ObjectPrediction,
+) -> ObjectPrediction {
     let what = ObjectId::of(&object).to_string();
     // The error of the decoder may quote a Secret.
-    serde_json::from_value(object)
-        .map_or_else(|_| rejected(&what, "its metadata is malformed"), how)
+    serde_json::from_value(object).map_or_else(
+        |_| predicted_rejection(&what, "its metadata is malformed"),
+        how,
+    )
 }
 
-fn rejected(what: &str, why: &str) -> Found {
-    Found::Rejected(format!(
+fn predicted_rejection(what: &str, why: &str) -> ObjectPrediction {
+    ObjectPrediction::Rejected(format!(
         "the API server would reject {what}, so this preview ignores it: {why}"
     ))
 }
 
 /// `otherwise` is for a dry run that says nothing about the object: the right or the namespace is missing.
-fn after_dry_run(
+fn interpret_dry_run(
     answer: Result<DynamicObject, ApiError>,
     manifest: &Value,
-    otherwise: impl FnOnce() -> Found,
-) -> Result<Found, ApiError> {
+    otherwise: impl FnOnce() -> ObjectPrediction,
+) -> Result<ObjectPrediction, ApiError> {
     let id = ObjectId::of(manifest);
     match answer {
         Ok(mut object) => {
             object.metadata.resource_version = None;
-            Ok(Found::Exactly(object))
+            Ok(ObjectPrediction::Exactly(object))
         }
         Err(ApiError::Rejected(why)) if why.contains(" is forbidden: User ") => Ok(otherwise()),
         Err(ApiError::NotFound(_) | ApiError::Conflict(_)) => Ok(otherwise()),
@@ -222,18 +239,22 @@ fn after_dry_run(
             } else {
                 error.message()
             };
-            Ok(rejected(&id.to_string(), why))
+            Ok(predicted_rejection(&id.to_string(), why))
         }
         Err(error) => Err(error),
     }
 }
 
 /// An envelope or an override. Its manifest replaces the existing content, and its CRD has the defaults.
-fn replacing(mut manifest: Value, live: Option<&DynamicObject>, crds: &[Value]) -> Found {
+fn predict_replace(
+    mut manifest: Value,
+    live: Option<&DynamicObject>,
+    crds: &[Value],
+) -> ObjectPrediction {
     let what = ObjectId::of(&manifest).to_string();
     match crd::admit(crds, &mut manifest) {
         Some(admitted) if !admitted.refused.is_empty() => {
-            return rejected(&what, &admitted.refused.join("; "));
+            return predicted_rejection(&what, &admitted.refused.join("; "));
         }
         _ => {}
     }
@@ -245,5 +266,5 @@ fn replacing(mut manifest: Value, live: Option<&DynamicObject>, crds: &[Value]) 
     let generation = live.and_then(|it| it.metadata.generation).unwrap_or(0);
     manifest["metadata"]["generation"] = json!(generation + i64::from(!is_same));
     manifest["metadata"]["uid"] = json!(live.and_then(ResourceExt::uid));
-    found(manifest, Found::Exactly)
+    decode_prediction(manifest, ObjectPrediction::Exactly)
 }

@@ -20,14 +20,14 @@ pub const UNNAMED: &str = "name a placement, or pass its manifest with --file";
 
 /// A placement that the user has named.
 #[derive(Clone)]
-pub(crate) struct Requested {
+pub(crate) struct RequestedPlacement {
     pub key: ObjectKey,
     /// The placement's manifest, if the user gave one.
     pub manifest: Option<Value>,
 }
 
 /// The placement as the API server would store it.
-pub(crate) struct Admitted {
+pub(crate) struct AdmittedPlacement {
     /// The placement, with defaults applied.
     pub placement: Placement,
     /// One warning for each unknown field.
@@ -36,11 +36,11 @@ pub(crate) struct Admitted {
 
 /// Reads the placements from files, folders, or the standard input (`-`). Empty if there is no path.
 pub fn read_files(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
-    read_with(paths, placements)
+    read_files_with(paths, placements)
 }
 
 /// Reads the objects of files, and passes them to `pick`. Its error gets the names of the files.
-pub(super) fn read_with<T: Default>(
+pub(super) fn read_files_with<T: Default>(
     paths: &[PathBuf],
     pick: impl FnOnce(Vec<Value>) -> Result<T, String>,
 ) -> Result<T, Failure> {
@@ -75,15 +75,15 @@ pub(super) fn is_placement(value: &Value) -> bool {
 }
 
 /// Identifies the placement. `default_namespace` applies to a ResourcePlacement that has no namespace.
-pub(crate) fn named(
+pub(crate) fn identify_placement(
     manifest: Option<Value>,
     name: Option<&str>,
     namespace: Option<&str>,
     default_namespace: &str,
-) -> Result<Requested, Failure> {
+) -> Result<RequestedPlacement, Failure> {
     let Some(manifest) = manifest else {
         let name = name.ok_or(UNNAMED)?;
-        return Ok(Requested {
+        return Ok(RequestedPlacement {
             key: ObjectKey::namespaced(namespace.unwrap_or_default(), name),
             manifest: None,
         });
@@ -111,7 +111,7 @@ pub(crate) fn named(
         }
         _ => "",
     };
-    Ok(Requested {
+    Ok(RequestedPlacement {
         key: ObjectKey::namespaced(within, own),
         manifest: Some(manifest),
     })
@@ -119,11 +119,11 @@ pub(crate) fn named(
 
 /// Applies the changes to the manifest, or else to the existing placement, and adds the defaults. Fails if the API
 /// server would reject the result.
-pub(crate) fn make(
-    wanted: Requested,
+pub(crate) fn build_placement(
+    wanted: RequestedPlacement,
     existing: Option<&Placement>,
     set: &[String],
-) -> Result<Admitted, Failure> {
+) -> Result<AdmittedPlacement, Failure> {
     let key = wanted.key;
     let kind = Placement::default().within(&key.namespace).kind_text();
     let mut manifest = match (wanted.manifest, existing) {
@@ -136,7 +136,7 @@ pub(crate) fn make(
         }
     };
     for change in set {
-        apply(&mut manifest, change)?;
+        apply_set_flag(&mut manifest, change)?;
     }
     // The API server ignores the status in an apply.
     if let Some(fields) = manifest.as_object_mut() {
@@ -155,7 +155,7 @@ pub(crate) fn make(
         let mut placement = Placement::new(&key.name, serde_json::from_value(spec)?);
         placement = placement.within(&key.namespace);
         if let Some(existing) = existing {
-            refused.extend(immutable(existing, &placement));
+            refused.extend(immutability_violations(existing, &placement));
             placement.metadata = existing.metadata.clone();
             if placement.spec != existing.spec {
                 let generation = existing.metadata.generation.unwrap_or_default();
@@ -169,7 +169,7 @@ pub(crate) fn make(
             Err(why) => refused.push(why),
         }
         if refused.is_empty() {
-            return Ok(Admitted {
+            return Ok(AdmittedPlacement {
                 placement,
                 warnings,
             });
@@ -185,14 +185,15 @@ pub(crate) fn make(
 /// Applies `set` to the manifest of a placement, and returns the placement as the API server would store it, with the
 /// warnings about it.
 #[doc(hidden)]
-pub fn admitted(
+pub fn simulate_admission(
     manifest: &mut Value,
     existing: Option<&Placement>,
     set: &[String],
 ) -> Result<(Placement, Vec<String>), Failure> {
-    set.iter().try_for_each(|change| apply(manifest, change))?;
-    let made = make(
-        named(Some(manifest.clone()), None, None, "")?,
+    set.iter()
+        .try_for_each(|change| apply_set_flag(manifest, change))?;
+    let made = build_placement(
+        identify_placement(Some(manifest.clone()), None, None, "")?,
         existing,
         &[],
     )?;
@@ -231,7 +232,7 @@ fn name_error(name: &str) -> Option<String> {
 }
 
 /// The violations of the CRD's immutability rules for the policy and the strategy.
-fn immutable(old: &Placement, new: &Placement) -> Vec<String> {
+fn immutability_violations(old: &Placement, new: &Placement) -> Vec<String> {
     let mut refused = Vec::new();
     if placement_type(old.spec.policy.as_ref()) != placement_type(new.spec.policy.as_ref()) {
         refused.push(
@@ -247,7 +248,7 @@ fn immutable(old: &Placement, new: &Placement) -> Vec<String> {
 }
 
 /// Applies `path=value` to a manifest.
-fn apply(manifest: &mut Value, change: &str) -> Result<(), Failure> {
+fn apply_set_flag(manifest: &mut Value, change: &str) -> Result<(), Failure> {
     let wrong = |why: &str| -> Failure { format!("--set {change}: {why}").into() };
     let (path, text) = change
         .split_once('=')
@@ -256,14 +257,14 @@ fn apply(manifest: &mut Value, change: &str) -> Result<(), Failure> {
     let value = yaml::read(text, &left).map_err(|error| wrong(&error.to_string()))?;
     let value = value.into_iter().next().unwrap_or_default();
     let steps =
-        steps(path).ok_or_else(|| wrong("write the path as spec.policy.clusterNames[0]"))?;
-    if !matches!(steps.first(), Some(Step::Field(first)) if first == "spec") {
+        parse_path(path).ok_or_else(|| wrong("write the path as spec.policy.clusterNames[0]"))?;
+    if !matches!(steps.first(), Some(SetPathSegment::Field(first)) if first == "spec") {
         return Err(wrong("the path must begin with spec"));
     }
     let mut place = manifest;
     for step in steps {
         place = match step {
-            Step::Field(name) => {
+            SetPathSegment::Field(name) => {
                 if place.is_null() {
                     *place = Value::Object(Map::new());
                 }
@@ -273,7 +274,7 @@ fn apply(manifest: &mut Value, change: &str) -> Result<(), Failure> {
                     .entry(name)
                     .or_insert(Value::Null)
             }
-            Step::Index(index) => {
+            SetPathSegment::Index(index) => {
                 if place.is_null() {
                     *place = Value::Array(Vec::new());
                 }
@@ -293,24 +294,24 @@ fn apply(manifest: &mut Value, change: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-enum Step {
+enum SetPathSegment {
     Field(String),
     Index(usize),
 }
 
 /// Reads `a.b[0].c`; a key with dots in it is written `a["b.c"]`.
-fn steps(path: &str) -> Option<Vec<Step>> {
+fn parse_path(path: &str) -> Option<Vec<SetPathSegment>> {
     let mut steps = Vec::new();
     let mut rest = path;
     loop {
         if let Some(inner) = rest.strip_prefix('[') {
             if let Some(quoted) = inner.strip_prefix('"') {
                 let (key, after) = quoted.split_once("\"]")?;
-                steps.push(Step::Field(key.to_owned()));
+                steps.push(SetPathSegment::Field(key.to_owned()));
                 rest = after;
             } else {
                 let (index, after) = inner.split_once(']')?;
-                steps.push(Step::Index(index.parse().ok()?));
+                steps.push(SetPathSegment::Index(index.parse().ok()?));
                 rest = after;
             }
         } else {
@@ -319,7 +320,7 @@ fn steps(path: &str) -> Option<Vec<Step>> {
             if key.is_empty() {
                 return None;
             }
-            steps.push(Step::Field(key.to_owned()));
+            steps.push(SetPathSegment::Field(key.to_owned()));
             rest = after;
         }
         if rest.is_empty() {
@@ -412,7 +413,10 @@ mod tests {
             (Some(cluster), None, Some("team"), Err("has no namespace")),
         ];
         for (manifest, name, namespace, expected) in rows {
-            match (named(manifest, name, namespace, "usual"), expected) {
+            match (
+                identify_placement(manifest, name, namespace, "usual"),
+                expected,
+            ) {
                 (Ok(wanted), Ok(expected)) => assert_eq!(wanted.key.to_string(), expected),
                 (Err(error), Err(expected)) => {
                     assert!(error.to_string().contains(expected), "{error}");
@@ -447,7 +451,7 @@ mod tests {
                 "web",
                 &json!({"resourceSelectors": selectors(), "policy": policy}),
             );
-            match (apply(&mut manifest, change), expected) {
+            match (apply_set_flag(&mut manifest, change), expected) {
                 (Ok(()), Ok(expected)) => {
                     let path = change.split('=').next().unwrap();
                     let pointer = format!("/{}", path.replace('.', "/").replace("[0]", "/0"));
@@ -459,8 +463,8 @@ mod tests {
                 (found, _) => panic!("{change}: {found:?}"),
             }
         }
-        assert!(matches!(steps("a[\"b.c/d\"].e").unwrap().as_slice(),
-            [Step::Field(a), Step::Field(b), Step::Field(e)] if a == "a" && b == "b.c/d" && e == "e"));
+        assert!(matches!(parse_path("a[\"b.c/d\"].e").unwrap().as_slice(),
+            [SetPathSegment::Field(a), SetPathSegment::Field(b), SetPathSegment::Field(e)] if a == "a" && b == "b.c/d" && e == "e"));
     }
 
     /// Deletion protection is an annotation, so annotations affect the plan.
@@ -475,8 +479,8 @@ mod tests {
             (Some(&live), json!({"a": "file", "b": "file", "c": "live"})),
             (None, json!({"a": "file", "b": "file"})),
         ] {
-            let wanted = named(Some(manifest.clone()), None, None, "").unwrap();
-            let made = make(wanted, existing, &[]).unwrap();
+            let wanted = identify_placement(Some(manifest.clone()), None, None, "").unwrap();
+            let made = build_placement(wanted, existing, &[]).unwrap();
             assert_eq!(json!(made.placement.annotations()), expected);
         }
     }
@@ -489,8 +493,9 @@ mod tests {
                   spec: {{resourceSelectors: {}}}, {rest}}}",
                 selectors()
             );
-            let wanted = named(files::values(&text).unwrap().pop(), None, None, "usual")?;
-            make(wanted, None, &[]).map(|made| made.placement)
+            let wanted =
+                identify_placement(files::values(&text).unwrap().pop(), None, None, "usual")?;
+            build_placement(wanted, None, &[]).map(|made| made.placement)
         };
         for (metadata, rest, annotations) in [
             (
@@ -516,14 +521,14 @@ mod tests {
 
     #[test]
     fn proposal_is_defaulted_and_validated_like_an_apply() {
-        let wanted = |manifest| Requested {
+        let wanted = |manifest| RequestedPlacement {
             key: ObjectKey::cluster("web"),
             manifest,
         };
         let pick_n = json!({"placementType": "PickN", "numberOfClusters": 2});
         let old = existing(&pick_n);
         let set = ["spec.policy.numberOfClusters=3".to_owned()];
-        let made = make(wanted(None), Some(&old), &set).unwrap();
+        let made = build_placement(wanted(None), Some(&old), &set).unwrap();
         assert_eq!(
             made.placement.spec.policy.unwrap().number_of_clusters,
             Some(3)
@@ -532,8 +537,10 @@ mod tests {
         assert_eq!(made.placement.metadata.uid.as_deref(), Some("u"));
 
         // A manifest that only omits defaults is not a change.
-        let stored = make(wanted(None), Some(&old), &[]).unwrap().placement;
-        let again = make(
+        let stored = build_placement(wanted(None), Some(&old), &[])
+            .unwrap()
+            .placement;
+        let again = build_placement(
             wanted(Some(crp(
                 "web",
                 &json!({"resourceSelectors": selectors(), "policy": pick_n}),
@@ -552,7 +559,7 @@ mod tests {
             "web",
             &json!({"resourceSelectors": selectors(), "polcy": {}}),
         );
-        let made = make(wanted(Some(typo)), None, &[]).unwrap();
+        let made = build_placement(wanted(Some(typo)), None, &[]).unwrap();
         assert_eq!(made.warnings, ["unknown field spec.polcy is dropped"]);
         assert_eq!(made.placement.metadata.generation, None);
 
@@ -567,7 +574,7 @@ mod tests {
             ),
         ];
         for (manifest, expected) in rows {
-            let error = make(wanted(Some(manifest)), Some(&old), &[])
+            let error = build_placement(wanted(Some(manifest)), Some(&old), &[])
                 .err()
                 .unwrap()
                 .to_string();
@@ -577,7 +584,10 @@ mod tests {
             );
             assert!(error.contains(expected), "{error}");
         }
-        let error = make(wanted(None), None, &[]).err().unwrap().to_string();
+        let error = build_placement(wanted(None), None, &[])
+            .err()
+            .unwrap()
+            .to_string();
         assert!(
             error.contains("there is no ClusterResourcePlacement web"),
             "{error}"

@@ -21,9 +21,9 @@ use windlass_plan::selection::matcher;
 use windlass_plan::selection::proposed::{Proposed, kind_of};
 use windlass_render::ObjectId;
 
-use super::files::{Files, Others, admit, is_for_gates};
+use super::files::{Files, Others, is_gate_input, simulate_admission};
 use super::input::{self, Input};
-use super::objects::{MANAGER, Storing};
+use super::objects::{DryRunApplier, MANAGER};
 use super::proposal::{MAX_PLACEMENTS, is_placement};
 use super::{View, left_out, markdown};
 use crate::member_credentials::Credentials;
@@ -33,7 +33,7 @@ const KUSTOMIZE: &str = "kustomize.config.k8s.io";
 
 /// The content of the files.
 #[derive(Default)]
-pub struct Review {
+pub struct ProposedFiles {
     pub files: Files,
     /// The objects that placements may select, and the overrides.
     objects: Vec<Value>,
@@ -47,7 +47,7 @@ pub struct Review {
 }
 
 /// How the files would be applied.
-pub struct Applying<'a> {
+pub struct ProposedApplyOptions<'a> {
     /// The namespace of objects without one.
     pub namespace: &'a str,
     /// The selected objects that the files lack would be deleted.
@@ -57,14 +57,14 @@ pub struct Applying<'a> {
     pub helm: Option<PathBuf>,
 }
 
-fn unanswered(error: &ApiError) -> Failure {
+fn hub_read_error(error: &ApiError) -> Failure {
     api_failure("reading the hub", error)
 }
 
-impl Review {
+impl ProposedFiles {
     /// Sorts the values of files. `is_named`: the arguments name a placement.
     pub fn of(values: Vec<Value>, is_named: bool) -> Result<Self, String> {
-        let (objects, rest): (Vec<_>, Vec<_>) = values.into_iter().partition(is_of_an_app);
+        let (objects, rest): (Vec<_>, Vec<_>) = values.into_iter().partition(is_app_object);
         let (crds, mut review) = (
             crd::hub_crds().map_err(|it| it.to_string())?,
             Self::default(),
@@ -75,13 +75,17 @@ impl Review {
         {
             match ObjectId::of(value).kind {
                 // The gates report the warnings about Addons.
-                "Addon" => review
-                    .addons
-                    .extend(admit(&crds, value.clone(), &mut Vec::new())),
-                "AddonRepository" => {
+                "Addon" => {
                     review
-                        .repositories
-                        .extend(admit(&crds, value.clone(), &mut review.warnings));
+                        .addons
+                        .extend(simulate_admission(&crds, value.clone(), &mut Vec::new()))
+                }
+                "AddonRepository" => {
+                    review.repositories.extend(simulate_admission(
+                        &crds,
+                        value.clone(),
+                        &mut review.warnings,
+                    ));
                 }
                 _ => {}
             }
@@ -93,8 +97,8 @@ impl Review {
                 "the files have a Kustomization, which is not built; {advice}"
             ));
         }
-        if review.has_app() && !rest.iter().any(is_placement) {
-            let for_gates = rest.into_iter().filter(is_for_gates).collect();
+        if review.has_app_objects() && !rest.iter().any(is_placement) {
+            let for_gates = rest.into_iter().filter(is_gate_input).collect();
             review.files.others = Others::of(for_gates).map_err(|it| it.to_string())?;
         } else {
             review.files = Files::of(rest, is_named)?;
@@ -103,21 +107,21 @@ impl Review {
     }
 
     /// Whether the files have objects that can change what clusters get.
-    pub fn has_app(&self) -> bool {
+    pub fn has_app_objects(&self) -> bool {
         !self.objects.is_empty() || !self.addons.is_empty()
     }
 
     /// Renders the Addons, and returns a filter with which previews treat all objects as applied.
-    pub async fn apply(
+    pub async fn simulate_apply(
         &mut self,
         client: &Client,
         filter: ApiFilter,
-        how: Applying<'_>,
+        how: ProposedApplyOptions<'_>,
     ) -> Result<ApiFilter, Failure> {
         let hub = &Writer::new(client.clone(), MANAGER);
         let mut proposed = Proposed {
             prunes: how.prunes,
-            compares: how.compares || self.has_app(),
+            compares: how.compares || self.has_app_objects(),
             ..Proposed::default()
         };
         let repositories = &std::mem::take(&mut self.repositories);
@@ -130,22 +134,22 @@ impl Review {
         for addon in std::mem::take(&mut self.addons) {
             let name = addon.name_any();
             match drafter.draft(addon).await {
-                Ok(Some(draft)) => self.add(draft, &mut proposed),
+                Ok(Some(draft)) => self.add_addon_draft(draft, &mut proposed),
                 Ok(None) => {}
                 Err(why) => self
                     .ignored
                     .push(format!("can't render Addon {name}: {why}")),
             }
         }
-        let storing = Storing {
+        let storing = DryRunApplier {
             hub,
             discovery: Discovery::new(client.clone()),
             namespace: how.namespace,
         };
         let stored = storing
-            .all(std::mem::take(&mut self.objects))
+            .predict_all(std::mem::take(&mut self.objects))
             .await
-            .map_err(|it| unanswered(&it))?;
+            .map_err(|it| hub_read_error(&it))?;
         self.warnings.extend(stored.warnings);
         self.ignored.extend(stored.ignored);
         proposed.objects = stored.objects;
@@ -154,7 +158,7 @@ impl Review {
         Ok(filter.with_proposed(proposed))
     }
 
-    fn add(&mut self, draft: Draft, proposed: &mut Proposed) {
+    fn add_addon_draft(&mut self, draft: Draft, proposed: &mut Proposed) {
         let is_there = |name: &&String| {
             self.objects
                 .iter()
@@ -175,7 +179,7 @@ impl Review {
     }
 
     /// The plans of all placements that the files have or change. `namespace` is for ResourcePlacements without one.
-    pub async fn plans(
+    pub async fn plan_all_placements(
         &self,
         client: &Client,
         filter: &ApiFilter,
@@ -183,9 +187,9 @@ impl Review {
         first: Option<&ObjectKey>,
         own: &Credentials,
     ) -> Result<Vec<Plan>, Failure> {
-        let requested = input::all(self.files.placements.clone(), namespace)?;
+        let requested = input::parse_placements(self.files.placements.clone(), namespace)?;
         let mut keys = Vec::from_iter(requested.iter().map(|it| it.key.clone()));
-        let mut concerned = concerned(client, filter.proposed(), namespace).await?;
+        let mut concerned = affected_placements(client, filter.proposed(), namespace).await?;
         concerned.extend(self.rendered.iter().cloned());
         concerned.retain(|it| !keys.contains(it));
         keys.extend(concerned.iter().cloned());
@@ -200,7 +204,7 @@ impl Review {
         let mut plans = Vec::new();
         for key in keys {
             let is_beside = concerned.contains(&key);
-            let input = Input::among(key, requested.clone()).with(self.files.others.clone());
+            let input = Input::select_from(key, requested.clone()).with(self.files.others.clone());
             let plan = Plan::read(client, input, &[], filter, own).await?;
             plans.extend((!is_beside || plan.changes_anything()).then_some(plan));
         }
@@ -208,7 +212,7 @@ impl Review {
     }
 
     /// The plan of the only placement in the files.
-    pub async fn only(
+    pub async fn plan_single_placement(
         &self,
         client: &Client,
         filter: &ApiFilter,
@@ -228,13 +232,13 @@ impl Review {
         !self.ignored.is_empty()
     }
 
-    pub fn ignore(&mut self, why: String) {
+    pub fn record_ignored(&mut self, why: String) {
         self.ignored.push(why);
     }
 }
 
 /// Whether a value is an object that is not for the hub's controllers, an envelope, or an override.
-pub fn is_of_an_app(value: &Value) -> bool {
+pub fn is_app_object(value: &Value) -> bool {
     let id = ObjectId::of(value);
     let is_whole = !id.version.is_empty() && !id.kind.is_empty() && !id.name.is_empty();
     match id.group {
@@ -247,7 +251,7 @@ pub fn is_of_an_app(value: &Value) -> bool {
 }
 
 /// The existing placements that may select one of the objects, or that one of the overrides may be for.
-async fn concerned(
+async fn affected_placements(
     client: &Client,
     proposed: &Proposed,
     namespace: &str,
@@ -272,7 +276,7 @@ async fn concerned(
                     .iter()
                     .map(|it| api_in(client.clone(), it)),
             ),
-            Err(error) => return Err(unanswered(&error)),
+            Err(error) => return Err(hub_read_error(&error)),
         }
     }
     all.retain(|_, it| {
@@ -280,12 +284,12 @@ async fn concerned(
             && proposed
                 .objects
                 .iter()
-                .any(|object| may_concern(it, object))
+                .any(|object| may_be_affected_by(it, object))
     });
     Ok(all.into_keys().collect())
 }
 
-fn may_concern(placement: &Placement, object: &DynamicObject) -> bool {
+fn may_be_affected_by(placement: &Placement, object: &DynamicObject) -> bool {
     let (kind, name, namespace) = (kind_of(object), object.name_any(), object.namespace());
     if placement
         .namespace()
@@ -344,8 +348,8 @@ impl Plan {
 }
 
 /// Some plans as one comment on a pull request. `warnings` are those that no plan has.
-pub fn comment(plans: &[Plan], warnings: &[String]) -> String {
-    let mut out = markdown::warnings(warnings);
+pub fn pull_request_comment(plans: &[Plan], warnings: &[String]) -> String {
+    let mut out = markdown::format_warnings(warnings);
     for (at, plan) in plans.iter().enumerate() {
         let room = markdown::LARGEST.saturating_sub(out.len()) / (plans.len() - at);
         out += &plan.view.markdown(&plan.left_out, room);

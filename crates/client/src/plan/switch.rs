@@ -24,12 +24,12 @@ use crate::member_credentials::{Credentials, flag_for};
 /// The effect of switching from ReportDiff to an apply on one cluster.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Switch {
+pub struct ClusterSwitchEffect {
     cluster: String,
     /// The objects come from the last report of the cluster's agent, because there are no credentials for the cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     from_report: bool,
-    objects: Vec<Effect>,
+    objects: Vec<ObjectSwitchEffect>,
     /// Why the effect on this cluster is unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
@@ -38,9 +38,9 @@ pub struct Switch {
 /// The effect of switching from ReportDiff to an apply on one object.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Effect {
+struct ObjectSwitchEffect {
     object: String,
-    action: Action,
+    action: SwitchAction,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     fields: Vec<PatchDetail>,
     restarts_pods: bool,
@@ -52,7 +52,7 @@ struct Effect {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-enum Action {
+enum SwitchAction {
     Create,
     TakeOver,
     Update,
@@ -67,7 +67,7 @@ pub async fn read(
     hub: &Client,
     state: &HubState,
     own: Credentials,
-) -> Result<Vec<Switch>, Failure> {
+) -> Result<Vec<ClusterSwitchEffect>, Failure> {
     let placement = &state.picture.placement;
     let mut specs = state.picture.bindings.iter().map(|binding| &binding.spec);
     let reports = specs.any(|spec| EffectiveApply::of(spec.apply_strategy.as_ref()).reports_diff());
@@ -81,17 +81,17 @@ pub async fn read(
     let mut unread: Vec<String> = targets.keys().cloned().collect();
     unread.retain(|cluster| members.lacks_credentials(cluster));
     let comparison = Comparison::new(placement, Question::Delivery, Objects::All, members, None);
-    let each = |compared: Compared| of_cluster(unread.contains(&compared.cluster), compared);
+    let each = |compared: Compared| cluster_effect(unread.contains(&compared.cluster), compared);
     Ok(comparison.all(targets).map(each).collect().await)
 }
 
-fn of_cluster(from_report: bool, compared: Compared) -> Switch {
-    let asked = compared.objects.into_iter().filter_map(of_object);
+fn cluster_effect(from_report: bool, compared: Compared) -> ClusterSwitchEffect {
+    let asked = compared.objects.into_iter().filter_map(object_effect);
     let reported = compared
         .reported
         .into_iter()
-        .map(|(id, listed)| of_report(&id, listed));
-    Switch {
+        .map(|(id, listed)| reported_effect(&id, listed));
+    ClusterSwitchEffect {
         cluster: compared.cluster,
         from_report,
         objects: asked.chain(reported).collect(),
@@ -99,20 +99,20 @@ fn of_cluster(from_report: bool, compared: Compared) -> Switch {
     }
 }
 
-fn of_object(object: ObjectPreview) -> Option<Effect> {
+fn object_effect(object: ObjectPreview) -> Option<ObjectSwitchEffect> {
     let id = &object.id;
-    let plain = |action| Effect::new(id, action, FieldDiffs::default(), false);
+    let plain = |action| ObjectSwitchEffect::new(id, action, FieldDiffs::default(), false);
     let (member, hub) = match (object.problem, &object.member, &object.hub) {
         (Some(message), ..) => {
-            return Some(Effect {
+            return Some(ObjectSwitchEffect {
                 message,
-                ..plain(Action::NotApplied)
+                ..plain(SwitchAction::NotApplied)
             });
         }
         (_, None, None) => return None,
-        (_, None, Some(_)) => return Some(plain(Action::Create)),
+        (_, None, Some(_)) => return Some(plain(SwitchAction::Create)),
         (_, Some(member), None) => {
-            let mut effect = plain(Action::Delete);
+            let mut effect = plain(SwitchAction::Delete);
             effect
                 .message
                 .extend(holds_data(id, member).then_some(DATA));
@@ -122,12 +122,12 @@ fn of_object(object: ObjectPreview) -> Option<Effect> {
     };
     let fields = between(id, hub, member);
     let action = match object.is_takeover {
-        true => Action::TakeOver,
+        true => SwitchAction::TakeOver,
         false if fields.is_empty() => return None,
-        false => Action::Update,
+        false => SwitchAction::Update,
     };
     let is_new_template = member.pointer(TEMPLATE) != hub.pointer(TEMPLATE);
-    let mut effect = Effect::new(id, action, fields, is_new_template);
+    let mut effect = ObjectSwitchEffect::new(id, action, fields, is_new_template);
     effect.has_warning = object.warning.is_some();
     effect
         .message
@@ -135,16 +135,16 @@ fn of_object(object: ObjectPreview) -> Option<Effect> {
     Some(effect)
 }
 
-fn of_report(id: &ManifestId, listed: Vec<PatchDetail>) -> Effect {
+fn reported_effect(id: &ManifestId, listed: Vec<PatchDetail>) -> ObjectSwitchEffect {
     if listed.iter().any(|field| field.path == WHOLE_OBJECT) {
-        return Effect::new(id, Action::Create, FieldDiffs::default(), false);
+        return ObjectSwitchEffect::new(id, SwitchAction::Create, FieldDiffs::default(), false);
     }
     let is_new_template = listed
         .iter()
         .any(|field| field.path.starts_with(TEMPLATE) && field.value_in_hub.is_some());
-    Effect::new(
+    ObjectSwitchEffect::new(
         id,
-        Action::Differs,
+        SwitchAction::Differs,
         FieldDiffs {
             listed,
             ..FieldDiffs::default()
@@ -156,13 +156,18 @@ fn of_report(id: &ManifestId, listed: Vec<PatchDetail>) -> Effect {
 const UNCHANGED: &str = "no field changes";
 const TEMPLATE: &str = "/spec/template";
 
-impl Effect {
-    fn new(id: &ManifestId, action: Action, fields: FieldDiffs, is_new_template: bool) -> Self {
+impl ObjectSwitchEffect {
+    fn new(
+        id: &ManifestId,
+        action: SwitchAction,
+        fields: FieldDiffs,
+        is_new_template: bool,
+    ) -> Self {
         let rolls = id.group == "apps"
             && ["Deployment", "StatefulSet", "DaemonSet"].contains(&id.kind.as_str());
         let restarts_pods = rolls && is_new_template;
         let message = match (fields.is_empty(), restarts_pods) {
-            (true, _) if action == Action::TakeOver => UNCHANGED.to_owned(),
+            (true, _) if action == SwitchAction::TakeOver => UNCHANGED.to_owned(),
             (true, _) => String::new(),
             (false, true) => format!("{}; restarts Pods", fields.summary()),
             (false, false) => fields.summary(),
@@ -179,7 +184,7 @@ impl Effect {
 }
 
 /// Formats the plan's section on a switch from ReportDiff; empty if there is no switch.
-pub fn text(switches: &[Switch]) -> String {
+pub fn text(switches: &[ClusterSwitchEffect]) -> String {
     if switches.is_empty() {
         return String::new();
     }
@@ -194,18 +199,20 @@ pub fn text(switches: &[Switch]) -> String {
                 &line(details),
             ]));
         };
-        let is_quiet = |effect: &&Effect| {
-            effect.action == Action::TakeOver && effect.fields.is_empty() && !effect.has_warning
+        let is_quiet = |effect: &&ObjectSwitchEffect| {
+            effect.action == SwitchAction::TakeOver
+                && effect.fields.is_empty()
+                && !effect.has_warning
         };
         let (quiet, others): (Vec<_>, Vec<_>) = objects.iter().partition(is_quiet);
         for effect in others {
             let action = match effect.action {
-                Action::Create => "create",
-                Action::TakeOver => "take over",
-                Action::Update => "update",
-                Action::Delete => "delete",
-                Action::NotApplied => "not applied",
-                Action::Differs => "differs",
+                SwitchAction::Create => "create",
+                SwitchAction::TakeOver => "take over",
+                SwitchAction::Update => "update",
+                SwitchAction::Delete => "delete",
+                SwitchAction::NotApplied => "not applied",
+                SwitchAction::Differs => "differs",
             };
             row(&effect.object, action, &effect.message);
         }
@@ -221,12 +228,12 @@ pub fn text(switches: &[Switch]) -> String {
     format!(
         "\nFROM REPORTDIFF TO APPLY\n{}{}",
         table(&rows),
-        limits(switches)
+        report_limitations_note(switches)
     )
 }
 
 /// Says what the reports of agents don't show.
-fn limits(switches: &[Switch]) -> String {
+fn report_limitations_note(switches: &[ClusterSwitchEffect]) -> String {
     let unread = switches.iter().filter(|switch| switch.from_report);
     let unread: Vec<&str> = unread.map(|switch| switch.cluster.as_str()).collect();
     if unread.is_empty() {

@@ -21,7 +21,7 @@ pub use super::names::names;
 const UNPICKED: usize = 20;
 
 /// The preview of a new or changed placement. `all` shows long lists in full.
-pub(crate) fn of(
+pub(crate) fn format_preview(
     preview: &Preview,
     gates: Option<&Gates>,
     moves: &Moves,
@@ -42,13 +42,13 @@ pub(crate) fn of(
         preview
             .decided
             .as_ref()
-            .map(|found| of_decided(found, gates, moves, all)),
+            .map(|found| format_decision(found, gates, moves, all)),
     );
     text
 }
 
 /// Formats the start of the preview for deleting a placement that is not terminating yet.
-pub(crate) fn of_deletion(
+pub(crate) fn format_deletion_preview(
     preview: &Preview,
     warnings: &[String],
     deletions: &[Deletion],
@@ -78,10 +78,10 @@ pub(super) fn resources_line(count: usize, version: &Version) -> String {
     format!("Resources: {count}, {state} (index {})\n", version.index)
 }
 
-fn of_decided(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all: bool) -> String {
+fn format_decision(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all: bool) -> String {
     let mut text = resources_line(decided.resources.len(), &decided.snapshot);
     text.push_str("\nCLUSTERS\n");
-    text.push_str(&clusters(&decided.clusters, all));
+    text.push_str(&format_clusters(&decided.clusters, all));
     text.push_str("\nMANIFESTS\n");
     for variant in &decided.variants {
         text.push_str(&of_variant(variant, &decided.clusters));
@@ -98,7 +98,7 @@ fn of_decided(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all: bool
              wait for that"
         );
     }
-    text.push_str(&rollout(&decided.rollout, gates));
+    text.push_str(&format_rollout(&decided.rollout, gates));
     text.push_str(&super::moves::text(moves, all));
     text.extend(gates.map(|gates| gates.text(all)));
     if !decided.update_runs.is_empty() {
@@ -117,7 +117,7 @@ fn of_decided(decided: &Decided, gates: Option<&Gates>, moves: &Moves, all: bool
     text
 }
 
-pub(crate) fn of_hooks(groups: &[HookGroup]) -> String {
+pub(crate) fn format_hooks(groups: &[HookGroup]) -> String {
     let mut text = String::new();
     for group in groups {
         let _ = writeln!(text, "on {}:", names(&group.clusters));
@@ -131,7 +131,7 @@ pub(crate) fn of_hooks(groups: &[HookGroup]) -> String {
     }
 }
 
-fn clusters(clusters: &[Cluster], all: bool) -> String {
+fn format_clusters(clusters: &[Cluster], all: bool) -> String {
     if clusters.is_empty() {
         return "there are no clusters\n".to_owned();
     }
@@ -171,7 +171,7 @@ fn clusters(clusters: &[Cluster], all: bool) -> String {
 /// The manifests that a group of clusters gets.
 pub fn of_variant(variant: &Variant, clusters: &[Cluster]) -> String {
     if let Some(fault) = &variant.fault {
-        return of_fault(fault, &variant.clusters, clusters);
+        return format_render_fault(fault, &variant.clusters, clusters);
     }
     let mut text = format!("on {}:\n", names(&variant.clusters));
     if let Some(manifests) = &variant.manifests {
@@ -199,7 +199,7 @@ pub fn of_variant(variant: &Variant, clusters: &[Cluster]) -> String {
 }
 
 /// The text for clusters whose manifests can't be rendered. They keep their current version.
-fn of_fault(fault: &Fault, on: &[String], clusters: &[Cluster]) -> String {
+fn format_render_fault(fault: &Fault, on: &[String], clusters: &[Cluster]) -> String {
     let what = match fault.error_in {
         Blame::Overrides => "the overrides can't be applied",
         Blame::Resources => "the resources can't be placed",
@@ -227,7 +227,7 @@ fn of_fault(fault: &Fault, on: &[String], clusters: &[Cluster]) -> String {
     text
 }
 
-pub(super) fn rollout(rollout: &Rollout, gates: Option<&Gates>) -> String {
+pub(super) fn format_rollout(rollout: &Rollout, gates: Option<&Gates>) -> String {
     let mut text = String::new();
     for (number, step) in rollout.steps.iter().enumerate() {
         let _ = writeln!(text, "{}. {}", number + 1, of_step(step));
@@ -467,7 +467,7 @@ STATUS AT THE END
 ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
 ";
         assert_eq!(
-            of(
+            format_preview(
                 &preview(),
                 None,
                 &Moves::default(),
@@ -483,13 +483,13 @@ ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
         let many: Vec<Cluster> = (0..30)
             .map(|n| cluster(&format!("c{n:02}"), Fate::Unpicked, None, "no"))
             .collect();
-        let text = clusters(&many, false);
+        let text = format_clusters(&many, false);
         assert!(text.contains("c19") && !text.contains("c20"), "{text}");
         assert!(
             text.ends_with("and 10 more that are not picked; --all shows them\n"),
             "{text}"
         );
-        assert!(clusters(&many, true).contains("c29"));
+        assert!(format_clusters(&many, true).contains("c29"));
         let all: Vec<String> = many.iter().map(|cluster| cluster.name.clone()).collect();
         assert_eq!(
             names(&all),
@@ -538,11 +538,11 @@ ClusterResourcePlacementAvailable=True (ResourceAvailable): on 2 clusters
             },
         };
         assert_eq!(
-            rollout(&stuck, None),
+            format_rollout(&stuck, None),
             "Then the rollout stops at the limits of the strategy.\n  waiting: a\n  not answering: b\n"
         );
         assert_eq!(
-            rollout(&Rollout::default(), None),
+            format_rollout(&Rollout::default(), None),
             "nothing changes on any cluster\n"
         );
     }

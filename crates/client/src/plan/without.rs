@@ -29,9 +29,9 @@ use windlass_views::table::{by_key, cells, line, table};
 use super::files::{Files, Others};
 use super::input::{self, Input};
 use super::names::names;
-use super::proposal::Requested;
+use super::proposal::RequestedPlacement;
 use super::text::warning_lines;
-use super::{moves, propose};
+use super::{build_proposal, moves};
 use crate::{Failure, api_failure};
 
 /// Placements that are read and simulated at the same time.
@@ -78,7 +78,7 @@ pub struct Brake {
 }
 
 /// What is known before any placement is simulated.
-struct Survey<'a> {
+struct OutageSimulator<'a> {
     client: &'a Client,
     outage: Arc<Outage>,
     others: Others,
@@ -103,9 +103,9 @@ impl WhatIf {
         filter: &ApiFilter,
     ) -> Result<Self, Failure> {
         let without: BTreeSet<String> = without.iter().cloned().collect();
-        let mut survey = Survey {
+        let mut survey = OutageSimulator {
             client,
-            outage: Arc::new(outage(client, &without).await?),
+            outage: Arc::new(build_outage(client, &without).await?),
             others: Others::default(),
             changed: Vec::new(),
             warnings: Vec::new(),
@@ -114,9 +114,14 @@ impl WhatIf {
         };
         let (mut placements, open) = match subject {
             Subject::Fleet(files, namespace) => {
-                survey.fleet(files, namespace.as_deref(), filter).await?
+                survey
+                    .prepare_all_placements(files, namespace.as_deref(), filter)
+                    .await?
             }
-            Subject::One(input, set) => (Vec::new(), survey.one(input, &set, filter).await?),
+            Subject::One(input, set) => (
+                Vec::new(),
+                survey.prepare_one_placement(input, &set, filter).await?,
+            ),
         };
         let simulated = stream::iter(open).map(|proposal| survey.simulate(proposal, 0));
         let simulated: Vec<_> = simulated.buffered(AT_ONCE).try_collect().await?;
@@ -126,7 +131,7 @@ impl WhatIf {
             placements.extend(end.map(|it| it.effect));
             warnings.extend(unread);
         }
-        placements.stable_sort_by_key(|effect| by_key(&key(effect)));
+        placements.stable_sort_by_key(|effect| by_key(&effect_placement_key(effect)));
         let (brake, lost) = (
             survey.outage.brake(),
             placements.iter().filter(|it| it.copies.is_empty()),
@@ -138,7 +143,9 @@ impl WhatIf {
                 unhealthy: brake.unhealthy,
                 clusters: brake.all,
             },
-            without_copy: lost.map(|effect| key(effect).to_string()).collect(),
+            without_copy: lost
+                .map(|effect| effect_placement_key(effect).to_string())
+                .collect(),
             placements,
             warnings,
         })
@@ -170,15 +177,20 @@ impl WhatIf {
         let mut counts = vec![cells(["PLACEMENT", "WORKLOAD", "CLUSTER", "NOW", "THEN"])];
         let mut reasons: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for effect in &self.placements {
-            let name = key(effect).to_string();
+            let name = effect_placement_key(effect).to_string();
             let copies = Some(named(&effect.copies)).filter(|it| !it.is_empty());
             let copies = copies.as_deref().unwrap_or("none");
-            rows.push(cells([&name, &effect.reason, &routes(effect), copies]));
+            rows.push(cells([
+                &name,
+                &effect.reason,
+                &describe_moves(effect),
+                copies,
+            ]));
             let replicas = effect
                 .moves
                 .replicas
                 .iter()
-                .flat_map(|it| moves::rows(it, all));
+                .flat_map(|it| moves::replica_rows(it, all));
             counts.extend(replicas.map(|row| [vec![name.clone()], row].concat()));
             if effect.reason != MoveState::FailedOver.as_str() {
                 reasons.entry(line(&effect.message)).or_default().push(name);
@@ -209,30 +221,30 @@ impl WhatIf {
     }
 }
 
-impl Survey<'_> {
+impl OutageSimulator<'_> {
     /// The effects on the placements that can't fail over, and the placements that need a simulation.
-    async fn fleet(
+    async fn prepare_all_placements(
         &mut self,
         files: Files,
         namespace: Option<&str>,
         filter: &ApiFilter,
     ) -> Result<(Vec<Effect>, Vec<Proposal>), Failure> {
         self.others = files.others;
-        for wanted in input::all(
+        for wanted in input::parse_placements(
             files.placements,
             namespace.unwrap_or(self.client.default_namespace()),
         )? {
-            self.change(wanted, &[], filter).await?;
+            self.add_proposal(wanted, &[], filter).await?;
         }
         let plain = self.classes_without_failover().await?;
         let mut bindings: BTreeMap<ObjectKey, Vec<Arc<Binding>>> = BTreeMap::new();
-        for binding in self.in_both_scopes::<Binding>().await? {
+        for binding in self.list_in_both_scopes::<Binding>().await? {
             if let Some(key) = placement_of(&binding) {
                 bindings.entry(key).or_default().push(Arc::new(binding));
             }
         }
         let (mut effects, mut open) = (Vec::new(), self.changed.clone());
-        for placement in self.in_both_scopes::<Placement>().await? {
+        for placement in self.list_in_both_scopes::<Placement>().await? {
             let key = ObjectKey::of(&placement);
             let bindings = bindings.remove(&key).unwrap_or_default();
             let is_deleted = placement.metadata.deletion_timestamp.is_some();
@@ -255,7 +267,7 @@ impl Survey<'_> {
         Ok((effects, open))
     }
 
-    async fn one(
+    async fn prepare_one_placement(
         &mut self,
         input: Input,
         set: &[String],
@@ -263,23 +275,23 @@ impl Survey<'_> {
     ) -> Result<Vec<Proposal>, Failure> {
         self.others = input.for_gates;
         let is_changed = input.subject.manifest.is_some() || !set.is_empty();
-        self.change(input.subject, set, filter).await?;
+        self.add_proposal(input.subject, set, filter).await?;
         let subject = self.changed.clone();
         self.changed.retain(|_| is_changed);
         for other in input.others {
-            self.change(other, &[], filter).await?;
+            self.add_proposal(other, &[], filter).await?;
         }
         Ok(subject)
     }
 
-    async fn change(
+    async fn add_proposal(
         &mut self,
-        wanted: Requested,
+        wanted: RequestedPlacement,
         set: &[String],
         filter: &ApiFilter,
     ) -> Result<(), Failure> {
         let key = wanted.key.clone();
-        let proposed = propose(self.client, wanted, set, filter).await;
+        let proposed = build_proposal(self.client, wanted, set, filter).await;
         let (proposal, unknown) = proposed.map_err(|error| format!("placement {key}: {error}"))?;
         self.warnings.extend(
             unknown
@@ -299,7 +311,7 @@ impl Survey<'_> {
     /// If the user may not list classes, each placement's own read reports that.
     async fn classes_without_failover(&self) -> Result<BTreeSet<String>, Failure> {
         let found = once::list::<PlacementClass>(&Api::all(self.client.clone()), None).await;
-        let found = if_readable(found).map_err(|error| failed(&error))?;
+        let found = if_readable(found).map_err(|error| fleet_read_error(&error))?;
         let classes = found.unwrap_or_default().objects;
         let plain = classes.iter().filter(|class| class.spec.failover.is_none());
         let names = plain.map(ResourceExt::name_any);
@@ -309,7 +321,7 @@ impl Survey<'_> {
     }
 
     /// Lists a kind. An object that can't be read becomes a warning.
-    async fn in_both_scopes<K>(&mut self) -> Result<Vec<K>, Failure>
+    async fn list_in_both_scopes<K>(&mut self) -> Result<Vec<K>, Failure>
     where
         K: kube::Resource<DynamicType = Scope>
             + Clone
@@ -321,7 +333,7 @@ impl Survey<'_> {
         let mut all = Vec::new();
         for scope in [Scope::Cluster, Scope::Namespaced] {
             let found = once::list(&Api::all_with(self.client.clone(), &scope), None).await;
-            let found = found.map_err(|error| failed(&error))?;
+            let found = found.map_err(|error| fleet_read_error(&error))?;
             let unreadable = found.unreadable.iter();
             self.warnings
                 .extend(unreadable.map(|it| format!("this answer leaves out an object: {it}")));
@@ -331,7 +343,7 @@ impl Survey<'_> {
     }
 
     /// The placements with a class that a placement needs on its clusters.
-    async fn needed_by(
+    async fn dependencies_of(
         &self,
         placement: &Placement,
         gates: &GateState,
@@ -347,7 +359,7 @@ impl Survey<'_> {
                 let listed = if_permitted(once::list(&api, None).await);
                 listed
                     .map(|it| it.unwrap_or_default().objects)
-                    .map_err(|error| failed(&error))
+                    .map_err(|error| fleet_read_error(&error))
             };
             let all = self.cluster_scoped.get_or_try_init(list).await?;
             needed.extend(all.iter().filter(|it| may_place(it, namespace)).cloned());
@@ -357,7 +369,12 @@ impl Survey<'_> {
     }
 
     /// Where a placement ends up that another one needs. If the user may not read it, it stays where it is.
-    async fn end_of(&self, placement: &Placement, filter: &ApiFilter, depth: usize) -> Option<End> {
+    async fn simulate_dependency(
+        &self,
+        placement: &Placement,
+        filter: &ApiFilter,
+        depth: usize,
+    ) -> Option<End> {
         let key = ObjectKey::of(placement);
         if let Some(known) = self.ends.lock().await.get(&key) {
             return known.clone();
@@ -385,15 +402,22 @@ impl Survey<'_> {
     ) -> Result<(Option<End>, Vec<String>), Failure> {
         let (key, filter) = (ObjectKey::of(&proposal.placement), proposal.filter.clone());
         let failed = |error| api_failure(&format!("reading {}", placement_text(&key)), &error);
-        let mut proposed = self.others.clone().within(&key.namespace).proposed;
+        let mut proposed = self
+            .others
+            .clone()
+            .with_default_namespace(&key.namespace)
+            .proposed;
         proposed.placements = self.changed.iter().map(|it| it.placement.clone()).collect();
         let has_new_class = class_of(&proposal.placement).is_some_and(|it| proposed.has_class(it));
         let is_changed = has_new_class || self.is_changed(&key);
         let read = preview::gates::read_with_state(self.client, proposal, proposed).await;
         let (mut live, mut gates) = read.map_err(failed)?;
-        for other in self.needed_by(&live.picture.placement, &gates).await? {
+        for other in self
+            .dependencies_of(&live.picture.placement, &gates)
+            .await?
+        {
             if depth < DEEPEST
-                && let Some(end) = self.end_of(&other, &filter, depth + 1).await
+                && let Some(end) = self.simulate_dependency(&other, &filter, depth + 1).await
             {
                 end.show_to(&other, &mut live, &mut gates);
             }
@@ -408,9 +432,9 @@ impl Survey<'_> {
     }
 }
 
-async fn outage(client: &Client, without: &BTreeSet<String>) -> Result<Outage, Failure> {
+async fn build_outage(client: &Client, without: &BTreeSet<String>) -> Result<Outage, Failure> {
     let found = once::list::<MemberCluster>(&Api::all(client.clone()), None).await;
-    let found = found.map_err(|error| failed(&error))?;
+    let found = found.map_err(|error| fleet_read_error(&error))?;
     if let Some(cluster) = found
         .unreadable
         .iter()
@@ -430,11 +454,11 @@ async fn outage(client: &Client, without: &BTreeSet<String>) -> Result<Outage, F
     Ok(Outage::of(&fleet, without.clone(), clock::now()))
 }
 
-fn failed(error: &ApiError) -> Failure {
+fn fleet_read_error(error: &ApiError) -> Failure {
     api_failure("reading the fleet", error)
 }
 
-fn key(effect: &Effect) -> ObjectKey {
+fn effect_placement_key(effect: &Effect) -> ObjectKey {
     ObjectKey::namespaced(
         effect.namespace.as_deref().unwrap_or_default(),
         &effect.name,
@@ -442,11 +466,11 @@ fn key(effect: &Effect) -> ObjectKey {
 }
 
 /// The moves that start, such as `east to west in 5m`.
-fn routes(effect: &Effect) -> String {
+fn describe_moves(effect: &Effect) -> String {
     let started = effect.moves.moves.iter().filter(|it| it.phase == "Started");
     let routes = started.map(|step| {
         let to = step.to.as_deref().unwrap_or("the others");
-        format!("{} to {to}{}", step.from, moves::delay(step))
+        format!("{} to {to}{}", step.from, moves::delay_suffix(step))
     });
     let routes = Vec::from_iter(routes).join(", ");
     if routes.is_empty() {

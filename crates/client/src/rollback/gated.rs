@@ -15,7 +15,7 @@ use crate::checks;
 
 /// The indexes that runs began to roll out, although none of these runs succeeded. A rollback has no gates, so by
 /// default it must not spread a version that has failed a check on the canary, or never passed it.
-pub fn unproven(placement: &Placement, all: &[UpdateRun]) -> BTreeSet<u64> {
+pub fn never_succeeded_indexes(placement: &Placement, all: &[UpdateRun]) -> BTreeSet<u64> {
     if class_of(placement).is_none() {
         return BTreeSet::new();
     }
@@ -28,13 +28,15 @@ pub fn unproven(placement: &Placement, all: &[UpdateRun]) -> BTreeSet<u64> {
             .filter(has_succeeded)
             .any(|it| index_used(it) == index_used(run))
     };
-    let tried = all.iter().filter(|run| introduces(run) && !proven(run));
+    let tried = all
+        .iter()
+        .filter(|run| introduces_new_version(run) && !proven(run));
     tried.filter_map(index_used).collect()
 }
 
 /// The indexes that a rollback or a revert has taken off the clusters, and that have not succeeded again since. `all` has
 /// the newest run last.
-pub fn rejected(all: &[UpdateRun]) -> BTreeSet<u64> {
+pub fn rolled_back_indexes(all: &[UpdateRun]) -> BTreeSet<u64> {
     let mut rejected = BTreeSet::new();
     for run in all.iter().filter(|run| runs::has_succeeded(run)) {
         if is_rollback(run, &[]) {
@@ -50,7 +52,7 @@ pub fn rejected(all: &[UpdateRun]) -> BTreeSet<u64> {
 
 /// Whether a run brought its index to clusters as a new version. The failure of a catch-up run, a rollback or a change
 /// of overrides says nothing about the index.
-fn introduces(run: &UpdateRun) -> bool {
+fn introduces_new_version(run: &UpdateRun) -> bool {
     let mut previous = clusters(run).filter_map(|cluster| cluster.previous.as_ref());
     AutoRun::of(run) != Some(AutoRun::CatchUp)
         && previous.any(|had| {
@@ -60,7 +62,7 @@ fn introduces(run: &UpdateRun) -> bool {
 }
 
 /// The strategy of the automatic runs of a placement, if the user can read its class.
-pub async fn strategy(client: &Client, placement: &Placement) -> Option<String> {
+pub async fn read_class_strategy(client: &Client, placement: &Placement) -> Option<String> {
     strategy_of(checks::class(client, placement).await?)
 }
 
@@ -70,7 +72,7 @@ fn strategy_of(class: PlacementClass) -> Option<String> {
 
 /// Whether the hub may use the ClusterStagedUpdateStrategy of this name for a run of a ResourcePlacement. It does so
 /// for the strategy of the class. If the user can't read the class, the hub decides later.
-pub async fn may_share(client: &Client, placement: &Placement, name: &str) -> bool {
+pub async fn can_use_cluster_strategy(client: &Client, placement: &Placement, name: &str) -> bool {
     if Scope::of(placement) != Scope::Namespaced || class_of(placement).is_none() {
         return false;
     }
@@ -123,11 +125,14 @@ mod tests {
             ),
         ] {
             assert_eq!(
-                Vec::from_iter(unproven(&placement, &runs)),
+                Vec::from_iter(never_succeeded_indexes(&placement, &runs)),
                 expected,
                 "{what}"
             );
-            assert!(unproven(&Placement::default(), &runs).is_empty(), "{what}");
+            assert!(
+                never_succeeded_indexes(&Placement::default(), &runs).is_empty(),
+                "{what}"
+            );
         }
     }
 }

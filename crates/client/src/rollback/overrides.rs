@@ -20,7 +20,7 @@ const NAMED: usize = 5;
 
 /// Checks that the overrides that ran with `index` can be restored. `before` is the run that replaced them, if there is
 /// one. Returns a warning if some clusters get the current overrides.
-pub async fn check(
+pub async fn check_restorable(
     hub: &Writer,
     history: &History<'_>,
     bindings: &[Binding],
@@ -42,14 +42,21 @@ pub async fn check(
             None => unknown.push(cluster),
         }
     }
-    require(hub, needed, index).await?;
-    Ok(warning(unknown, index).filter(|_| history.has_overrides()))
+    require_snapshots(hub, needed, index).await?;
+    Ok(current_overrides_warning(unknown, index).filter(|_| history.has_overrides()))
 }
 
 /// Fails if one of these override snapshots is gone.
-pub async fn require(hub: &Writer, needed: BTreeSet<ObjectKey>, index: u64) -> Result<(), Failure> {
+pub async fn require_snapshots(
+    hub: &Writer,
+    needed: BTreeSet<ObjectKey>,
+    index: u64,
+) -> Result<(), Failure> {
     for key in needed {
-        if matches!(created(hub, &key).await?, Created::Gone) {
+        if matches!(
+            read_creation_time(hub, &key).await?,
+            SnapshotCreationTime::Gone
+        ) {
             return Err(format!(
                 "the clusters can't get back what they ran with index {index}, because override snapshot {key} no \
                  longer exists; nothing was changed; to go back with the current overrides, add --current-overrides"
@@ -60,7 +67,7 @@ pub async fn require(hub: &Writer, needed: BTreeSet<ObjectKey>, index: u64) -> R
     Ok(())
 }
 
-fn warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
+fn current_overrides_warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
     clusters.sort_unstable();
     clusters.dedup();
     (!clusters.is_empty()).then(|| {
@@ -72,14 +79,17 @@ fn warning(mut clusters: Vec<&str>, index: u64) -> Option<String> {
 }
 
 /// When an override snapshot was created.
-pub enum Created {
+pub enum SnapshotCreationTime {
     At(Timestamp),
     Gone,
     /// The user can't read it. The hub checks it before it changes a cluster.
     Unknown,
 }
 
-pub async fn created(hub: &Writer, key: &ObjectKey) -> Result<Created, Failure> {
+pub async fn read_creation_time(
+    hub: &Writer,
+    key: &ObjectKey,
+) -> Result<SnapshotCreationTime, Failure> {
     let client = hub.client().clone();
     let found = if key.namespace.is_empty() {
         let api = Api::<ClusterResourceOverrideSnapshot>::all(client);
@@ -95,9 +105,11 @@ pub async fn created(hub: &Writer, key: &ObjectKey) -> Result<Created, Failure> 
     match found.map_err(ApiError::from_kube) {
         Ok(Some(found)) => Ok(found
             .creation_timestamp
-            .map_or(Created::Unknown, |at| Created::At(at.0))),
-        Ok(None) => Ok(Created::Gone),
-        Err(ApiError::Rejected(_)) => Ok(Created::Unknown),
+            .map_or(SnapshotCreationTime::Unknown, |at| {
+                SnapshotCreationTime::At(at.0)
+            })),
+        Ok(None) => Ok(SnapshotCreationTime::Gone),
+        Err(ApiError::Rejected(_)) => Ok(SnapshotCreationTime::Unknown),
         Err(error) => Err(api_failure("reading the override snapshots", &error)),
     }
 }

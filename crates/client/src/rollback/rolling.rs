@@ -16,15 +16,18 @@ use windlass_plan::record::LAST_AVAILABLE;
 use windlass_plan::removal::is_selected;
 use windlass_status::assignment::OverrideSnapshots;
 
-use super::overrides::{self, Created};
-use super::{Request, bindings, complete, hashes, running, snapshots, target};
+use super::overrides::{self, SnapshotCreationTime};
+use super::{
+    Request, choose_target_index, complete_indexes, hashes_by_index, list_bindings,
+    list_snapshot_metadata, running_indexes,
+};
 use crate::{Failure, decisions};
 
 /// Overrides that have changed within this time are one change.
 const ONE_APPLY: SignedDuration = SignedDuration::from_secs(3);
 
 /// The rollback of a rolling update.
-pub struct Rolling {
+pub struct RollingUpdateRollback {
     pub target: RollbackTarget,
     /// The snapshot indexes that the clusters have now, in order.
     pub from: Vec<u64>,
@@ -33,19 +36,19 @@ pub struct Rolling {
 }
 
 /// A version on one cluster.
-struct Had {
+struct IndexWithOverrides {
     index: u64,
     /// The override snapshots, by their override.
     overrides: BTreeMap<ObjectKey, ObjectKey>,
 }
 
 /// The version of a cluster, and the last available one before it.
-struct Step {
-    now: Had,
-    before: Option<Had>,
+struct VersionTransition {
+    now: IndexWithOverrides,
+    before: Option<IndexWithOverrides>,
 }
 
-impl Had {
+impl IndexWithOverrides {
     fn new(
         placement: &str,
         snapshot: &str,
@@ -63,17 +66,17 @@ impl Had {
     }
 }
 
-impl Step {
+impl VersionTransition {
     fn of(placement: &str, binding: &Binding) -> Option<Self> {
         let before = LAST_AVAILABLE.get(binding);
         let before = before.and_then(|it| {
-            Had::new(
+            IndexWithOverrides::new(
                 placement,
                 it.resource_snapshot_name.as_deref()?,
                 OverrideSnapshots::from(&it).keys(),
             )
         });
-        let now = Had::new(
+        let now = IndexWithOverrides::new(
             placement,
             &binding.spec.resource_snapshot_name,
             named_by(&binding.spec),
@@ -83,23 +86,27 @@ impl Step {
 }
 
 /// For each override that has changed: its snapshot before the change, and after it.
-type Changes = BTreeMap<ObjectKey, [Option<ObjectKey>; 2]>;
+type OverrideTransitions = BTreeMap<ObjectKey, [Option<ObjectKey>; 2]>;
 
 /// How the overrides have changed on the clusters that had this index before.
-fn changes(steps: &[Step], index: u64) -> Changes {
+fn override_transitions(steps: &[VersionTransition], index: u64) -> OverrideTransitions {
     let pairs = || {
         steps
             .iter()
             .filter_map(|it| Some((it.before.as_ref().filter(|it| it.index == index)?, &it.now)))
     };
-    let mut changes = Changes::new();
+    let mut changes = OverrideTransitions::new();
     for (before, now) in pairs() {
         for parent in before.overrides.keys().chain(now.overrides.keys()) {
             let pair = [before, now].map(|it| it.overrides.get(parent).cloned());
             if pair[0] != pair[1] {
                 let known = changes.entry(parent.clone()).or_default();
                 for (known, key) in known.iter_mut().zip(pair) {
-                    *known = known.take().into_iter().chain(key).max_by_key(age);
+                    *known = known
+                        .take()
+                        .into_iter()
+                        .chain(key)
+                        .max_by_key(snapshot_sort_key);
                 }
             }
         }
@@ -108,20 +115,23 @@ fn changes(steps: &[Step], index: u64) -> Changes {
 }
 
 /// Orders the snapshots of one override.
-fn age(key: &ObjectKey) -> (usize, String) {
+fn snapshot_sort_key(key: &ObjectKey) -> (usize, String) {
     (key.name.len(), key.name.clone())
 }
 
 /// The last of the changes that have affected only overrides. Each cluster remembers its own last change, and some of
 /// those are older.
-async fn last_change(hub: &Writer, mut changes: Changes) -> Result<Changes, Failure> {
+async fn last_change(
+    hub: &Writer,
+    mut changes: OverrideTransitions,
+) -> Result<OverrideTransitions, Failure> {
     let mut times: BTreeMap<ObjectKey, Timestamp> = BTreeMap::new();
     for (parent, [before, now]) in &changes {
         // After a rollback, the earlier version is the newer one.
         if let Some(now) = now
             .as_ref()
-            .filter(|now| before.as_ref().map(age) < Some(age(now)))
-            && let Created::At(at) = overrides::created(hub, now).await?
+            .filter(|now| before.as_ref().map(snapshot_sort_key) < Some(snapshot_sort_key(now)))
+            && let SnapshotCreationTime::At(at) = overrides::read_creation_time(hub, now).await?
         {
             times.insert(parent.clone(), at);
         }
@@ -136,7 +146,10 @@ async fn last_change(hub: &Writer, mut changes: Changes) -> Result<Changes, Fail
 }
 
 /// Fails if the last change has removed an override. An earlier index would not undo that.
-fn refuse_removal(placement: &Placement, changes: &Changes) -> Result<(), Failure> {
+fn refuse_removed_override(
+    placement: &Placement,
+    changes: &OverrideTransitions,
+) -> Result<(), Failure> {
     let undone = current_target(placement).unwrap_or_default().without;
     let mut removed = changes.iter().filter(|(_, [_, now])| now.is_none());
     match removed.find(|(parent, _)| !undone.contains(&parent.to_string())) {
@@ -157,7 +170,11 @@ fn current_target(placement: &Placement) -> Option<RollbackTarget> {
 
 /// The indexes to which the clusters may go back by default. If the newest one is itself a revert, the version before it
 /// is the one that somebody has rejected.
-fn candidates(steps: &[Step], hashes: &BTreeMap<u64, &str>, newest: u64) -> BTreeSet<u64> {
+fn candidate_indexes(
+    steps: &[VersionTransition],
+    hashes: &BTreeMap<u64, &str>,
+    newest: u64,
+) -> BTreeSet<u64> {
     let first = hashes
         .iter()
         .find(|(_, hash)| Some(*hash) == hashes.get(&newest));
@@ -180,7 +197,7 @@ pub async fn plan(
     hub: &Writer,
     placement: &Placement,
     request: &Request,
-) -> Result<Rolling, Failure> {
+) -> Result<RollingUpdateRollback, Failure> {
     let key = &request.placement;
     if request.strategy.is_some() {
         return Err(format!(
@@ -188,39 +205,45 @@ pub async fn plan(
         )
         .into());
     }
-    let (snapshots, bindings) = (snapshots(hub, key).await?, bindings(hub, key).await?);
-    let (hashes, running) = (hashes(&snapshots), running(&key.name, &bindings));
+    let (snapshots, bindings) = (
+        list_snapshot_metadata(hub, key).await?,
+        list_bindings(hub, key).await?,
+    );
+    let (hashes, running) = (
+        hashes_by_index(&snapshots),
+        running_indexes(&key.name, &bindings),
+    );
     let selected = bindings.iter().filter(|it| is_selected(it));
-    let steps = Vec::from_iter(selected.filter_map(|it| Step::of(&key.name, it)));
+    let steps = Vec::from_iter(selected.filter_map(|it| VersionTransition::of(&key.name, it)));
     let from = Vec::from_iter(running.iter().copied());
-    if let Some(target) =
-        unreached(placement, &steps).filter(|it| request.to.is_none_or(|to| to == it.index))
+    if let Some(target) = unfinished_rollback_target(placement, &steps)
+        .filter(|it| request.to.is_none_or(|to| to == it.index))
     {
-        return Ok(Rolling {
+        return Ok(RollingUpdateRollback {
             target,
             from,
             is_under_way: true,
         });
     }
     let newest = running.last().copied().unwrap_or_default();
-    let mut undone = Changes::new();
+    let mut undone = OverrideTransitions::new();
     if request.to.is_none() && !request.current_overrides {
-        let all = changes(&steps, newest);
+        let all = override_transitions(&steps, newest);
         undone = last_change(hub, all.clone()).await?;
         if undone.is_empty() {
-            refuse_removal(placement, &all)?;
+            refuse_removed_override(placement, &all)?;
         }
     }
     let mut index = newest;
     if undone.is_empty() {
-        index = target(
+        index = choose_target_index(
             &key.name,
             request.to,
-            &complete(&snapshots),
+            &complete_indexes(&snapshots),
             &running,
-            &candidates(&steps, &hashes, newest),
+            &candidate_indexes(&steps, &hashes, newest),
         )?;
-        undone = changes(&steps, index);
+        undone = override_transitions(&steps, index);
         undone.retain(|_, _| !request.current_overrides);
     }
     if index > newest {
@@ -231,7 +254,7 @@ pub async fn plan(
         .into());
     }
     let restored = BTreeSet::from_iter(undone.values().filter_map(|[before, _]| before.clone()));
-    overrides::require(hub, restored.clone(), index).await?;
+    overrides::require_snapshots(hub, restored.clone(), index).await?;
     let dropped = undone.iter().filter(|(_, [before, _])| before.is_none());
     let target = RollbackTarget {
         index,
@@ -239,7 +262,7 @@ pub async fn plan(
         overrides: restored.iter().map(ToString::to_string).collect(),
         without: dropped.map(|(parent, _)| parent.to_string()).collect(),
     };
-    Ok(Rolling {
+    Ok(RollingUpdateRollback {
         target,
         from,
         is_under_way: false,
@@ -247,7 +270,10 @@ pub async fn plan(
 }
 
 /// The target of an earlier rollback, if a cluster lacks it. A repeated command must not go further back then.
-fn unreached(placement: &Placement, steps: &[Step]) -> Option<RollbackTarget> {
+fn unfinished_rollback_target(
+    placement: &Placement,
+    steps: &[VersionTransition],
+) -> Option<RollbackTarget> {
     let target = current_target(placement)?;
     let is_undone = |(parent, key): (&ObjectKey, &ObjectKey)| {
         let restores = |text: &String| {
@@ -260,7 +286,8 @@ fn unreached(placement: &Placement, steps: &[Step]) -> Option<RollbackTarget> {
                 .iter()
                 .any(|text| restores(text) && *text != key.to_string())
     };
-    let lacks =
-        |step: &Step| step.now.index != target.index || step.now.overrides.iter().any(is_undone);
+    let lacks = |step: &VersionTransition| {
+        step.now.index != target.index || step.now.overrides.iter().any(is_undone)
+    };
     steps.iter().any(lacks).then_some(target)
 }

@@ -63,7 +63,7 @@ fn rollback_target_is_the_requested_or_last_deployed_index() {
     ];
     for (to, there, running, ran, expected) in rows {
         let set = |list: &[u64]| list.iter().copied().collect();
-        let found = target("web", to, &set(there), &set(running), &set(ran));
+        let found = choose_target_index("web", to, &set(there), &set(running), &set(ran));
         let found = found.map_err(|error| error.to_string());
         match expected {
             Ok(index) => assert_eq!(found, Ok(index)),
@@ -95,7 +95,10 @@ fn deployed_indexes_come_from_started_runs_and_previous_snapshots() {
         run("5", true, Some("other-2-snapshot")),
         run_of(Some("6"), "Initialize", "new"),
     ];
-    assert_eq!(ran("web", &runs, &[7].into()), [1, 3, 5, 7].into());
+    assert_eq!(
+        ever_deployed_indexes("web", &runs, &[7].into()),
+        [1, 3, 5, 7].into()
+    );
 }
 
 #[test]
@@ -140,7 +143,7 @@ fn incomplete_and_misnamed_snapshots_are_ignored() {
         snapshot("3", None),
         snapshot("x", Some("1")),
     ];
-    assert_eq!(complete(&all), [0, 1].into());
+    assert_eq!(complete_indexes(&all), [0, 1].into());
     for (name, expected) in [
         ("web-3-snapshot", Some(3)),
         ("web-3-1", None),
@@ -156,12 +159,12 @@ fn incomplete_and_misnamed_snapshots_are_ignored() {
 fn run_name_is_deterministic_distinct_and_short_enough() {
     let web = placement("web", &json!({}));
     let runs = [run_of(None, "Run", "a"), run_of(None, "Run", "b")];
-    let first = name(&web, 4, &runs);
+    let first = rollback_run_name(&web, 4, &runs);
     assert!(first.starts_with("web-rollback-4-"), "{first}");
-    assert_eq!(first, name(&web, 4, &runs));
-    assert_ne!(first, name(&web, 4, &runs[..1]));
-    assert_ne!(first, name(&web, 3, &runs));
-    let long = name(
+    assert_eq!(first, rollback_run_name(&web, 4, &runs));
+    assert_ne!(first, rollback_run_name(&web, 4, &runs[..1]));
+    assert_ne!(first, rollback_run_name(&web, 3, &runs));
+    let long = rollback_run_name(
         &placement(&format!("{}-x", "n".repeat(44)), &json!({})),
         1234,
         &[],

@@ -295,7 +295,9 @@ impl Hub {
     ) -> Result<(), ApiError> {
         let edit =
             |live: &mut MemberCluster| is_same(live, cached) && copy_labels(settings, source, live);
-        if let Some(live) = update::change(&self.writer, None, &cached.name_any(), edit).await? {
+        if let Some(live) =
+            update::edit_with_retry(&self.writer, None, &cached.name_any(), edit).await?
+        {
             self.caches.members.observe(live);
         }
         Ok(())
@@ -315,7 +317,8 @@ impl Hub {
             let edit = |live: &mut MemberCluster| {
                 is_same(live, cached) && update::annotate(live, keys::SOURCE_CHANGED_FROM, &uid)
             };
-            if let Some(live) = update::change(&self.writer, None, &cached.name_any(), edit).await?
+            if let Some(live) =
+                update::edit_with_retry(&self.writer, None, &cached.name_any(), edit).await?
             {
                 self.caches.members.observe(live);
             }

@@ -82,8 +82,8 @@ async fn hub(
     let ignore: OnChange = Arc::new(|_| {});
     let caches = Caches::start(writer.client(), set, &settings.id, &ignore);
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;
-    wait::first_answer(&caches.members, "reading the MemberClusters", until, None).await?;
-    wait::first_answer(&caches.records, "reading the hub's ConfigMaps", until, None).await?;
+    wait::for_cache_sync(&caches.members, "reading the MemberClusters", until, None).await?;
+    wait::for_cache_sync(&caches.records, "reading the hub's ConfigMaps", until, None).await?;
     let uid = fleet::hub_uid(&writer).await?;
     Ok(Hub {
         writer,

@@ -352,7 +352,7 @@ impl Discoverer {
             return Ok(());
         };
         let attempt = timeout(JOIN_TIMEOUT, self.try_join(source, name, is_new, &reached));
-        let (result, warnings) = stdio::collect(Box::pin(attempt)).await;
+        let (result, warnings) = stdio::capture_lines(Box::pin(attempt)).await;
         let text = |line: &String| reworded(line.trim_start_matches("warning: "), name);
         settled.warnings = warnings.iter().map(text).collect();
         let late = |_| format!("it took longer than {} s", JOIN_TIMEOUT.as_secs()).into();

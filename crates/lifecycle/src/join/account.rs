@@ -8,7 +8,7 @@ use kube::core::ApiResource;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_client::Failure;
-use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_cluster::{ApiError, Propagation, Writer};
 
 use super::claim::Joining;

@@ -169,7 +169,7 @@ impl Address {
                 || clock::monotonic() < start + CONNECT_TIMEOUT
         };
         let (until, period) = (start + READY_TIMEOUT, Duration::from_millis(100));
-        let attempt = || connect::lists::<AppliedWork>(&client);
+        let attempt = || connect::check_can_list::<AppliedWork>(&client);
         let works = wait::retry(until, period, is_retryable, attempt).await;
         works.map_err(|error| explain(server, &error))?;
         if self.is_chosen && uid_of(&Writer::new(client, FIELD_MANAGER)).await? != candidate.uid {

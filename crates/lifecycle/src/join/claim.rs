@@ -6,7 +6,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, SERVICE_ACCOUNT};
 use windlass_api::work::AppliedWork;
 use windlass_client::Failure;
-use windlass_client::kubernetes::{Context, update};
+use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
@@ -204,7 +204,7 @@ impl Joining {
     async fn assign_unique_name(&mut self, hub: &Writer) -> Result<(), ApiError> {
         let copy = format!("{:016x}", clock::random());
         let mark = |cluster: &mut MemberCluster| update::annotate(cluster, COPY, &copy);
-        if update::change(hub, None, &self.cluster, mark)
+        if update::edit_with_retry(hub, None, &self.cluster, mark)
             .await?
             .is_none()
         {

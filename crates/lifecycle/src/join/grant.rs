@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use windlass_api::names::{self, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_api::registry::{condition_types, keys};
-use windlass_client::kubernetes::{Context, update, wait};
+use windlass_client::kubernetes::{ApiErrorContext, update, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::{Writer, clock};
@@ -303,7 +303,8 @@ impl Credentials<'_> {
         let Grant { hub, name, .. } = self.grant;
         let request = |secret: &mut Secret| update::annotate(secret, keys::TEST_REQUESTED, "true");
         let requested =
-            update::change(hub, Some(HUB_NAMESPACE), &self.secret.name_any(), request).await;
+            update::edit_with_retry(hub, Some(HUB_NAMESPACE), &self.secret.name_any(), request)
+                .await;
         requested.context("asking the hub for a test")?;
         let answer = wait::poll(
             clock::monotonic() + patience,

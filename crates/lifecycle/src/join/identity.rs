@@ -9,7 +9,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::pull::Work;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
-use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, parse_stored_kubeconfig};

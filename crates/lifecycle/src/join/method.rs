@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use windlass_api::names::{AGENTS_NAMESPACE, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_api::registry::keys;
 use windlass_client::Failure;
-use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::current_cluster;
 use windlass_cluster::providers::CONFIG_EXTENSION;

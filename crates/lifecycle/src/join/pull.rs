@@ -72,7 +72,7 @@ impl AgentInstallOptions {
     /// Prints a line. With `--print`, the standard output has only the manifests.
     pub(crate) fn printer(&self) -> fn(&str) {
         match self.print {
-            true => stdio::print_note,
+            true => stdio::print_line_to_stderr,
             false => print_line,
         }
     }

@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::ResourceExt;
 use windlass_api::member::{Identity, MemberCluster, MemberClusterSpec};
 use windlass_api::{labels, names};
-use windlass_client::kubernetes::{Context, update};
+use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::members::former::Former;
@@ -163,7 +163,7 @@ pub(super) async fn renew(hub: &Writer, secret: &Secret) -> Result<(), ApiError>
         credentials::replace(live, secret);
         true
     };
-    update::change(hub, Some(names::HUB_NAMESPACE), &secret.name_any(), edit)
+    update::edit_with_retry(hub, Some(names::HUB_NAMESPACE), &secret.name_any(), edit)
         .await
         .map(drop)
 }

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::work::AppliedWork;
 use windlass_client::Failure;
-use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::Files;
 use windlass_member::claim::{self, Claim};

@@ -11,7 +11,7 @@ use windlass_api::placement::{
 };
 use windlass_api::scoped::Placement;
 use windlass_api::text::some_of;
-use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::member_clusters::Use;
 use windlass_client::member_credentials::Credentials;
 use windlass_client::stdio::print_line;

@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Client, ResourceExt};
 use windlass_agent::copy_name;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::member_clusters::unanswered;
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};

@@ -11,7 +11,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::member_namespace;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
-use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::member_clusters::{Members, Use, unanswered};
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;

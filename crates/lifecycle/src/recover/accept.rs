@@ -11,7 +11,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::member_clusters::{Members, Use};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};

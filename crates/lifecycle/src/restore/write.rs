@@ -5,7 +5,7 @@ use std::time::Duration;
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_client::Failure;
-use windlass_client::kubernetes::{Context, wait};
+use windlass_client::kubernetes::{ApiErrorContext, wait};
 use windlass_client::stdio::print_line;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::retry::ConflictRetry;

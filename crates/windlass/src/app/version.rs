@@ -8,7 +8,7 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels};
 use windlass_client::Failure;
-use windlass_client::plan::proposal::admitted;
+use windlass_client::plan::proposal::simulate_admission;
 use windlass_plan::selection::listed::{List, digest, namespace_of};
 use windlass_render::{ObjectId, contents};
 use windlass_views::naming::placement_text;
@@ -118,7 +118,7 @@ impl Version {
         }
         manifest["spec"]["resourceSelectors"] = json!(selectors);
         policy.apply(&mut manifest);
-        let (placement, warnings) = admitted(&mut manifest, existing, &policy.set)?;
+        let (placement, warnings) = simulate_admission(&mut manifest, existing, &policy.set)?;
         match warnings.first() {
             Some(unknown) => Err(format!("--set: {unknown}").into()),
             None if !self.is_listed_by(&placement) => {

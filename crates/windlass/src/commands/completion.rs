@@ -61,11 +61,11 @@ enum Shell {
 
 pub fn run(args: &Args) -> Result<(), Failure> {
     let shell: &dyn EnvCompleter = match args.shell {
-        Shell::Bash => return stdio::print(&BASH.replace("PROGRAM", &stdio::program())),
+        Shell::Bash => return stdio::print(&BASH.replace("PROGRAM", &stdio::program_name())),
         Shell::Zsh => &Zsh,
         Shell::Fish => &Fish,
     };
-    let (mut script, program) = (Vec::new(), stdio::program());
+    let (mut script, program) = (Vec::new(), stdio::program_name());
     shell.write_registration(VARIABLE, &program, &program, &program, &mut script)?;
     stdio::print(&String::from_utf8(script)?)
 }
@@ -84,7 +84,7 @@ pub fn answer(command: fn() -> Command) {
     CompleteEnv::with_factory(|| with_names(command()))
         .var(VARIABLE)
         .complete();
-    if stdio::program() == FOR_KUBECTL {
+    if stdio::program_name() == FOR_KUBECTL {
         let words: Vec<OsString> = std::env::args_os().collect();
         let (last, here) = (words.len() - 1, std::env::current_dir().ok());
         let found = clap_complete::engine::complete(

@@ -45,9 +45,9 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let files = args.connection.files();
     let client = args.connection.client().await?;
     // Users with rights in one namespace can't list the hub's kinds. The pages explain what they can't see.
-    match connect::lists_hub_kinds(&client).await {
+    match connect::check_hub_kinds(&client).await {
         Ok(()) | Err((_, ApiError::Rejected(_))) => {}
-        Err((kind, error)) => return Err(connect::no_hub(&files, kind, &error)),
+        Err((kind, error)) => return Err(connect::not_a_hub_error(&files, kind, &error)),
     }
     let dashboard = Dashboard::for_user(client, &namespace).await?;
     let listener = bind(args.port).await?;

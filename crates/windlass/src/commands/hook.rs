@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
 use kube::api::{ApiResource, DynamicObject};
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_client::kubernetes::{Context, wait};
+use windlass_client::kubernetes::{ApiErrorContext, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Writer, clock};

@@ -3,7 +3,7 @@
 use windlass_api::class::PlacementClass;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::text;
-use windlass_client::kubernetes::{Context, connect};
+use windlass_client::kubernetes::{ApiErrorContext, connect};
 use windlass_client::{Failure, suggest};
 use windlass_hub::trial::{Trial, test_receivers};
 use windlass_views::table;

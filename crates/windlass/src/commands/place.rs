@@ -14,9 +14,9 @@ use serde_json::Value;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
-use windlass_client::kubernetes::connect::{reader, require_hub_for};
+use windlass_client::kubernetes::connect::{read_only_hub, require_hub_for};
 use windlass_client::member_credentials::Credentials;
-use windlass_client::plan::review::{Applying, Plan, Review};
+use windlass_client::plan::review::{Plan, ProposedApplyOptions, ProposedFiles};
 use windlass_client::{Failure, objects, stdio, suggest};
 use windlass_cluster::{Writer, yaml};
 use windlass_hub::ApiFilter;
@@ -86,7 +86,7 @@ pub struct Args {
 
 fn warn(warnings: &[String]) {
     for warning in warnings {
-        stdio::print_note(&format!("warning: {}", line(warning)));
+        stdio::print_line_to_stderr(&format!("warning: {}", line(warning)));
     }
 }
 
@@ -105,7 +105,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let (files, is_namespaced) = (args.connection.files(), !key.namespace.is_empty());
     if args.dry_run {
         let registry = Registry::new();
-        let client = reader(&files, &registry, is_namespaced).await?;
+        let client = read_only_hub(&files, &registry, is_namespaced).await?;
         let existing = objects::existing(&client, &key).await?;
         let (manifest, _) = version.placement(existing.as_ref(), &args.policy)?;
         let (plan, warnings) = plan(&client, &version, manifest, filter).await?;
@@ -148,7 +148,7 @@ async fn plan(
     manifest: Value,
     filter: ApiFilter,
 ) -> Result<(Plan, Vec<String>), Failure> {
-    let mut review = Review::of(
+    let mut review = ProposedFiles::of(
         version
             .envelopes
             .iter()
@@ -158,15 +158,15 @@ async fn plan(
         false,
     )?;
     let namespace = &version.key.namespace;
-    let how = Applying {
+    let how = ProposedApplyOptions {
         namespace,
         prunes: false,
         compares: true,
         helm: None,
     };
-    let filter = review.apply(client, filter, how).await?;
+    let filter = review.simulate_apply(client, filter, how).await?;
     let plan = review
-        .only(client, &filter, &Credentials::default())
+        .plan_single_placement(client, &filter, &Credentials::default())
         .await?;
     Ok((plan, review.warnings()))
 }

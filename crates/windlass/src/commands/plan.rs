@@ -9,12 +9,12 @@ use prometheus::Registry;
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_client::Failure;
-use windlass_client::kubernetes::connect::reader;
+use windlass_client::kubernetes::connect::read_only_hub;
 use windlass_client::objects::existing;
 use windlass_client::plan::files::Files;
 use windlass_client::plan::input::Input;
 use windlass_client::plan::proposal;
-use windlass_client::plan::review::{Applying, Plan, Review};
+use windlass_client::plan::review::{Plan, ProposedApplyOptions, ProposedFiles};
 use windlass_client::plan::without::{Subject, WhatIf};
 use windlass_cluster::files::located;
 use windlass_hub::ApiFilter;
@@ -149,12 +149,13 @@ impl Args {
         Ok(all)
     }
 
-    fn review(&self, values: Vec<Value>) -> Result<Review, Failure> {
+    fn review(&self, values: Vec<Value>) -> Result<ProposedFiles, Failure> {
         if self.file.is_empty() {
-            return Ok(Review::default());
+            return Ok(ProposedFiles::default());
         }
         let names = Vec::from_iter(self.file.iter().map(|path| path.to_string_lossy()));
-        let review = Review::of(values, self.placement.is_some() || !self.without.is_empty());
+        let review =
+            ProposedFiles::of(values, self.placement.is_some() || !self.without.is_empty());
         Ok(review.map_err(|why| format!("{}: {why}", names.join(", ")))?)
     }
 
@@ -163,7 +164,7 @@ impl Args {
         &self,
         filter: &ApiFilter,
         registry: &Registry,
-    ) -> Result<(Client, Review), Failure> {
+    ) -> Result<(Client, ProposedFiles), Failure> {
         let mut sources = Sources::default();
         let values = self.values(&mut sources)?;
         let mut review = self.review(values.clone())?;
@@ -174,7 +175,7 @@ impl Args {
         let is_namespaced = namespace.is_some()
             || manifests.iter().any(|it| it["kind"] == "ResourcePlacement")
             || named.is_none() && manifests.is_empty();
-        let client = reader(&self.connection.files(), registry, is_namespaced).await?;
+        let client = read_only_hub(&self.connection.files(), registry, is_namespaced).await?;
         if !manifests.is_empty() || self.delete || !values.iter().any(apps::is_plain) {
             return Ok((client, review));
         }
@@ -194,7 +195,7 @@ impl Args {
                 continue;
             };
             if keys.len() > 1 {
-                review.ignore(format!("the files have objects of several apps; preview each alone: windlass plan {key} -f FILES"));
+                review.record_ignored(format!("the files have objects of several apps; preview each alone: windlass plan {key} -f FILES"));
                 continue;
             }
             let (plain, others): (Vec<_>, Vec<_>) = sources
@@ -248,7 +249,7 @@ impl Args {
 async fn what_if(
     args: &Args,
     client: &Client,
-    review: Review,
+    review: ProposedFiles,
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
     let subject = match args.placement {
@@ -270,7 +271,7 @@ async fn what_if(
 async fn plans(
     args: &Args,
     client: &Client,
-    review: &Review,
+    review: &ProposedFiles,
     filter: &ApiFilter,
     has_several: bool,
 ) -> Result<Vec<Plan>, Failure> {
@@ -283,24 +284,24 @@ async fn plans(
     }
     let first = input.as_ref().ok().map(Input::key);
     review
-        .plans(client, filter, args.usual_namespace(client), first, own)
+        .plan_all_placements(client, filter, args.usual_namespace(client), first, own)
         .await
 }
 
 pub async fn run(args: Args) -> Result<(), Failure> {
     let (registry, filter) = (Registry::new(), args.selection.filter()?);
     let (client, mut review) = args.read(&filter, &registry).await?;
-    let has_several = review.has_app() && args.placement.is_none() && args.set.is_empty();
+    let has_several = review.has_app_objects() && args.placement.is_none() && args.set.is_empty();
     // Earlier releases read only the placement of such files, and their scripts must keep working.
     let needs_all = args.output == Format::Markdown
         || args.placement.is_none() && review.files.placements.is_empty();
-    let how = Applying {
+    let how = ProposedApplyOptions {
         namespace: args.usual_namespace(&client),
         prunes: args.prune,
         compares: args.output == Format::Markdown,
         helm: args.helm_binary.clone(),
     };
-    let filter = &review.apply(&client, filter, how).await?;
+    let filter = &review.simulate_apply(&client, filter, how).await?;
     if !args.without.is_empty() {
         review
             .warnings()

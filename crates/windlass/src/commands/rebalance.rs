@@ -162,10 +162,14 @@ impl Args {
     ) -> Result<End, Failure> {
         let (notifier, mut changes) = watch::channel(());
         let api = api_in(client.clone(), &key.namespace);
-        let cache: Cache<Placement> =
-            wait::watch_one("placement", api, &key.name, wait::notify(&notifier));
+        let cache: Cache<Placement> = wait::watch_one(
+            "placement",
+            api,
+            &key.name,
+            wait::notify_on_change(&notifier),
+        );
         let until = clock::monotonic() + wait::SYNC_TIMEOUT;
-        wait::first_answer(&cache, "watching the placement", until, None).await?;
+        wait::for_cache_sync(&cache, "watching the placement", until, None).await?;
         loop {
             changes.mark_unchanged();
             let placement = staying(objects::current(&cache, key)?.as_deref().cloned(), key)?;

@@ -69,7 +69,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
     };
     let run = ObjectKey::namespaced(&key.namespace, &name);
     if args.now {
-        decisions::hurry(&hub, &run).await?;
+        decisions::expedite_rollback(&hub, &run).await?;
         print_line("It skips all waiting times and approvals");
     }
     if placement.annotations().contains_key(AUTO_RUN_RECORD)
@@ -121,8 +121,8 @@ async fn is_paused_for(hub: &Writer, placement: &ObjectKey, run: &ObjectKey) -> 
         (has_ended(&run) || is_under_way(&run) && view::of(&run).state != Phase::Starting)
             .then_some(())
     };
-    decisions::confirmed(has_begun).await;
-    let placement = decisions::placement_when(hub, placement, |_| true).await;
+    decisions::poll_for_confirmation(has_begun).await;
+    let placement = decisions::wait_for_placement(hub, placement, |_| true).await;
     placement.is_some_and(|it| decisions::is_paused(&it))
 }
 

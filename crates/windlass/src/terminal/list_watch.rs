@@ -15,8 +15,8 @@ use windlass_api::collections::StableSort;
 use windlass_api::scoped::Scope;
 use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
-use windlass_client::kubernetes::{Context, dynamic_api};
-use windlass_client::stdio::{self, Reader};
+use windlass_client::kubernetes::{ApiErrorContext, dynamic_api};
+use windlass_client::stdio::{self, PipeState};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, clock};
 use windlass_views::table::{cells, table};
@@ -113,7 +113,7 @@ impl Listing<'_> {
                 Ok(event) => printer.note(source, event, clock::now())?,
                 Err(error) => eprintln!("windlass: {error}; retrying"),
             }
-            if stdio::write(&printer.take()?)? == Reader::Gone {
+            if stdio::write(&printer.take()?)? == PipeState::Gone {
                 break;
             }
         }

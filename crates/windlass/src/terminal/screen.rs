@@ -5,7 +5,7 @@ use std::io::IsTerminal;
 use jiff::Timestamp;
 use windlass_api::text;
 use windlass_client::Failure;
-use windlass_client::stdio::{self, Reader};
+use windlass_client::stdio::{self, PipeState};
 
 use super::output::{self, Output};
 
@@ -58,9 +58,9 @@ impl Screen {
     ///
     /// # Errors
     /// Writing fails for another reason than a closed pipe.
-    pub fn show(&mut self, shown: &dyn Shown, now: Timestamp) -> Result<Reader, Failure> {
+    pub fn show(&mut self, shown: &dyn Shown, now: Timestamp) -> Result<PipeState, Failure> {
         let Some(text) = self.next(shown, now)? else {
-            return Ok(Reader::Present);
+            return Ok(PipeState::Present);
         };
         stdio::write(&text)
     }

@@ -12,7 +12,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::{self, AGENT, HUB_NAMESPACE};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
 use windlass_api::registry::{condition_types, reasons};
-use windlass_client::kubernetes::{Context, dynamic_api, wait};
+use windlass_client::kubernetes::{ApiErrorContext, dynamic_api, wait};
 use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_plan::works::agent::AgentKind;

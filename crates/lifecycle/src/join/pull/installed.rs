@@ -14,7 +14,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, GUARD, HUB_NAMESPACE};
 use windlass_api::registry::keys;
 use windlass_client::Failure;
-use windlass_client::kubernetes::Context;
+use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Propagation, Writer};

@@ -3,7 +3,7 @@
 use kube::core::DynamicObject;
 use serde_json::json;
 use windlass_client::Failure;
-use windlass_client::kubernetes::{Context, resource_of};
+use windlass_client::kubernetes::{ApiErrorContext, resource_of};
 use windlass_cluster::{Writer, files};
 
 const APP: &str = include_str!("../../../../../docs/examples/app.yaml");

@@ -56,15 +56,20 @@ impl Steps {
     pub fn watch(hub: &Client, clusters: usize) -> Self {
         let (notifier, changes) = watch::channel(());
         let options = CacheOptions {
-            on_change: Arc::new(wait::notify(&notifier)),
+            on_change: Arc::new(wait::notify_on_change(&notifier)),
             ..CacheOptions::default()
         };
         let clusters_api = Api::all(hub.clone());
         let members = Cache::start("clusters", clusters_api, Config::default(), options);
         let api = api_in(hub.clone(), "");
-        let placement = wait::watch_one("placement", api, PLACEMENT, wait::notify(&notifier));
+        let placement = wait::watch_one(
+            "placement",
+            api,
+            PLACEMENT,
+            wait::notify_on_change(&notifier),
+        );
         let options = CacheOptions {
-            on_change: Arc::new(wait::notify(&notifier)),
+            on_change: Arc::new(wait::notify_on_change(&notifier)),
             ..CacheOptions::default()
         };
         let runs = Cache::start("runs", api_in(hub.clone(), ""), Config::default(), options);

@@ -10,7 +10,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, finalizers, labels};
-use windlass_client::kubernetes::{Context, wait};
+use windlass_client::kubernetes::{ApiErrorContext, wait};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;

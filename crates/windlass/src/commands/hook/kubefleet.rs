@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::registry::keys;
-use windlass_client::kubernetes::{Context, update};
+use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Propagation, Writer};
@@ -152,7 +152,7 @@ pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
 }
 
 async fn edit(hub: &Writer, name: &str, change: impl Fn(&mut Deployment)) -> Result<(), Failure> {
-    let changed = update::change(hub, Some(HUB_NAMESPACE), name, |deployment| {
+    let changed = update::edit_with_retry(hub, Some(HUB_NAMESPACE), name, |deployment| {
         change(deployment);
         true
     })

@@ -99,7 +99,7 @@ pub async fn confirm(losses: &[String]) -> Result<(), Failure> {
             format!("{what}. Nothing was changed; if that is what you want, add --prune").into(),
         );
     };
-    stdio::print_note(&format!("warning: {what}\nContinue? (yes/no)"));
+    stdio::print_line_to_stderr(&format!("warning: {what}\nContinue? (yes/no)"));
     let read = clock::spawn_blocking("question", || {
         BufReader::new(terminal).lines().next().transpose()
     });

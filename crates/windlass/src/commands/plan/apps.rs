@@ -9,7 +9,7 @@ use kube::{Api, Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
-use windlass_client::plan::review::is_of_an_app;
+use windlass_client::plan::review::is_app_object;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::if_readable;
@@ -17,7 +17,7 @@ use windlass_render::ObjectId;
 
 /// Whether a value is an object that `windlass place` would put into an envelope.
 pub fn is_plain(value: &Value) -> bool {
-    is_of_an_app(value) && ObjectId::of(value).group != PLACEMENT_GROUP
+    is_app_object(value) && ObjectId::of(value).group != PLACEMENT_GROUP
 }
 
 /// The apps that have one of these objects, as far as the user may read them. Apps can share a Namespace.

@@ -63,7 +63,7 @@ impl Watch {
         if self.cache.is_none() && may_have_checks(run, placement) {
             let (api, selector) = checks::of_run(&self.hub, run);
             let options = CacheOptions {
-                on_change: Arc::new(wait::notify(&self.notifier)),
+                on_change: Arc::new(wait::notify_on_change(&self.notifier)),
                 ..CacheOptions::default()
             };
             let only = watcher::Config::default().labels(&selector);
@@ -77,7 +77,7 @@ impl Watch {
         self.get(run, placement);
         let Some(cache) = &self.cache else { return };
         let until = clock::monotonic() + DETAILS_TIMEOUT;
-        let answer = wait::first_answer(cache, READING, until, Some("no answer")).await;
+        let answer = wait::for_cache_sync(cache, READING, until, Some("no answer")).await;
         if let Some(error) = answer.err().and_then(|_| cache.failure()) {
             warn(&error);
             if !error.is_outage() {

@@ -70,7 +70,7 @@ impl Subject {
             Self::Run(run) => return Ok(*run),
             Self::Placement(placement) => ObjectKey::of(&*placement),
         };
-        let mut runs = rollback::runs(hub, &key).await?.into_iter();
+        let mut runs = rollback::list_runs(hub, &key).await?.into_iter();
         let active = runs.rfind(retry::is_active);
         active.ok_or_else(|| {
             format!(
@@ -154,7 +154,7 @@ pub async fn skip(mut of: Either, gates: &[SkippableGate]) -> Result<(), Failure
     if view.is_over() {
         return Err(over(&view, "nothing to skip").into());
     }
-    decisions::skip_for_run(&hub, &run, gates).await?;
+    decisions::skip_gates_for_run(&hub, &run, gates).await?;
     print_line(&format!("{} passes the {which}", run_text(&view.key())));
     if let Some(newer) = view.newer_version() {
         let (placement, flags) = (&view.placement, of.at.flags());
@@ -181,7 +181,7 @@ async fn skip_for_placement(
             format!("placement {key} has no {missing}, so there is nothing to skip").into(),
         );
     }
-    decisions::skip_for_placement(hub, placement, gates).await?;
+    decisions::skip_gates_for_placement(hub, placement, gates).await?;
     let has = |it: &Placement, value: &str| {
         gates.iter().any(|gate| {
             it.annotations()
@@ -195,7 +195,7 @@ async fn skip_for_placement(
     };
     let is_settled =
         |it: &Placement| !has(it, SKIP_LATEST) && (has(it, SKIP_ENDED) || report(it).is_some());
-    print_line(&match decisions::placement_when(hub, &key, is_settled).await {
+    print_line(&match decisions::wait_for_placement(hub, &key, is_settled).await {
         None => UNCONFIRMED.to_owned(),
         Some(it) => report(&it).unwrap_or_else(|| {
             "All clusters have the version on the hub. A skip is for one version, so apply a new one first".to_owned()

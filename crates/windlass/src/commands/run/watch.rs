@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_client::kubernetes::wait;
-use windlass_client::stdio::Reader;
+use windlass_client::stdio::PipeState;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_views::naming::run_text;
@@ -41,10 +41,15 @@ pub async fn follow(
     let (notifier, changes) = watch::channel(());
     let key = &target.key;
     let checks = checks::Watch::new(runs.clone().into_client(), notifier.clone());
-    let cache = wait::watch_one("run", runs, &key.name, wait::notify(&notifier));
+    let cache = wait::watch_one("run", runs, &key.name, wait::notify_on_change(&notifier));
     // The placement shows what clusters are waiting for. Users who can't read it still see the run's own status.
     let name = &target.placement.name;
-    let placement = wait::watch_one("placement", placements, name, wait::notify(&notifier));
+    let placement = wait::watch_one(
+        "placement",
+        placements,
+        name,
+        wait::notify_on_change(&notifier),
+    );
     let followed = until_ended(
         &cache,
         &placement,
@@ -73,11 +78,11 @@ async fn until_ended(
     screen: Screen,
 ) -> Result<(), Failure> {
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;
-    wait::first_answer(cache, "watching the run", until, Some("no answer")).await?;
+    wait::for_cache_sync(cache, "watching the run", until, Some("no answer")).await?;
     // The placement tells whether the run may have checks. If it can't be read, the run itself does.
     let until = clock::monotonic() + DETAILS_TIMEOUT;
     drop(
-        wait::first_answer(
+        wait::for_cache_sync(
             placements,
             "watching the placement",
             until,
@@ -103,7 +108,7 @@ async fn until_ended(
             view: &view,
             flags: &target.flags,
         };
-        if screen.show(&shown, clock::now())? == Reader::Gone {
+        if screen.show(&shown, clock::now())? == PipeState::Gone {
             return Ok(Progress::Over);
         }
         if view.ended {

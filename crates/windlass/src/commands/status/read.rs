@@ -13,7 +13,7 @@ use windlass_api::extension::Extended;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::text::natural;
-use windlass_client::kubernetes::{Context, dynamic_api, placement_selector};
+use windlass_client::kubernetes::{ApiErrorContext, dynamic_api, placement_selector};
 use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::discovery::KnownKind;

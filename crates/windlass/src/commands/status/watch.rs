@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_client::kubernetes::wait;
-use windlass_client::stdio::Reader;
+use windlass_client::stdio::PipeState;
 use windlass_client::{Failure, objects};
 use windlass_cluster::{Cache, clock};
 use windlass_views::naming::placement_text;
@@ -30,7 +30,12 @@ pub async fn follow(
     limit: Option<Duration>,
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
-    let cache = wait::watch_one("placement", api, &key.name, wait::notify(&notifier));
+    let cache = wait::watch_one(
+        "placement",
+        api,
+        &key.name,
+        wait::notify_on_change(&notifier),
+    );
     let followed = until_complete(&cache, key, changes, Screen::here(output));
     let result = follow::within(limit, followed, |seconds| {
         let last = cache.get(key).map(|placement| progress(&placement));
@@ -58,7 +63,7 @@ async fn until_complete(
     let draw = |screen: &mut Screen| {
         let placement = objects::current(cache, key)?
             .ok_or_else(|| format!("{} has been deleted", placement_text(key)))?;
-        if screen.show(&*placement, clock::now())? == Reader::Gone {
+        if screen.show(&*placement, clock::now())? == PipeState::Gone {
             return Ok(Progress::Over);
         }
         Ok(if is_complete(&placement) {
