@@ -79,7 +79,7 @@ pub(crate) async fn connect(kubeconfig: &Path) -> Client {
     let kubeconfig = Kubeconfig::read_from(kubeconfig).expect("the kubeconfig can be read");
     let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await;
     let config = config.expect("it says where");
-    match windlass_cluster::simulated::wire(&config) {
+    match windlass_cluster::simulated::simulated_service(&config) {
         Some(wire) => Client::new(wire, "default"),
         None => Client::try_from(config).expect("a client can be made"),
     }

@@ -18,7 +18,7 @@ use windlass_api::backoff;
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus, MembershipState};
 use windlass_api::registry::keys;
 use windlass_cluster::clock::{self, Instant};
-use windlass_cluster::error::if_permitted;
+use windlass_cluster::error::none_if_refused;
 use windlass_cluster::signal::Signal;
 use windlass_cluster::{ApiError, Writer};
 use windlass_member::properties::Collector;
@@ -184,7 +184,7 @@ impl MembershipController {
     async fn read_cluster_uid(&mut self) -> Result<(), ApiError> {
         if self.uid.is_none() {
             let read = self.parts.member.get::<Namespace>(None, "kube-system");
-            self.uid = if_permitted(read.await)?.and_then(|it| it?.metadata.uid);
+            self.uid = none_if_refused(read.await)?.and_then(|it| it?.metadata.uid);
         }
         Ok(())
     }

@@ -88,7 +88,7 @@ pub async fn skip(
         let namespace = run.metadata.namespace.as_deref();
         match hub.json_patch_dyn(&kind, namespace, name, &patch).await {
             Ok(_) => return Ok(skipped),
-            Err(ApiError::Conflict(_)) if retry.again().await => {}
+            Err(ApiError::Conflict(_)) if retry.next_attempt().await => {}
             Err(ApiError::Conflict(_)) => break,
             Err(error) => return Err(api_failure("skipping the check", &error)),
         }

@@ -13,7 +13,7 @@ use windlass_api::work::AppliedWork;
 use windlass_api::{labels, text};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 
 use crate::objects;
 
@@ -91,7 +91,7 @@ impl MemberIdentity {
     /// Reads only the UID.
     pub async fn read(client: &Client) -> Result<Self, ApiError> {
         let api = Api::<Namespace>::all(client.clone());
-        let found = if_readable(objects::get(&api, "kube-system").await)?.flatten();
+        let found = none_if_refused_or_missing(objects::get(&api, "kube-system").await)?.flatten();
         Ok(Self {
             uid: found.and_then(|namespace| namespace.metadata.uid),
             ..Self::default()
@@ -101,7 +101,10 @@ impl MemberIdentity {
     /// Adds the AppliedWorks, for a cluster that the UID does not identify.
     pub async fn read_applied_works(&mut self, client: &Client) -> Result<(), ApiError> {
         let found = once::list::<AppliedWork>(&Api::all(client.clone()), None).await;
-        let works = if_readable(found)?.unwrap_or_default().objects.into_iter();
+        let works = none_if_refused_or_missing(found)?
+            .unwrap_or_default()
+            .objects
+            .into_iter();
         let namespaces = works.map(|work| work.spec.work_namespace);
         self.namespaces
             .extend(namespaces.filter(|namespace| !namespace.is_empty()));

@@ -133,7 +133,7 @@ pub async fn approve_request(
                 let by = by.and_then(Value::as_str).map(str::to_owned);
                 return Ok(Approved { is_new: true, by });
             }
-            Err(ApiError::Conflict(_)) if retry.again().await => {}
+            Err(ApiError::Conflict(_)) if retry.next_attempt().await => {}
             Err(ApiError::Conflict(_)) => break,
             Err(error) => return Err(api_failure("approving", &error)),
         }

@@ -12,7 +12,7 @@ use crate::error::ApiError;
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Body<'a> {
+struct ApplyBody<'a> {
     api_version: &'a str,
     kind: &'a str,
     metadata: &'a ObjectMeta,
@@ -21,7 +21,10 @@ struct Body<'a> {
 }
 
 /// The text of an object, with the type of `kind`.
-pub(crate) fn of(kind: &ApiResource, object: &DynamicObject) -> Result<String, ApiError> {
+pub(crate) fn serialize_object(
+    kind: &ApiResource,
+    object: &DynamicObject,
+) -> Result<String, ApiError> {
     let mut metadata = Cow::Borrowed(&object.metadata);
     // The server rejects an apply that contains managedFields.
     if metadata.managed_fields.is_some() {
@@ -31,7 +34,7 @@ pub(crate) fn of(kind: &ApiResource, object: &DynamicObject) -> Result<String, A
     let rest = fields
         .map(|(name, value)| (name.as_str(), value))
         .filter(|(name, _)| !["apiVersion", "kind", "metadata"].contains(name));
-    let body = Body {
+    let body = ApplyBody {
         api_version: &kind.api_version,
         kind: &kind.kind,
         metadata: &metadata,
@@ -40,11 +43,15 @@ pub(crate) fn of(kind: &ApiResource, object: &DynamicObject) -> Result<String, A
     let json =
         serde_json::to_string(&body).map_err(|error| ApiError::Rejected(error.to_string()))?;
     let is_plain = json.is_ascii() && !json.contains('\u{7f}');
-    Ok(if is_plain { json } else { escaped(&json) })
+    Ok(if is_plain {
+        json
+    } else {
+        escape_for_yaml(&json)
+    })
 }
 
 /// Escapes characters that JSON allows in a text but that YAML treats as line breaks or rejects.
-fn escaped(json: &str) -> String {
+fn escape_for_yaml(json: &str) -> String {
     let mut body = String::with_capacity(json.len());
     for character in json.chars() {
         match character {
@@ -78,7 +85,7 @@ mod tests {
             ),
             ("\u{fffd}\u{fffe}\u{ffff}", "\"\u{fffd}\\ufffe\\uffff\""),
         ] {
-            assert_eq!(escaped(&Value::from(text).to_string()), expected);
+            assert_eq!(escape_for_yaml(&Value::from(text).to_string()), expected);
         }
     }
 
@@ -88,7 +95,7 @@ mod tests {
             "metadata": {"name": "a", "managedFields": [{"manager": "kubectl"}]}});
         let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", "A"));
         assert_eq!(
-            of(&kind, &serde_json::from_value(object).unwrap()).unwrap(),
+            serialize_object(&kind, &serde_json::from_value(object).unwrap()).unwrap(),
             r#"{"apiVersion":"v1","kind":"A","metadata":{"name":"a"},"data":{"a":"\u007f","kind":"C"}}"#
         );
     }
@@ -97,7 +104,7 @@ mod tests {
         #[test]
         fn escaping_preserves_the_json_value(text in any::<String>()) {
             let json = Value::from(text);
-            let read: Value = serde_json::from_str(&escaped(&json.to_string())).unwrap();
+            let read: Value = serde_json::from_str(&escape_for_yaml(&json.to_string())).unwrap();
             prop_assert_eq!(read, json);
         }
     }

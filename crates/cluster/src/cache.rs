@@ -44,14 +44,14 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::error::ApiError;
-use crate::managed_fields::decode_without;
+use crate::managed_fields::strip_and_decode;
 use content::SharedStore;
 #[doc(hidden)]
 pub use delta::DeltaText;
-use object::{Object, ObjectCodec, trim_metadata, typed};
+use object::{ErasedObject, ObjectCodec, downcast_object, trim_metadata};
 pub use set::CacheSet;
 pub use slot::Similar;
-use slot::{Codec, Slot};
+use slot::{CacheEntry, Codec};
 pub use store::version;
 pub use windlass_api::ObjectKey;
 
@@ -128,22 +128,27 @@ impl<K> ObjectCodec for CacheOptions<K>
 where
     K: Resource + DeserializeOwned + Send + Sync + 'static,
 {
-    fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn Object>> {
-        Ok(trimmed(decode_without(text)?, self.trim))
+    fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn ErasedObject>> {
+        Ok(trim_and_erase_type(strip_and_decode(text)?, self.trim))
     }
 
-    fn index_values(&self, position: usize, object: &dyn Object) -> Vec<String> {
+    fn index_values(&self, position: usize, object: &dyn ErasedObject) -> Vec<String> {
         match (self.indexes.get(position), <dyn Any>::downcast_ref(object)) {
             (Some(index), Some(object)) => (index.values)(object),
             _ => Vec::new(),
         }
     }
 
-    fn report(&self, key: ObjectKey, [old, new]: [Option<Arc<dyn Object>>; 2], initial: bool) {
+    fn report(
+        &self,
+        key: ObjectKey,
+        [old, new]: [Option<Arc<dyn ErasedObject>>; 2],
+        initial: bool,
+    ) {
         (self.on_change)(&Change {
             key,
-            old: old.and_then(typed),
-            new: new.and_then(typed),
+            old: old.and_then(downcast_object),
+            new: new.and_then(downcast_object),
             initial,
         });
     }
@@ -220,7 +225,8 @@ where
 
     fn watch(self, name: &'static str, api: Api<K>, config: watcher::Config) -> Self {
         let url = api.resource_url().to_owned();
-        let source = source::Source::new(api.into_client(), url, config, K::metadata_api());
+        let source =
+            source::ListWatchSource::new(api.into_client(), url, config, K::metadata_api());
         feed::start(name, &self.content, source);
         self
     }
@@ -247,7 +253,7 @@ where
     #[must_use]
     pub fn get(&self, key: &ObjectKey) -> Option<Arc<K>> {
         let slot = self.content.store.read().get(key)?;
-        typed(slot.object())
+        downcast_object(slot.object())
     }
 
     /// Whether there is an object with that key. This does not decode a delta-encoded object.
@@ -261,20 +267,20 @@ where
     #[must_use]
     pub fn list(&self) -> Vec<Arc<K>> {
         let objects = self.content.store.read().list();
-        all_typed(objects)
+        downcast_all(objects)
     }
 
     /// The objects of one namespace, sorted by name.
     #[must_use]
     pub fn in_namespace(&self, namespace: &str) -> Vec<Arc<K>> {
         let objects = self.content.store.read().in_namespace(namespace);
-        all_typed(objects)
+        downcast_all(objects)
     }
 
     /// The objects that have `value` in an index, sorted by key. An undeclared index finds nothing.
     #[must_use]
     pub fn by_index(&self, index: &'static str, value: &str) -> Vec<Arc<K>> {
-        all_typed(
+        downcast_all(
             self.content
                 .by_index(index, value, |_, slot| Arc::clone(slot)),
         )
@@ -290,8 +296,8 @@ where
     #[doc(hidden)]
     #[must_use]
     pub fn count_by_index(&self, index: &'static str, value: &str) -> usize {
-        let position = self.content.position(index);
-        position.map_or(0, |at| self.content.store.read().count(at, value))
+        let position = self.content.index_position(index);
+        position.map_or(0, |at| self.content.store.read().count_by_index(at, value))
     }
 
     /// The values in the index `other` of the objects that have `value` in `index`.
@@ -302,7 +308,7 @@ where
         value: &str,
         other: &'static str,
     ) -> Vec<String> {
-        let other = self.content.position(other);
+        let other = self.content.index_position(other);
         let slots = self
             .content
             .by_index(index, value, |_, slot| Arc::clone(slot));
@@ -314,7 +320,7 @@ where
     /// The first value that the object of that key has for an index.
     #[must_use]
     pub fn index_value(&self, key: &ObjectKey, index: &'static str) -> Option<String> {
-        let position = self.content.position(index)?;
+        let position = self.content.index_position(index)?;
         let slot = self.content.store.read().get(key)?;
         let found = slot.indexed.iter().find(|(at, _)| *at == position);
         found.map(|(_, value)| value.to_string())
@@ -323,7 +329,7 @@ where
     /// All values of an index, in any order.
     #[must_use]
     pub fn index_values(&self, index: &'static str) -> Vec<String> {
-        let position = self.content.position(index);
+        let position = self.content.index_position(index);
         let store = self.content.store.read();
         let values = position.into_iter().flat_map(|at| store.index_values(at));
         values.map(str::to_owned).collect()
@@ -344,7 +350,7 @@ where
     /// The objects that exist but can't be read, sorted by key.
     #[must_use]
     pub fn unreadable(&self) -> Vec<Unreadable> {
-        self.content.store.read().unreadable()
+        self.content.store.read().unreadable_objects()
     }
 
     /// Whether the object with that key exists but can't be read, so that the cache has an older state or none.
@@ -373,7 +379,7 @@ where
 
     /// Waits until the first list is complete, or the watch fails.
     #[doc(hidden)]
-    pub async fn wait_answered(&self) {
+    pub async fn wait_synced_or_failed(&self) {
         tokio::select! {
             biased;
             () = self.wait_synced() => {}
@@ -403,7 +409,7 @@ where
     ///
     /// Use this only for objects that the watch covers: nothing would ever remove another one.
     pub fn observe(&self, object: K) {
-        let mut object = trimmed(object, self.trim);
+        let mut object = trim_and_erase_type(object, self.trim);
         if self.is_extended {
             object = extended::with_cached_extension(&self.content, object);
         }
@@ -424,7 +430,7 @@ where
     }
 }
 
-fn trimmed<K>(mut object: K, trim: Option<fn(&mut K)>) -> Arc<dyn Object>
+fn trim_and_erase_type<K>(mut object: K, trim: Option<fn(&mut K)>) -> Arc<dyn ErasedObject>
 where
     K: Resource + Send + Sync + 'static,
 {
@@ -435,10 +441,10 @@ where
     Arc::new(object)
 }
 
-fn all_typed<K: Send + Sync + 'static>(objects: Vec<Arc<Slot>>) -> Vec<Arc<K>> {
+fn downcast_all<K: Send + Sync + 'static>(objects: Vec<Arc<CacheEntry>>) -> Vec<Arc<K>> {
     let mut all = Vec::with_capacity(objects.len());
     for object in objects {
-        if let Some(object) = typed(object.object()) {
+        if let Some(object) = downcast_object(object.object()) {
             all.push(object);
         }
     }

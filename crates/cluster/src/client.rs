@@ -17,7 +17,7 @@ use tower::limit::ConcurrencyLimitLayer;
 use tower::util::BoxService;
 use tower::{BoxError, ServiceExt};
 
-use crate::error::chain;
+use crate::error::format_error_chain;
 use crate::exchange;
 use crate::proxy::Proxies;
 use crate::rate::{Rate, RateLayer};
@@ -93,7 +93,7 @@ pub async fn connect(
     options: &ConnectOptions,
     requests: &RequestCounter,
 ) -> Result<Client, ConnectError> {
-    let mut config = target::of(kubeconfig.borrow(), &Proxies::from_env())?;
+    let mut config = target::client_config(kubeconfig.borrow(), &Proxies::from_env())?;
     let user_agent = HeaderValue::from_str(&options.user_agent).map_err(|_| {
         ConnectError::Unusable("the user agent is not a valid header value".to_owned())
     })?;
@@ -101,28 +101,30 @@ pub async fn connect(
     config.connect_timeout = Some(options.connect_timeout);
     config.read_timeout = Some(READ_TIMEOUT);
     let namespace = config.default_namespace.clone();
-    let service: GenericService = match simulated::wire(&config) {
+    let service: GenericService = match simulated::simulated_service(&config) {
         Some(wire) => BoxService::new(wire),
         None => {
             let exec = config.auth_info.exec.as_ref();
             let plugin = exec.and_then(|exec| exec.command.clone());
-            stack::of(config)
-                .map_err(|error| unusable(&*error, plugin.as_deref().unwrap_or_default()))?
+            stack::build_service(config).map_err(|error| {
+                unusable_kubeconfig_error(&*error, plugin.as_deref().unwrap_or_default())
+            })?
         }
     };
     // The layer that was added last comes first, so a request's timeout starts after it has got a concurrency permit.
     // The permit is released when the response begins, so open watches hold none.
-    Ok(
-        ClientBuilder::new(service.and_then(retry_after::into_status), namespace)
-            .with_layer(
-                &requests
-                    .layer(&options.target, options.request_timeout)
-                    .read_only(options.read_only),
-            )
-            .with_layer(&ConcurrencyLimitLayer::new(options.concurrency.max(1)))
-            .with_layer(&RateLayer(options.rate))
-            .build(),
+    Ok(ClientBuilder::new(
+        service.and_then(retry_after::copy_header_into_status),
+        namespace,
     )
+    .with_layer(
+        &requests
+            .layer(&options.target, options.request_timeout)
+            .read_only(options.read_only),
+    )
+    .with_layer(&ConcurrencyLimitLayer::new(options.concurrency.max(1)))
+    .with_layer(&RateLayer(options.rate))
+    .build())
 }
 
 /// For commands, which have no queue: repeats a request up to five times while the server answers 429, after the pause
@@ -154,8 +156,11 @@ pub fn retrying(client: Client) -> Client {
 }
 
 /// Turns an error into a message that tells the user how to fix the kubeconfig. `plugin` is its credential plugin.
-fn unusable(error: &(dyn std::error::Error + 'static), plugin: &str) -> ConnectError {
-    let why = chain(error);
+fn unusable_kubeconfig_error(
+    error: &(dyn std::error::Error + 'static),
+    plugin: &str,
+) -> ConnectError {
+    let why = format_error_chain(error);
     ConnectError::Unusable(match error.downcast_ref() {
         Some(kube::Error::Auth(AuthError::AuthExecStart(why))) => {
             format!("can't run the credential plugin {plugin} ({why}); install it and add it to PATH")

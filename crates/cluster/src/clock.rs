@@ -67,7 +67,7 @@ fn spawn_boxed<T: Send + 'static>(
     task: BoxFuture<'static, T>,
 ) -> JoinHandle<T> {
     let task = async move {
-        let _running = Running::begin();
+        let _running = RunningTaskGuard::begin();
         match AssertUnwindSafe(task).catch_unwind().await {
             Ok(output) => output,
             Err(panic) => {
@@ -81,8 +81,8 @@ fn spawn_boxed<T: Send + 'static>(
     };
     match sim_state::Process::current() {
         Some(process) => {
-            let handle = tokio::spawn(process.own(task).boxed());
-            process.add(handle.abort_handle());
+            let handle = tokio::spawn(process.scope_task(task).boxed());
+            process.register_task(handle.abort_handle());
             handle
         }
         None => tokio::spawn(task.boxed()),
@@ -97,14 +97,14 @@ where
     T: Send + 'static,
 {
     let work = move || {
-        let _running = Running::begin();
+        let _running = RunningTaskGuard::begin();
         std::panic::catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
             tracing::error!(task = name, "a task has panicked");
             resume_unwind(panic)
         })
     };
     // A simulation has one thread.
-    match sim_state::is_on() {
+    match sim_state::is_simulating() {
         true => tokio::spawn(async move { work() }.boxed()),
         false => tokio::task::spawn_blocking::<Box<dyn FnOnce() -> T + Send>, T>(Box::new(work)),
     }
@@ -124,16 +124,16 @@ pub fn running_tasks() -> usize {
 }
 
 /// Counts a task for as long as it exists, however it ends.
-struct Running;
+struct RunningTaskGuard;
 
-impl Running {
+impl RunningTaskGuard {
     fn begin() -> Self {
         RUNNING.fetch_add(1, Ordering::Relaxed);
         Self
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningTaskGuard {
     fn drop(&mut self) {
         RUNNING.fetch_sub(1, Ordering::Relaxed);
     }

@@ -57,17 +57,17 @@ pub struct AllKinds {
 #[derive(Clone)]
 pub struct Discovery {
     client: Client,
-    kinds: Arc<RwLock<Kinds>>,
+    kinds: Arc<RwLock<DiscoveredKinds>>,
     /// See [`Self::generation`].
     generation: Arc<AtomicU64>,
     /// Locked during a fetch. Others wait for it and use its result.
-    fetch: Arc<Mutex<Asked>>,
+    fetch: Arc<Mutex<LastDiscoveryRequest>>,
 }
 
 type KnownKinds = HashMap<GroupVersionKind, KnownKind>;
 
 #[derive(Clone, Default)]
-struct Kinds {
+struct DiscoveredKinds {
     known: Arc<KnownKinds>,
     /// Group versions whose aggregated API server does not respond to discovery.
     silent: Vec<GroupVersion>,
@@ -79,7 +79,7 @@ struct Kinds {
 
 /// The last discovery request and its result. Callers that waited for the same request reuse the result.
 #[derive(Default)]
-struct Asked {
+struct LastDiscoveryRequest {
     all: Option<(Instant, Result<(), ApiError>)>,
     versions: HashMap<(String, String), (Instant, GroupVersionKinds)>,
 }
@@ -87,7 +87,7 @@ struct Asked {
 /// The kinds of one group version.
 type GroupVersionKinds = Result<Vec<KnownKind>, ApiError>;
 
-impl Kinds {
+impl DiscoveredKinds {
     fn all(&self) -> AllKinds {
         let known = self.known.values().filter(|kind| kind.preferred);
         let mut preferred: Vec<KnownKind> = known.cloned().collect();
@@ -187,7 +187,7 @@ impl Discovery {
     pub fn invalidate(&self) {
         // Increment first, so that the response to an earlier request no longer counts as complete.
         self.generation.fetch_add(1, Ordering::AcqRel);
-        self.write(|kinds| *kinds = Kinds::default());
+        self.write(|kinds| *kinds = DiscoveredKinds::default());
         // Increment again, so that a reader of this number also sees the change.
         self.generation.fetch_add(1, Ordering::AcqRel);
     }
@@ -197,7 +197,7 @@ impl Discovery {
     pub async fn refresh(&self) -> bool {
         // The lock keeps others from fetching in the meantime.
         let _asked = self.fetch.lock().await;
-        let answer = self.ask_all().await;
+        let answer = self.fetch_all_uncached().await;
         let is_same = answer.is_ok_and(|answer| {
             self.read(|kinds| {
                 kinds.complete && kinds.known == answer.known && kinds.silent == answer.silent
@@ -215,15 +215,18 @@ impl Discovery {
         self.read(|kinds| kinds.known.get(kind).cloned())
     }
 
-    fn read<T>(&self, f: impl FnOnce(&Kinds) -> T) -> T {
+    fn read<T>(&self, f: impl FnOnce(&DiscoveredKinds) -> T) -> T {
         f(&self.kinds.read())
     }
 
-    fn write(&self, f: impl FnOnce(&mut Kinds)) {
+    fn write(&self, f: impl FnOnce(&mut DiscoveredKinds)) {
         f(&mut self.kinds.write());
     }
 
-    async fn fetch_all(&self, asked: &mut Asked) -> Result<Kinds, ApiError> {
+    async fn fetch_all(
+        &self,
+        asked: &mut LastDiscoveryRequest,
+    ) -> Result<DiscoveredKinds, ApiError> {
         // A recent failure is returned again, so that waiting callers share it. A recent success can't be reused,
         // because it has been invalidated.
         if let Some((at, Err(error))) = &asked.all
@@ -232,7 +235,7 @@ impl Discovery {
             return Err(error.clone());
         }
         let generation = self.generation();
-        let fetched = self.ask_all().await;
+        let fetched = self.fetch_all_uncached().await;
         asked.all = Some((
             clock::monotonic(),
             fetched.as_ref().map(|_| ()).map_err(Clone::clone),
@@ -246,14 +249,14 @@ impl Discovery {
     }
 
     /// Fetches all kinds without caching them.
-    async fn ask_all(&self) -> Result<Kinds, ApiError> {
+    async fn fetch_all_uncached(&self) -> Result<DiscoveredKinds, ApiError> {
         let ask = |path| self.get(path, ACCEPT_AGGREGATED_DISCOVERY_V2);
-        aggregated::kinds_in([ask("/apis").await?, ask("/api").await?])
+        aggregated::decode_kinds_cached([ask("/apis").await?, ask("/api").await?])
     }
 
     async fn fetch_version(
         &self,
-        asked: &mut Asked,
+        asked: &mut LastDiscoveryRequest,
         group: &str,
         version: &str,
     ) -> GroupVersionKinds {
@@ -269,7 +272,7 @@ impl Discovery {
         let root = if group.is_empty() { "/api" } else { "/apis" };
         let path = format!("{root}/{}", gv.api_version());
         let answer = match self.get(&path, "application/json").await {
-            Ok(list) => decode(&list).map(|list| of_version(&gv, list)),
+            Ok(list) => decode(&list).map(|list| kinds_of_group_version(&gv, list)),
             Err(ApiError::NotFound(_)) => Ok(Vec::new()),
             Err(error) => Err(error),
         };
@@ -299,7 +302,7 @@ impl Discovery {
     }
 }
 
-fn of_version(gv: &GroupVersion, list: APIResourceList) -> Vec<KnownKind> {
+fn kinds_of_group_version(gv: &GroupVersion, list: APIResourceList) -> Vec<KnownKind> {
     let resources = list.resources.into_iter();
     resources
         .filter(|resource| !resource.name.contains('/'))

@@ -52,7 +52,7 @@ impl ApiError {
             // kube's own message would repeat the status in debug format.
             Error::Api(status) => Self::from_status(&status),
             // The decoder's message may quote the content, which may be a secret.
-            Error::SerdeError(error) => Self::unreadable(&error),
+            Error::SerdeError(error) => Self::from_decode_error(&error),
             // Nothing was sent, and nothing will be until the request or the configuration changes.
             error @ (Error::BuildRequest(_)
             | Error::HttpError(_)
@@ -61,10 +61,10 @@ impl ApiError {
             | Error::ProxyProtocolUnsupported { .. }
             | Error::ProxyProtocolDisabled { .. }
             | Error::InferConfig(_)
-            | Error::InferKubeconfig(_)) => Self::Rejected(chain(&error)),
+            | Error::InferKubeconfig(_)) => Self::Rejected(format_error_chain(&error)),
             // The outer error contains no information.
-            Error::Service(error) => Self::transient(chain(error.as_ref())),
-            other => Self::transient(chain(&other)),
+            Error::Service(error) => Self::transient(format_error_chain(error.as_ref())),
+            other => Self::transient(format_error_chain(&other)),
         }
     }
 
@@ -117,7 +117,7 @@ impl ApiError {
 
     /// The answer has an unexpected format. The message contains the position but not the content, which may be a
     /// secret.
-    pub(crate) fn unreadable(error: &serde_json::Error) -> Self {
+    pub(crate) fn from_decode_error(error: &serde_json::Error) -> Self {
         Self::transient(format!(
             "can't read the server's answer ({:?} error at line {}, column {})",
             error.classify(),
@@ -127,7 +127,7 @@ impl ApiError {
     }
 
     /// Adds a retry delay from outside the status, such as a header. A delay in the status takes precedence.
-    pub(crate) fn hinted(mut self, hint: Option<Duration>) -> Self {
+    pub(crate) fn with_retry_hint(mut self, hint: Option<Duration>) -> Self {
         if let Self::Transient { retry_after, .. } = &mut self {
             *retry_after = retry_after.or(hint);
         }
@@ -185,7 +185,7 @@ fn message_of(status: &Status) -> String {
 }
 
 /// An error and its causes in one line, without repetitions.
-pub(crate) fn chain(error: &dyn std::error::Error) -> String {
+pub(crate) fn format_error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut source = error.source();
     while let Some(cause) = source {
@@ -212,22 +212,22 @@ pub fn is_schema_mismatch(message: &str) -> bool {
 /// # Errors
 /// Any other error, because it says nothing about the object.
 #[doc(hidden)]
-pub fn if_permitted<T>(read: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+pub fn none_if_refused<T>(read: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
     match read {
         Err(ApiError::Rejected(_)) => Ok(None),
         other => other.map(Some),
     }
 }
 
-/// As [`if_permitted`]; also none if the object or its kind does not exist.
+/// As [`none_if_refused`]; also none if the object or its kind does not exist.
 ///
 /// # Errors
 /// Any other error.
 #[doc(hidden)]
-pub fn if_readable<T>(read: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+pub fn none_if_refused_or_missing<T>(read: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
     match read {
         Err(ApiError::NotFound(_)) => Ok(None),
-        other => if_permitted(other),
+        other => none_if_refused(other),
     }
 }
 
@@ -302,17 +302,19 @@ mod tests {
         let with = ApiError::from_status(&status(429, "").with_details(details));
         let hint = Some(Duration::from_secs(9));
         assert_eq!(
-            with.hinted(hint).retry_after(),
+            with.with_retry_hint(hint).retry_after(),
             Some(Duration::from_secs(3))
         );
         assert_eq!(
             ApiError::from_status(&status(429, ""))
-                .hinted(hint)
+                .with_retry_hint(hint)
                 .retry_after(),
             hint
         );
         assert_eq!(
-            ApiError::Conflict("m".into()).hinted(hint).retry_after(),
+            ApiError::Conflict("m".into())
+                .with_retry_hint(hint)
+                .retry_after(),
             None
         );
     }
@@ -381,7 +383,7 @@ mod tests {
             (ApiError::transient("m"), [false, false]),
         ] {
             let read = || Err::<(), _>(error.clone());
-            let results = [if_permitted(read()), if_readable(read())];
+            let results = [none_if_refused(read()), none_if_refused_or_missing(read())];
             assert_eq!(results.map(|it| it == Ok(None)), expected, "{error}");
         }
     }

@@ -22,7 +22,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use windlass_api::text;
 
-use self::limits::{Admission, Limits};
+use self::limits::{EventAdmission, EventRateLimiter};
 use crate::clock;
 use crate::error::ApiError;
 use crate::kind_of::KindOf;
@@ -114,15 +114,15 @@ pub fn reference_to<K: Resource<DynamicType: KindOf<K>>>(object: &K) -> ObjectRe
 #[derive(Clone)]
 pub struct Events {
     queue: Option<mpsc::Sender<NewEvent>>,
-    counts: Arc<Counts>,
+    counts: Arc<EventCounters>,
 }
 
-struct Counts {
+struct EventCounters {
     sent: IntCounterVec,
     dropped: IntCounterVec,
 }
 
-impl Counts {
+impl EventCounters {
     fn new() -> Result<Self, prometheus::Error> {
         let counter = |name: &str, help: &str, label: &str, values: &[&str]| {
             let counter = IntCounterVec::new(Opts::new(name, help), &[label])?;
@@ -161,16 +161,16 @@ impl Events {
         instance: &str,
         registry: &Registry,
     ) -> Result<(Self, JoinHandle<()>), prometheus::Error> {
-        let counts = Arc::new(Counts::new()?);
+        let counts = Arc::new(EventCounters::new()?);
         registry.register(Box::new(counts.sent.clone()))?;
         registry.register(Box::new(counts.dropped.clone()))?;
         let (queue, receiver) = mpsc::channel(CAPACITY);
-        let sender = Sender {
+        let sender = EventSender {
             writer: writer.with_timeout(REQUEST_LIMIT),
             controller,
             instance: text::start(instance, WORD_LIMIT).to_owned(),
             counts: Arc::clone(&counts),
-            limits: Limits::default(),
+            limits: EventRateLimiter::default(),
         };
         let events = Self {
             queue: Some(queue),
@@ -186,7 +186,7 @@ impl Events {
     pub fn silent() -> Result<Self, prometheus::Error> {
         Ok(Self {
             queue: None,
-            counts: Arc::new(Counts::new()?),
+            counts: Arc::new(EventCounters::new()?),
         })
     }
 
@@ -207,23 +207,25 @@ impl Events {
     }
 }
 
-struct Sender {
+struct EventSender {
     writer: Writer,
     controller: &'static str,
     instance: String,
-    counts: Arc<Counts>,
-    limits: Limits,
+    counts: Arc<EventCounters>,
+    limits: EventRateLimiter,
 }
 
-impl Sender {
+impl EventSender {
     async fn run(mut self, mut receiver: mpsc::Receiver<NewEvent>) {
         while let Some(event) = receiver.recv().await {
-            let key = limits::Key::of(&event);
+            let key = limits::EventSeriesKey::of(&event);
             let result = match self.limits.admit(&key, clock::monotonic()) {
-                Admission::First => self.first(&key, &event).await,
-                Admission::Repeat { name, count } => self.repeat(&event, &name, count).await,
-                Admission::Counted => continue,
-                Admission::Refused => {
+                EventAdmission::First => self.create_event(&key, &event).await,
+                EventAdmission::Repeat { name, count } => {
+                    self.patch_series(&event, &name, count).await
+                }
+                EventAdmission::Counted => continue,
+                EventAdmission::Refused => {
                     self.counts.dropped.with_label_values(&["rate"]).inc();
                     continue;
                 }
@@ -243,15 +245,19 @@ impl Sender {
         }
     }
 
-    async fn first(&mut self, key: &limits::Key, event: &NewEvent) -> Result<(), ApiError> {
+    async fn create_event(
+        &mut self,
+        key: &limits::EventSeriesKey,
+        event: &NewEvent,
+    ) -> Result<(), ApiError> {
         let built = build(event, self.controller, &self.instance, clock::precise_now());
         let name = built.name_any();
         self.writer.create(&built).await?;
-        self.limits.sent(key, name, clock::monotonic());
+        self.limits.record_created(key, name, clock::monotonic());
         Ok(())
     }
 
-    async fn repeat(&self, event: &NewEvent, name: &str, count: i32) -> Result<(), ApiError> {
+    async fn patch_series(&self, event: &NewEvent, name: &str, count: i32) -> Result<(), ApiError> {
         let series = EventSeries {
             count,
             last_observed_time: MicroTime(clock::precise_now()),
@@ -355,7 +361,7 @@ mod tests {
         let (queue, _news) = mpsc::channel(1);
         let events = Events {
             queue: Some(queue),
-            counts: Arc::new(Counts::new().unwrap()),
+            counts: Arc::new(EventCounters::new().unwrap()),
         };
         for _ in 0..3 {
             events.send(event("web", ""));

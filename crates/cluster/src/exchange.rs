@@ -32,7 +32,7 @@ impl ExchangeFailure {
     /// Converts the failure to an error. Use this only for requests that are safe to repeat.
     pub(crate) fn into_error(self) -> ApiError {
         match self {
-            Self::Refused(status, hint) => ApiError::from_status(&status).hinted(hint),
+            Self::Refused(status, hint) => ApiError::from_status(&status).with_retry_hint(hint),
             Self::Unsent(error) | Self::Lost(error) => error,
         }
     }
@@ -44,7 +44,7 @@ pub(crate) async fn exchange(
     request: Request<Vec<u8>>,
     limit: Duration,
 ) -> Result<String, ExchangeFailure> {
-    tokio::time::timeout(limit, answer(client, request))
+    tokio::time::timeout(limit, send_and_read(client, request))
         .await
         .unwrap_or_else(|_| {
             Err(ExchangeFailure::Lost(ApiError::transient(format!(
@@ -53,7 +53,10 @@ pub(crate) async fn exchange(
         })
 }
 
-async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, ExchangeFailure> {
+async fn send_and_read(
+    client: &Client,
+    request: Request<Vec<u8>>,
+) -> Result<String, ExchangeFailure> {
     let lost = |error| ExchangeFailure::Lost(ApiError::from_kube(error));
     let response = client
         .send(request.map(Body::from))
@@ -75,8 +78,8 @@ async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, Ex
     let mut status = decode::<Status>(&text).unwrap_or_else(|_| Status::failure(text.trim(), ""));
     status.code = head.status.as_u16();
     let hint = retry_after(&head.headers);
-    Err(if outcome_unknown(&status) {
-        ExchangeFailure::Lost(ApiError::from_status(&status).hinted(hint))
+    Err(if is_outcome_unknown(&status) {
+        ExchangeFailure::Lost(ApiError::from_status(&status).with_retry_hint(hint))
     } else {
         ExchangeFailure::Refused(Box::new(status), hint)
     })
@@ -84,11 +87,11 @@ async fn answer(client: &Client, request: Request<Vec<u8>>) -> Result<String, Ex
 
 /// Caches decode texts, too. With the same input type, there is only one decoder per type.
 pub(crate) fn decode<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, ApiError> {
-    serde_json::from_str(text).map_err(|error| ApiError::unreadable(&error))
+    serde_json::from_str(text).map_err(|error| ApiError::from_decode_error(&error))
 }
 
 /// Whether the server itself does not know if a write was executed, because its storage did not answer in time.
-fn outcome_unknown(status: &Status) -> bool {
+fn is_outcome_unknown(status: &Status) -> bool {
     match status.code {
         408 | 504 => true,
         500 => status.message.contains("etcdserver") && !status.message.contains("too large"),

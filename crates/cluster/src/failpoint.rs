@@ -19,27 +19,27 @@ use crate::exchange::ExchangeFailure;
 use crate::testing;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Mode {
+enum FailpointMode {
     Before,
     After,
     Lost,
 }
 
 /// The setting of this process.
-static CHOSEN: LazyLock<Option<(Mode, Choice)>> =
+static CHOSEN: LazyLock<Option<(FailpointMode, FailpointSchedule)>> =
     LazyLock::new(|| parse(&testing::setting("WINDLASS_FAILPOINT")?));
 /// Number of counted writes so far.
 static WRITES: AtomicU64 = AtomicU64::new(0);
 
 /// The chosen writes: the first one, and the interval after it, if there is one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Choice {
+struct FailpointSchedule {
     first: u64,
     step: Option<u64>,
 }
 
-impl Choice {
-    fn has(self, number: u64) -> bool {
+impl FailpointSchedule {
+    fn includes_write(self, number: u64) -> bool {
         match (number.checked_sub(self.first), self.step) {
             (None, _) => false,
             (Some(after), Some(step)) => after.checked_rem(step) == Some(0),
@@ -48,12 +48,12 @@ impl Choice {
     }
 }
 
-fn parse(text: &str) -> Option<(Mode, Choice)> {
+fn parse(text: &str) -> Option<(FailpointMode, FailpointSchedule)> {
     let (mode, numbers) = text.split_once(':')?;
     let mode = match mode {
-        "before" => Mode::Before,
-        "after" => Mode::After,
-        "lost" => Mode::Lost,
+        "before" => FailpointMode::Before,
+        "after" => FailpointMode::After,
+        "lost" => FailpointMode::Lost,
         _ => return None,
     };
     let (first, step) = match numbers.split_once('/') {
@@ -61,10 +61,10 @@ fn parse(text: &str) -> Option<(Mode, Choice)> {
         Some((first, step)) => (first, Some(step.parse().ok()?)),
     };
     let first = first.parse().ok()?;
-    Some((mode, Choice { first, step }))
+    Some((mode, FailpointSchedule { first, step }))
 }
 
-fn counts(path: &str) -> bool {
+fn is_counted_write(path: &str) -> bool {
     let path = path.split_once('?').map_or(path, |(path, _)| path);
     let is_cluster = path.contains("/memberclusters/") || path.contains("/internalmemberclusters/");
     let heartbeat = is_cluster && path.ends_with("/status");
@@ -72,24 +72,24 @@ fn counts(path: &str) -> bool {
 }
 
 /// Sends a write, unless a failpoint changes that.
-pub(crate) async fn pass<T>(
+pub(crate) async fn intercept_write<T>(
     path: &str,
     write: impl Future<Output = Result<T, ExchangeFailure>>,
 ) -> Result<T, ExchangeFailure> {
-    let Some((mode, choice)) = CHOSEN.filter(|_| counts(path)) else {
+    let Some((mode, choice)) = CHOSEN.filter(|_| is_counted_write(path)) else {
         return write.await;
     };
     let number = WRITES.fetch_add(1, Ordering::SeqCst) + 1;
-    if !choice.has(number) {
+    if !choice.includes_write(number) {
         return write.await;
     }
     tracing::warn!(?mode, number, path, "failpoint");
-    if mode == Mode::Before {
+    if mode == FailpointMode::Before {
         std::process::abort();
     }
     let answer = write.await;
     // A rejected write has changed nothing, so dying now would be the same as dying before the next one.
-    if mode == Mode::After && answer.is_ok() {
+    if mode == FailpointMode::After && answer.is_ok() {
         std::process::abort();
     }
     // A rejection is returned as it is. The answer to a successful write is lost.
@@ -107,13 +107,15 @@ mod tests {
     #[test]
     fn failpoint_parses_its_setting_and_skips_periodic_writes() {
         for (text, expected, chosen) in [
-            ("before:1", Mode::Before, vec![1]),
-            ("after:20", Mode::After, vec![20]),
-            ("lost:2/8", Mode::Lost, vec![2, 10, 18]),
-            ("lost:0/0", Mode::Lost, vec![]),
+            ("before:1", FailpointMode::Before, vec![1]),
+            ("after:20", FailpointMode::After, vec![20]),
+            ("lost:2/8", FailpointMode::Lost, vec![2, 10, 18]),
+            ("lost:0/0", FailpointMode::Lost, vec![]),
         ] {
             let (mode, choice) = parse(text).unwrap();
-            let numbers: Vec<u64> = (1..=20).filter(|number| choice.has(*number)).collect();
+            let numbers: Vec<u64> = (1..=20)
+                .filter(|number| choice.includes_write(*number))
+                .collect();
             assert_eq!((mode, numbers), (expected, chosen), "{text}");
         }
         for text in ["", "before", "before:", "never:1", "after:x", "after:1/"] {
@@ -134,7 +136,7 @@ mod tests {
             ("/apis/coordination.k8s.io/v1/namespaces/n/leases/l", false),
             ("/apis/events.k8s.io/v1/namespaces/default/events", false),
         ] {
-            assert_eq!(counts(path), expected, "{path}");
+            assert_eq!(is_counted_write(path), expected, "{path}");
         }
     }
 }

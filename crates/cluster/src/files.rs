@@ -1,5 +1,5 @@
 //! Reads manifests from files with kubectl's rules: UTF-8 or UTF-16, with or without a byte-order mark; several YAML
-//! documents or JSON objects; lists; and the booleans and numbers of YAML 1.1 ([`crate::yaml`]).
+//! documents or JSON objects; lists; and the booleans and numbers of YAML 1.1 ([`crate::parse_yaml_documents`]).
 
 #[doc(hidden)]
 pub mod located;
@@ -21,7 +21,8 @@ use crate::yaml;
 /// Why a file can't be read, with its name.
 pub fn read(path: &Path) -> Result<Vec<Value>, String> {
     if path != Path::new("-") && path.is_dir() {
-        let files = manifests_in(path).map_err(|error| format!("{}: {error}", path.display()))?;
+        let files =
+            list_manifest_files(path).map_err(|error| format!("{}: {error}", path.display()))?;
         let all: Result<Vec<_>, _> = files.iter().map(|file| read(file)).collect();
         return Ok(all?.concat());
     }
@@ -30,7 +31,7 @@ pub fn read(path: &Path) -> Result<Vec<Value>, String> {
 
 /// A value, and the line on which its document starts.
 #[derive(Default)]
-struct OnLine {
+struct ValueWithLine {
     line: usize,
     /// Its index in a list of several.
     item: Option<usize>,
@@ -40,7 +41,7 @@ struct OnLine {
 }
 
 /// The values of a file, or of the standard input.
-fn read_file(path: &Path) -> Result<Vec<OnLine>, String> {
+fn read_file(path: &Path) -> Result<Vec<ValueWithLine>, String> {
     let mut bytes = Vec::new();
     let most = yaml::LARGEST as u64;
     let all = match path == Path::new("-") {
@@ -58,7 +59,7 @@ fn read_file(path: &Path) -> Result<Vec<OnLine>, String> {
 }
 
 /// The JSON and YAML files in a folder, without those in its subfolders.
-fn manifests_in(folder: &Path) -> std::io::Result<BTreeSet<PathBuf>> {
+fn list_manifest_files(folder: &Path) -> std::io::Result<BTreeSet<PathBuf>> {
     let mut files = BTreeSet::new();
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();
@@ -72,11 +73,12 @@ fn manifests_in(folder: &Path) -> std::io::Result<BTreeSet<PathBuf>> {
 
 /// The values in a file's content. Comments can have any encoding. In values, kubectl would silently replace the bytes
 /// that are not UTF-8.
-fn decode(bytes: &[u8]) -> Result<Vec<OnLine>, String> {
-    let is_intact = |it: &OnLine| !it.value.to_string().contains(char::REPLACEMENT_CHARACTER);
-    match text(bytes.to_vec()) {
-        Ok(text) => on_lines(&text, yaml::LARGEST),
-        Err(why) => on_lines(&String::from_utf8_lossy(bytes), yaml::LARGEST)
+fn decode(bytes: &[u8]) -> Result<Vec<ValueWithLine>, String> {
+    let is_intact =
+        |it: &ValueWithLine| !it.value.to_string().contains(char::REPLACEMENT_CHARACTER);
+    match decode_text(bytes.to_vec()) {
+        Ok(text) => parse_documents(&text, yaml::LARGEST),
+        Err(why) => parse_documents(&String::from_utf8_lossy(bytes), yaml::LARGEST)
             .ok()
             .filter(|values| values.iter().all(is_intact))
             .ok_or(why),
@@ -87,7 +89,7 @@ fn decode(bytes: &[u8]) -> Result<Vec<OnLine>, String> {
 ///
 /// # Errors
 /// The file is not a text.
-fn text(bytes: Vec<u8>) -> Result<String, String> {
+fn decode_text(bytes: Vec<u8>) -> Result<String, String> {
     let wide = |bytes: &[u8], read: fn([u8; 2]) -> u16| {
         let (pairs, rest) = bytes.as_chunks();
         let units: Vec<u16> = pairs.iter().copied().map(read).collect();
@@ -115,23 +117,25 @@ pub fn values(text: &str) -> Result<Vec<Value>, String> {
 /// # Errors
 /// The position that is neither YAML nor JSON, or at which the values become too large.
 pub fn values_within(text: &str, largest: usize) -> Result<Vec<Value>, String> {
-    Ok(on_lines(text, largest)?
+    Ok(parse_documents(text, largest)?
         .into_iter()
         .map(|it| it.value)
         .collect())
 }
 
-fn on_lines(text: &str, largest: usize) -> Result<Vec<OnLine>, String> {
-    let (mut read, end) = json(text);
-    read.extend(yaml(text, end, largest)?);
-    let each = |mut whole: OnLine| {
+fn parse_documents(text: &str, largest: usize) -> Result<Vec<ValueWithLine>, String> {
+    let (mut read, end) = parse_leading_json(text);
+    read.extend(parse_yaml_documents(text, end, largest)?);
+    let each = |mut whole: ValueWithLine| {
         let all = items(whole.value.take());
         let is_list = all.len() > 1;
-        all.into_iter().enumerate().map(move |(at, value)| OnLine {
-            item: is_list.then_some(at),
-            value,
-            ..whole
-        })
+        all.into_iter()
+            .enumerate()
+            .map(move |(at, value)| ValueWithLine {
+                item: is_list.then_some(at),
+                value,
+                ..whole
+            })
     };
     Ok(read
         .into_iter()
@@ -140,12 +144,12 @@ fn on_lines(text: &str, largest: usize) -> Result<Vec<OnLine>, String> {
         .collect())
 }
 
-fn line_breaks(text: &str) -> usize {
+fn count_line_breaks(text: &str) -> usize {
     text.matches('\n').count()
 }
 
 /// How many lines come before the content of a document.
-fn preamble(document: &str) -> usize {
+fn count_preamble_lines(document: &str) -> usize {
     let is_empty = |line: &&str| {
         let rest = line.strip_prefix("---").unwrap_or(line).trim();
         rest.is_empty() || rest.starts_with('#')
@@ -154,30 +158,30 @@ fn preamble(document: &str) -> usize {
 }
 
 /// The JSON objects at the start of a text, and where they end. What follows is YAML, which may start with a brace, too.
-fn json(text: &str) -> (Vec<OnLine>, usize) {
+fn parse_leading_json(text: &str) -> (Vec<ValueWithLine>, usize) {
     let (mut all, mut end, mut before) = (Vec::new(), 0, 0);
     let mut stream = serde_json::Deserializer::from_str(text).into_iter();
     while let Some(Ok(mut value @ Value::Object(_))) = stream.next() {
-        make_whole(&mut value);
+        convert_whole_floats(&mut value);
         let document = text.get(end..stream.byte_offset()).unwrap_or_default();
-        let line = before + preamble(document) + 1;
-        all.push(OnLine {
+        let line = before + count_preamble_lines(document) + 1;
+        all.push(ValueWithLine {
             line,
             value,
-            ..OnLine::default()
+            ..ValueWithLine::default()
         });
-        (end, before) = (stream.byte_offset(), before + line_breaks(document));
+        (end, before) = (stream.byte_offset(), before + count_line_breaks(document));
     }
     (all, end)
 }
 
 /// kubectl sends 30.0 as 30.
-fn make_whole(value: &mut Value) {
+fn convert_whole_floats(value: &mut Value) {
     match value {
-        Value::Array(items) => items.iter_mut().for_each(make_whole),
-        Value::Object(fields) => fields.values_mut().for_each(make_whole),
+        Value::Array(items) => items.iter_mut().for_each(convert_whole_floats),
+        Value::Object(fields) => fields.values_mut().for_each(convert_whole_floats),
         Value::Number(number) if number.is_f64() => {
-            if let Some(whole) = number.as_f64().and_then(yaml::float) {
+            if let Some(whole) = number.as_f64().and_then(yaml::go_style_number) {
                 *value = whole;
             }
         }
@@ -186,25 +190,30 @@ fn make_whole(value: &mut Value) {
 }
 
 /// The values in the text from an offset on.
-fn yaml(text: &str, from: usize, largest: usize) -> Result<Vec<OnLine>, String> {
+fn parse_yaml_documents(
+    text: &str,
+    from: usize,
+    largest: usize,
+) -> Result<Vec<ValueWithLine>, String> {
     let left = Cell::new(largest);
     let (mut all, mut counted, mut before) = (Vec::new(), 0, 0);
     for document in documents(text.get(from..).unwrap_or_default()) {
         let offset = document.as_ptr() as usize - text.as_ptr() as usize;
-        before += line_breaks(text.get(counted..offset).unwrap_or_default());
+        before += count_line_breaks(text.get(counted..offset).unwrap_or_default());
         counted = offset;
-        let values = yaml::read(&without_mark(document), &left).map_err(|error| match before {
-            0 => error.to_string(),
-            _ => format!(
-                "in the document that starts on line {}: {error}",
-                before + 1
-            ),
-        })?;
-        let line = before + preamble(document) + 1;
-        let second_kind = second_kind(document)
+        let values =
+            yaml::read(&strip_document_markers(document), &left).map_err(|error| match before {
+                0 => error.to_string(),
+                _ => format!(
+                    "in the document that starts on line {}: {error}",
+                    before + 1
+                ),
+            })?;
+        let line = before + count_preamble_lines(document) + 1;
+        let second_kind = duplicate_kind_line(document)
             .filter(|_| values.len() == 1)
             .map(|at| before + at + 1);
-        all.extend(values.into_iter().map(|value| OnLine {
+        all.extend(values.into_iter().map(|value| ValueWithLine {
             line,
             item: None,
             second_kind,
@@ -215,7 +224,7 @@ fn yaml(text: &str, from: usize, largest: usize) -> Result<Vec<OnLine>, String> 
 }
 
 /// The index of the line with the second `kind` of a document that also has a second `metadata`.
-fn second_kind(document: &str) -> Option<usize> {
+fn duplicate_kind_line(document: &str) -> Option<usize> {
     let second = |key| {
         document
             .lines()
@@ -228,7 +237,7 @@ fn second_kind(document: &str) -> Option<usize> {
 
 /// kubectl reads each document as a file of its own. So a comment may touch the `---`, and files with byte-order marks
 /// can be concatenated. The lines keep their numbers.
-fn without_mark(document: &str) -> String {
+fn strip_document_markers(document: &str) -> String {
     let is_mark = |line: &str| {
         let rest = line.strip_prefix("---").map(str::trim);
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('#'))
@@ -320,10 +329,10 @@ mod tests {
             wide([0xFF, 0xFE], u16::to_le_bytes),
             wide([0xFE, 0xFF], u16::to_be_bytes),
         ] {
-            assert_eq!(values(&text(bytes).unwrap()), Ok(vec![object()]));
+            assert_eq!(values(&decode_text(bytes).unwrap()), Ok(vec![object()]));
         }
         for bytes in [b"\xFF\xFEa".as_slice(), b"a\xFF", b"\xFE\xFF\xD8\x00"] {
-            assert!(text(bytes.to_vec()).is_err(), "{bytes:?}");
+            assert!(decode_text(bytes.to_vec()).is_err(), "{bytes:?}");
         }
     }
 

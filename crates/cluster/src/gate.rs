@@ -27,10 +27,10 @@ pub const NOT_LEADER: &str = "not the leader";
 /// for processes that need no lease.
 #[derive(Clone, Default)]
 pub struct Gate {
-    inner: Option<Arc<Inner>>,
+    inner: Option<Arc<WriteGateState>>,
 }
 
-struct Inner {
+struct WriteGateState {
     timing: Timing,
     base: Instant,
     /// When the last successful renewal was sent, in nanoseconds since `base`, plus 1; 0 before the first.
@@ -47,7 +47,7 @@ impl Gate {
     /// A gate that is closed until this process holds the lease.
     #[must_use]
     pub fn closed(timing: Timing) -> Self {
-        let inner = Inner {
+        let inner = WriteGateState {
             timing,
             base: clock::monotonic(),
             renewed: AtomicU64::new(0),
@@ -67,7 +67,7 @@ impl Gate {
         self.inner.as_ref().is_none_or(|inner| {
             !inner.shut.load(Ordering::SeqCst)
                 && !inner.doubted.load(Ordering::SeqCst)
-                && inner.holds_for(inner.timing.renew_deadline())
+                && inner.is_renewed_within(inner.timing.renew_deadline())
         })
     }
 
@@ -94,14 +94,14 @@ impl Gate {
 
     /// Closes the gate until the next renewal, because the last one got no answer. When the server is back, it may
     /// have been restored, and the state that this process knows may be wrong.
-    pub(crate) fn doubt(&self) {
+    pub(crate) fn close_until_renewal(&self) {
         if let Some(inner) = &self.inner {
             inner.doubted.store(true, Ordering::SeqCst);
         }
     }
 
     /// Opens the gate or keeps it open, because a renewal that was sent at that moment has succeeded.
-    pub(crate) fn renewed(&self, sent: Instant) {
+    pub(crate) fn record_renewal(&self, sent: Instant) {
         if let Some(inner) = &self.inner {
             let since = sent.saturating_duration_since(inner.base).as_nanos();
             let since = u64::try_from(since).unwrap_or(u64::MAX - 1);
@@ -111,7 +111,7 @@ impl Gate {
     }
 
     /// Lets a request pass or rejects it. Cancels it if the lease ends before the answer.
-    pub(crate) async fn pass<T>(
+    pub(crate) async fn run_if_open<T>(
         &self,
         request: impl Future<Output = Result<T, ExchangeFailure>>,
     ) -> Result<T, ExchangeFailure> {
@@ -119,16 +119,16 @@ impl Gate {
             return request.await;
         };
         // The request is counted before the check, so that `drained` misses none.
-        let _running = Running::begin(inner);
+        let _running = InFlightWriteGuard::begin(inner);
         if !self.is_open() {
             return Err(ExchangeFailure::Unsent(ApiError::transient(NOT_LEADER)));
         }
         let mut request = pin!(request);
-        let mut alarm = pin!(clock::sleep_until(inner.ends()));
+        let mut alarm = pin!(clock::sleep_until(inner.lease_expiry()));
         poll_fn(|context| {
             loop {
                 // The clock is checked first, because a process that was paused must not continue its requests.
-                if !inner.holds_for(inner.timing.lease()) {
+                if !inner.is_renewed_within(inner.timing.lease()) {
                     let cut =
                         format!("{NOT_LEADER} any more: the lease ended before the answer arrived");
                     return Poll::Ready(Err(ExchangeFailure::Lost(ApiError::transient(cut))));
@@ -140,40 +140,40 @@ impl Gate {
                     return Poll::Pending;
                 }
                 // The lease was renewed in the meantime.
-                alarm.set(clock::sleep_until(inner.ends()));
+                alarm.set(clock::sleep_until(inner.lease_expiry()));
             }
         })
         .await
     }
 }
 
-impl Inner {
-    fn since(&self) -> Option<Instant> {
+impl WriteGateState {
+    fn last_renewal(&self) -> Option<Instant> {
         let renewed = self.renewed.load(Ordering::SeqCst).checked_sub(1)?;
         Some(self.base + Duration::from_nanos(renewed))
     }
 
-    fn holds_for(&self, time: Duration) -> bool {
-        self.since()
+    fn is_renewed_within(&self, time: Duration) -> bool {
+        self.last_renewal()
             .is_some_and(|since| clock::monotonic() < since + time)
     }
 
-    fn ends(&self) -> Instant {
-        self.since().unwrap_or(self.base) + self.timing.lease()
+    fn lease_expiry(&self) -> Instant {
+        self.last_renewal().unwrap_or(self.base) + self.timing.lease()
     }
 }
 
 /// Counts a request for as long as this exists, however the request ends.
-struct Running<'a>(&'a Inner);
+struct InFlightWriteGuard<'a>(&'a WriteGateState);
 
-impl<'a> Running<'a> {
-    fn begin(inner: &'a Inner) -> Self {
+impl<'a> InFlightWriteGuard<'a> {
+    fn begin(inner: &'a WriteGateState) -> Self {
         inner.running.fetch_add(1, Ordering::SeqCst);
         Self(inner)
     }
 }
 
-impl Drop for Running<'_> {
+impl Drop for InFlightWriteGuard<'_> {
     fn drop(&mut self) {
         if self.0.running.fetch_sub(1, Ordering::SeqCst) == 1 {
             self.0.idle.notify_one();
@@ -210,58 +210,61 @@ mod tests {
             Gate::default().is_open(),
             "who needs no lease is let through"
         );
-        assert_eq!(Gate::default().pass(request(99)).await.unwrap(), 99);
+        assert_eq!(Gate::default().run_if_open(request(99)).await.unwrap(), 99);
         let gate = gate();
-        assert!(refused(&gate.pass(request(0)).await), "not led yet");
-        gate.renewed(clock::monotonic());
-        assert_eq!(gate.pass(request(6)).await.unwrap(), 6);
+        assert!(refused(&gate.run_if_open(request(0)).await), "not led yet");
+        gate.record_renewal(clock::monotonic());
+        assert_eq!(gate.run_if_open(request(6)).await.unwrap(), 6);
         clock::sleep(secs(1)).await;
-        assert!(refused(&gate.pass(request(0)).await), "7 s are over");
-        gate.renewed(clock::monotonic());
+        assert!(refused(&gate.run_if_open(request(0)).await), "7 s are over");
+        gate.record_renewal(clock::monotonic());
         assert!(gate.is_open());
-        gate.renewed(clock::monotonic() - secs(7));
+        gate.record_renewal(clock::monotonic() - secs(7));
         assert!(
             gate.is_open(),
             "an older answer that is late changes nothing"
         );
         gate.close();
-        gate.renewed(clock::monotonic());
-        assert!(refused(&gate.pass(request(0)).await), "closed is closed");
+        gate.record_renewal(clock::monotonic());
+        assert!(
+            refused(&gate.run_if_open(request(0)).await),
+            "closed is closed"
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn running_request_is_cancelled_when_the_lease_expires() {
         let gate = gate();
         let began = clock::monotonic();
-        gate.renewed(began);
+        gate.record_renewal(began);
         clock::sleep(secs(6)).await;
-        let cut = gate.pass(request(60)).await;
+        let cut = gate.run_if_open(request(60)).await;
         assert!(
             matches!(&cut, Err(ExchangeFailure::Lost(error)) if error.message().contains(NOT_LEADER))
         );
         assert_eq!(clock::monotonic() - began, secs(10));
 
-        gate.renewed(clock::monotonic());
+        gate.record_renewal(clock::monotonic());
         let renewals = async {
             for _ in 0..10 {
                 clock::sleep(secs(2)).await;
-                gate.renewed(clock::monotonic());
+                gate.record_renewal(clock::monotonic());
             }
         };
-        let (slow, ()) = futures::join!(gate.pass(request(25)), renewals);
+        let (slow, ()) = futures::join!(gate.run_if_open(request(25)), renewals);
         assert_eq!(slow.unwrap(), 25);
     }
 
     #[tokio::test(start_paused = true)]
     async fn closed_gate_is_drained_when_running_requests_finish() {
         let gate = gate();
-        gate.renewed(clock::monotonic());
+        gate.record_renewal(clock::monotonic());
         let closing = async {
             clock::sleep(secs(1)).await;
             gate.close();
             (gate.drained(secs(1)).await, gate.drained(secs(5)).await)
         };
-        let (answer, drained) = futures::join!(gate.pass(request(4)), closing);
+        let (answer, drained) = futures::join!(gate.run_if_open(request(4)), closing);
         assert_eq!(answer.unwrap(), 4, "it was let through before");
         assert_eq!(drained, (false, true));
     }

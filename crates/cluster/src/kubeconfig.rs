@@ -9,7 +9,7 @@ use kube::config::{
     NamedContext,
 };
 
-use crate::target::{ConnectError, server_of};
+use crate::target::{ConnectError, server_url};
 
 /// Folder in a Pod with the token of its ServiceAccount and the API server's CA.
 const ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -20,7 +20,11 @@ pub fn in_cluster() -> Option<Kubeconfig> {
     let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
     let host = variable("KUBERNETES_SERVICE_HOST")?;
     let port = variable("KUBERNETES_SERVICE_PORT")?;
-    Some(account(&host, &port, Path::new(ACCOUNT_DIR)))
+    Some(service_account_kubeconfig(
+        &host,
+        &port,
+        Path::new(ACCOUNT_DIR),
+    ))
 }
 
 /// The files of a kubeconfig, which are merged as by kubectl. None means the Pod's ServiceAccount.
@@ -100,7 +104,7 @@ impl Files {
     /// # Errors
     /// A file can't be read, or none exists, or none has the chosen context.
     pub fn read(&self) -> Result<Kubeconfig, String> {
-        let mut config = self.merged()?;
+        let mut config = self.read_and_merge()?;
         if let Some(chosen) = &self.context {
             if !config
                 .contexts
@@ -116,13 +120,13 @@ impl Files {
         Ok(config)
     }
 
-    fn merged(&self) -> Result<Kubeconfig, String> {
+    fn read_and_merge(&self) -> Result<Kubeconfig, String> {
         if self.paths.is_empty() {
             return in_cluster().ok_or_else(|| "not running in a Pod".to_owned());
         }
         let mut merged: Option<Kubeconfig> = None;
         for file in self.paths.iter().filter(|file| file.exists()) {
-            let wrong = |error: KubeconfigError| match without_content(&error) {
+            let wrong = |error: KubeconfigError| match redact_parse_error(&error) {
                 text if text.contains(&*file.to_string_lossy()) => text,
                 text => format!("{}: {text}", file.display()),
             };
@@ -144,7 +148,7 @@ impl Files {
 }
 
 /// The parser's message quotes the lines around a mistake, which may have a token.
-fn without_content(error: &KubeconfigError) -> String {
+fn redact_parse_error(error: &KubeconfigError) -> String {
     let KubeconfigError::Parse(error) = error else {
         return error.to_string();
     };
@@ -163,7 +167,7 @@ pub fn find(path: Option<&Path>) -> Result<Kubeconfig, String> {
 }
 
 /// Builds a Pod's kubeconfig. It refers to files, so that the client rereads the token after the kubelet rotates it.
-fn account(host: &str, port: &str, dir: &Path) -> Kubeconfig {
+fn service_account_kubeconfig(host: &str, port: &str, dir: &Path) -> Kubeconfig {
     const NAME: &str = "in-cluster";
     // An IPv6 address needs brackets.
     let host = if host.contains(':') {
@@ -228,7 +232,7 @@ pub fn parse_stored_kubeconfig(bytes: &[u8]) -> Result<Kubeconfig, ConnectError>
     };
     refuse_outside_references(&config)?;
     match current_cluster(&config) {
-        Some(cluster) if !server_of(cluster, None).is_empty() => Ok(config),
+        Some(cluster) if !server_url(cluster, None).is_empty() => Ok(config),
         Some(_) => refuse("the cluster of its current context has no server"),
         None => refuse("it has no current context that refers to one of its clusters"),
     }
@@ -240,7 +244,7 @@ pub fn parse_stored_kubeconfig(bytes: &[u8]) -> Result<Kubeconfig, ConnectError>
 pub fn is_insecure(config: &Kubeconfig) -> bool {
     current_cluster(config).is_some_and(|cluster| {
         cluster.insecure_skip_tls_verify == Some(true)
-            || !server_of(cluster, None).starts_with("https://")
+            || !server_url(cluster, None).starts_with("https://")
     })
 }
 
@@ -331,7 +335,7 @@ mod tests {
             "users:\n- {name: u, user: {token: hunter2}\n",
             "kind: Config\nusers: hunter2\n",
         ] {
-            let error = without_content(&Kubeconfig::from_yaml(text).unwrap_err());
+            let error = redact_parse_error(&Kubeconfig::from_yaml(text).unwrap_err());
             assert!(
                 error.contains("line ") && !error.contains("hunter2"),
                 "{error}"
@@ -345,7 +349,7 @@ mod tests {
             ("10.96.0.1", "https://10.96.0.1:443"),
             ("fd00::1", "https://[fd00::1]:443"),
         ] {
-            let config = account(host, "443", Path::new("/account"));
+            let config = service_account_kubeconfig(host, "443", Path::new("/account"));
             let cluster = current_cluster(&config).unwrap();
             assert_eq!(cluster.server.as_deref(), Some(server));
             assert_eq!(

@@ -75,7 +75,7 @@ impl Election {
         let gate = Gate::closed(contender.timing);
         let (publish, leadership) = watch::channel(Leadership::Following { holder: None });
         let (stop, stopped) = watch::channel(false);
-        let limit = attempt_limit(&contender.timing);
+        let limit = attempt_timeout(&contender.timing);
         let elector = Elector {
             writer: Writer::new(client, field_manager).with_timeout(limit),
             state: LeaseState::new(contender.clone()),
@@ -133,7 +133,7 @@ pub fn identity() -> String {
 }
 
 /// Limit for one attempt. Of three attempts, one can hang and another can fail before the renew deadline.
-fn attempt_limit(timing: &Timing) -> Duration {
+fn attempt_timeout(timing: &Timing) -> Duration {
     timing.renew_deadline() / 3
 }
 
@@ -150,7 +150,7 @@ struct Elector {
 impl Elector {
     async fn contend(mut self) {
         let changed = Arc::new(Notify::new());
-        let hints = self.hints(&changed);
+        let hints = self.watch_lease(&changed);
         while !*self.stopped.borrow() {
             self.publish_role();
             match step(&self.state, clock::monotonic(), clock::precise_now()) {
@@ -169,13 +169,13 @@ impl Elector {
         }
         hints.stop();
         if *self.stopped.borrow() {
-            self.give_back().await;
+            self.release_lease().await;
         }
     }
 
     /// A watch that reports when to read the lease before the retry period has passed, so that a released lease is
     /// taken at once. Only the speed depends on it.
-    fn hints(&self, changed: &Arc<Notify>) -> Cache<Lease> {
+    fn watch_lease(&self, changed: &Arc<Notify>) -> Cache<Lease> {
         let (changed, own) = (Arc::clone(changed), self.contender.identity.clone());
         let options = CacheOptions {
             on_change: Arc::new(move |change: &Change<Lease>| {
@@ -194,7 +194,7 @@ impl Elector {
     }
 
     async fn wait(&mut self, until: Instant, changed: &Notify) {
-        let follows = self.acts_until().is_none();
+        let follows = self.leadership_deadline().is_none();
         tokio::select! {
             biased;
             () = clock::sleep_until(until) => {}
@@ -205,13 +205,13 @@ impl Elector {
     }
 
     /// Until when this process can act; none if it is not the leader now.
-    fn acts_until(&self) -> Option<Instant> {
+    fn leadership_deadline(&self) -> Option<Instant> {
         self.state.acts_until(clock::monotonic())
     }
 
     /// The timeout of an attempt that starts now. A leader's attempt ends at its renew deadline at the latest.
-    fn limit(&self) -> Duration {
-        match self.acts_until() {
+    fn current_attempt_timeout(&self) -> Duration {
+        match self.leadership_deadline() {
             Some(until) => self
                 .limit
                 .min(until.saturating_duration_since(clock::monotonic())),
@@ -222,8 +222,8 @@ impl Elector {
     async fn read_lease(&mut self) {
         let began = clock::monotonic();
         let (namespace, name) = (&self.contender.namespace, &self.contender.name);
-        let answer = limited(
-            self.limit(),
+        let answer = with_timeout(
+            self.current_attempt_timeout(),
             self.writer.get::<Lease>(Some(namespace), name),
         )
         .await;
@@ -231,18 +231,18 @@ impl Elector {
             Ok(lease) => {
                 self.state.observe(lease, clock::monotonic());
             }
-            Err(error) => self.failed("read", &error, began),
+            Err(error) => self.record_failure("read", &error, began),
         }
     }
 
     async fn write(&mut self, lease: &Lease) {
         let sent = clock::monotonic();
-        match limited(self.limit(), self.send(lease)).await {
+        match with_timeout(self.current_attempt_timeout(), self.send(lease)).await {
             Ok(lease) => {
                 self.state.wrote(lease, sent);
-                self.gate.renewed(sent);
+                self.gate.record_renewal(sent);
             }
-            Err(error) => self.failed("written", &error, sent),
+            Err(error) => self.record_failure("written", &error, sent),
         }
     }
 
@@ -263,7 +263,7 @@ impl Elector {
         }
     }
 
-    fn failed(&mut self, what: &str, error: &ApiError, began: Instant) {
+    fn record_failure(&mut self, what: &str, error: &ApiError, began: Instant) {
         let failed = match error {
             ApiError::Conflict(_) | ApiError::AlreadyExists(_) | ApiError::NotFound(_) => {
                 Failed::Raced
@@ -271,7 +271,7 @@ impl Elector {
             ApiError::Rejected(_) | ApiError::Unauthorized(_) | ApiError::Transient { .. } => {
                 let (namespace, name) = (&self.contender.namespace, &self.contender.name);
                 tracing::warn!(%error, "lease {namespace}/{name} could not be {what}; will retry");
-                self.gate.doubt();
+                self.gate.close_until_renewal();
                 Failed::Outage
             }
         };
@@ -280,7 +280,7 @@ impl Elector {
 
     /// Publishes the role of this process if it has changed.
     fn publish_role(&self) {
-        let now = match self.acts_until() {
+        let now = match self.leadership_deadline() {
             Some(until) => Leadership::Leading { until },
             None => Leadership::Following {
                 holder: self.state.holder().map(str::to_owned),
@@ -310,12 +310,12 @@ impl Elector {
 
     /// Releases the lease. If the response to one of our renewals was lost, there is a conflict; the lease is then read
     /// once more.
-    async fn give_back(&mut self) {
+    async fn release_lease(&mut self) {
         for _ in 0..2 {
             let Some(lease) = self.state.released(clock::precise_now()) else {
                 return;
             };
-            match limited(self.limit(), self.writer.replace(&lease)).await {
+            match with_timeout(self.current_attempt_timeout(), self.writer.replace(&lease)).await {
                 Ok(_) => {
                     tracing::info!("the lease has been released");
                     return;
@@ -330,7 +330,7 @@ impl Elector {
     }
 }
 
-async fn limited<T>(
+async fn with_timeout<T>(
     limit: Duration,
     attempt: impl Future<Output = Result<T, ApiError>>,
 ) -> Result<T, ApiError> {

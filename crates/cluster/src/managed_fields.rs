@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 /// Decodes an object whose managed fields the caller does not need. The result may still have them.
-pub(crate) fn decode_without<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
-    match without(text) {
+pub(crate) fn strip_and_decode<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
+    match strip_managed_fields(text) {
         Cow::Borrowed(_) => serde_json::from_str(text),
         // An error must have its position in the original text.
         Cow::Owned(short) => serde_json::from_str(&short).or_else(|_| serde_json::from_str(text)),
@@ -14,11 +14,11 @@ pub(crate) fn decode_without<T: DeserializeOwned>(text: &str) -> serde_json::Res
 }
 
 /// The text with `null` as its managed fields. It stays as it is unless it has an API server's compact form.
-fn without(text: &str) -> Cow<'_, str> {
+fn strip_managed_fields(text: &str) -> Cow<'_, str> {
     let cut = || {
-        let fields = field(field(text, "\"metadata\"")?, "\"managedFields\"")?;
+        let fields = seek_to_field(seek_to_field(text, "\"metadata\"")?, "\"managedFields\"")?;
         let before = text.strip_suffix(fields)?;
-        Some([before, "null", after_value(fields)?].concat())
+        Some([before, "null", skip_json_value(fields)?].concat())
     };
     // An object without managed fields needs no parsing here.
     let short = text.contains("\"managedFields\"").then(cut).flatten();
@@ -26,19 +26,19 @@ fn without(text: &str) -> Cow<'_, str> {
 }
 
 /// The rest of a text that starts with an object, from the value of one of its fields on.
-fn field<'a>(object: &'a str, quoted_name: &str) -> Option<&'a str> {
+fn seek_to_field<'a>(object: &'a str, quoted_name: &str) -> Option<&'a str> {
     let mut rest = object.strip_prefix('{')?;
     loop {
-        let value = after_value(rest)?.strip_prefix(':')?;
+        let value = skip_json_value(rest)?.strip_prefix(':')?;
         if rest.starts_with(quoted_name) {
             return Some(value);
         }
-        rest = after_value(value)?.strip_prefix(',')?;
+        rest = skip_json_value(value)?.strip_prefix(',')?;
     }
 }
 
 /// The rest of a text after its first JSON value.
-fn after_value(text: &str) -> Option<&str> {
+fn skip_json_value(text: &str) -> Option<&str> {
     let mut values = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
     values.next()?.ok()?;
     text.get(values.byte_offset()..)
@@ -66,7 +66,7 @@ mod tests {
                 r#"{"metadata":{"labels":{"managedFields":"\"managedFields\":["},"managedFields":null}}"#,
             ),
         ] {
-            assert_eq!(without(text), expected);
+            assert_eq!(strip_managed_fields(text), expected);
         }
     }
 
@@ -81,7 +81,7 @@ mod tests {
             r#"["metadata",{"managedFields":[1]}]"#,
             "",
         ] {
-            assert_eq!(without(text), text);
+            assert_eq!(strip_managed_fields(text), text);
         }
     }
 
@@ -90,7 +90,7 @@ mod tests {
         let text = r#"{"metadata":{"managedFields":[{"manager":"kubectl"}]},"spec":tru}"#;
         let expected = serde_json::from_str::<Value>(text).unwrap_err().column();
         assert_eq!(
-            decode_without::<Value>(text).unwrap_err().column(),
+            strip_and_decode::<Value>(text).unwrap_err().column(),
             expected
         );
     }

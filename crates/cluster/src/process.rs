@@ -19,7 +19,7 @@ use crate::cache::CacheSet;
 use crate::client::{ConnectError, ConnectOptions, connect};
 use crate::events::{Events, instance};
 use crate::lease::lead::Lead;
-use crate::lease::rival::Rival;
+use crate::lease::rival::ConflictingLease;
 use crate::lease::step::Timing;
 use crate::requests::RequestCounter;
 use crate::writer::Writer;
@@ -103,7 +103,7 @@ pub struct Setup {
     kubeconfig: Kubeconfig,
     connection: ConnectOptions,
     background: Tasks,
-    rival: Option<Rival>,
+    rival: Option<ConflictingLease>,
 }
 
 impl Setup {
@@ -141,7 +141,7 @@ impl Setup {
     /// Names the Lease of another program that does the same work. While that is held, this process is not ready and
     /// does not lead; if it becomes held, the process ends. `advice` says what a user must do then.
     pub fn yield_to(&mut self, lease: ObjectKey, advice: &'static str) {
-        self.rival = Some(Rival::watch(self.client.clone(), lease, advice));
+        self.rival = Some(ConflictingLease::watch(self.client.clone(), lease, advice));
     }
 
     /// Serves metrics and probes on the addresses, and joins the election for the lease in a namespace. Without
@@ -159,7 +159,7 @@ impl Setup {
             let (caches, rival) = (self.caches.clone(), self.rival.clone());
             let readiness = Readiness::new(move || {
                 let mut waits_for = caches.unsynced();
-                waits_for.extend(rival.as_ref().and_then(Rival::objection));
+                waits_for.extend(rival.as_ref().and_then(ConflictingLease::blocking_reason));
                 waits_for
             });
             let server = windlass_metrics::serve(address, self.registry.clone(), readiness).await;
@@ -234,7 +234,7 @@ impl Process {
             let Some(rival) = &self.setup.rival else {
                 return work.await;
             };
-            rival.report().await;
+            rival.log_state().await;
             rival.wait_until_free().await;
             tokio::select! {
                 biased;
@@ -265,7 +265,7 @@ impl Process {
         self.lead.release().await;
         self.setup.events.drain(EVENTS_TIMEOUT).await;
         self.setup.caches.stop();
-        self.setup.rival.iter().for_each(Rival::stop);
+        self.setup.rival.iter().for_each(ConflictingLease::stop);
         result
     }
 }

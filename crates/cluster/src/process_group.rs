@@ -4,9 +4,9 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::process::Child;
 
 /// The process group that a child leads. It is killed on drop.
-pub struct Group(pub Option<Pid>);
+pub struct ProcessGroupGuard(pub Option<Pid>);
 
-impl Group {
+impl ProcessGroupGuard {
     #[must_use]
     pub fn of(child: &Child) -> Self {
         let id = child.id().and_then(|id| i32::try_from(id).ok());
@@ -14,7 +14,7 @@ impl Group {
     }
 }
 
-impl Drop for Group {
+impl Drop for ProcessGroupGuard {
     fn drop(&mut self) {
         if let Some(pid) = self.0 {
             // An error means that all processes have already exited.

@@ -36,7 +36,7 @@ use self::file::Provider;
 use self::invocation::Invocation;
 pub use self::invocation::{ARGS_EXTENSION, CONFIG_EXTENSION, ENV_EXTENSION};
 use self::program::Runner;
-pub use self::tokens::Tokens;
+pub use self::tokens::TokenSource;
 use crate::files;
 use crate::kubeconfig::current_cluster;
 
@@ -45,24 +45,24 @@ const FIRST_SWEEP: usize = 64;
 
 /// The providers of a process. Clones share their tokens. By default there are none.
 #[derive(Clone, Default)]
-pub struct Providers(Option<Arc<Shared>>);
+pub struct Providers(Option<Arc<ProviderRegistry>>);
 
-struct Shared {
+struct ProviderRegistry {
     providers: Vec<(Provider, Arc<Runner>)>,
     runs: IntCounterVec,
-    cache: Mutex<Cache>,
+    cache: Mutex<TokensByInvocation>,
 }
 
 /// Servers with the same command line share a token.
 #[derive(Default)]
-struct Cache {
-    tokens: HashMap<Invocation, Tokens>,
+struct TokensByInvocation {
+    tokens: HashMap<Invocation, TokenSource>,
     sweep_at: usize,
 }
 
 /// The server that a token is for.
 #[derive(Clone, Copy)]
-pub struct Target<'a> {
+pub struct TokenTarget<'a> {
     /// The name of the member cluster, if the server belongs to one.
     pub member: Option<&'a str>,
     /// The address and TLS settings, and the extensions for the program.
@@ -97,7 +97,7 @@ impl Providers {
             let runner = Arc::new(Runner::new(&provider, &runs));
             (provider, runner)
         };
-        Ok(Self(Some(Arc::new(Shared {
+        Ok(Self(Some(Arc::new(ProviderRegistry {
             providers: file::parse(documents)?
                 .into_iter()
                 .map(with_runner)
@@ -108,7 +108,7 @@ impl Providers {
     }
 
     /// Adds the count of runs to the metrics of a process.
-    pub fn register(&self, registry: &Registry) -> prometheus::Result<()> {
+    pub fn register_metrics(&self, registry: &Registry) -> prometheus::Result<()> {
         let mut shared = self.0.iter();
         shared.try_for_each(|shared| registry.register(Box::new(shared.runs.clone())))
     }
@@ -123,14 +123,14 @@ impl Providers {
     }
 
     /// The providers whose tokens may go to a server, in the order of the file.
-    pub fn allowing<'a>(&'a self, cluster: &'a Cluster) -> impl Iterator<Item = &'a str> {
+    pub fn names_allowed_for<'a>(&'a self, cluster: &'a Cluster) -> impl Iterator<Item = &'a str> {
         let all = self.all().map(|(provider, _)| provider);
-        all.filter(|provider| invocation::permit(provider, cluster).is_ok())
+        all.filter(|provider| invocation::check_hosts_allowed(provider, cluster).is_ok())
             .map(|provider| provider.name.as_str())
     }
 
     /// The tokens of a provider for a server. This runs no program yet.
-    pub fn tokens(&self, name: &str, target: Target<'_>) -> Result<Tokens, String> {
+    pub fn tokens(&self, name: &str, target: TokenTarget<'_>) -> Result<TokenSource, String> {
         let found = self.all().find(|(provider, _)| provider.name == name);
         let Some((shared, (provider, runner))) = self.0.as_ref().zip(found) else {
             return Err(format!(
@@ -146,27 +146,28 @@ impl Providers {
             cache.sweep_at = FIRST_SWEEP.max(cache.tokens.len() * 2);
         }
         let entry = cache.tokens.entry(invocation);
-        let new = |invocation: &Invocation| Tokens::new(invocation.clone(), Arc::clone(runner));
+        let new =
+            |invocation: &Invocation| TokenSource::new(invocation.clone(), Arc::clone(runner));
         Ok(entry.or_insert_with_key(new).clone())
     }
 
     /// As [`Self::tokens`], for the server of a kubeconfig. This removes the kubeconfig's own credentials.
-    pub fn tokens_instead(
+    pub fn replace_credentials(
         &self,
         name: &str,
         member: &str,
         kubeconfig: &mut Kubeconfig,
-    ) -> Result<Tokens, String> {
+    ) -> Result<TokenSource, String> {
         kubeconfig.auth_infos.clear();
         let cluster = current_cluster(kubeconfig).ok_or("the kubeconfig has no current context")?;
         let member = Some(member);
-        self.tokens(name, Target { member, cluster })
+        self.tokens(name, TokenTarget { member, cluster })
     }
 }
 
 /// Adds a provider's token to each request of a client, if it has a provider.
 #[must_use]
-pub fn authorized(client: Client, tokens: Option<Tokens>) -> Client {
+pub fn with_provider_auth(client: Client, tokens: Option<TokenSource>) -> Client {
     let Some(tokens) = tokens else { return client };
     let namespace = client.default_namespace().to_owned();
     let service = tower::service_fn(move |mut request: Request<Body>| {
@@ -176,7 +177,7 @@ pub fn authorized(client: Client, tokens: Option<Tokens>) -> Client {
             request.headers_mut().insert(AUTHORIZATION, header.clone());
             let response = client.send(request).await?;
             if response.status() == StatusCode::UNAUTHORIZED {
-                tokens.reject(&header);
+                tokens.record_rejection(&header);
             }
             Ok::<_, BoxError>(response)
         }

@@ -19,21 +19,21 @@ use windlass_api::hosts::is_in_cidr;
 /// The proxy settings in an environment.
 #[derive(Clone, Default)]
 pub struct Proxies {
-    https: Option<Setting>,
-    http: Option<Setting>,
-    direct: Vec<Direct>,
+    https: Option<ProxyEnvVar>,
+    http: Option<ProxyEnvVar>,
+    direct: Vec<NoProxyRule>,
 }
 
 /// A variable and its value, which may contain a password.
 #[derive(Clone)]
-struct Setting {
+struct ProxyEnvVar {
     variable: &'static str,
     value: String,
 }
 
 /// Servers without a proxy.
 #[derive(Clone, Debug, PartialEq)]
-enum Direct {
+enum NoProxyRule {
     All,
     Range(IpAddr, u8),
     Address(IpAddr, Option<u16>),
@@ -58,7 +58,7 @@ impl Proxies {
         let first = |names: [&'static str; 2]| {
             names.into_iter().find_map(|name| {
                 let value = variable(name)?.trim().to_owned();
-                (!value.is_empty()).then_some(Setting {
+                (!value.is_empty()).then_some(ProxyEnvVar {
                     variable: name,
                     value,
                 })
@@ -68,7 +68,7 @@ impl Proxies {
         Self {
             https: first(["HTTPS_PROXY", "https_proxy"]),
             http: first(["HTTP_PROXY", "http_proxy"]),
-            direct: direct.split(',').filter_map(Direct::parse).collect(),
+            direct: direct.split(',').filter_map(NoProxyRule::parse).collect(),
         }
     }
 
@@ -104,11 +104,11 @@ impl Proxies {
             || self
                 .direct
                 .iter()
-                .any(|direct| direct.means(&host, address, port))
+                .any(|direct| direct.matches(&host, address, port))
     }
 }
 
-impl Direct {
+impl NoProxyRule {
     fn parse(entry: &str) -> Option<Self> {
         let entry = entry.trim().to_ascii_lowercase();
         if entry == "*" {
@@ -137,7 +137,7 @@ impl Direct {
         (end.len() > 1).then_some(Self::Names { end, itself, port })
     }
 
-    fn means(&self, host: &str, address: Option<IpAddr>, port: u16) -> bool {
+    fn matches(&self, host: &str, address: Option<IpAddr>, port: u16) -> bool {
         match (self, address) {
             (Self::All, _) => true,
             (Self::Range(range, bits), Some(address)) => is_in_cidr(*range, *bits, address),

@@ -43,15 +43,15 @@ pub struct Depth {
 
 /// A work queue with delays and a backoff per key. Clones share the queue.
 pub struct Queue<T> {
-    shared: Arc<Shared<T>>,
+    shared: Arc<WorkQueueInner<T>>,
 }
 
 // parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
 impl<T> std::panic::UnwindSafe for Queue<T> {}
 impl<T> std::panic::RefUnwindSafe for Queue<T> {}
 
-struct Shared<T> {
-    state: Mutex<Lanes<T>>,
+struct WorkQueueInner<T> {
+    state: Mutex<WorkQueueState<T>>,
     wake: Notify,
 }
 
@@ -61,7 +61,7 @@ enum Lane {
     Initial,
 }
 
-struct Lanes<T> {
+struct WorkQueueState<T> {
     live: VecDeque<T>,
     /// This may contain keys that have moved to the other lane since. `waiting` is authoritative.
     initial: VecDeque<T>,
@@ -79,14 +79,14 @@ struct Lanes<T> {
 }
 
 /// The timer of the worker that waits for the next delayed key.
-struct Alarm<'a, T> {
-    shared: &'a Shared<T>,
+struct WakeupTimer<'a, T> {
+    shared: &'a WorkQueueInner<T>,
     at: Instant,
     /// Whether the worker has stopped waiting for keys, so that another one must take over.
     is_abandoned: bool,
 }
 
-impl<T> Drop for Alarm<'_, T> {
+impl<T> Drop for WakeupTimer<'_, T> {
     fn drop(&mut self) {
         self.shared.state.lock().alarm.take_if(|at| *at == self.at);
         if self.is_abandoned {
@@ -126,7 +126,7 @@ impl<T: Clone + Eq + Hash> Queue<T> {
     /// An empty queue.
     #[must_use]
     pub fn new() -> Self {
-        let state = Lanes {
+        let state = WorkQueueState {
             live: VecDeque::new(),
             initial: VecDeque::new(),
             waiting: HashMap::new(),
@@ -140,7 +140,7 @@ impl<T: Clone + Eq + Hash> Queue<T> {
             closed: false,
         };
         Self {
-            shared: Arc::new(Shared {
+            shared: Arc::new(WorkQueueInner {
                 state: Mutex::new(state),
                 wake: Notify::new(),
             }),
@@ -166,7 +166,7 @@ impl<T: Clone + Eq + Hash> Queue<T> {
             return self.add(key);
         }
         let at = clock::monotonic() + delay.min(LONGEST_DELAY);
-        self.lock().delay(key, at);
+        self.lock().enqueue_at(key, at);
         self.shared.wake.notify_one();
     }
 
@@ -182,7 +182,7 @@ impl<T: Clone + Eq + Hash> Queue<T> {
         let backoff = failures.backoff(now);
         failures.count = failures.count.saturating_add(1);
         let delay = clock::jitter(backoff, JITTER).max(hint.unwrap_or_default().min(LONGEST_DELAY));
-        state.delay(key, now + delay);
+        state.enqueue_at(key, now + delay);
         drop(state);
         self.shared.wake.notify_one();
         delay
@@ -207,22 +207,23 @@ impl<T: Clone + Eq + Hash> Queue<T> {
                     self.shared.wake.notify_one();
                     return None;
                 }
-                state.promote(clock::monotonic());
+                state.enqueue_due_keys(clock::monotonic());
                 if let Some(key) = state.take() {
-                    let more = !state.waiting.is_empty() || state.missing_alarm().is_some();
+                    let more =
+                        !state.waiting.is_empty() || state.next_unscheduled_wakeup().is_some();
                     drop(state);
                     if more {
                         self.shared.wake.notify_one();
                     }
                     return Some(key);
                 }
-                let deadline = state.missing_alarm();
+                let deadline = state.next_unscheduled_wakeup();
                 state.alarm = deadline.or(state.alarm);
                 deadline
             };
             match deadline {
                 Some(at) => {
-                    let mut alarm = Alarm {
+                    let mut alarm = WakeupTimer {
                         shared: &self.shared,
                         at,
                         is_abandoned: true,
@@ -288,14 +289,14 @@ impl<T: Clone + Eq + Hash> Queue<T> {
         self.shared.wake.notify_one();
     }
 
-    fn lock(&self) -> MutexGuard<'_, Lanes<T>> {
+    fn lock(&self) -> MutexGuard<'_, WorkQueueState<T>> {
         self.shared.state.lock()
     }
 }
 
-impl<T: Clone + Eq + Hash> Lanes<T> {
+impl<T: Clone + Eq + Hash> WorkQueueState<T> {
     /// When the next delayed key is due, unless a worker wakes up by then.
-    fn missing_alarm(&self) -> Option<Instant> {
+    fn next_unscheduled_wakeup(&self) -> Option<Instant> {
         let ((due, _), _) = self.delayed.first_key_value()?;
         self.alarm.is_none_or(|alarm| alarm > *due).then_some(*due)
     }
@@ -318,7 +319,7 @@ impl<T: Clone + Eq + Hash> Lanes<T> {
         }
     }
 
-    fn delay(&mut self, key: T, at: Instant) {
+    fn enqueue_at(&mut self, key: T, at: Instant) {
         if let Some(known) = self.delay_of.get(&key).copied() {
             if known.0 <= at {
                 return;
@@ -331,7 +332,7 @@ impl<T: Clone + Eq + Hash> Lanes<T> {
         self.delayed.insert(slot, key);
     }
 
-    fn promote(&mut self, now: Instant) {
+    fn enqueue_due_keys(&mut self, now: Instant) {
         while let Some(entry) = self.delayed.first_entry() {
             if entry.key().0 > now {
                 return;

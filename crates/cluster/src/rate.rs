@@ -68,11 +68,11 @@ impl Bucket {
 pub(crate) struct RateLayer(pub(crate) Option<Rate>);
 
 impl<S> Layer<S> for RateLayer {
-    type Service = Limited<S>;
+    type Service = RateLimitedService<S>;
 
-    fn layer(&self, inner: S) -> Limited<S> {
+    fn layer(&self, inner: S) -> RateLimitedService<S> {
         let bucket = self.0.map(|rate| Bucket::new(rate, clock::monotonic()));
-        Limited {
+        RateLimitedService {
             inner,
             bucket,
             permit: PermitState::Idle,
@@ -81,7 +81,7 @@ impl<S> Layer<S> for RateLayer {
 }
 
 /// The service of a [`RateLayer`]. A client has one, which admits requests one at a time.
-pub(crate) struct Limited<S> {
+pub(crate) struct RateLimitedService<S> {
     inner: S,
     bucket: Option<Bucket>,
     permit: PermitState,
@@ -97,7 +97,7 @@ enum PermitState {
     May,
 }
 
-impl<S, A> Service<Request<A>> for Limited<S>
+impl<S, A> Service<Request<A>> for RateLimitedService<S>
 where
     S: Service<Request<A>>,
 {

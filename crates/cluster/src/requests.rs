@@ -42,7 +42,7 @@ impl RequestCounter {
     }
 
     /// The label for a target. Thousands of clusters would otherwise create hundreds of thousands of series.
-    pub(crate) fn name(&self, target: String) -> String {
+    pub(crate) fn target_label(&self, target: String) -> String {
         let mut named = self.named.lock();
         if named.len() >= MOST_NAMED && !named.contains(&target) {
             return OTHERS.to_owned();
@@ -77,10 +77,10 @@ impl RequestCounter {
     }
 
     /// Starts to count a request to `target`.
-    pub(crate) fn begin<B>(&self, target: &str, request: &Request<B>) -> Pending {
+    pub(crate) fn begin<B>(&self, target: &str, request: &Request<B>) -> PendingRequestGuard {
         let query = request.uri().query().unwrap_or_default();
         let (resource, named) = resource_of(request.uri().path());
-        Pending {
+        PendingRequestGuard {
             counter: self.counter.clone(),
             target: target.to_owned(),
             verb: verb_of(request.method(), query, named),
@@ -92,7 +92,7 @@ impl RequestCounter {
 
 /// A request without an answer so far. It is counted when this is dropped. So it is counted exactly once, even if the
 /// caller has stopped waiting for the answer.
-pub(crate) struct Pending {
+pub(crate) struct PendingRequestGuard {
     counter: IntCounterVec,
     target: String,
     verb: &'static str,
@@ -100,14 +100,14 @@ pub(crate) struct Pending {
     code: String,
 }
 
-impl Pending {
+impl PendingRequestGuard {
     /// Counts the request with its answer: an HTTP status, `error` or `timeout`.
-    pub(crate) fn end(mut self, code: impl Into<String>) {
+    pub(crate) fn record_response(mut self, code: impl Into<String>) {
         self.code = code.into();
     }
 }
 
-impl Drop for Pending {
+impl Drop for PendingRequestGuard {
     fn drop(&mut self) {
         self.counter
             .with_label_values(&[&self.target, self.verb, &self.resource, &self.code])
@@ -205,12 +205,12 @@ mod tests {
     fn clusters_beyond_the_limit_share_one_metric_label() {
         let counter = RequestCounter::new(&Registry::new()).unwrap();
         for n in 0..MOST_NAMED {
-            assert_eq!(counter.name(n.to_string()), n.to_string());
+            assert_eq!(counter.target_label(n.to_string()), n.to_string());
         }
-        assert_eq!(counter.name("more".into()), OTHERS);
-        assert_eq!(counter.name("0".into()), "0");
+        assert_eq!(counter.target_label("more".into()), OTHERS);
+        assert_eq!(counter.target_label("0".into()), "0");
         counter.forget("0");
-        assert_eq!(counter.name("more".into()), "more");
+        assert_eq!(counter.target_label("more".into()), "more");
     }
 
     #[test]
@@ -218,9 +218,9 @@ mod tests {
         let registry = Registry::new();
         let counter = RequestCounter::new(&registry).unwrap();
         let request = Request::get("/api/v1/pods").body(()).unwrap();
-        counter.begin("a", &request).end("200");
-        counter.begin("a", &request).end("500");
-        counter.begin("b", &request).end("200");
+        counter.begin("a", &request).record_response("200");
+        counter.begin("a", &request).record_response("500");
+        counter.begin("b", &request).record_response("200");
         drop(counter.begin("b", &request));
         counter.forget("a");
         let left: Vec<String> = registry.gather()[0]

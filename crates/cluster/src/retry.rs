@@ -34,12 +34,12 @@ impl ConflictRetry {
 
     /// Sets the number of attempts.
     #[must_use]
-    pub const fn attempts(self, attempts: usize) -> Self {
+    pub const fn with_max_attempts(self, attempts: usize) -> Self {
         Self { attempts, ..self }
     }
 
     /// Counts a conflict, and waits for the next attempt. Returns false if none is left.
-    pub async fn again(&mut self) -> bool {
+    pub async fn next_attempt(&mut self) -> bool {
         if self.attempts <= 1 {
             return false;
         }
@@ -54,9 +54,11 @@ impl ConflictRetry {
     ///
     /// # Errors
     /// `error`, if no other writer has caused it, or if no attempt is left.
-    pub async fn after(&mut self, error: ApiError) -> Result<(), ApiError> {
+    pub async fn retry_if_conflict(&mut self, error: ApiError) -> Result<(), ApiError> {
         match error {
-            ApiError::Conflict(_) | ApiError::AlreadyExists(_) if self.again().await => Ok(()),
+            ApiError::Conflict(_) | ApiError::AlreadyExists(_) if self.next_attempt().await => {
+                Ok(())
+            }
             _ => Err(error),
         }
     }
@@ -75,7 +77,7 @@ mod tests {
             (ApiError::transient("m"), 1),
         ] {
             let (mut retry, mut attempts) = (ConflictRetry::immediate(), 1);
-            while retry.after(error.clone()).await.is_ok() {
+            while retry.retry_if_conflict(error.clone()).await.is_ok() {
                 attempts += 1;
             }
             assert_eq!(attempts, expected, "{error}");

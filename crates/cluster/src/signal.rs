@@ -9,10 +9,10 @@ use tokio::sync::Notify;
 
 /// Notifies waiters of a change, in the order in which they started to wait. Clones share the signal.
 #[derive(Clone, Debug, Default)]
-pub struct Signal(Arc<Inner>);
+pub struct Signal(Arc<SignalState>);
 
 #[derive(Debug, Default)]
-struct Inner {
+struct SignalState {
     changes: AtomicU64,
     notify: Notify,
 }

@@ -59,7 +59,7 @@ tokio::task_local! {
 }
 
 /// Whether this thread runs a simulation.
-pub(crate) fn is_on() -> bool {
+pub(crate) fn is_simulating() -> bool {
     SIMULATION.with_borrow(Option::is_some)
 }
 
@@ -88,11 +88,14 @@ impl std::panic::RefUnwindSafe for Process {}
 
 impl Process {
     /// Makes a task and everything that it spawns a part of this process.
-    pub(crate) fn own<F: Future>(&self, task: F) -> impl Future<Output = F::Output> + use<F> {
+    pub(crate) fn scope_task<F: Future>(
+        &self,
+        task: F,
+    ) -> impl Future<Output = F::Output> + use<F> {
         PROCESS.scope(self.clone(), task)
     }
 
-    pub(crate) fn add(&self, task: AbortHandle) {
+    pub(crate) fn register_task(&self, task: AbortHandle) {
         self.0.lock().push(task);
     }
 

@@ -71,7 +71,7 @@ pub fn wire_to(origin: &str) -> Option<Wire> {
 /// The service for the server in a configuration, if it is simulated.
 #[doc(hidden)]
 #[must_use]
-pub fn wire(config: &Config) -> Option<Wired> {
+pub fn simulated_service(config: &Config) -> Option<SimulatedService> {
     let wire = SIMULATION.with_borrow(|simulation| {
         let wires = &simulation.as_ref()?.wires;
         let address = config.cluster_url.to_string();
@@ -81,7 +81,7 @@ pub fn wire(config: &Config) -> Option<Wired> {
     let user = serde_json::to_value(&config.auth_info).ok()?;
     let token = user["token"].as_str().unwrap_or_default();
     let authorization = HeaderValue::from_str(&format!("Bearer {token}")).ok()?;
-    Some(Wired {
+    Some(SimulatedService {
         wire,
         authorization,
     })
@@ -89,12 +89,12 @@ pub fn wire(config: &Config) -> Option<Wired> {
 
 /// A service that sends requests to a simulated server.
 #[doc(hidden)]
-pub struct Wired {
+pub struct SimulatedService {
     wire: Wire,
     authorization: HeaderValue,
 }
 
-impl Service<Request<Body>> for Wired {
+impl Service<Request<Body>> for SimulatedService {
     type Response = Response<Box<DynBody>>;
     type Error = BoxError;
     type Future = Exchange;

@@ -9,7 +9,7 @@ use kube::config::{AuthInfo, Cluster, ExecAuthCluster, Kubeconfig};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 
-use crate::error::chain;
+use crate::error::format_error_chain;
 use crate::proxy::{self, Proxies};
 
 /// Why a connection could not be prepared. It never contains a credential.
@@ -24,7 +24,10 @@ pub enum ConnectError {
 }
 
 /// The parameters in the current context of a kubeconfig.
-pub(crate) fn of(kubeconfig: &Kubeconfig, proxies: &Proxies) -> Result<Config, ConnectError> {
+pub(crate) fn client_config(
+    kubeconfig: &Kubeconfig,
+    proxies: &Proxies,
+) -> Result<Config, ConnectError> {
     let unusable = |why: &str| ConnectError::Unusable(why.to_owned());
     let name = kubeconfig.current_context.as_ref();
     let name = name.ok_or_else(|| unusable("it has no current context"))?;
@@ -41,18 +44,18 @@ pub(crate) fn of(kubeconfig: &Kubeconfig, proxies: &Proxies) -> Result<Config, C
     let mut users = kubeconfig.auth_infos.iter();
     let user = users.find(|user| Some(&user.name) == context.user.as_ref());
     let user = user.and_then(|user| user.auth_info.as_ref());
-    let server: Uri = server_of(cluster, user)
+    let server: Uri = server_url(cluster, user)
         .parse()
         .map_err(|error| ConnectError::Unusable(format!("its server is not a URL: {error}")))?;
 
     let about = ExecAuthCluster::try_from(cluster)
-        .map_err(|error| ConnectError::Unusable(chain(&error)))?;
+        .map_err(|error| ConnectError::Unusable(format_error_chain(&error)))?;
     let mut config = Config::new(server);
     config.proxy_url = proxy_of(cluster, &config.cluster_url, proxies)?;
     config.root_cert = about
         .certificate_authority_data
         .as_deref()
-        .map(authorities)
+        .map(parse_ca_certificates)
         .transpose()?;
     // kube rereads the CA file every minute, so the CA can be rotated.
     if cluster.certificate_authority_data.is_none() && config.root_cert.is_some() {
@@ -74,7 +77,7 @@ pub(crate) fn of(kubeconfig: &Kubeconfig, proxies: &Proxies) -> Result<Config, C
 }
 
 /// The server's URL. If it has no scheme, the kubeconfig's TLS settings decide between `https` and `http`, as in kubectl.
-pub(crate) fn server_of(cluster: &Cluster, user: Option<&AuthInfo>) -> String {
+pub(crate) fn server_url(cluster: &Cluster, user: Option<&AuthInfo>) -> String {
     let server = cluster.server.as_deref().unwrap_or_default();
     if server.is_empty() || server.contains("://") {
         return server.to_owned();
@@ -89,7 +92,7 @@ pub(crate) fn server_of(cluster: &Cluster, user: Option<&AuthInfo>) -> String {
     format!("{}://{server}", if is_secure { "https" } else { "http" })
 }
 
-fn authorities(pem: &[u8]) -> Result<Vec<Vec<u8>>, ConnectError> {
+fn parse_ca_certificates(pem: &[u8]) -> Result<Vec<Vec<u8>>, ConnectError> {
     CertificateDer::pem_slice_iter(pem)
         .map(|certificate| certificate.map(|certificate| certificate.to_vec()))
         .collect::<Result<_, _>>()
@@ -131,7 +134,7 @@ mod tests {
             let found = variables.iter().find(|(known, _)| *known == name);
             found.map(|(_, value)| (*value).to_owned())
         });
-        match of(&kubeconfig.unwrap(), &proxies) {
+        match client_config(&kubeconfig.unwrap(), &proxies) {
             Ok(config) => Ok(config.proxy_url.map(|url| url.to_string())),
             Err(error) => Err(error.to_string()),
         }
@@ -169,7 +172,7 @@ mod tests {
             .unwrap();
             let user = kubeconfig.auth_infos[0].auth_info.as_ref();
             let cluster = kubeconfig.clusters[0].cluster.as_ref().unwrap();
-            assert_eq!(server_of(cluster, user), expected, "{cluster:?}");
+            assert_eq!(server_url(cluster, user), expected, "{cluster:?}");
         }
     }
 

@@ -39,7 +39,7 @@ impl RequestCounter {
     pub fn layer(&self, target: impl Into<String>, limit: Duration) -> TransportLayer {
         TransportLayer {
             requests: self.clone(),
-            target: self.name(target.into()),
+            target: self.target_label(target.into()),
             limit,
             read_only: false,
         }
@@ -96,15 +96,15 @@ where
         Box::pin(async move {
             match tokio::time::timeout(limit, response).await {
                 Ok(Ok(response)) => {
-                    pending.end(response.status().as_str());
+                    pending.record_response(response.status().as_str());
                     Ok(response)
                 }
                 Ok(Err(error)) => {
-                    pending.end("error");
+                    pending.record_response("error");
                     Err(error.into())
                 }
                 Err(_) => {
-                    pending.end("timeout");
+                    pending.record_response("timeout");
                     Err(format!("the server has not answered within {limit:?}").into())
                 }
             }

@@ -38,7 +38,7 @@ use serde_json::Value;
 use tokio::sync::Semaphore;
 use windlass_api::finalizers;
 
-use self::body::Body;
+use self::body::WriteBody;
 use crate::apply_body;
 use crate::error::ApiError;
 use crate::exchange::{ExchangeFailure, decode};
@@ -170,8 +170,12 @@ impl Writer {
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
     {
         let kind = K::DynamicType::of(object);
-        let collection = url::collection::<K>(&kind, object.namespace().as_deref())?;
-        self.typed(&self.post(&collection, &Body::of(object, &kind)?).await?)
+        let collection = url::collection_path::<K>(&kind, object.namespace().as_deref())?;
+        self.decode_response(
+            &self
+                .post(&collection, &WriteBody::of(object, &kind)?)
+                .await?,
+        )
     }
 
     /// Replaces the metadata and spec of an object that was read before.
@@ -183,7 +187,7 @@ impl Writer {
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
     {
         let (url, kind) = (url_of(object)?, K::DynamicType::of(object));
-        self.typed(&self.put(&url, "", &Body::of(object, &kind)?).await?)
+        self.decode_response(&self.put(&url, "", &WriteBody::of(object, &kind)?).await?)
     }
 
     /// As [`Self::replace`], and ends the tracking of managed fields. That makes the object smaller, and every later
@@ -247,7 +251,11 @@ impl Writer {
         K: Resource<DynamicType: KindOf<K>> + Serialize + DeserializeOwned,
     {
         let (url, kind) = (url_of(object)?, K::DynamicType::of(object));
-        self.typed(&self.put(&url, "/status", &Body::of(object, &kind)?).await?)
+        self.decode_response(
+            &self
+                .put(&url, "/status", &WriteBody::of(object, &kind)?)
+                .await?,
+        )
     }
 
     /// Deletes exactly this object, not a later one of the same name. This succeeds if the object no longer exists.
@@ -258,7 +266,7 @@ impl Writer {
     where
         K: Resource<DynamicType: KindOf<K>>,
     {
-        self.delete_at(
+        self.delete_by_url(
             &url_of(object)?,
             object.uid().as_deref(),
             Propagation::Background,
@@ -277,7 +285,7 @@ impl Writer {
         let preconditions = serde_json::json!({
             "uid": object.uid(), "resourceVersion": object.resource_version(),
         });
-        self.delete_if(
+        self.delete_with_preconditions(
             &url_of(object)?,
             &preconditions,
             object.uid().as_deref(),
@@ -294,7 +302,9 @@ impl Writer {
     where
         K: Resource<DynamicType = ()> + DeserializeOwned,
     {
-        let text = self.read(&url::object::<K>(&(), namespace, name)?).await?;
+        let text = self
+            .read(&url::object_path::<K>(&(), namespace, name)?)
+            .await?;
         text.as_deref().map(decode).transpose()
     }
 
@@ -307,8 +317,13 @@ impl Writer {
         kind: &ApiResource,
         object: &DynamicObject,
     ) -> Result<DynamicObject, ApiError> {
-        let collection = url::collection::<DynamicObject>(kind, object.namespace().as_deref())?;
-        decode(&self.post(&collection, &Body::of(object, kind)?).await?)
+        let collection =
+            url::collection_path::<DynamicObject>(kind, object.namespace().as_deref())?;
+        decode(
+            &self
+                .post(&collection, &WriteBody::of(object, kind)?)
+                .await?,
+        )
     }
 
     /// Lets the server check whether it would create an object of any kind. Nothing is created.
@@ -320,12 +335,13 @@ impl Writer {
         kind: &ApiResource,
         object: &DynamicObject,
     ) -> Result<(), ApiError> {
-        let collection = url::collection::<DynamicObject>(kind, object.namespace().as_deref())?;
+        let collection =
+            url::collection_path::<DynamicObject>(kind, object.namespace().as_deref())?;
         let url = format!(
             "{collection}?fieldManager={}&fieldValidation=Ignore&dryRun=All",
             self.field_manager
         );
-        let body = Body::of(object, kind)?;
+        let body = WriteBody::of(object, kind)?;
         let answer = self.send(Method::POST, &url, JSON, body.text).await;
         answer.map(drop).map_err(ExchangeFailure::into_error)
     }
@@ -339,8 +355,8 @@ impl Writer {
         kind: &ApiResource,
         object: &DynamicObject,
     ) -> Result<DynamicObject, ApiError> {
-        let url = url_in(kind, object)?;
-        decode(&self.put(&url, "", &Body::of(object, kind)?).await?)
+        let url = url_with_kind(kind, object)?;
+        decode(&self.put(&url, "", &WriteBody::of(object, kind)?).await?)
     }
 
     /// Replaces the status of an object that was read before.
@@ -353,8 +369,8 @@ impl Writer {
         kind: &ApiResource,
         object: &DynamicObject,
     ) -> Result<DynamicObject, ApiError> {
-        let url = url_in(kind, object)?;
-        let body = Body::of(object, kind)?;
+        let url = url_with_kind(kind, object)?;
+        let body = WriteBody::of(object, kind)?;
         decode(&self.put(&url, "/status", &body).await?)
     }
 
@@ -369,7 +385,7 @@ impl Writer {
         object: &DynamicObject,
         force: bool,
     ) -> Result<DynamicObject, ApiError> {
-        self.apply_with(kind, object, &format!("force={force}"))
+        self.apply_with_options(kind, object, &format!("force={force}"))
             .await
     }
 
@@ -383,18 +399,18 @@ impl Writer {
         object: &DynamicObject,
         force: bool,
     ) -> Result<DynamicObject, ApiError> {
-        self.apply_with(kind, object, &format!("force={force}&dryRun=All"))
+        self.apply_with_options(kind, object, &format!("force={force}&dryRun=All"))
             .await
     }
 
-    async fn apply_with(
+    async fn apply_with_options(
         &self,
         kind: &ApiResource,
         object: &DynamicObject,
         options: &str,
     ) -> Result<DynamicObject, ApiError> {
-        let url = url_in(kind, object)?;
-        let body = apply_body::of(kind, object)?;
+        let url = url_with_kind(kind, object)?;
+        let body = apply_body::serialize_object(kind, object)?;
         let query = format!(
             "fieldManager={}&{options}&fieldValidation=Ignore",
             self.field_manager
@@ -416,7 +432,7 @@ impl Writer {
         name: &str,
         patch: &json_patch::Patch,
     ) -> Result<DynamicObject, ApiError> {
-        let url = url::object::<DynamicObject>(kind, namespace, name)?;
+        let url = url::object_path::<DynamicObject>(kind, namespace, name)?;
         self.patch(&url, "", patch).await
     }
 
@@ -431,7 +447,7 @@ impl Writer {
         name: &str,
         patch: &json_patch::Patch,
     ) -> Result<DynamicObject, ApiError> {
-        let url = url::object::<DynamicObject>(kind, namespace, name)?;
+        let url = url::object_path::<DynamicObject>(kind, namespace, name)?;
         self.patch(&url, "&dryRun=All", patch).await
     }
 
@@ -446,7 +462,7 @@ impl Writer {
         name: &str,
         patch: &json_patch::Patch,
     ) -> Result<DynamicObject, ApiError> {
-        let url = url::object::<DynamicObject>(kind, namespace, name)?;
+        let url = url::object_path::<DynamicObject>(kind, namespace, name)?;
         self.patch(&format!("{url}/status"), "", patch).await
     }
 
@@ -459,7 +475,7 @@ impl Writer {
         name: &str,
         patch: &serde_json::Value,
     ) -> Result<(), ApiError> {
-        let url = url::object::<DynamicObject>(kind, namespace, name)?;
+        let url = url::object_path::<DynamicObject>(kind, namespace, name)?;
         let path = format!("{url}?fieldManager={}", self.field_manager);
         let sent = self.send(
             Method::PATCH,
@@ -484,7 +500,7 @@ impl Writer {
             serde_json::to_string(patch).map_err(|error| ApiError::Rejected(error.to_string()))?;
         let answer = self.send(Method::PATCH, &path, JSON_PATCH, body).await;
         let text = answer.map_err(|failure| match failure {
-            ExchangeFailure::Refused(status, _) if does_not_fit(&status) => {
+            ExchangeFailure::Refused(status, _) if is_inapplicable_patch(&status) => {
                 ApiError::Conflict("the patch does not match the current object".to_owned())
             }
             other => other.into_error(),
@@ -504,8 +520,8 @@ impl Writer {
         uid: Option<&str>,
         propagation: Propagation,
     ) -> Result<(), ApiError> {
-        self.delete_at(
-            &url::object::<DynamicObject>(kind, namespace, name)?,
+        self.delete_by_url(
+            &url::object_path::<DynamicObject>(kind, namespace, name)?,
             uid,
             propagation,
         )
@@ -523,37 +539,38 @@ impl Writer {
         object: &DynamicObject,
         propagation: Propagation,
     ) -> Result<(), ApiError> {
-        let url = url_in(kind, object)?;
+        let url = url_with_kind(kind, object)?;
         let uid = object.uid();
         let preconditions = serde_json::json!({
             "uid": uid, "resourceVersion": object.resource_version(),
         });
-        self.delete_if(&url, &preconditions, uid.as_deref(), propagation)
+        self.delete_with_preconditions(&url, &preconditions, uid.as_deref(), propagation)
             .await
     }
 
-    async fn delete_at(
+    async fn delete_by_url(
         &self,
         url: &str,
         uid: Option<&str>,
         propagation: Propagation,
     ) -> Result<(), ApiError> {
         let preconditions = uid.map_or(Value::Null, |uid| serde_json::json!({ "uid": uid }));
-        self.delete_if(url, &preconditions, uid, propagation).await
+        self.delete_with_preconditions(url, &preconditions, uid, propagation)
+            .await
     }
 }
 
 fn url_of<K: Resource<DynamicType: KindOf<K>>>(object: &K) -> Result<String, ApiError> {
-    url_in(&K::DynamicType::of(object), object)
+    url_with_kind(&K::DynamicType::of(object), object)
 }
 
-fn url_in<K: Resource>(kind: &K::DynamicType, object: &K) -> Result<String, ApiError> {
-    url::object::<K>(kind, object.namespace().as_deref(), &object.name_any())
+fn url_with_kind<K: Resource>(kind: &K::DynamicType, object: &K) -> Result<String, ApiError> {
+    url::object_path::<K>(kind, object.namespace().as_deref(), &object.name_any())
 }
 
 /// Whether the server reports that a JSON patch can't be executed. It then returns 422 without naming an object or a
 /// field. A failed validation names both, and a rejection by a webhook has no details.
-fn does_not_fit(status: &Status) -> bool {
+fn is_inapplicable_patch(status: &Status) -> bool {
     status.code == 422
         && status
             .details

@@ -22,20 +22,20 @@ const EACH: usize = 64;
 /// # Errors
 /// The text is not valid YAML, has tags, or is too large.
 pub fn read(text: &str, left: &Cell<usize>) -> Result<Vec<Value>, yaml_serde::Error> {
-    let reader = Reader { text, left };
+    let reader = YamlValueReader { text, left };
     yaml_serde::Deserializer::from_str(text)
         .map(|document| reader.deserialize(document))
         .collect()
 }
 
 #[derive(Clone, Copy)]
-struct Reader<'a> {
+struct YamlValueReader<'a> {
     text: &'a str,
     left: &'a Cell<usize>,
 }
 
-impl Reader<'_> {
-    fn take<E: Error>(&self, bytes: usize) -> Result<(), E> {
+impl YamlValueReader<'_> {
+    fn consume_budget<E: Error>(&self, bytes: usize) -> Result<(), E> {
         match self.left.get().checked_sub(bytes + EACH) {
             Some(left) => {
                 self.left.set(left);
@@ -55,7 +55,7 @@ impl Reader<'_> {
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Reader<'_> {
+impl<'de> DeserializeSeed<'de> for YamlValueReader<'_> {
     type Value = Value;
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Value, D::Error> {
@@ -63,7 +63,7 @@ impl<'de> DeserializeSeed<'de> for Reader<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Reader<'_> {
+impl<'de> Visitor<'de> for YamlValueReader<'_> {
     type Value = Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -71,7 +71,7 @@ impl<'de> Visitor<'de> for Reader<'_> {
     }
 
     fn visit_unit<E: Error>(self) -> Result<Value, E> {
-        self.take(0)?;
+        self.consume_budget(0)?;
         Ok(Value::Null)
     }
 
@@ -80,17 +80,17 @@ impl<'de> Visitor<'de> for Reader<'_> {
     }
 
     fn visit_bool<E: Error>(self, value: bool) -> Result<Value, E> {
-        self.take(0)?;
+        self.consume_budget(0)?;
         Ok(Value::Bool(value))
     }
 
     fn visit_i64<E: Error>(self, value: i64) -> Result<Value, E> {
-        self.take(0)?;
+        self.consume_budget(0)?;
         Ok(value.into())
     }
 
     fn visit_u64<E: Error>(self, value: u64) -> Result<Value, E> {
-        self.take(0)?;
+        self.consume_budget(0)?;
         Ok(value.into())
     }
 
@@ -103,14 +103,14 @@ impl<'de> Visitor<'de> for Reader<'_> {
     }
 
     fn visit_f64<E: Error>(self, value: f64) -> Result<Value, E> {
-        self.take(0)?;
-        float(value).ok_or_else(|| E::custom("JSON has no infinite numbers"))
+        self.consume_budget(0)?;
+        go_style_number(value).ok_or_else(|| E::custom("JSON has no infinite numbers"))
     }
 
     fn visit_borrowed_str<E: Error>(self, text: &'de str) -> Result<Value, E> {
-        match scalar(text).filter(|_| self.is_plain(text)) {
+        match parse_plain_scalar(text).filter(|_| self.is_plain(text)) {
             Some(value) => {
-                self.take(0)?;
+                self.consume_budget(0)?;
                 Ok(value)
             }
             None => self.visit_str(text),
@@ -118,12 +118,12 @@ impl<'de> Visitor<'de> for Reader<'_> {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Value, E> {
-        self.take(text.len())?;
+        self.consume_budget(text.len())?;
         Ok(Value::String(text.to_owned()))
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
-        self.take(0)?;
+        self.consume_budget(0)?;
         let mut all = Vec::new();
         while let Some(item) = items.next_element_seed(self)? {
             all.push(item);
@@ -132,7 +132,7 @@ impl<'de> Visitor<'de> for Reader<'_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Value, A::Error> {
-        self.take(0)?;
+        self.consume_budget(0)?;
         let mut all = Map::new();
         let mut merged = Vec::new();
         while let Some(key) = fields.next_key_seed(self)? {
@@ -168,7 +168,7 @@ fn merge(into: &mut Map<String, Value>, from: Value) -> Result<(), &'static str>
 }
 
 /// The value of a plain scalar that YAML 1.2 reads as a text; none if it is a text.
-fn scalar(text: &str) -> Option<Value> {
+fn parse_plain_scalar(text: &str) -> Option<Value> {
     match text {
         "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" => return Some(true.into()),
         "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" => return Some(false.into()),
@@ -184,7 +184,7 @@ fn scalar(text: &str) -> Option<Value> {
         Some(b'+') => (1, plain.get(1..)?),
         _ => (1, plain.as_str()),
     };
-    if let Some(whole) = whole(digits) {
+    if let Some(whole) = parse_go_integer(digits) {
         let whole = sign * whole;
         let signed = i64::try_from(whole).ok().map(Value::from);
         return signed.or_else(|| u64::try_from(whole).ok().map(Value::from));
@@ -196,11 +196,11 @@ fn scalar(text: &str) -> Option<Value> {
     if !is_decimal {
         return None;
     }
-    plain.parse().ok().and_then(float)
+    plain.parse().ok().and_then(go_style_number)
 }
 
 /// Go's integers: `0x`, `0o`, `0b`, and `0` for octal numbers.
-fn whole(digits: &str) -> Option<i128> {
+fn parse_go_integer(digits: &str) -> Option<i128> {
     let lower = digits.to_ascii_lowercase();
     let (digits, radix) = match lower.as_bytes() {
         [b'0', b'x', ..] => (lower.get(2..)?, 16),
@@ -217,7 +217,7 @@ fn whole(digits: &str) -> Option<i128> {
 }
 
 /// A number in Go's form: without a fraction if it has none.
-pub(crate) fn float(value: f64) -> Option<Value> {
+pub(crate) fn go_style_number(value: f64) -> Option<Value> {
     if value.fract() == 0.0 && value.abs() < 9e15 {
         return Some(Value::from(value as i64));
     }
@@ -236,7 +236,7 @@ pub fn write(value: &Value) -> Result<String, yaml_serde::Error> {
         mark.insert(0, 'q');
     }
     let mut texts = Vec::new();
-    let written = yaml_serde::to_string(&with_marks(value, &mark, &mut texts))?;
+    let written = yaml_serde::to_string(&replace_ambiguous_strings(value, &mark, &mut texts))?;
     let mut parts = written.split(&mark);
     let mut result = parts.next().unwrap_or_default().to_owned();
     for (text, rest) in texts.iter().zip(parts) {
@@ -248,7 +248,11 @@ pub fn write(value: &Value) -> Result<String, yaml_serde::Error> {
 }
 
 /// Replaces each text that needs quotes by a mark, in the order in which they are written.
-fn with_marks<'a>(value: &'a Value, mark: &str, texts: &mut Vec<&'a str>) -> yaml_serde::Value {
+fn replace_ambiguous_strings<'a>(
+    value: &'a Value,
+    mark: &str,
+    texts: &mut Vec<&'a str>,
+) -> yaml_serde::Value {
     let marked = |text: &'a str, texts: &mut Vec<&'a str>| {
         if !is_ambiguous(text) {
             return yaml_serde::Value::from(text);
@@ -258,11 +262,17 @@ fn with_marks<'a>(value: &'a Value, mark: &str, texts: &mut Vec<&'a str>) -> yam
     };
     match value {
         Value::String(text) => marked(text, texts),
-        Value::Array(items) => items.iter().map(|it| with_marks(it, mark, texts)).collect(),
+        Value::Array(items) => items
+            .iter()
+            .map(|it| replace_ambiguous_strings(it, mark, texts))
+            .collect(),
         Value::Object(fields) => {
-            let each = fields
-                .iter()
-                .map(|(key, it)| (marked(key, texts), with_marks(it, mark, texts)));
+            let each = fields.iter().map(|(key, it)| {
+                (
+                    marked(key, texts),
+                    replace_ambiguous_strings(it, mark, texts),
+                )
+            });
             yaml_serde::Value::Mapping(each.collect())
         }
         other => yaml_serde::to_value(other).unwrap_or_default(),

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use tokio::sync::Notify;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, backoff};
-use windlass_cluster::error::{if_permitted, if_readable};
+use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer, clock};
 use windlass_plan::selection::authors::{Authors, CHECKED, CODE, EARLIER, NAME, entry};
 use windlass_render::Confinement;
@@ -105,10 +105,11 @@ impl AuthorCheck {
                 Ok(_) => None,
             };
             failures = pause.map_or(0, |_| failures + 1);
-            self.resources.set_authors(match if_readable(found) {
-                Ok(authors) => authors.unwrap_or(Authors::Unchecked),
-                Err(_) => Authors::Unknown,
-            });
+            self.resources
+                .set_authors(match none_if_refused_or_missing(found) {
+                    Ok(authors) => authors.unwrap_or(Authors::Unchecked),
+                    Err(_) => Authors::Unknown,
+                });
             match pause {
                 Some(pause) => drop(tokio::time::timeout(pause, self.changed.notified()).await),
                 None => self.changed.notified().await,
@@ -176,7 +177,7 @@ impl AuthorCheck {
     async fn policy(&self) -> Result<Option<Value>, ApiError> {
         // An installation without the guard rails may lack the right to read them.
         let get = async |kind| {
-            if_permitted(self.writer.find_dyn(&admission(kind), None, NAME).await)
+            none_if_refused(self.writer.find_dyn(&admission(kind), None, NAME).await)
                 .map(Option::flatten)
         };
         let Some(policy) = get("ValidatingAdmissionPolicy").await? else {

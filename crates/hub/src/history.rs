@@ -7,7 +7,7 @@ use dashmap::DashMap;
 use kube::ResourceExt;
 use kube::core::ApiResource;
 use windlass_api::ObjectKey;
-use windlass_cluster::error::if_permitted;
+use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::catalog::{Catalog, Listed};
 use windlass_render::deletion::keeps;
@@ -59,7 +59,7 @@ impl History {
         }
         let kind = ApiResource::from_gvk(&id.gvk());
         let read = writer.get_dyn(&kind, id.namespace.as_deref(), &id.name);
-        let object = if_permitted(read.await)?.flatten();
+        let object = none_if_refused(read.await)?.flatten();
         let is_kept =
             object.is_some_and(|it| keeps(|key| it.annotations().get(key).map(String::as_str)));
         remembered.kept.insert(id.clone(), is_kept);

@@ -313,7 +313,7 @@ impl Hub {
             &setup.registry,
         )?
         .with_providers(settings.providers.clone());
-        settings.providers.register(&setup.registry)?;
+        settings.providers.register_metrics(&setup.registry)?;
         let confinement = options.filter.confinement().clone();
         let filter = options.filter.with_renders(world.addons.renders());
         let filter = Arc::new(filter);
@@ -404,7 +404,7 @@ impl Controllers for Hub {
         self.members.connect_all().await;
         workers.spawn_many("clusters", CLUSTER_WORKERS, || self.members.clone().work());
         lead.leads().await;
-        process.setup.caches.wait_working().await;
+        process.setup.caches.wait_until_healthy().await;
         self.members.lead();
         self.world.addons.lead();
         self.world.observer.lead();

@@ -97,7 +97,10 @@ impl Collector for Gauges {
 
     fn collect(&self) -> Vec<MetricFamily> {
         let storage = self.storage.lock();
-        let (mut all, sizes) = (storage.caches.bytes(), storage.contents.version_bytes());
+        let (mut all, sizes) = (
+            storage.caches.bytes_by_resource(),
+            storage.contents.version_bytes(),
+        );
         // The hub watches only the metadata of snapshots. It assumes that those of one placement have the same size.
         for (placement, bytes) in &sizes {
             let scope = Scope::of_namespace(Some(&placement.namespace));

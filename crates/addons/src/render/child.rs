@@ -16,7 +16,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::Command;
-use windlass_cluster::process_group::Group;
+use windlass_cluster::process_group::ProcessGroupGuard;
 
 use super::Limits;
 
@@ -51,7 +51,7 @@ pub(super) async fn run(
         .spawn()
         .map_err(ChildAbort::Failed)?;
     // The group is dropped before the child is reaped, so its process ID can't have been reused.
-    let group = Group::of(&child);
+    let group = ProcessGroupGuard::of(&child);
     if let Some(pid) = group.0 {
         set_resource_limits(pid, limits).map_err(ChildAbort::Failed)?;
     }

@@ -25,7 +25,7 @@ use windlass_api::ObjectKey;
 use windlass_api::labels::WORK_COPY;
 use windlass_api::names::{AGENT, HUB_NAMESPACE};
 use windlass_api::registry::keys;
-use windlass_cluster::error::if_permitted;
+use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Propagation, Queue, Writer, clock};
 use windlass_status::digest::Digest;
 
@@ -198,7 +198,7 @@ impl LocalCopyStore {
 
     /// Deletes all copies, including those from when the cluster had another name.
     pub async fn delete_all(&self) -> Result<(), ApiError> {
-        let secrets = if_permitted(self.list(WORK_COPY).await)?.unwrap_or_default();
+        let secrets = none_if_refused(self.list(WORK_COPY).await)?.unwrap_or_default();
         for secret in secrets {
             self.delete_secret(&secret.name_any()).await?;
         }

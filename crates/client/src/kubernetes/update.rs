@@ -27,7 +27,7 @@ where
         }
         match writer.replace(&live).await {
             Ok(written) => return Ok(Some(written)),
-            Err(error) => retry.after(error).await?,
+            Err(error) => retry.retry_if_conflict(error).await?,
         }
     }
 }

@@ -15,7 +15,7 @@ use windlass_api::moves::MoveState;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::text::{count, list, part_are};
 use windlass_cluster::cache::once;
-use windlass_cluster::error::{if_permitted, if_readable};
+use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::preview::dependents::may_place;
@@ -311,7 +311,7 @@ impl OutageSimulator<'_> {
     /// If the user may not list classes, each placement's own read reports that.
     async fn classes_without_failover(&self) -> Result<BTreeSet<String>, Failure> {
         let found = once::list::<PlacementClass>(&Api::all(self.client.clone()), None).await;
-        let found = if_readable(found).map_err(|error| fleet_read_error(&error))?;
+        let found = none_if_refused_or_missing(found).map_err(|error| fleet_read_error(&error))?;
         let classes = found.unwrap_or_default().objects;
         let plain = classes.iter().filter(|class| class.spec.failover.is_none());
         let names = plain.map(ResourceExt::name_any);
@@ -356,7 +356,7 @@ impl OutageSimulator<'_> {
         if let Some(namespace) = &placement.metadata.namespace {
             let list = async || {
                 let api = Api::all_with(self.client.clone(), &Scope::Cluster);
-                let listed = if_permitted(once::list(&api, None).await);
+                let listed = none_if_refused(once::list(&api, None).await);
                 listed
                     .map(|it| it.unwrap_or_default().objects)
                     .map_err(|error| fleet_read_error(&error))

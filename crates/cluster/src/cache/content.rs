@@ -9,10 +9,10 @@ use tokio::task::JoinHandle;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
-use super::object::{Object, ObjectCodec};
-use super::sizes::Sizes;
-use super::slot::{Codec, Slot};
-use super::store::{Delta, ListOutcome, Listed, ObjectOrigin, Store, version_of};
+use super::object::{ErasedObject, ObjectCodec};
+use super::sizes::ObjectSizes;
+use super::slot::{CacheEntry, Codec};
+use super::store::{CacheListRow, CacheStore, ListOutcome, ObjectOrigin, StoreChange, version_of};
 use crate::error::ApiError;
 use crate::signal::{Flag, Signal};
 
@@ -20,7 +20,7 @@ use crate::signal::{Flag, Signal};
 pub(super) struct SharedStore {
     name: &'static str,
     pub(super) kind: Arc<dyn ObjectCodec>,
-    pub(super) store: RwLock<Store>,
+    pub(super) store: RwLock<CacheStore>,
     /// Locked during a change and its report, so that reports are in order.
     order: Mutex<()>,
     pub(super) synced: Flag,
@@ -30,7 +30,7 @@ pub(super) struct SharedStore {
     pub(super) task: Mutex<Option<JoinHandle<()>>>,
     /// The plural of the watched kind.
     pub(super) resource: OnceLock<String>,
-    pub(super) sizes: Mutex<Sizes>,
+    pub(super) sizes: Mutex<ObjectSizes>,
 }
 
 impl SharedStore {
@@ -42,7 +42,7 @@ impl SharedStore {
     ) -> Arc<Self> {
         Arc::new(Self {
             name,
-            store: RwLock::new(Store::new(Arc::clone(&kind), indexes, codec)),
+            store: RwLock::new(CacheStore::new(Arc::clone(&kind), indexes, codec)),
             kind,
             order: Mutex::new(()),
             synced: Flag::default(),
@@ -55,8 +55,8 @@ impl SharedStore {
         })
     }
 
-    pub(super) fn position(&self, index: &'static str) -> Option<usize> {
-        let position = self.store.read().position(index);
+    pub(super) fn index_position(&self, index: &'static str) -> Option<usize> {
+        let position = self.store.read().index_position(index);
         if position.is_none() {
             tracing::error!(cache = self.name, index, "no such index");
         }
@@ -68,9 +68,9 @@ impl SharedStore {
         &self,
         index: &'static str,
         value: &str,
-        read: impl Fn(&ObjectKey, &Arc<Slot>) -> T,
+        read: impl Fn(&ObjectKey, &Arc<CacheEntry>) -> T,
     ) -> Vec<T> {
-        let Some(position) = self.position(index) else {
+        let Some(position) = self.index_position(index) else {
             return Vec::new();
         };
         let store = self.store.read();
@@ -95,19 +95,19 @@ impl SharedStore {
         }
     }
 
-    pub(super) fn put(&self, object: Arc<dyn Object>, source: ObjectOrigin) {
-        self.change(|store| store.apply(object, source));
+    pub(super) fn put(&self, object: Arc<dyn ErasedObject>, source: ObjectOrigin) {
+        self.mutate_and_notify(|store| store.apply(object, source));
     }
 
     pub(super) fn put_unreadable(&self, object: &Unreadable) {
         if self.store.write().put_unreadable(object) {
-            self.warn(object);
+            self.warn_unreadable(object);
         }
     }
 
     pub(super) fn remove(&self, metadata: &ObjectMeta) {
         let (key, uid) = (ObjectKey::of_metadata(metadata), metadata.uid.as_deref());
-        self.change(|store| store.remove(&key, uid, version_of(metadata)));
+        self.mutate_and_notify(|store| store.remove(&key, uid, version_of(metadata)));
     }
 
     pub(super) fn begin_list(&self) {
@@ -116,24 +116,24 @@ impl SharedStore {
 
     /// One row of a list. If the cache already contains the object, the new copy is freed at once, so that listing a
     /// large kind again does not need twice the memory.
-    pub(super) fn row(&self, object: Arc<dyn Object>) -> Listed {
+    pub(super) fn prepare_list_row(&self, object: Arc<dyn ErasedObject>) -> CacheListRow {
         let key = ObjectKey::of_metadata(object.metadata());
         let store = self.store.read();
-        let is_known = store.has(&key, &*object);
-        (key, (!is_known).then(|| store.slot(object)))
+        let is_known = store.has_same_revision(&key, &*object);
+        (key, (!is_known).then(|| store.new_entry(object)))
     }
 
-    /// As [`Self::row`], for a page that others follow. The first list of a cache of deltas is stored and reported at
+    /// As [`Self::prepare_list_row`], for a page that others follow. The first list of a cache of deltas is stored and reported at
     /// once, because its objects would be encoded before the list ends, and be decoded again only for the report.
-    pub(super) fn early_row(&self, object: Arc<dyn Object>) -> Listed {
+    pub(super) fn prepare_early_list_row(&self, object: Arc<dyn ErasedObject>) -> CacheListRow {
         if self.synced.get() || !self.store.read().has_deltas() {
-            return self.row(object);
+            return self.prepare_list_row(object);
         }
-        let (key, slot) = self.row(object);
+        let (key, slot) = self.prepare_list_row(object);
         let _order = self.order.lock();
         let change = slot.and_then(|slot| self.store.write().apply_listed(key.clone(), slot));
         if let Some(change) = change {
-            self.report(change, true);
+            self.notify_change(change, true);
         }
         (key, None)
     }
@@ -141,7 +141,7 @@ impl SharedStore {
     /// Replaces the content with a complete list. Returns objects whose state is still uncertain.
     pub(super) fn finish_list(
         &self,
-        listed: Vec<Listed>,
+        listed: Vec<CacheListRow>,
         unreadable: Vec<Unreadable>,
     ) -> Vec<ObjectKey> {
         let initial = !self.synced.get();
@@ -151,27 +151,29 @@ impl SharedStore {
             doubtful,
             newly_unreadable,
         } = self.store.write().finish_list(listed, unreadable);
-        newly_unreadable.iter().for_each(|object| self.warn(object));
+        newly_unreadable
+            .iter()
+            .for_each(|object| self.warn_unreadable(object));
         self.reports_list.store(true, Ordering::SeqCst);
         for change in changes {
-            self.report(change, initial);
+            self.notify_change(change, initial);
         }
         self.reports_list.store(false, Ordering::SeqCst);
-        self.works();
+        self.clear_failure();
         self.synced.set(true);
         doubtful
     }
 
-    pub(super) fn any_pending(&self, keys: &[ObjectKey]) -> bool {
-        self.store.read().any_pending(keys)
+    pub(super) fn has_unconfirmed_write(&self, keys: &[ObjectKey]) -> bool {
+        self.store.read().has_unconfirmed_write(keys)
     }
 
-    pub(super) fn failed(&self, error: ApiError) {
+    pub(super) fn record_failure(&self, error: ApiError) {
         tracing::debug!(cache = self.name, %error, "the watch has failed; will retry");
         self.set_failure(Some(error));
     }
 
-    pub(super) fn works(&self) {
+    pub(super) fn clear_failure(&self) {
         self.set_failure(None);
     }
 
@@ -180,7 +182,7 @@ impl SharedStore {
         self.failure_changes.notify();
     }
 
-    fn warn(&self, object: &Unreadable) {
+    fn warn_unreadable(&self, object: &Unreadable) {
         tracing::warn!(
             cache = self.name,
             resource = object.resource,
@@ -192,16 +194,16 @@ impl SharedStore {
     }
 
     /// Changes the store, then reports the change. The report can read the store.
-    fn change(&self, f: impl FnOnce(&mut Store) -> Option<Delta>) {
+    fn mutate_and_notify(&self, f: impl FnOnce(&mut CacheStore) -> Option<StoreChange>) {
         let _order = self.order.lock();
         let change = f(&mut self.store.write());
         if let Some(change) = change {
-            self.report(change, false);
+            self.notify_change(change, false);
         }
     }
 
-    fn report(&self, Delta { key, old, new }: Delta, initial: bool) {
-        let states = [old, new].map(|slot| slot.as_ref().map(Slot::object));
+    fn notify_change(&self, StoreChange { key, old, new }: StoreChange, initial: bool) {
+        let states = [old, new].map(|slot| slot.as_ref().map(CacheEntry::object));
         self.kind.report(key, states, initial);
     }
 }

@@ -50,8 +50,8 @@ impl DeltaText {
     fn with_key(text: &[u8], key: u64) -> Self {
         let known = TEMPLATES.lock().get(&key).and_then(Weak::upgrade);
         let similar = known.and_then(|template| {
-            let edits =
-                edits(&template.text, text).filter(|edits| edits.len() < text.len() * 3 / 4)?;
+            let edits = compute_edits(&template.text, text)
+                .filter(|edits| edits.len() < text.len() * 3 / 4)?;
             Some(Self {
                 template,
                 edits: edits.as_slice().into(),
@@ -75,7 +75,7 @@ impl DeltaText {
     pub fn text(&self) -> Vec<u8> {
         let (mut template, mut edits) = (&*self.template.text, &*self.edits);
         let mut text = Vec::with_capacity(template.len() + edits.len());
-        while let Some(([keep, skip, length], rest)) = numbers(edits) {
+        while let Some(([keep, skip, length], rest)) = split_edit_header(edits) {
             text.extend_from_slice(&template[..keep]);
             text.extend_from_slice(&rest[..length]);
             (template, edits) = (&template[keep + skip..], &rest[length..]);
@@ -85,7 +85,7 @@ impl DeltaText {
     }
 }
 
-fn numbers(edits: &[u8]) -> Option<([usize; 3], &[u8])> {
+fn split_edit_header(edits: &[u8]) -> Option<([usize; 3], &[u8])> {
     let (head, rest) = edits.split_first_chunk::<12>()?;
     let (numbers, _) = head.as_chunks();
     Some((
@@ -95,7 +95,7 @@ fn numbers(edits: &[u8]) -> Option<([usize; 3], &[u8])> {
 }
 
 /// The edits that turn `template` into `text`; none if a length is too large to encode.
-fn edits(mut template: &[u8], mut text: &[u8]) -> Option<Vec<u8>> {
+fn compute_edits(mut template: &[u8], mut text: &[u8]) -> Option<Vec<u8>> {
     let piece = |rest: &[u8]| {
         rest.iter()
             .position(|byte| *byte == b'"')
@@ -137,7 +137,7 @@ mod tests {
                 text: template.as_slice().into(),
             });
             for text in &texts {
-                let edits = edits(&template.text, text).unwrap().into();
+                let edits = compute_edits(&template.text, text).unwrap().into();
                 let template = Arc::clone(&template);
                 assert_eq!(DeltaText { template, edits }.text(), *text);
             }

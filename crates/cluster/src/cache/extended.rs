@@ -14,11 +14,11 @@ use windlass_api::ObjectKey;
 use windlass_api::extension::{Extended, Extensible};
 
 use super::content::SharedStore;
-use super::object::{ExtendedObject, Object, ObjectCodec, typed};
+use super::object::{ErasedObject, ExtendedObject, ObjectCodec, downcast_object};
 use super::slot::{Codec, Similar};
 use super::store::ObjectOrigin;
-use super::{Cache, CacheOptions, trimmed};
-use crate::managed_fields::decode_without;
+use super::{Cache, CacheOptions, trim_and_erase_type};
+use crate::managed_fields::strip_and_decode;
 
 impl<K> Cache<K>
 where
@@ -101,8 +101,8 @@ fn cached_extension(
 /// store ignores the watch's event for the same version.
 pub(super) fn with_cached_extension(
     content: &SharedStore,
-    released: Arc<dyn Object>,
-) -> Arc<dyn Object> {
+    released: Arc<dyn ErasedObject>,
+) -> Arc<dyn ErasedObject> {
     match cached_extension(content, released.metadata()) {
         Some(extension) => Arc::new(ExtendedObject {
             released,
@@ -112,11 +112,11 @@ pub(super) fn with_cached_extension(
     }
 }
 
-fn to_stored<K>(object: Extended<K>, trim: Option<fn(&mut K)>) -> Arc<dyn Object>
+fn to_stored<K>(object: Extended<K>, trim: Option<fn(&mut K)>) -> Arc<dyn ErasedObject>
 where
     K: Extensible + Resource + Send + Sync + 'static,
 {
-    let released = trimmed(object.released, trim);
+    let released = trim_and_erase_type(object.released, trim);
     if object.extension == K::Extension::default() {
         return released;
     }
@@ -127,12 +127,12 @@ where
 }
 
 fn from_stored<K: Extensible + Send + Sync + 'static>(
-    object: Arc<dyn Object>,
+    object: Arc<dyn ErasedObject>,
 ) -> Option<Extended<Arc<K>>> {
     let extension = ExtendedObject::of(&*object)
         .and_then(|it| it.extension.downcast_ref::<K::Extension>().cloned());
     Some(Extended::new(
-        typed::<K>(object)?,
+        downcast_object::<K>(object)?,
         extension.unwrap_or_default(),
     ))
 }
@@ -164,16 +164,16 @@ where
     K: Extensible + Resource + DeserializeOwned + Send + Sync + 'static,
     Extended<K>: DeserializeOwned,
 {
-    fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn Object>> {
-        Ok(to_stored::<K>(decode_without(text)?, self.0.trim))
+    fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn ErasedObject>> {
+        Ok(to_stored::<K>(strip_and_decode(text)?, self.0.trim))
     }
 
-    fn index_values(&self, position: usize, object: &dyn Object) -> Vec<String> {
+    fn index_values(&self, position: usize, object: &dyn ErasedObject) -> Vec<String> {
         let released = ExtendedObject::of(object).map_or(object, |it| &*it.released);
         self.0.index_values(position, released)
     }
 
-    fn report(&self, key: ObjectKey, states: [Option<Arc<dyn Object>>; 2], initial: bool) {
+    fn report(&self, key: ObjectKey, states: [Option<Arc<dyn ErasedObject>>; 2], initial: bool) {
         self.0.report(key, states, initial);
     }
 }

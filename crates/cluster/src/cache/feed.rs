@@ -21,8 +21,8 @@ use windlass_api::ObjectKey;
 
 use super::content::SharedStore;
 use super::outage::Outage;
-use super::sizes::Sizes;
-use super::source::{Event, Sent, Source, SourceFailure};
+use super::sizes::ObjectSizes;
+use super::source::{ListWatchSource, ReceivedObject, SourceEvent, SourceFailure};
 use super::store;
 use crate::clock::{self, Instant};
 use crate::error::ApiError;
@@ -40,13 +40,13 @@ const WORKS: Duration = Duration::from_secs(5);
 const HELD: Duration = Duration::from_secs(5);
 
 /// Objects that are uncertain after a list, and until when the watch may report them.
-struct Doubt {
+struct UnconfirmedObjects {
     keys: Vec<ObjectKey>,
     until: Instant,
 }
 
 /// How a watch ended.
-enum End {
+enum WatchEnd {
     /// The watch reached its timeout.
     InTime,
     /// The watch ended early, with the reason if it is known.
@@ -58,14 +58,14 @@ enum End {
 }
 
 /// Starts the task that watches until the cache is stopped.
-pub(super) fn start(name: &'static str, cache: &Arc<SharedStore>, source: Source) {
+pub(super) fn start(name: &'static str, cache: &Arc<SharedStore>, source: ListWatchSource) {
     cache.resource.get_or_init(|| source.resource().to_owned());
     let task = clock::spawn(name, run(Arc::clone(cache), source));
     *cache.task.lock() = Some(task);
 }
 
-async fn run(cache: Arc<SharedStore>, source: Source) {
-    let mut feed = Feed {
+async fn run(cache: Arc<SharedStore>, source: ListWatchSource) {
+    let mut feed = Reflector {
         source,
         cache,
         outage: Outage::default(),
@@ -74,45 +74,45 @@ async fn run(cache: Arc<SharedStore>, source: Source) {
     };
     loop {
         match feed.list().await {
-            Ok(version) => feed.follow(version).await,
-            Err(failure) => feed.failed(Some(failure.error)).await,
+            Ok(version) => feed.watch_until_relist(version).await,
+            Err(failure) => feed.back_off_after_error(Some(failure.error)).await,
         }
     }
 }
 
-struct Feed {
-    source: Source,
+struct Reflector {
+    source: ListWatchSource,
     cache: Arc<SharedStore>,
     outage: Outage,
     /// The duration of throttling. A server that returns 429 is not down, so this is separate from the outage.
     overload: Outage,
-    doubt: Option<Doubt>,
+    doubt: Option<UnconfirmedObjects>,
 }
 
-impl Feed {
+impl Reflector {
     /// Replaces the content with a new list. Returns its version.
     async fn list(&mut self) -> Result<String, SourceFailure> {
         self.cache.begin_list();
         let (mut rows, mut unreadable) = (Vec::new(), Vec::new());
-        let (mut from, mut sizes) = (None, Sizes::default());
+        let (mut from, mut sizes) = (None, ObjectSizes::default());
         let version = loop {
-            let page = match self.source.page(from.clone(), &*self.cache.kind).await {
+            let page = match self.source.list_page(from.clone(), &*self.cache.kind).await {
                 Err(failure) if failure.throttled => {
-                    self.slow_down(failure.error).await;
+                    self.back_off_after_throttling(failure.error).await;
                     continue;
                 }
                 page => page?,
             };
             for object in page.objects {
                 match object {
-                    Sent::Object(object, bytes) => {
+                    ReceivedObject::Object(object, bytes) => {
                         sizes.set(object.metadata(), bytes);
                         rows.push(match page.next {
-                            Some(_) => self.cache.early_row(object),
-                            None => self.cache.row(object),
+                            Some(_) => self.cache.prepare_early_list_row(object),
+                            None => self.cache.prepare_list_row(object),
                         });
                     }
-                    Sent::Unreadable(object) => unreadable.push(object),
+                    ReceivedObject::Unreadable(object) => unreadable.push(object),
                 }
             }
             match page.next {
@@ -125,7 +125,7 @@ impl Feed {
         };
         *self.cache.sizes.lock() = sizes;
         let keys = self.cache.finish_list(rows, unreadable);
-        self.doubt = (!keys.is_empty()).then(|| Doubt {
+        self.doubt = (!keys.is_empty()).then(|| UnconfirmedObjects {
             keys,
             until: clock::monotonic() + DOUBT,
         });
@@ -133,14 +133,14 @@ impl Feed {
     }
 
     /// Watches from a version on. Returns when another list is necessary.
-    async fn follow(&mut self, mut version: String) {
+    async fn watch_until_relist(&mut self, mut version: String) {
         loop {
             match self.watch(&mut version).await {
-                End::InTime => continue,
-                End::Stale(None) => return,
-                End::Stale(error) => return self.failed(error).await,
-                End::Early(error) => self.failed(error).await,
-                End::Throttled(error) => self.slow_down(error).await,
+                WatchEnd::InTime => continue,
+                WatchEnd::Stale(None) => return,
+                WatchEnd::Stale(error) => return self.back_off_after_error(error).await,
+                WatchEnd::Early(error) => self.back_off_after_error(error).await,
+                WatchEnd::Throttled(error) => self.back_off_after_throttling(error).await,
             }
             if self.may_be_restored(&version).await {
                 return;
@@ -148,25 +148,25 @@ impl Feed {
         }
     }
 
-    async fn watch(&mut self, version: &mut String) -> End {
+    async fn watch(&mut self, version: &mut String) -> WatchEnd {
         let began = clock::monotonic();
         let events = match self.source.watch(version, &self.cache.kind).await {
             Ok(events) => events,
             Err(failure) if !failure.throttled && clock::monotonic() >= began + HELD => {
-                return End::Stale(Some(failure.error));
+                return WatchEnd::Stale(Some(failure.error));
             }
-            Err(failure) => return ended(failure),
+            Err(failure) => return classify_watch_failure(failure),
         };
-        self.cache.works();
+        self.cache.clear_failure();
         pin_mut!(events);
-        let overdue = began + self.source.watch_time() + LATE;
+        let overdue = began + self.source.watch_duration() + LATE;
         loop {
             let event = tokio::select! {
                 biased;
-                () = clock::sleep_until(overdue) => return End::Stale(None),
-                () = expired(self.doubt.as_ref()) => {
-                    if self.doubt.take().is_some_and(|doubt| self.cache.any_pending(&doubt.keys)) {
-                        return End::Stale(None);
+                () = clock::sleep_until(overdue) => return WatchEnd::Stale(None),
+                () = wait_for_confirm_deadline(self.doubt.as_ref()) => {
+                    if self.doubt.take().is_some_and(|doubt| self.cache.has_unconfirmed_write(&doubt.keys)) {
+                        return WatchEnd::Stale(None);
                     }
                     continue;
                 }
@@ -174,37 +174,37 @@ impl Feed {
             };
             let lasted = clock::monotonic().saturating_duration_since(began);
             if lasted >= WORKS || matches!(event, Some(Ok(_))) {
-                self.outage.ends();
-                self.overload.ends();
+                self.outage.reset();
+                self.overload.reset();
             }
             match event {
-                Some(Ok(event)) => self.take(event, version),
-                Some(Err(failure)) => return ended(failure),
-                None if lasted + EARLY >= self.source.watch_time() => return End::InTime,
-                None => return End::Early(None),
+                Some(Ok(event)) => self.handle_event(event, version),
+                Some(Err(failure)) => return classify_watch_failure(failure),
+                None if lasted + EARLY >= self.source.watch_duration() => return WatchEnd::InTime,
+                None => return WatchEnd::Early(None),
             }
         }
     }
 
-    fn take(&self, event: Event, version: &mut String) {
+    fn handle_event(&self, event: SourceEvent, version: &mut String) {
         let at = match event {
-            Event::Put(Sent::Object(object, bytes)) => {
+            SourceEvent::Put(ReceivedObject::Object(object, bytes)) => {
                 self.cache.sizes.lock().set(object.metadata(), bytes);
                 let at = object.metadata().resource_version.clone();
                 self.cache.put(object, store::ObjectOrigin::Watch);
                 at
             }
-            Event::Put(Sent::Unreadable(object)) => {
+            SourceEvent::Put(ReceivedObject::Unreadable(object)) => {
                 let at = object.metadata.resource_version.clone();
                 self.cache.put_unreadable(&object);
                 at
             }
-            Event::Gone(object) => {
+            SourceEvent::Gone(object) => {
                 self.cache.sizes.lock().remove(&object.metadata);
                 self.cache.remove(&object.metadata);
                 object.metadata.resource_version
             }
-            Event::Bookmark(at) => Some(at),
+            SourceEvent::Bookmark(at) => Some(at),
         };
         if let Some(at) = at.filter(|at| !at.is_empty()) {
             *version = at;
@@ -219,14 +219,16 @@ impl Feed {
         }
         loop {
             let held = clock::monotonic() + HELD;
-            let answer = self.source.version().await;
+            let answer = self.source.fetch_resource_version().await;
             match answer {
                 // Priority and fairness may keep a request in its queue for long before it answers 429.
-                Err(failure) if failure.throttled => self.slow_down(failure.error).await,
+                Err(failure) if failure.throttled => {
+                    self.back_off_after_throttling(failure.error).await
+                }
                 _ if clock::monotonic() >= held => return true,
-                Ok(version) => return is_below(version.as_deref(), known),
+                Ok(version) => return is_older_version(version.as_deref(), known),
                 Err(failure) => {
-                    self.failed(Some(failure.error)).await;
+                    self.back_off_after_error(Some(failure.error)).await;
                     return true;
                 }
             }
@@ -234,33 +236,33 @@ impl Feed {
     }
 
     /// Records a 429, and waits before another attempt.
-    async fn slow_down(&mut self, error: ApiError) {
+    async fn back_off_after_throttling(&mut self, error: ApiError) {
         let hint = error.retry_after();
-        self.cache.failed(error);
-        self.outage.ends();
-        self.overload.pause(hint).await;
+        self.cache.record_failure(error);
+        self.outage.reset();
+        self.overload.wait_before_retry(hint).await;
     }
 
     /// Records an error, and waits before another attempt.
-    async fn failed(&mut self, error: Option<ApiError>) {
+    async fn back_off_after_error(&mut self, error: Option<ApiError>) {
         let hint = error.as_ref().and_then(ApiError::retry_after);
         if let Some(error) = error {
-            self.cache.failed(error);
+            self.cache.record_failure(error);
         }
-        self.outage.pause(hint).await;
+        self.outage.wait_before_retry(hint).await;
     }
 }
 
-fn ended(failure: SourceFailure) -> End {
+fn classify_watch_failure(failure: SourceFailure) -> WatchEnd {
     match failure.expired {
-        true => End::Stale(Some(failure.error)),
-        false if failure.throttled => End::Throttled(failure.error),
-        false => End::Early(Some(failure.error)),
+        true => WatchEnd::Stale(Some(failure.error)),
+        false if failure.throttled => WatchEnd::Throttled(failure.error),
+        false => WatchEnd::Early(Some(failure.error)),
     }
 }
 
 /// Whether a server has a lower version than the known one, or does not report it.
-fn is_below(version: Option<&str>, known: &str) -> bool {
+fn is_older_version(version: Option<&str>, known: &str) -> bool {
     let number = |version: &str| version.parse::<u64>().ok();
     match (version.and_then(number), number(known)) {
         (Some(version), Some(known)) => version < known,
@@ -268,7 +270,7 @@ fn is_below(version: Option<&str>, known: &str) -> bool {
     }
 }
 
-async fn expired(doubt: Option<&Doubt>) {
+async fn wait_for_confirm_deadline(doubt: Option<&UnconfirmedObjects>) {
     match doubt {
         Some(doubt) => clock::sleep_until(doubt.until).await,
         None => std::future::pending().await,

@@ -1,13 +1,13 @@
 //! Finds the field of a JSON text that a decoder could not read.
 
 /// A step from the root to a field.
-enum PathSegment<'a> {
+enum JsonPathSegment<'a> {
     Field(&'a str),
     Item(usize),
 }
 
 /// The field at which a decoder has stopped: `spec.containers[0].name`. A dot means the root.
-pub(super) fn unreadable(text: &str, error: &serde_json::Error) -> String {
+pub(super) fn error_field_path(text: &str, error: &serde_json::Error) -> String {
     let before = text.split_inclusive('\n').take(error.line().max(1) - 1);
     let stopped = before.map(str::len).sum::<usize>() + error.column();
     let mut path = Vec::new();
@@ -21,16 +21,16 @@ pub(super) fn unreadable(text: &str, error: &serde_json::Error) -> String {
             _ => 1,
         };
         match first {
-            b'{' => path.push(PathSegment::Field("")),
-            b'[' => path.push(PathSegment::Item(0)),
+            b'{' => path.push(JsonPathSegment::Field("")),
+            b'[' => path.push(JsonPathSegment::Item(0)),
             b'}' | b']' => drop(path.pop()),
             b',' => {
-                if let Some(PathSegment::Item(index)) = path.last_mut() {
+                if let Some(JsonPathSegment::Item(index)) = path.last_mut() {
                     *index += 1;
                 }
             }
             b'"' if is_key(&rest[length..]) => {
-                if let Some(PathSegment::Field(name)) = path.last_mut() {
+                if let Some(JsonPathSegment::Field(name)) = path.last_mut() {
                     *name = text.get(at + 1..at + length - 1).unwrap_or_default();
                 }
             }
@@ -38,7 +38,7 @@ pub(super) fn unreadable(text: &str, error: &serde_json::Error) -> String {
         }
         at += length;
     }
-    written(&path)
+    format_path(&path)
 }
 
 /// The length of a JSON string including its quotes, or up to the end of the text if it is unterminated.
@@ -56,14 +56,14 @@ fn is_key(rest: &[u8]) -> bool {
     rest.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b':')
 }
 
-fn written(path: &[PathSegment<'_>]) -> String {
+fn format_path(path: &[JsonPathSegment<'_>]) -> String {
     let mut text = String::new();
     for step in path {
         match step {
-            PathSegment::Field("") => {}
-            PathSegment::Field(name) if text.is_empty() => text.push_str(name),
-            PathSegment::Field(name) => text.extend([".", name]),
-            PathSegment::Item(index) => text.push_str(&format!("[{index}]")),
+            JsonPathSegment::Field("") => {}
+            JsonPathSegment::Field(name) if text.is_empty() => text.push_str(name),
+            JsonPathSegment::Field(name) => text.extend([".", name]),
+            JsonPathSegment::Item(index) => text.push_str(&format!("[{index}]")),
         }
     }
     if text.is_empty() {
@@ -121,7 +121,7 @@ mod tests {
             ("", "."),
         ] {
             let error = serde_json::from_str::<Sample>(text).unwrap_err();
-            assert_eq!(unreadable(text, &error), field, "{text}: {error}");
+            assert_eq!(error_field_path(text, &error), field, "{text}: {error}");
         }
     }
 }

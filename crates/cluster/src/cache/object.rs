@@ -8,11 +8,11 @@ use kube::Resource;
 use windlass_api::ObjectKey;
 
 /// An object of any kind.
-pub(super) trait Object: Any + Send + Sync {
+pub(super) trait ErasedObject: Any + Send + Sync {
     fn metadata(&self) -> &ObjectMeta;
 }
 
-impl<K: Resource + Send + Sync + 'static> Object for K {
+impl<K: Resource + Send + Sync + 'static> ErasedObject for K {
     fn metadata(&self) -> &ObjectMeta {
         self.meta()
     }
@@ -20,17 +20,17 @@ impl<K: Resource + Send + Sync + 'static> Object for K {
 
 /// An object with the fields that its type lacks. An object without any is stored as it is.
 pub(super) struct ExtendedObject {
-    pub(super) released: Arc<dyn Object>,
+    pub(super) released: Arc<dyn ErasedObject>,
     pub(super) extension: Arc<dyn Any + Send + Sync>,
 }
 
 impl ExtendedObject {
-    pub(super) fn of(object: &dyn Object) -> Option<&Self> {
+    pub(super) fn of(object: &dyn ErasedObject) -> Option<&Self> {
         <dyn Any>::downcast_ref(object)
     }
 }
 
-impl Object for ExtendedObject {
+impl ErasedObject for ExtendedObject {
     fn metadata(&self) -> &ObjectMeta {
         self.released.metadata()
     }
@@ -39,15 +39,17 @@ impl Object for ExtendedObject {
 /// The operations of a cache that depend on the type of its objects.
 pub(super) trait ObjectCodec: Send + Sync {
     /// Decodes and trims an object.
-    fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn Object>>;
+    fn decode(&self, text: &str) -> serde_json::Result<Arc<dyn ErasedObject>>;
     /// The object's values for the index at that position.
-    fn index_values(&self, position: usize, object: &dyn Object) -> Vec<String>;
+    fn index_values(&self, position: usize, object: &dyn ErasedObject) -> Vec<String>;
     /// Reports the old and the new state of an object.
-    fn report(&self, key: ObjectKey, states: [Option<Arc<dyn Object>>; 2], initial: bool);
+    fn report(&self, key: ObjectKey, states: [Option<Arc<dyn ErasedObject>>; 2], initial: bool);
 }
 
 /// The object with its type. This always succeeds for the objects of a `Cache<K>`, because only it adds them.
-pub(super) fn typed<K: Send + Sync + 'static>(object: Arc<dyn Object>) -> Option<Arc<K>> {
+pub(super) fn downcast_object<K: Send + Sync + 'static>(
+    object: Arc<dyn ErasedObject>,
+) -> Option<Arc<K>> {
     let released = ExtendedObject::of(&*object).map(|it| Arc::clone(&it.released));
     (released.unwrap_or(object) as Arc<dyn Any + Send + Sync>)
         .downcast()

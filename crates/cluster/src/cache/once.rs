@@ -6,8 +6,8 @@ use kube::runtime::watcher;
 use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
 
-use super::object::{ObjectCodec, typed};
-use super::source::{Sent, Source, describe_error};
+use super::object::{ObjectCodec, downcast_object};
+use super::source::{ListWatchSource, ReceivedObject, describe_error};
 use super::{CacheOptions, Unreadable};
 use crate::error::ApiError;
 
@@ -50,14 +50,14 @@ impl<K> Found<K> {
 }
 
 impl<K: Clone + Send + Sync + 'static> Found<K> {
-    fn of(sent: Vec<Sent>) -> Self {
+    fn of(sent: Vec<ReceivedObject>) -> Self {
         let mut found = Self::default();
         for object in sent {
             match object {
-                Sent::Object(object, _) => found
+                ReceivedObject::Object(object, _) => found
                     .objects
-                    .extend(typed(object).map(Arc::unwrap_or_clone)),
-                Sent::Unreadable(object) => found.unreadable.push(object),
+                    .extend(downcast_object(object).map(Arc::unwrap_or_clone)),
+                ReceivedObject::Unreadable(object) => found.unreadable.push(object),
             }
         }
         found
@@ -72,7 +72,7 @@ pub async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Found<K>, ApiE
 where
     K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
 {
-    let sent = pages(&source(api, label), &CacheOptions::<K>::default()).await?;
+    let sent = list_all_pages(&source(api, label), &CacheOptions::<K>::default()).await?;
     Ok(Found::of(sent))
 }
 
@@ -85,7 +85,7 @@ where
     K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
 {
     match source(api, None)
-        .object(name, &CacheOptions::<K>::default())
+        .get_object(name, &CacheOptions::<K>::default())
         .await
     {
         Ok(sent) => Ok(Found::of(vec![sent])),
@@ -102,19 +102,22 @@ pub fn decode<K: DeserializeOwned>(text: &str) -> Result<K, String> {
     serde_json::from_str(text).map_err(|error| describe_error(text, &error, false))
 }
 
-fn source<K: Resource + Clone>(api: &Api<K>, label: Option<&str>) -> Source {
+fn source<K: Resource + Clone>(api: &Api<K>, label: Option<&str>) -> ListWatchSource {
     let config = watcher::Config {
         label_selector: label.map(str::to_owned),
         ..watcher::Config::default()
     };
     let url = api.resource_url().to_owned();
-    Source::new(api.clone().into_client(), url, config, false)
+    ListWatchSource::new(api.clone().into_client(), url, config, false)
 }
 
-async fn pages(source: &Source, kind: &dyn ObjectCodec) -> Result<Vec<Sent>, ApiError> {
+async fn list_all_pages(
+    source: &ListWatchSource,
+    kind: &dyn ObjectCodec,
+) -> Result<Vec<ReceivedObject>, ApiError> {
     let (mut all, mut from) = (Vec::new(), None);
     loop {
-        let page = source.page(from, kind).await;
+        let page = source.list_page(from, kind).await;
         let page = page.map_err(|failure| failure.error)?;
         all.extend(page.objects);
         from = page.next;

@@ -23,11 +23,12 @@ pub(super) struct Outage {
 
 impl Outage {
     /// Waits before another attempt, at least for as long as the server requested.
-    pub(super) async fn pause(&mut self, hint: Option<Duration>) {
-        let so_far = self.so_far();
+    pub(super) async fn wait_before_retry(&mut self, hint: Option<Duration>) {
+        let so_far = self.elapsed();
         self.since.get_or_insert_with(clock::monotonic);
         clock::sleep(
-            clock::jitter(pause(so_far), JITTER).max(hint.unwrap_or_default().min(LONGEST_HINT)),
+            clock::jitter(retry_delay(so_far), JITTER)
+                .max(hint.unwrap_or_default().min(LONGEST_HINT)),
         )
         .await;
     }
@@ -35,21 +36,21 @@ impl Outage {
     /// Whether the server may have been restored in the meantime. Its versions may then have exceeded the known ones,
     /// so comparing them proves nothing.
     pub(super) fn is_long(&self) -> bool {
-        self.so_far() >= RESTORED
+        self.elapsed() >= RESTORED
     }
 
-    pub(super) fn ends(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.since = None;
     }
 
-    fn so_far(&self) -> Duration {
+    fn elapsed(&self) -> Duration {
         self.since.map_or(Duration::ZERO, |since| {
             clock::monotonic().saturating_duration_since(since)
         })
     }
 }
 
-fn pause(so_far: Duration) -> Duration {
+fn retry_delay(so_far: Duration) -> Duration {
     (so_far / PART).clamp(SHORTEST, LONGEST)
 }
 
@@ -68,7 +69,7 @@ mod tests {
             (3600, 30_000),
         ] {
             assert_eq!(
-                pause(Duration::from_secs(so_far)).as_millis(),
+                retry_delay(Duration::from_secs(so_far)).as_millis(),
                 expected,
                 "{so_far}"
             );

@@ -80,7 +80,7 @@ impl CacheSet {
 
     /// Waits until the watches work. A cache whose watch has failed may show the server as it was before a restore.
     #[doc(hidden)]
-    pub async fn wait_working(&self) {
+    pub async fn wait_until_healthy(&self) {
         let entries = self.entries.lock().clone();
         for entry in entries.iter().filter(|it| it.is_required) {
             entry.cache.wait_failing(false).await;
@@ -102,7 +102,7 @@ impl CacheSet {
     /// The bytes of JSON that the server has sent for the current objects, by the plural of their kind.
     #[doc(hidden)]
     #[must_use]
-    pub fn bytes(&self) -> BTreeMap<String, usize> {
+    pub fn bytes_by_resource(&self) -> BTreeMap<String, usize> {
         let mut all = BTreeMap::<String, usize>::new();
         for NamedCache { cache, .. } in &*self.entries.lock() {
             if let Some(resource) = cache.resource.get() {
@@ -137,7 +137,7 @@ mod tests {
         set.add_optional("optional", cache());
         first.content.finish_list(Vec::new(), Vec::new());
         let error = ApiError::Rejected("forbidden".to_owned());
-        second.content.failed(error.clone());
+        second.content.record_failure(error.clone());
         assert_eq!(
             set.unsynced(),
             [&format!("second: {error}"), "optional: not listed yet"]
@@ -146,9 +146,9 @@ mod tests {
         second.content.finish_list(Vec::new(), Vec::new());
         assert_eq!(set.unsynced(), ["optional: not listed yet"]);
         assert_eq!(set.wait_synced().now_or_never(), Some(()));
-        first.content.failed(error);
-        assert_eq!(set.wait_working().now_or_never(), None);
-        first.content.works();
-        assert_eq!(set.wait_working().now_or_never(), Some(()));
+        first.content.record_failure(error);
+        assert_eq!(set.wait_until_healthy().now_or_never(), None);
+        first.content.clear_failure();
+        assert_eq!(set.wait_until_healthy().now_or_never(), Some(()));
     }
 }

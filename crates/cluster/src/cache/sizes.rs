@@ -7,19 +7,22 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 /// The bytes of each object's JSON, by the hash of its key.
 #[derive(Default)]
-pub(super) struct Sizes {
+pub(super) struct ObjectSizes {
     each: HashMap<u64, usize>,
     total: usize,
 }
 
-impl Sizes {
+impl ObjectSizes {
     pub(super) fn set(&mut self, object: &ObjectMeta, bytes: usize) {
         self.total += bytes;
-        self.total -= self.each.insert(key(object), bytes).unwrap_or_default();
+        self.total -= self
+            .each
+            .insert(key_hash(object), bytes)
+            .unwrap_or_default();
     }
 
     pub(super) fn remove(&mut self, object: &ObjectMeta) {
-        self.total -= self.each.remove(&key(object)).unwrap_or_default();
+        self.total -= self.each.remove(&key_hash(object)).unwrap_or_default();
     }
 
     pub(super) const fn total(&self) -> usize {
@@ -27,7 +30,7 @@ impl Sizes {
     }
 }
 
-fn key(object: &ObjectMeta) -> u64 {
+fn key_hash(object: &ObjectMeta) -> u64 {
     let mut hasher = DefaultHasher::new();
     (&object.namespace, &object.name).hash(&mut hasher);
     hasher.finish()

@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::delta::DeltaText;
-use super::object::{Object, trim_metadata};
+use super::object::{ErasedObject, trim_metadata};
 use crate::testing;
 
 /// How many objects that can be delta-encoded stay decoded, in the whole process. A large one counts as several.
@@ -31,24 +31,24 @@ const OBJECT_BYTES: usize = 8 << 10;
 /// How many objects in use are passed over in a row. The limit keeps a reader from waiting if all are in use.
 const SPARED: usize = 7;
 
-static RECENT: Mutex<Recent> = Mutex::new(Recent {
+static RECENT: Mutex<DecodedEntryQueue> = Mutex::new(DecodedEntryQueue {
     slots: VecDeque::new(),
     weight: 0,
 });
 
 /// The decoded objects that can be delta-encoded, oldest first, each with its weight.
-struct Recent {
-    slots: VecDeque<(Weak<Slot>, usize)>,
+struct DecodedEntryQueue {
+    slots: VecDeque<(Weak<CacheEntry>, usize)>,
     weight: usize,
 }
 
-impl Recent {
-    fn push(&mut self, slot: &Arc<Slot>) {
+impl DecodedEntryQueue {
+    fn push(&mut self, slot: &Arc<CacheEntry>) {
         self.slots.push_back((Arc::downgrade(slot), slot.weight));
         self.weight += slot.weight;
     }
 
-    fn pop_surplus(&mut self) -> Option<Weak<Slot>> {
+    fn pop_if_over_limit(&mut self) -> Option<Weak<CacheEntry>> {
         let (oldest, weight) = self.slots.pop_front_if(|_| self.weight > *DECODED)?;
         self.weight -= weight;
         Some(oldest)
@@ -56,20 +56,24 @@ impl Recent {
 }
 
 /// How much a decoded object counts towards the limit. Only the objects of users can be large.
-fn weight_of(object: &dyn Object) -> usize {
+fn weight_of(object: &dyn ErasedObject) -> usize {
     let dynamic = <dyn Any>::downcast_ref::<DynamicObject>(object);
-    1 + dynamic.map_or(0, |it| memory_of(&it.data) / OBJECT_BYTES)
+    1 + dynamic.map_or(0, |it| estimate_heap_bytes(&it.data) / OBJECT_BYTES)
 }
 
 /// About how many bytes a value has on the heap.
-fn memory_of(value: &Value) -> usize {
+fn estimate_heap_bytes(value: &Value) -> usize {
     // A map allocates room for eleven entries at a time.
     const NODE: usize = 640;
     match value {
         Value::String(text) => text.len(),
-        Value::Array(all) => size_of_val(&**all) + all.iter().map(memory_of).sum::<usize>(),
+        Value::Array(all) => {
+            size_of_val(&**all) + all.iter().map(estimate_heap_bytes).sum::<usize>()
+        }
         Value::Object(all) => {
-            let entries = all.iter().map(|(key, value)| key.len() + memory_of(value));
+            let entries = all
+                .iter()
+                .map(|(key, value)| key.len() + estimate_heap_bytes(value));
             all.len().div_ceil(8) * NODE + entries.sum::<usize>()
         }
         _ => 0,
@@ -90,8 +94,8 @@ pub enum Similar {
 pub(super) struct Codec {
     pub(super) similar: Similar,
     pub(super) type_: TypeId,
-    pub(super) encode: fn(&dyn Object) -> Option<Vec<u8>>,
-    pub(super) decode: fn(&str) -> serde_json::Result<Arc<dyn Object>>,
+    pub(super) encode: fn(&dyn ErasedObject) -> Option<Vec<u8>>,
+    pub(super) decode: fn(&str) -> serde_json::Result<Arc<dyn ErasedObject>>,
 }
 
 impl Codec {
@@ -111,7 +115,7 @@ impl Codec {
         }
     }
 
-    fn encode_delta(&self, object: &dyn Object) -> Option<DeltaText> {
+    fn encode_delta(&self, object: &dyn ErasedObject) -> Option<DeltaText> {
         let metadata = object.metadata();
         let name = match self.similar {
             Similar::ByKey => metadata.name.as_ref(),
@@ -124,12 +128,12 @@ impl Codec {
 
 /// Identifies a state of an object.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Revision<'a> {
+pub(super) struct ObjectRevision<'a> {
     pub(super) uid: Option<&'a str>,
     pub(super) resource_version: Option<&'a str>,
 }
 
-impl<'a> Revision<'a> {
+impl<'a> ObjectRevision<'a> {
     pub(super) fn of(metadata: &'a ObjectMeta) -> Self {
         Self {
             uid: metadata.uid.as_deref(),
@@ -144,57 +148,57 @@ impl<'a> Revision<'a> {
 }
 
 /// One state of an object, decoded or delta-encoded. Everything that the store needs is available without decoding.
-pub(super) struct Slot {
+pub(super) struct CacheEntry {
     uid: Option<Box<str>>,
     resource_version: Option<Box<str>>,
     /// The position of an index, and one of the object's values for it.
     pub(super) indexed: Box<[(usize, Arc<str>)]>,
     codec: Option<Arc<Codec>>,
     weight: usize,
-    forms: Mutex<Forms>,
+    forms: Mutex<EntryRepresentations>,
 }
 
 /// The decoded and the delta-encoded form of an object. At least one of them exists.
-struct Forms {
-    decoded: Option<Arc<dyn Object>>,
+struct EntryRepresentations {
+    decoded: Option<Arc<dyn ErasedObject>>,
     delta: Option<DeltaText>,
     /// Whether somebody has read the object since it was last considered for encoding.
     is_used: bool,
 }
 
-impl Slot {
+impl CacheEntry {
     pub(super) fn new(
-        object: Arc<dyn Object>,
+        object: Arc<dyn ErasedObject>,
         indexed: Vec<(usize, Arc<str>)>,
         codec: Option<Arc<Codec>>,
     ) -> Arc<Self> {
-        let state = Revision::of(object.metadata());
+        let state = ObjectRevision::of(object.metadata());
         let slot = Arc::new(Self {
             uid: state.uid.map(Box::from),
             resource_version: state.resource_version.map(Box::from),
             indexed: indexed.into(),
             weight: codec.as_ref().map_or(0, |_| weight_of(&*object)),
             codec,
-            forms: Mutex::new(Forms {
+            forms: Mutex::new(EntryRepresentations {
                 decoded: Some(object),
                 delta: None,
                 is_used: false,
             }),
         });
         if slot.codec.is_some() {
-            slot.note_decoded();
+            slot.track_decoded_and_evict();
         }
         slot
     }
 
-    pub(super) fn state(&self) -> Revision<'_> {
-        Revision {
+    pub(super) fn revision(&self) -> ObjectRevision<'_> {
+        ObjectRevision {
             uid: self.uid.as_deref(),
             resource_version: self.resource_version.as_deref(),
         }
     }
 
-    pub(super) fn object(self: &Arc<Self>) -> Arc<dyn Object> {
+    pub(super) fn object(self: &Arc<Self>) -> Arc<dyn ErasedObject> {
         let mut forms = self.forms.lock();
         if let Some(object) = forms.decoded.clone() {
             forms.is_used = true;
@@ -208,14 +212,14 @@ impl Slot {
         let object = object.expect("a delta-encoded object can be decoded");
         forms.decoded = Some(Arc::clone(&object));
         drop(forms);
-        self.note_decoded();
+        self.track_decoded_and_evict();
         object
     }
 
     /// Makes room by encoding the oldest objects that are not in use.
-    fn note_decoded(self: &Arc<Self>) {
+    fn track_decoded_and_evict(self: &Arc<Self>) {
         RECENT.lock().push(self);
-        let surplus = std::iter::from_fn(|| RECENT.lock().pop_surplus());
+        let surplus = std::iter::from_fn(|| RECENT.lock().pop_if_over_limit());
         let mut spared = 0;
         for oldest in surplus.filter_map(|it| it.upgrade()) {
             let mut forms = oldest.forms.lock();
@@ -228,7 +232,7 @@ impl Slot {
         }
     }
 
-    fn encode_delta(&self, forms: &mut Forms) {
+    fn encode_delta(&self, forms: &mut EntryRepresentations) {
         if let (None, Some(codec), Some(object)) = (&forms.delta, &self.codec, &forms.decoded) {
             forms.delta = codec.encode_delta(&**object);
         }
@@ -242,7 +246,7 @@ impl Slot {
 mod tests {
     use serde_json::json;
 
-    use super::super::object::typed;
+    use super::super::object::downcast_object;
     use super::*;
 
     #[test]
@@ -255,7 +259,7 @@ mod tests {
         };
         let codec = Arc::new(Codec::new::<DynamicObject>(Similar::ByKey));
         let slot = |number| {
-            Slot::new(
+            CacheEntry::new(
                 Arc::new(object(number)),
                 Vec::new(),
                 Some(Arc::clone(&codec)),
@@ -268,7 +272,7 @@ mod tests {
         assert_eq!(decoded.count(), *DECODED);
         for (number, slot) in slots.iter().enumerate().take(100) {
             assert_eq!(
-                *typed::<DynamicObject>(slot.object()).unwrap(),
+                *downcast_object::<DynamicObject>(slot.object()).unwrap(),
                 object(number)
             );
         }
@@ -276,7 +280,7 @@ mod tests {
         // The process has one list of decoded objects, so this can't be a test of its own.
         let large = || {
             let object = object(0).data(json!({ "text": "x".repeat(*DECODED * OBJECT_BYTES / 4) }));
-            Slot::new(Arc::new(object), Vec::new(), Some(Arc::clone(&codec)))
+            CacheEntry::new(Arc::new(object), Vec::new(), Some(Arc::clone(&codec)))
         };
         let slots = [(); 6].map(|()| large());
         let decoded = slots.iter().filter(|it| it.forms.lock().decoded.is_some());

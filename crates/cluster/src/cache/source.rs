@@ -15,36 +15,36 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use windlass_api::ObjectKey;
 
-use super::object::{Object, ObjectCodec};
+use super::object::{ErasedObject, ObjectCodec};
 use super::{Unreadable, field};
-use crate::error::{ApiError, chain};
+use crate::error::{ApiError, format_error_chain};
 use crate::exchange::decode;
 
 /// How long a watch lasts, unless the configuration sets another time.
 const WATCH_SECONDS: u32 = 290;
 
 /// The metadata that can be read from any object.
-pub(super) type Bare = PartialObjectMeta<DynamicObject>;
+pub(super) type MetadataOnlyObject = PartialObjectMeta<DynamicObject>;
 
 /// An object from the server, decoded or unreadable.
-pub(super) enum Sent {
+pub(super) enum ReceivedObject {
     /// The object, and the bytes of its JSON.
-    Object(Arc<dyn Object>, usize),
+    Object(Arc<dyn ErasedObject>, usize),
     Unreadable(Unreadable),
 }
 
 /// One page of a list.
-pub(super) struct Page {
-    pub(super) objects: Vec<Sent>,
+pub(super) struct ListPage {
+    pub(super) objects: Vec<ReceivedObject>,
     /// Where the next page begins; none after the last one.
     pub(super) next: Option<String>,
     pub(super) version: Option<String>,
 }
 
 /// An event of a watch.
-pub(super) enum Event {
-    Put(Sent),
-    Gone(Box<Bare>),
+pub(super) enum SourceEvent {
+    Put(ReceivedObject),
+    Gone(Box<MetadataOnlyObject>),
     /// Nothing else has changed up to that version.
     Bookmark(String),
 }
@@ -88,23 +88,23 @@ impl From<kube::Error> for SourceFailure {
 }
 
 /// One kind on one server, limited by the selectors.
-pub(super) struct Source {
+pub(super) struct ListWatchSource {
     client: Client,
     request: Request,
     config: watcher::Config,
-    of: Arc<What>,
+    of: Arc<DecodeContext>,
     only_metadata: bool,
 }
 
 /// The context for messages about unreadable objects.
-struct What {
+struct DecodeContext {
     /// Plural of the kind.
     resource: String,
     /// Whether messages must not reveal anything about the content.
     is_secret: bool,
 }
 
-impl Source {
+impl ListWatchSource {
     pub(super) fn new(
         client: Client,
         url: String,
@@ -113,7 +113,7 @@ impl Source {
     ) -> Self {
         let resource = url.rsplit('/').next().unwrap_or_default().to_owned();
         Self {
-            of: Arc::new(What {
+            of: Arc::new(DecodeContext {
                 is_secret: url.starts_with("/api/") && resource == "secrets",
                 resource,
             }),
@@ -130,7 +130,7 @@ impl Source {
     }
 
     /// How long a watch normally lasts.
-    pub(super) fn watch_time(&self) -> Duration {
+    pub(super) fn watch_duration(&self) -> Duration {
         Duration::from_secs(self.watch_seconds().into())
     }
 
@@ -140,11 +140,11 @@ impl Source {
     }
 
     /// One page of a consistent list, which contains everything that was written before the request.
-    pub(super) async fn page(
+    pub(super) async fn list_page(
         &self,
         from: Option<String>,
         kind: &dyn ObjectCodec,
-    ) -> Result<Page, SourceFailure> {
+    ) -> Result<ListPage, SourceFailure> {
         let params = ListParams {
             label_selector: self.config.label_selector.clone(),
             field_selector: self.config.field_selector.clone(),
@@ -153,11 +153,11 @@ impl Source {
             ..Default::default()
         };
         let text = self.list(&params, self.only_metadata).await?;
-        let list: List = decode(&text)?;
+        let list: RawObjectList = decode(&text)?;
         let objects = list.items.unwrap_or_default().into_iter();
-        let objects = objects.map(|object| read(object.get(), kind, &self.of));
+        let objects = objects.map(|object| decode_object(object.get(), kind, &self.of));
         let some = |text: Option<String>| text.filter(|text| !text.is_empty());
-        Ok(Page {
+        Ok(ListPage {
             objects: objects.collect::<Result<_, _>>()?,
             next: some(list.metadata.continue_),
             version: some(list.metadata.resource_version),
@@ -165,20 +165,20 @@ impl Source {
     }
 
     /// The object with that name.
-    pub(super) async fn object(
+    pub(super) async fn get_object(
         &self,
         name: &str,
         kind: &dyn ObjectCodec,
-    ) -> Result<Sent, ApiError> {
+    ) -> Result<ReceivedObject, ApiError> {
         let request = self.request.get(name, &GetParams::default());
         let request =
             request.map_err(|error| ApiError::from_kube(kube::Error::BuildRequest(error)))?;
         let text = self.client.request_text(request).await;
-        read(&text.map_err(ApiError::from_kube)?, kind, &self.of)
+        decode_object(&text.map_err(ApiError::from_kube)?, kind, &self.of)
     }
 
     /// The current version of the server, from a consistent list of one object's metadata.
-    pub(super) async fn version(&self) -> Result<Option<String>, SourceFailure> {
+    pub(super) async fn fetch_resource_version(&self) -> Result<Option<String>, SourceFailure> {
         let params = ListParams {
             // With a label selector, the server would have to search for a matching object. A selector for a name is
             // cheap, and some accounts can list only that name.
@@ -187,7 +187,7 @@ impl Source {
             ..Default::default()
         };
         let text = self.list(&params, true).await?;
-        let list: List = decode(&text)?;
+        let list: RawObjectList = decode(&text)?;
         Ok(list.metadata.resource_version)
     }
 
@@ -206,7 +206,7 @@ impl Source {
         &self,
         from: &str,
         kind: &Arc<dyn ObjectCodec>,
-    ) -> Result<impl Stream<Item = Result<Event, SourceFailure>> + use<>, SourceFailure> {
+    ) -> Result<impl Stream<Item = Result<SourceEvent, SourceFailure>> + use<>, SourceFailure> {
         let params = WatchParams {
             label_selector: self.config.label_selector.clone(),
             field_selector: self.config.field_selector.clone(),
@@ -226,14 +226,14 @@ impl Source {
         let lines = self.client.request_stream(request).await?.lines();
         let (kind, of) = (Arc::clone(kind), Arc::clone(&self.of));
         Ok(lines.map(move |line| match line {
-            Ok(line) => event(&line, &*kind, &of),
-            Err(error) => Err(ApiError::transient(chain(&error)).into()),
+            Ok(line) => decode_event(&line, &*kind, &of),
+            Err(error) => Err(ApiError::transient(format_error_chain(&error)).into()),
         }))
     }
 }
 
 #[derive(Deserialize)]
-struct List<'a> {
+struct RawObjectList<'a> {
     #[serde(default)]
     metadata: ListMeta,
     #[serde(borrow)]
@@ -241,27 +241,35 @@ struct List<'a> {
 }
 
 #[derive(Deserialize)]
-struct Line<'a> {
+struct RawWatchEvent<'a> {
     #[serde(rename = "type")]
     type_: &'a str,
     #[serde(borrow)]
     object: &'a RawValue,
 }
 
-fn event(line: &str, kind: &dyn ObjectCodec, of: &What) -> Result<Event, SourceFailure> {
-    if let Some(text) = changed_object(line)
+fn decode_event(
+    line: &str,
+    kind: &dyn ObjectCodec,
+    of: &DecodeContext,
+) -> Result<SourceEvent, SourceFailure> {
+    if let Some(text) = slice_event_object(line)
         && let Ok(object) = kind.decode(text)
     {
-        return Ok(Event::Put(Sent::Object(object, text.len())));
+        return Ok(SourceEvent::Put(ReceivedObject::Object(object, text.len())));
     }
-    let line: Line = decode(line)?;
+    let line: RawWatchEvent = decode(line)?;
     let object = line.object.get();
     match line.type_ {
-        "ADDED" | "MODIFIED" => Ok(Event::Put(read(object, kind, of)?)),
-        "DELETED" => Ok(Event::Gone(Box::new(decode::<Bare>(object)?))),
+        "ADDED" | "MODIFIED" => Ok(SourceEvent::Put(decode_object(object, kind, of)?)),
+        "DELETED" => Ok(SourceEvent::Gone(Box::new(decode::<MetadataOnlyObject>(
+            object,
+        )?))),
         "BOOKMARK" => {
-            let version = decode::<Bare>(object)?.metadata.resource_version;
-            Ok(Event::Bookmark(version.unwrap_or_default()))
+            let version = decode::<MetadataOnlyObject>(object)?
+                .metadata
+                .resource_version;
+            Ok(SourceEvent::Bookmark(version.unwrap_or_default()))
         }
         _ => Err(SourceFailure::of_status(&decode(object)?)),
     }
@@ -269,7 +277,7 @@ fn event(line: &str, kind: &dyn ObjectCodec, of: &What) -> Result<Event, SourceF
 
 /// The object of an event that has the API server's usual form. This saves a second pass over the line. For any
 /// other form, the result is none or is not valid JSON.
-fn changed_object(line: &str) -> Option<&str> {
+fn slice_event_object(line: &str) -> Option<&str> {
     let starts = [
         r#"{"type":"MODIFIED","object":"#,
         r#"{"type":"ADDED","object":"#,
@@ -279,14 +287,18 @@ fn changed_object(line: &str) -> Option<&str> {
 }
 
 /// Decodes an object. This fails only if not even the object's identity can be read.
-fn read(text: &str, kind: &dyn ObjectCodec, of: &What) -> Result<Sent, ApiError> {
+fn decode_object(
+    text: &str,
+    kind: &dyn ObjectCodec,
+    of: &DecodeContext,
+) -> Result<ReceivedObject, ApiError> {
     let error = match kind.decode(text) {
-        Ok(object) => return Ok(Sent::Object(object, text.len())),
+        Ok(object) => return Ok(ReceivedObject::Object(object, text.len())),
         Err(error) => error,
     };
-    let mut metadata = decode::<Bare>(text)?.metadata;
+    let mut metadata = decode::<MetadataOnlyObject>(text)?.metadata;
     metadata.managed_fields = None;
-    Ok(Sent::Unreadable(Unreadable {
+    Ok(ReceivedObject::Unreadable(Unreadable {
         resource: of.resource.clone(),
         key: ObjectKey::of_metadata(&metadata),
         metadata: Box::new(metadata),
@@ -296,16 +308,16 @@ fn read(text: &str, kind: &dyn ObjectCodec, of: &What) -> Result<Sent, ApiError>
 
 /// Which field can't be read, and why.
 pub(super) fn describe_error(text: &str, error: &serde_json::Error, is_secret: bool) -> String {
-    let field = field::unreadable(text, error);
+    let field = field::error_field_path(text, error);
     match is_secret {
         true => format!("{field}: it is not what this version expects"),
-        false => format!("{field}: {}", without_texts(&error.to_string())),
+        false => format!("{field}: {}", redact_decoder_message(&error.to_string())),
     }
 }
 
 /// The decoder's message without quoted texts, which may contain anything, and without the position in the answer,
 /// which nobody can look up.
-fn without_texts(why: &str) -> String {
+fn redact_decoder_message(why: &str) -> String {
     let why = why.rsplit_once(" at line ").map_or(why, |(why, _)| why);
     match (why.find('"'), why.rfind('"')) {
         (Some(from), Some(to)) if from < to => format!("{}\"…\"{}", &why[..from], &why[to + 1..]),
@@ -337,15 +349,15 @@ mod tests {
         Known,
     }
 
-    fn read<K>(text: &str, of: &What) -> Result<Sent, ApiError>
+    fn read<K>(text: &str, of: &DecodeContext) -> Result<ReceivedObject, ApiError>
     where
         CacheOptions<K>: ObjectCodec,
     {
-        super::read(text, &CacheOptions::<K>::default(), of)
+        super::decode_object(text, &CacheOptions::<K>::default(), of)
     }
 
-    fn of(resource: &str) -> What {
-        What {
+    fn of(resource: &str) -> DecodeContext {
+        DecodeContext {
             resource: resource.to_owned(),
             is_secret: resource == "secrets",
         }
@@ -364,7 +376,8 @@ mod tests {
             ),
         ] {
             let object = json!({"metadata": {"name": "a", "namespace": "n"}, "spec": spec});
-            let Ok(Sent::Unreadable(found)) = read::<Sample>(&object.to_string(), &of("samples"))
+            let Ok(ReceivedObject::Unreadable(found)) =
+                read::<Sample>(&object.to_string(), &of("samples"))
             else {
                 panic!("{spec} was read");
             };
@@ -374,7 +387,8 @@ mod tests {
             );
         }
         let secret = json!({"metadata": {"name": "a"}, "stringData": {"password": ["hunter2"]}});
-        let Ok(Sent::Unreadable(found)) = read::<Secret>(&secret.to_string(), &of("secrets"))
+        let Ok(ReceivedObject::Unreadable(found)) =
+            read::<Secret>(&secret.to_string(), &of("secrets"))
         else {
             panic!("it was read");
         };
@@ -393,8 +407,8 @@ mod tests {
             format!(r#"{{"type":"MODIFIED","object":{object},"more":{{}}}}"#),
             format!(r#"{{"object": {object}, "type": "ADDED"}}"#),
         ] {
-            let found = event(&line, &CacheOptions::<Sample>::default(), &of("samples"));
-            let Ok(Event::Put(Sent::Object(found, _))) = found else {
+            let found = decode_event(&line, &CacheOptions::<Sample>::default(), &of("samples"));
+            let Ok(SourceEvent::Put(ReceivedObject::Object(found, _))) = found else {
                 panic!("{line} was not read");
             };
             assert_eq!(found.metadata().name.as_deref(), Some("a"));

@@ -17,8 +17,8 @@ use kube::Resource;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
-use super::object::{Object, ObjectCodec};
-use super::slot::{Codec, Revision, Slot};
+use super::object::{ErasedObject, ObjectCodec};
+use super::slot::{CacheEntry, Codec, ObjectRevision};
 
 /// Maximum number of remembered deleted objects.
 const MAX_TOMBSTONES: usize = 4096;
@@ -33,18 +33,18 @@ pub(super) enum ObjectOrigin {
 }
 
 /// A [`super::Change`] of an object of any kind.
-pub(super) struct Delta {
+pub(super) struct StoreChange {
     pub(super) key: ObjectKey,
-    pub(super) old: Option<Arc<Slot>>,
-    pub(super) new: Option<Arc<Slot>>,
+    pub(super) old: Option<Arc<CacheEntry>>,
+    pub(super) new: Option<Arc<CacheEntry>>,
 }
 
 /// One row of a list; no object if the cache already had exactly this state when the row arrived.
-pub(super) type Listed = (ObjectKey, Option<Arc<Slot>>);
+pub(super) type CacheListRow = (ObjectKey, Option<Arc<CacheEntry>>);
 
 /// The changes that a list causes.
 pub(super) struct ListOutcome {
-    pub(super) changes: Vec<Delta>,
+    pub(super) changes: Vec<StoreChange>,
     /// Objects that the list lacks, and that this process wrote during the list. They may have been created after it
     /// or deleted before it. If they exist, the watch will report them.
     pub(super) doubtful: Vec<ObjectKey>,
@@ -53,12 +53,12 @@ pub(super) struct ListOutcome {
 }
 
 /// The objects of a cache, with their indexes and tombstones.
-pub(super) struct Store {
+pub(super) struct CacheStore {
     objects: BTreeMap<Arc<ObjectKey>, StoredObject>,
     kind: Arc<dyn ObjectCodec>,
     codec: Option<Arc<Codec>>,
     index_names: Vec<&'static str>,
-    indexes: Vec<HashMap<Arc<str>, Keys>>,
+    indexes: Vec<HashMap<Arc<str>, IndexedKeys>>,
     tombstones: Tombstones,
     unreadable: BTreeMap<ObjectKey, Unreadable>,
     epoch: u64,
@@ -66,12 +66,12 @@ pub(super) struct Store {
 
 /// The objects for one value of an index. Many indexes have only one per value, and a set with one element needs more
 /// than half a KiB.
-enum Keys {
+enum IndexedKeys {
     One(Arc<ObjectKey>),
     Many(BTreeSet<Arc<ObjectKey>>),
 }
 
-impl Keys {
+impl IndexedKeys {
     fn iter(&self) -> impl Iterator<Item = &Arc<ObjectKey>> {
         let (one, many) = match self {
             Self::One(key) => (Some(key), None),
@@ -105,12 +105,12 @@ impl Keys {
 }
 
 struct StoredObject {
-    object: Arc<Slot>,
+    object: Arc<CacheEntry>,
     /// The epoch in which we added a write that the watch has not reported yet.
     pending: Option<u64>,
 }
 
-impl Store {
+impl CacheStore {
     pub(super) fn new(
         kind: Arc<dyn ObjectCodec>,
         index_names: Vec<&'static str>,
@@ -136,16 +136,16 @@ impl Store {
         self.objects.len()
     }
 
-    pub(super) fn get(&self, key: &ObjectKey) -> Option<Arc<Slot>> {
+    pub(super) fn get(&self, key: &ObjectKey) -> Option<Arc<CacheEntry>> {
         self.objects.get(key).map(|entry| Arc::clone(&entry.object))
     }
 
-    pub(super) fn list(&self) -> Vec<Arc<Slot>> {
+    pub(super) fn list(&self) -> Vec<Arc<CacheEntry>> {
         let entries = self.objects.values();
         entries.map(|entry| Arc::clone(&entry.object)).collect()
     }
 
-    pub(super) fn in_namespace(&self, namespace: &str) -> Vec<Arc<Slot>> {
+    pub(super) fn in_namespace(&self, namespace: &str) -> Vec<Arc<CacheEntry>> {
         self.objects
             .range::<ObjectKey, _>(&ObjectKey::namespaced(namespace, "")..)
             .take_while(|(key, _)| key.namespace == namespace)
@@ -153,7 +153,7 @@ impl Store {
             .collect()
     }
 
-    pub(super) fn position(&self, index: &str) -> Option<usize> {
+    pub(super) fn index_position(&self, index: &str) -> Option<usize> {
         self.index_names.iter().position(|name| *name == index)
     }
 
@@ -162,20 +162,20 @@ impl Store {
         &self,
         position: usize,
         value: &str,
-    ) -> impl Iterator<Item = (&ObjectKey, &Arc<Slot>)> {
+    ) -> impl Iterator<Item = (&ObjectKey, &Arc<CacheEntry>)> {
         let keys = self.indexes[position]
             .get(value)
             .into_iter()
-            .flat_map(Keys::iter);
+            .flat_map(IndexedKeys::iter);
         keys.filter_map(|key| Some((&**key, &self.objects.get(key)?.object)))
     }
 
     /// How many objects have a value of the index at that position.
-    pub(super) fn count(&self, position: usize, value: &str) -> usize {
+    pub(super) fn count_by_index(&self, position: usize, value: &str) -> usize {
         match self.indexes[position].get(value) {
             None => 0,
-            Some(Keys::One(_)) => 1,
-            Some(Keys::Many(keys)) => keys.len(),
+            Some(IndexedKeys::One(_)) => 1,
+            Some(IndexedKeys::Many(keys)) => keys.len(),
         }
     }
 
@@ -185,7 +185,7 @@ impl Store {
     }
 
     /// The form in which an object is stored.
-    pub(super) fn slot(&self, object: Arc<dyn Object>) -> Arc<Slot> {
+    pub(super) fn new_entry(&self, object: Arc<dyn ErasedObject>) -> Arc<CacheEntry> {
         let mut indexed = Vec::new();
         for (position, map) in self.indexes.iter().enumerate() {
             for value in self.kind.index_values(position, &*object) {
@@ -196,17 +196,17 @@ impl Store {
                 ));
             }
         }
-        Slot::new(object, indexed, self.codec.clone())
+        CacheEntry::new(object, indexed, self.codec.clone())
     }
 
     /// Whether the cache contains exactly this state of this object.
-    pub(super) fn has(&self, key: &ObjectKey, object: &dyn Object) -> bool {
+    pub(super) fn has_same_revision(&self, key: &ObjectKey, object: &dyn ErasedObject) -> bool {
         self.objects
             .get(key)
-            .is_some_and(|entry| entry.object.state() == Revision::of(object.metadata()))
+            .is_some_and(|entry| entry.object.revision() == ObjectRevision::of(object.metadata()))
     }
 
-    pub(super) fn unreadable(&self) -> Vec<Unreadable> {
+    pub(super) fn unreadable_objects(&self) -> Vec<Unreadable> {
         self.unreadable.values().cloned().collect()
     }
 
@@ -218,8 +218,8 @@ impl Store {
     pub(super) fn put_unreadable(&mut self, object: &Unreadable) -> bool {
         let at = version_of(&object.metadata);
         let known = self.objects.get(&object.key).filter(|entry| {
-            entry.object.state().uid == object.metadata.uid.as_deref()
-                && entry.object.state().version() >= at
+            entry.object.revision().uid == object.metadata.uid.as_deref()
+                && entry.object.revision().version() >= at
         });
         let noted = self.unreadable.get(&object.key).is_some_and(|noted| {
             noted.metadata.resource_version == object.metadata.resource_version
@@ -232,7 +232,7 @@ impl Store {
     }
 
     /// Whether one of these objects is known only from a write of ours.
-    pub(super) fn any_pending(&self, keys: &[ObjectKey]) -> bool {
+    pub(super) fn has_unconfirmed_write(&self, keys: &[ObjectKey]) -> bool {
         keys.iter().any(|key| {
             self.objects
                 .get(key)
@@ -241,13 +241,17 @@ impl Store {
     }
 
     /// Adds an object. None if that changes nothing.
-    pub(super) fn apply(&mut self, object: Arc<dyn Object>, source: ObjectOrigin) -> Option<Delta> {
+    pub(super) fn apply(
+        &mut self,
+        object: Arc<dyn ErasedObject>,
+        source: ObjectOrigin,
+    ) -> Option<StoreChange> {
         let key = ObjectKey::of_metadata(object.metadata());
-        let state = Revision::of(object.metadata());
+        let state = ObjectRevision::of(object.metadata());
         if source == ObjectOrigin::Own && is_gone(&*object) {
             return self.remove(&key, state.uid, state.version());
         }
-        if !self.tombstones.lets_through(state) {
+        if !self.tombstones.admit(state) {
             return None;
         }
         let pending = (source == ObjectOrigin::Own).then_some(self.epoch);
@@ -256,17 +260,17 @@ impl Store {
                 return None;
             }
             self.unreadable.remove(&key);
-            return Some(self.put(key, self.slot(object), pending));
+            return Some(self.put(key, self.new_entry(object), pending));
         }
         if let Some(entry) = self.objects.get_mut(&key)
-            && !is_newer(entry.object.state(), state)
+            && !is_newer(entry.object.revision(), state)
         {
-            if source == ObjectOrigin::Watch && entry.object.state() == state {
+            if source == ObjectOrigin::Watch && entry.object.revision() == state {
                 entry.pending = None;
             }
             return None;
         }
-        Some(self.put(key, self.slot(object), pending))
+        Some(self.put(key, self.new_entry(object), pending))
     }
 
     /// Records a deletion, with its version if that is known. None if that changes nothing.
@@ -275,8 +279,8 @@ impl Store {
         key: &ObjectKey,
         uid: Option<&str>,
         at: Option<u64>,
-    ) -> Option<Delta> {
-        self.tombstones.dig(uid, at, self.epoch);
+    ) -> Option<StoreChange> {
+        self.tombstones.record_deletion(uid, at, self.epoch);
         let is_it = |noted: &Unreadable| uid.is_none() || noted.metadata.uid.as_deref() == uid;
         if self.unreadable.get(key).is_some_and(is_it) {
             self.unreadable.remove(key);
@@ -284,9 +288,9 @@ impl Store {
         let entry = self.objects.get(key)?;
         // Another object may have taken the name. An object that has left the selector's view may have been written
         // since, and be in view again.
-        let another = uid.is_some() && entry.object.state().uid != uid;
+        let another = uid.is_some() && entry.object.revision().uid != uid;
         let written_since =
-            entry.pending.is_some() && at.is_some() && entry.object.state().version() > at;
+            entry.pending.is_some() && at.is_some() && entry.object.revision().version() > at;
         if another || written_since {
             return None;
         }
@@ -301,7 +305,7 @@ impl Store {
     /// Replaces the content with a complete list, but keeps our writes from after its start.
     pub(super) fn finish_list(
         &mut self,
-        listed: Vec<Listed>,
+        listed: Vec<CacheListRow>,
         unreadable: Vec<Unreadable>,
     ) -> ListOutcome {
         let mut changes = Vec::new();
@@ -313,7 +317,8 @@ impl Store {
             newest = newest.max(version_of(&object.metadata));
             // The last readable state stays if it belongs to the same object.
             let entry = self.objects.get(&object.key);
-            if entry.is_some_and(|entry| entry.object.state().uid == object.metadata.uid.as_deref())
+            if entry
+                .is_some_and(|entry| entry.object.revision().uid == object.metadata.uid.as_deref())
             {
                 keys.insert(object.key.clone());
             }
@@ -327,10 +332,10 @@ impl Store {
         for (key, object) in listed {
             match object {
                 Some(object) => {
-                    newest = newest.max(object.state().version());
+                    newest = newest.max(object.revision().version());
                     changes.extend(self.apply_listed(key.clone(), object));
                 }
-                None => newest = newest.max(self.confirm(&key)),
+                None => newest = newest.max(self.confirm_listed(&key)),
             }
             keys.insert(key);
         }
@@ -338,20 +343,21 @@ impl Store {
         let mut gone = Vec::new();
         let missing = |(key, _): &(&Arc<ObjectKey>, _)| !keys.contains(&***key);
         for (key, entry) in self.objects.iter().filter(missing) {
-            let newer_than_list = entry.object.state().version() > newest || newest.is_none();
+            let newer_than_list = entry.object.revision().version() > newest || newest.is_none();
             if entry.pending == Some(self.epoch) && newer_than_list {
                 doubtful.push(ObjectKey::clone(key));
             } else {
-                let at_the_earliest = newest.max(entry.object.state().version());
+                let at_the_earliest = newest.max(entry.object.revision().version());
                 gone.push((
                     Arc::clone(key),
-                    entry.object.state().uid.map(str::to_owned),
+                    entry.object.revision().uid.map(str::to_owned),
                     at_the_earliest,
                 ));
             }
         }
         for (key, uid, at) in gone {
-            self.tombstones.dig(uid.as_deref(), at, self.epoch);
+            self.tombstones
+                .record_deletion(uid.as_deref(), at, self.epoch);
             changes.extend(self.drop_entry(&key));
         }
         ListOutcome {
@@ -361,19 +367,21 @@ impl Store {
         }
     }
 
-    pub(super) fn apply_listed(&mut self, key: ObjectKey, object: Arc<Slot>) -> Option<Delta> {
-        if !self
-            .tombstones
-            .lets_through_listed(object.state(), self.epoch)
-        {
+    pub(super) fn apply_listed(
+        &mut self,
+        key: ObjectKey,
+        object: Arc<CacheEntry>,
+    ) -> Option<StoreChange> {
+        if !self.tombstones.admit_listed(object.revision(), self.epoch) {
             return None;
         }
         if let Some(entry) = self.objects.get_mut(&key) {
-            if entry.object.state() == object.state() {
+            if entry.object.revision() == object.revision() {
                 entry.pending = None;
                 return None;
             }
-            if entry.pending == Some(self.epoch) && !is_newer(entry.object.state(), object.state())
+            if entry.pending == Some(self.epoch)
+                && !is_newer(entry.object.revision(), object.revision())
             {
                 return None;
             }
@@ -383,17 +391,22 @@ impl Store {
 
     /// The row of the list shows the object at the time when the row arrived. This process may have written the
     /// object since.
-    fn confirm(&mut self, key: &ObjectKey) -> Option<u64> {
+    fn confirm_listed(&mut self, key: &ObjectKey) -> Option<u64> {
         let epoch = self.epoch;
         let entry = self.objects.get_mut(key)?;
         if entry.pending != Some(epoch) {
             entry.pending = None;
-            return entry.object.state().version();
+            return entry.object.revision().version();
         }
         None
     }
 
-    fn put(&mut self, key: ObjectKey, object: Arc<Slot>, pending: Option<u64>) -> Delta {
+    fn put(
+        &mut self,
+        key: ObjectKey,
+        object: Arc<CacheEntry>,
+        pending: Option<u64>,
+    ) -> StoreChange {
         // Most changes leave the indexes as they are.
         if let Some(entry) = self.objects.get_mut(&key)
             && entry.object.indexed == object.indexed
@@ -401,7 +414,7 @@ impl Store {
             entry.pending = pending;
             let old = Some(std::mem::replace(&mut entry.object, Arc::clone(&object)));
             let new = Some(object);
-            return Delta { key, old, new };
+            return StoreChange { key, old, new };
         }
         let old = self.drop_entry(&key).and_then(|change| change.old);
         let shared = Arc::new(key.clone());
@@ -409,7 +422,7 @@ impl Store {
             self.indexes[*position]
                 .entry(Arc::clone(value))
                 .and_modify(|keys| keys.insert(&shared))
-                .or_insert_with(|| Keys::One(Arc::clone(&shared)));
+                .or_insert_with(|| IndexedKeys::One(Arc::clone(&shared)));
         }
         self.objects.insert(
             shared,
@@ -418,14 +431,14 @@ impl Store {
                 pending,
             },
         );
-        Delta {
+        StoreChange {
             key,
             old,
             new: Some(object),
         }
     }
 
-    fn drop_entry(&mut self, key: &ObjectKey) -> Option<Delta> {
+    fn drop_entry(&mut self, key: &ObjectKey) -> Option<StoreChange> {
         let entry = self.objects.remove(key)?;
         for (position, value) in &entry.object.indexed {
             let map = &mut self.indexes[*position];
@@ -433,7 +446,7 @@ impl Store {
                 map.remove(value);
             }
         }
-        Some(Delta {
+        Some(StoreChange {
             key: key.clone(),
             old: Some(entry.object),
             new: None,
@@ -457,7 +470,7 @@ struct Tombstone {
 }
 
 impl Tombstones {
-    fn dig(&mut self, uid: Option<&str>, at: Option<u64>, epoch: u64) {
+    fn record_deletion(&mut self, uid: Option<&str>, at: Option<u64>, epoch: u64) {
         let Some(uid) = uid else { return };
         if let Some(tombstone) = self.by_uid.get_mut(uid) {
             tombstone.at = tombstone.at.max(at);
@@ -473,7 +486,7 @@ impl Tombstones {
         }
     }
 
-    fn lets_through(&mut self, object: Revision<'_>) -> bool {
+    fn admit(&mut self, object: ObjectRevision<'_>) -> bool {
         let Some((uid, tombstone)) = object.uid.and_then(|uid| self.by_uid.get_key_value(uid))
         else {
             return true;
@@ -488,7 +501,7 @@ impl Tombstones {
     }
 
     /// A list overrides what was recorded before it started.
-    fn lets_through_listed(&mut self, object: Revision<'_>, epoch: u64) -> bool {
+    fn admit_listed(&mut self, object: ObjectRevision<'_>, epoch: u64) -> bool {
         if let Some(uid) = object.uid
             && self
                 .by_uid
@@ -497,7 +510,7 @@ impl Tombstones {
         {
             self.by_uid.remove(uid);
         }
-        self.lets_through(object)
+        self.admit(object)
     }
 }
 
@@ -511,7 +524,7 @@ pub(super) fn version_of(metadata: &ObjectMeta) -> Option<u64> {
     metadata.resource_version.as_deref()?.parse().ok()
 }
 
-fn is_newer(old: Revision<'_>, new: Revision<'_>) -> bool {
+fn is_newer(old: ObjectRevision<'_>, new: ObjectRevision<'_>) -> bool {
     match (old.version(), new.version()) {
         (Some(old), Some(new)) => new > old,
         _ => old.resource_version != new.resource_version,
@@ -519,7 +532,7 @@ fn is_newer(old: Revision<'_>, new: Revision<'_>) -> bool {
 }
 
 /// Whether the answer to a write shows the last state of an object: it is being deleted, and nothing blocks that.
-fn is_gone(object: &dyn Object) -> bool {
+fn is_gone(object: &dyn ErasedObject) -> bool {
     let meta = object.metadata();
     meta.deletion_timestamp.is_some()
         && meta.deletion_grace_period_seconds == Some(0)

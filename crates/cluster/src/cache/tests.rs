@@ -6,8 +6,10 @@ use serde_json::json;
 /// Applies watch events as the feed does.
 impl Cache<ConfigMap> {
     fn watched(&self, object: ConfigMap) {
-        self.content
-            .put(trimmed(object, None), store::ObjectOrigin::Watch);
+        self.content.put(
+            trim_and_erase_type(object, None),
+            store::ObjectOrigin::Watch,
+        );
     }
 
     fn watched_deletion(&self, object: &ConfigMap) {
@@ -71,7 +73,11 @@ impl Fixture {
         self.cache.content.begin_list();
         let rows = objects
             .into_iter()
-            .map(|object| self.cache.content.row(trimmed(object, None)))
+            .map(|object| {
+                self.cache
+                    .content
+                    .prepare_list_row(trim_and_erase_type(object, None))
+            })
             .collect();
         meanwhile(&self.cache);
         self.cache.content.finish_list(rows, Vec::new())
@@ -135,7 +141,11 @@ fn change_callback_sees_the_complete_list() {
     let cache = Cache::detached("test", options);
     *cell.lock() = Some(cache.clone());
     cache.content.begin_list();
-    let row = |name| cache.content.row(trimmed(object(name, name, 1, "x"), None));
+    let row = |name| {
+        cache
+            .content
+            .prepare_list_row(trim_and_erase_type(object(name, name, 1, "x"), None))
+    };
     let rows = ["a", "b", "c"].map(row);
     cache.content.finish_list(rows.into(), Vec::new());
     assert_eq!(*seen.lock(), [3, 3, 3]);
@@ -254,11 +264,11 @@ fn a_list_that_began_before_our_write_does_not_undo_it() {
     assert_eq!(f.cache.by_index("team", "y").len(), 1);
     assert_eq!(doubtful, [key("b")]);
     assert!(
-        f.cache.content.any_pending(&doubtful),
+        f.cache.content.has_unconfirmed_write(&doubtful),
         "the watch has not shown it yet"
     );
     f.cache.watched(object("b", "2", 9, "x"));
-    assert!(!f.cache.content.any_pending(&doubtful));
+    assert!(!f.cache.content.has_unconfirmed_write(&doubtful));
 }
 
 #[test]

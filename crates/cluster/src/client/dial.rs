@@ -27,8 +27,8 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const KEEPALIVE_PROBES: u32 = 3;
 
 /// Connects to the server, directly or through a proxy.
-type Route = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, BoxError>;
-pub(super) type Connector = TimeoutConnector<HttpsConnector<Route>>;
+type RouteConnector = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, BoxError>;
+pub(super) type Connector = TimeoutConnector<HttpsConnector<RouteConnector>>;
 
 /// The connectors of one server.
 pub(super) struct Connectors {
@@ -40,7 +40,7 @@ pub(super) struct Connectors {
 impl Connectors {
     pub(super) fn new(config: &Config) -> Result<Self, BoxError> {
         let tls = config.rustls_client_config()?;
-        let route = route(config, &tls);
+        let route = route_connector(config, &tls);
         let name = config.tls_server_name.clone().map(ServerName::try_from);
         let name = name
             .transpose()
@@ -70,7 +70,7 @@ impl Connectors {
     }
 }
 
-fn tcp() -> HttpConnector {
+fn tcp_connector() -> HttpConnector {
     let mut tcp = HttpConnector::new();
     tcp.enforce_http(false);
     // HTTP/2 sends many small frames, which must not wait for each other's acknowledgements.
@@ -81,26 +81,26 @@ fn tcp() -> HttpConnector {
     tcp
 }
 
-fn route(config: &Config, tls: &ClientConfig) -> Route {
+fn route_connector(config: &Config, tls: &ClientConfig) -> RouteConnector {
     let plain = |stream| MaybeHttpsStream::Http(stream);
     let Some(proxy) = config.proxy_url.clone() else {
-        return Route::new(tcp().map_response(plain).map_err(BoxError::from));
+        return RouteConnector::new(tcp_connector().map_response(plain).map_err(BoxError::from));
     };
     if proxy.scheme_str() == Some("socks5") {
-        let socks = SocksV5::new(proxy, tcp());
-        return Route::new(socks.map_response(plain).map_err(BoxError::from));
+        let socks = SocksV5::new(proxy, tcp_connector());
+        return RouteConnector::new(socks.map_response(plain).map_err(BoxError::from));
     }
     let to_proxy = HttpsConnectorBuilder::new()
         .with_tls_config(tls.clone())
         .https_or_http()
         .enable_http1()
-        .wrap_connector(tcp());
+        .wrap_connector(tcp_connector());
     let credentials = proxy_credentials(&proxy);
     let mut tunnel = Tunnel::new(proxy, to_proxy);
     if let Some(credentials) = credentials {
         tunnel = tunnel.with_auth(credentials);
     }
-    Route::new(tunnel.map_err(BoxError::from))
+    RouteConnector::new(tunnel.map_err(BoxError::from))
 }
 
 /// The header for the user and password in a proxy's URL.
@@ -132,7 +132,10 @@ mod tests {
     async fn a_connection_has_a_keepalive_timer() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let server = format!("http://{}", listener.local_addr().unwrap());
-        let stream = tcp().oneshot(server.parse().unwrap()).await.unwrap();
+        let stream = tcp_connector()
+            .oneshot(server.parse().unwrap())
+            .await
+            .unwrap();
         let (from, to) = (stream.inner().local_addr(), listener.local_addr());
         let [from, to] =
             [from, to].map(|address| format!("0100007F:{:04X}", address.unwrap().port()));

@@ -26,7 +26,7 @@ use parking_lot::Mutex;
 use tower::BoxError;
 
 use crate::clock::{self, Instant};
-use crate::error::chain;
+use crate::error::format_error_chain;
 
 /// A ping follows this much silence. That is less than the idle limit of common load balancers.
 const PING_AFTER: Duration = Duration::from_secs(25);
@@ -45,27 +45,27 @@ pub(super) trait Stream: Read + Write + Send + Unpin {}
 impl<T: Read + Write + Send + Unpin> Stream for T {}
 
 /// A new stream to the server; none if the server has chosen HTTP/1.1.
-pub(super) type Dialed = Result<Option<Box<dyn Stream>>, BoxError>;
-type Dial = Box<dyn Fn() -> BoxFuture<'static, Dialed> + Send + Sync>;
+pub(super) type DialResult = Result<Option<Box<dyn Stream>>, BoxError>;
+type DialFn = Box<dyn Fn() -> BoxFuture<'static, DialResult> + Send + Sync>;
 /// An attempt to connect. It returns whether the server speaks HTTP/2.
-type Opening = BoxFuture<'static, Result<bool, String>>;
+type ConnectFuture = BoxFuture<'static, Result<bool, String>>;
 
 /// The result of [`Pool::send`].
-pub(super) enum Sent {
+pub(super) enum Http2SendOutcome {
     Answered(Response<Box<DynBody>>),
     /// The server speaks only HTTP/1.1, and did not get the request.
     Unsupported(Request<Body>),
 }
 
 pub(super) struct Pool {
-    dial: Dial,
-    connections: Mutex<Vec<Arc<Connection>>>,
+    dial: DialFn,
+    connections: Mutex<Vec<Arc<Http2Connection>>>,
     /// All requests that need a connection wait for the same attempt.
-    opening: Mutex<Option<WeakShared<Opening>>>,
+    opening: Mutex<Option<WeakShared<ConnectFuture>>>,
     is_unsupported: AtomicBool,
 }
 
-struct Connection {
+struct Http2Connection {
     sender: SendRequest<Body>,
     limit: Arc<AtomicUsize>,
     /// The reference count tracks the number of open streams.
@@ -76,7 +76,7 @@ struct Connection {
 }
 
 impl Pool {
-    pub(super) fn new(dial: Dial) -> Arc<Self> {
+    pub(super) fn new(dial: DialFn) -> Arc<Self> {
         Arc::new(Self {
             dial,
             connections: Mutex::default(),
@@ -88,20 +88,22 @@ impl Pool {
     pub(super) async fn send(
         self: &Arc<Self>,
         mut request: Request<Body>,
-    ) -> Result<Sent, BoxError> {
+    ) -> Result<Http2SendOutcome, BoxError> {
         let mut attempts = 0;
         loop {
-            let Some((connection, stream)) = self.reserve().await? else {
-                return Ok(Sent::Unsupported(request));
+            let Some((connection, stream)) = self.reserve_stream().await? else {
+                return Ok(Http2SendOutcome::Unsupported(request));
             };
-            let copy = copy_of(&request);
-            let mut waiting = Waiting::begin(&connection);
+            let copy = try_clone_request(&request);
+            let mut waiting = PendingResponseGuard::begin(&connection);
             let result = connection.sender.clone().try_send_request(request).await;
             waiting.since = None;
             let mut error = match result {
                 Ok(response) => {
                     connection.answers.fetch_add(1, Relaxed);
-                    return Ok(Sent::Answered(response.map(|body| holding(body, stream))));
+                    return Ok(Http2SendOutcome::Answered(
+                        response.map(|body| body_holding_stream(body, stream)),
+                    ));
                 }
                 Err(error) => error,
             };
@@ -120,14 +122,16 @@ impl Pool {
     }
 
     /// Reserves a stream on a connection; none if the server speaks only HTTP/1.1.
-    async fn reserve(self: &Arc<Self>) -> Result<Option<(Arc<Connection>, Arc<()>)>, BoxError> {
+    async fn reserve_stream(
+        self: &Arc<Self>,
+    ) -> Result<Option<(Arc<Http2Connection>, Arc<()>)>, BoxError> {
         let mut closed = 0;
         while !self.is_unsupported.load(Relaxed) {
             let opening = {
                 let mut connections = self.connections.lock();
                 let before = connections.len();
                 connections.retain(|connection| connection.is_usable());
-                if let Some(connection) = connections.iter().find(|found| found.has_room()) {
+                if let Some(connection) = connections.iter().find(|found| found.has_free_stream()) {
                     return Ok(Some((
                         Arc::clone(connection),
                         Arc::clone(&connection.streams),
@@ -137,7 +141,7 @@ impl Pool {
                 if closed > ATTEMPTS {
                     return Err("the server closes each new connection".into());
                 }
-                self.opening()
+                self.shared_connect_attempt()
             };
             if !opening.await? {
                 self.is_unsupported.store(true, Relaxed);
@@ -147,7 +151,7 @@ impl Pool {
     }
 
     /// The attempt to connect that is under way, or a new one. It ends when no request waits for it.
-    fn opening(self: &Arc<Self>) -> Shared<Opening> {
+    fn shared_connect_attempt(self: &Arc<Self>) -> Shared<ConnectFuture> {
         let mut current = self.opening.lock();
         if let Some(opening) = current.as_ref().and_then(WeakShared::upgrade) {
             return opening;
@@ -155,9 +159,9 @@ impl Pool {
         let pool = Arc::clone(self);
         let open = async move {
             let opened = pool
-                .open()
+                .open_connection()
                 .await
-                .map_err(|error| format!("can't connect: {}", chain(&*error)));
+                .map_err(|error| format!("can't connect: {}", format_error_chain(&*error)));
             *pool.opening.lock() = None;
             opened
         };
@@ -166,7 +170,7 @@ impl Pool {
         opening
     }
 
-    async fn open(&self) -> Result<bool, BoxError> {
+    async fn open_connection(&self) -> Result<bool, BoxError> {
         let Some(stream) = (self.dial)().await? else {
             return Ok(false);
         };
@@ -196,7 +200,7 @@ impl Pool {
             Pin::new(&mut task).poll(context).map(drop)
         });
         clock::spawn("connection", task);
-        self.connections.lock().push(Arc::new(Connection {
+        self.connections.lock().push(Arc::new(Http2Connection {
             sender,
             limit,
             streams: Arc::new(()),
@@ -207,26 +211,26 @@ impl Pool {
     }
 }
 
-impl Connection {
+impl Http2Connection {
     fn is_usable(&self) -> bool {
         !self.sender.is_closed() && !self.is_retired.load(Relaxed)
     }
 
-    fn has_room(&self) -> bool {
+    fn has_free_stream(&self) -> bool {
         Arc::strong_count(&self.streams) <= self.limit.load(Relaxed)
     }
 }
 
 /// Retires a silent connection if a request on it is cancelled. A lease renewal can't wait for the ping's timeout.
-struct Waiting<'a> {
-    connection: &'a Connection,
+struct PendingResponseGuard<'a> {
+    connection: &'a Http2Connection,
     answers: usize,
     /// When the request started to wait; none after it has ended.
     since: Option<Instant>,
 }
 
-impl<'a> Waiting<'a> {
-    fn begin(connection: &'a Connection) -> Self {
+impl<'a> PendingResponseGuard<'a> {
+    fn begin(connection: &'a Http2Connection) -> Self {
         Self {
             connection,
             answers: connection.answers.load(Relaxed),
@@ -235,7 +239,7 @@ impl<'a> Waiting<'a> {
     }
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for PendingResponseGuard<'_> {
     fn drop(&mut self) {
         let is_late = |since| clock::monotonic().saturating_duration_since(since) >= SUSPECT;
         if self.since.is_some_and(is_late) && self.connection.answers.load(Relaxed) == self.answers
@@ -245,7 +249,7 @@ impl Drop for Waiting<'_> {
     }
 }
 
-fn copy_of(request: &Request<Body>) -> Option<Request<Body>> {
+fn try_clone_request(request: &Request<Body>) -> Option<Request<Body>> {
     let mut copy = Request::new(request.body().try_clone()?);
     *copy.method_mut() = request.method().clone();
     *copy.uri_mut() = request.uri().clone();
@@ -267,7 +271,7 @@ fn is_unprocessed(error: &hyper::Error) -> bool {
 }
 
 /// A body that keeps its stream reserved until it is dropped.
-fn holding(body: Incoming, stream: Arc<()>) -> Box<DynBody> {
+fn body_holding_stream(body: Incoming, stream: Arc<()>) -> Box<DynBody> {
     Box::new(body.map_err(move |error| {
         let _held = &stream;
         BoxError::from(error)

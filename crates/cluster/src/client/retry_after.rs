@@ -14,7 +14,7 @@ use crate::exchange::retry_after;
 
 type BoxedResponse = Response<Box<DynBody>>;
 
-pub(super) fn into_status(
+pub(super) fn copy_header_into_status(
     response: BoxedResponse,
 ) -> BoxFuture<'static, Result<BoxedResponse, BoxError>> {
     async move {
@@ -24,7 +24,8 @@ pub(super) fn into_status(
             return Ok(response);
         };
         let (mut head, body) = response.into_parts();
-        let status = status(code, &body.collect().await?.to_bytes(), hint.as_secs());
+        let status =
+            status_with_retry_after(code, &body.collect().await?.to_bytes(), hint.as_secs());
         head.headers.remove(CONTENT_LENGTH);
         head.headers
             .insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
@@ -34,7 +35,7 @@ pub(super) fn into_status(
     .boxed()
 }
 
-fn status(code: u16, body: &[u8], seconds: u64) -> Value {
+fn status_with_retry_after(code: u16, body: &[u8], seconds: u64) -> Value {
     let sent = serde_json::from_slice::<Value>(body).ok();
     let mut status = sent
         .filter(|sent| sent["kind"] == "Status")

@@ -18,10 +18,10 @@ use tower_http::decompression::DecompressionLayer;
 
 use super::GenericService;
 use super::dial::{Connector, Connectors};
-use super::http2::{Dialed, Pool, Sent, Stream};
+use super::http2::{DialResult, Http2SendOutcome, Pool, Stream};
 use super::token_file::TokenFile;
 
-pub(super) fn of(mut config: Config) -> Result<GenericService, BoxError> {
+pub(super) fn build_service(mut config: Config) -> Result<GenericService, BoxError> {
     let token = take_token_file(&mut config)?;
     let credentials = config.auth_layer()?;
     let connections = Arc::new(Connections::new(&config)?);
@@ -79,8 +79,8 @@ impl Connections {
     ) -> Result<Response<Box<DynBody>>, BoxError> {
         if let Some(pool) = &self.http2 {
             match pool.send(request).await? {
-                Sent::Answered(response) => return Ok(response),
-                Sent::Unsupported(unsent) => request = unsent,
+                Http2SendOutcome::Answered(response) => return Ok(response),
+                Http2SendOutcome::Unsupported(unsent) => request = unsent,
             }
         }
         let response = self.http1.request(request).await?;
@@ -88,7 +88,7 @@ impl Connections {
     }
 }
 
-fn dial(connector: Connector, server: Uri) -> BoxFuture<'static, Dialed> {
+fn dial(connector: Connector, server: Uri) -> BoxFuture<'static, DialResult> {
     let connecting = connector.oneshot(server).map_ok(|stream| {
         let has_http2 = stream.connected().is_negotiated_h2();
         has_http2.then(|| Box::new(stream) as Box<dyn Stream>)

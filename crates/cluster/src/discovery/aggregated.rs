@@ -9,7 +9,7 @@ use kube::core::GroupVersion;
 use parking_lot::Mutex;
 use serde::Deserialize;
 
-use super::{Kinds, KnownKind, KnownKinds, insert, known_kind};
+use super::{DiscoveredKinds, KnownKind, KnownKinds, insert, known_kind};
 use crate::error::ApiError;
 use crate::exchange::decode;
 
@@ -17,9 +17,9 @@ use crate::exchange::decode;
 const REMEMBERED: usize = 32;
 
 /// The latest answers that differ, newest first.
-static RECENT: Mutex<Vec<Remembered>> = Mutex::new(Vec::new());
+static RECENT: Mutex<Vec<DecodedDiscovery>> = Mutex::new(Vec::new());
 
-struct Remembered {
+struct DecodedDiscovery {
     answers: [String; 2],
     known: Weak<KnownKinds>,
     silent: Vec<GroupVersion>,
@@ -27,14 +27,14 @@ struct Remembered {
 
 /// Decodes only the `kind` field of a response.
 #[derive(Deserialize)]
-struct Typed {
+struct KindOnlyResponse {
     #[serde(default)]
     kind: String,
 }
 
 /// The kinds in the answers for `/apis` and `/api`.
-pub(super) fn kinds_in(answers: [String; 2]) -> Result<Kinds, ApiError> {
-    let kinds = |known, silent| Kinds {
+pub(super) fn decode_kinds_cached(answers: [String; 2]) -> Result<DiscoveredKinds, ApiError> {
+    let kinds = |known, silent| DiscoveredKinds {
         known,
         silent,
         complete: false,
@@ -48,7 +48,7 @@ pub(super) fn kinds_in(answers: [String; 2]) -> Result<Kinds, ApiError> {
     if let Some(recalled) = recalled {
         return Ok(recalled);
     }
-    let (known, silent) = read(&answers)?;
+    let (known, silent) = decode_kinds(&answers)?;
     let mut recent = RECENT.lock();
     recent.retain(|it| it.known.strong_count() > 0);
     // Answers can differ in details that the kinds don't have.
@@ -59,7 +59,7 @@ pub(super) fn kinds_in(answers: [String; 2]) -> Result<Kinds, ApiError> {
     let known = equal.unwrap_or_else(|| Arc::new(known));
     recent.insert(
         0,
-        Remembered {
+        DecodedDiscovery {
             answers,
             known: Arc::downgrade(&known),
             silent: silent.clone(),
@@ -70,8 +70,8 @@ pub(super) fn kinds_in(answers: [String; 2]) -> Result<Kinds, ApiError> {
 }
 
 /// The kinds, and the group versions whose kinds are unknown.
-fn read(answers: &[String; 2]) -> Result<(KnownKinds, Vec<GroupVersion>), ApiError> {
-    let groups = [groups_in(&answers[0])?, groups_in(&answers[1])?];
+fn decode_kinds(answers: &[String; 2]) -> Result<(KnownKinds, Vec<GroupVersion>), ApiError> {
+    let groups = [decode_groups(&answers[0])?, decode_groups(&answers[1])?];
     let (mut known, mut silent) = (HashMap::new(), Vec::new());
     for group in groups.into_iter().flat_map(|list| list.items) {
         let name = group
@@ -97,9 +97,9 @@ fn read(answers: &[String; 2]) -> Result<(KnownKinds, Vec<GroupVersion>), ApiErr
     Ok((known, silent))
 }
 
-fn groups_in(answer: &str) -> Result<APIGroupDiscoveryList, ApiError> {
+fn decode_groups(answer: &str) -> Result<APIGroupDiscoveryList, ApiError> {
     // A server without support for the new format answers in the old one.
-    if decode::<Typed>(answer)?.kind != "APIGroupDiscoveryList" {
+    if decode::<KindOnlyResponse>(answer)?.kind != "APIGroupDiscoveryList" {
         return Err(ApiError::Rejected(
             "the server does not support aggregated discovery; use Kubernetes 1.30 or newer"
                 .to_owned(),
@@ -135,13 +135,15 @@ mod tests {
 
     #[test]
     fn servers_share_their_kinds_only_if_they_are_equal() {
-        let first = kinds_in(answers("Thing", "t")).unwrap().known;
+        let first = decode_kinds_cached(answers("Thing", "t")).unwrap().known;
         for (kind, short_name, is_shared) in [
             ("Thing", "t", true),
             ("Thing", "th", true),
             ("Other", "t", false),
         ] {
-            let known = kinds_in(answers(kind, short_name)).unwrap().known;
+            let known = decode_kinds_cached(answers(kind, short_name))
+                .unwrap()
+                .known;
             assert_eq!(
                 Arc::ptr_eq(&first, &known),
                 is_shared,

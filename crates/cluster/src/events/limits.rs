@@ -27,7 +27,7 @@ const SWEEP: u32 = 512;
 
 /// Identifies equal events. The note is not included, because it may contain changing numbers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Key {
+pub(super) struct EventSeriesKey {
     object: String,
     related: String,
     severity: Severity,
@@ -36,7 +36,7 @@ pub(super) struct Key {
     about: String,
 }
 
-impl Key {
+impl EventSeriesKey {
     pub(super) fn of(event: &NewEvent) -> Self {
         let id = |reference: &k8s_openapi::api::core::v1::ObjectReference| {
             let part = |part: &Option<String>| part.clone().unwrap_or_default();
@@ -61,7 +61,7 @@ impl Key {
 
 /// What happens to an event.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Admission {
+pub(super) enum EventAdmission {
     /// A new event is created.
     First,
     /// The count of the event with that name is updated.
@@ -73,7 +73,7 @@ pub(super) enum Admission {
 }
 
 /// An event that may be repeated.
-struct Series {
+struct EventSeriesState {
     name: String,
     count: i32,
     last: Instant,
@@ -95,21 +95,21 @@ impl Bucket {
 
 /// The state of the rate limits and series. Its size is bounded by the process's rate and by how long data is kept.
 #[derive(Default)]
-pub(super) struct Limits {
-    series: HashMap<Key, Series>,
+pub(super) struct EventRateLimiter {
+    series: HashMap<EventSeriesKey, EventSeriesState>,
     objects: HashMap<String, Bucket>,
     process: Option<Bucket>,
     admissions: u32,
 }
 
-impl Limits {
+impl EventRateLimiter {
     /// Decides whether to create, repeat, count or drop an event.
-    pub(super) fn admit(&mut self, key: &Key, now: Instant) -> Admission {
+    pub(super) fn admit(&mut self, key: &EventSeriesKey, now: Instant) -> EventAdmission {
         self.admissions += 1;
         if self.admissions.is_multiple_of(SWEEP) {
-            self.sweep(now);
+            self.remove_expired(now);
         }
-        let has_token = self.take(&key.object, now);
+        let has_token = self.try_take_token(&key.object, now);
         let known = self
             .series
             .get_mut(key)
@@ -119,22 +119,22 @@ impl Limits {
                 series.count = series.count.saturating_add(1);
                 series.last = now;
                 if has_token {
-                    Admission::Repeat {
+                    EventAdmission::Repeat {
                         name: series.name.clone(),
                         count: series.count,
                     }
                 } else {
-                    Admission::Counted
+                    EventAdmission::Counted
                 }
             }
-            (None, true) => Admission::First,
-            (None, false) => Admission::Refused,
+            (None, true) => EventAdmission::First,
+            (None, false) => EventAdmission::Refused,
         }
     }
 
     /// Records a created event for later repetitions.
-    pub(super) fn sent(&mut self, key: &Key, name: String, now: Instant) {
-        let series = Series {
+    pub(super) fn record_created(&mut self, key: &EventSeriesKey, name: String, now: Instant) {
+        let series = EventSeriesState {
             name,
             count: 1,
             last: now,
@@ -143,11 +143,11 @@ impl Limits {
     }
 
     /// Ends the series of an event that no longer exists, so that the next occurrence creates a new event.
-    pub(super) fn forget(&mut self, key: &Key) {
+    pub(super) fn forget(&mut self, key: &EventSeriesKey) {
         self.series.remove(key);
     }
 
-    fn take(&mut self, object: &str, now: Instant) -> bool {
+    fn try_take_token(&mut self, object: &str, now: Instant) -> bool {
         let process = self.process.get_or_insert(Bucket {
             tokens: PROCESS_RATE,
             at: now,
@@ -169,7 +169,7 @@ impl Limits {
         true
     }
 
-    fn sweep(&mut self, now: Instant) {
+    fn remove_expired(&mut self, now: Instant) {
         self.series
             .retain(|_, series| now.saturating_duration_since(series.last) < SERIES);
         self.objects.retain(|_, bucket| {
@@ -184,8 +184,8 @@ mod tests {
     use super::*;
     use crate::clock;
 
-    fn key(object: &str, about: &str) -> Key {
-        Key {
+    fn key(object: &str, about: &str) -> EventSeriesKey {
+        EventSeriesKey {
             object: object.into(),
             related: String::new(),
             severity: Severity::Warning,
@@ -201,12 +201,12 @@ mod tests {
 
     #[test]
     fn repeated_events_form_a_series_until_it_expires() {
-        let mut limits = Limits::default();
+        let mut limits = EventRateLimiter::default();
         let start = clock::monotonic();
         let (a, other) = (key("a", "1"), key("a", "2"));
-        assert_eq!(limits.admit(&a, start), Admission::First);
-        limits.sent(&a, "a.1".into(), start);
-        let again = |count| Admission::Repeat {
+        assert_eq!(limits.admit(&a, start), EventAdmission::First);
+        limits.record_created(&a, "a.1".into(), start);
+        let again = |count| EventAdmission::Repeat {
             name: "a.1".into(),
             count,
         };
@@ -214,26 +214,26 @@ mod tests {
         assert_eq!(limits.admit(&a, start + seconds(10 + 359)), again(3));
         assert_eq!(
             limits.admit(&other, start + seconds(369)),
-            Admission::First,
+            EventAdmission::First,
             "about something else"
         );
         assert_eq!(
             limits.admit(&a, start + seconds(369 + 360)),
-            Admission::First
+            EventAdmission::First
         );
     }
 
     #[test]
     fn an_event_that_could_not_be_sent_begins_no_series() {
-        let mut limits = Limits::default();
+        let mut limits = EventRateLimiter::default();
         let now = clock::monotonic();
-        assert_eq!(limits.admit(&key("a", ""), now), Admission::First);
-        assert_eq!(limits.admit(&key("a", ""), now), Admission::First);
+        assert_eq!(limits.admit(&key("a", ""), now), EventAdmission::First);
+        assert_eq!(limits.admit(&key("a", ""), now), EventAdmission::First);
     }
 
     #[test]
     fn events_of_a_flapping_object_are_rate_limited() {
-        let mut limits = Limits::default();
+        let mut limits = EventRateLimiter::default();
         let start = clock::monotonic();
         let (mut sent, mut counted, mut last) = (0, 0, 0);
         // For ten minutes, the object becomes unhealthy and healthy again twice a second.
@@ -241,16 +241,16 @@ mod tests {
             let now = start + Duration::from_millis(500 * half);
             let key = key("a", if half % 2 == 0 { "down" } else { "up" });
             match limits.admit(&key, now) {
-                Admission::First => {
-                    limits.sent(&key, "n".into(), now);
+                EventAdmission::First => {
+                    limits.record_created(&key, "n".into(), now);
                     sent += 1;
                 }
-                Admission::Repeat { count, .. } => {
+                EventAdmission::Repeat { count, .. } => {
                     sent += 1;
                     last = count;
                 }
-                Admission::Counted => counted += 1,
-                Admission::Refused => panic!("a repetition is counted, not lost"),
+                EventAdmission::Counted => counted += 1,
+                EventAdmission::Refused => panic!("a repetition is counted, not lost"),
             }
         }
         assert!((78..=81).contains(&sent), "20 and one each 10 s: {sent}");
@@ -260,19 +260,19 @@ mod tests {
 
     #[test]
     fn events_of_a_whole_fleet_use_bounded_memory() {
-        let mut limits = Limits::default();
+        let mut limits = EventRateLimiter::default();
         let start = clock::monotonic();
         let mut first = 0;
         for cluster in 0..5000 {
             let key = key(&format!("c{cluster}"), "");
-            if limits.admit(&key, start) == Admission::First {
-                limits.sent(&key, "n".into(), start);
+            if limits.admit(&key, start) == EventAdmission::First {
+                limits.record_created(&key, "n".into(), start);
                 first += 1;
             }
         }
         assert_eq!(first, 50);
         assert_eq!(limits.objects.len(), 50, "what is refused costs no memory");
-        limits.sweep(start + SERIES);
+        limits.remove_expired(start + SERIES);
         assert!(limits.objects.is_empty() && limits.series.is_empty());
     }
 }

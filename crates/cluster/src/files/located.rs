@@ -10,13 +10,13 @@ use serde_json::Value;
 
 /// Where a document starts, and which item of it is meant if it is a list.
 #[derive(Clone, Debug)]
-pub struct Position {
+pub struct DocumentPosition {
     file: Arc<Path>,
     line: usize,
     item: Option<usize>,
 }
 
-impl fmt::Display for Position {
+impl fmt::Display for DocumentPosition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &*self.file == Path::new("-") {
             true => write!(f, "standard input, line {}", self.line),
@@ -27,8 +27,8 @@ impl fmt::Display for Position {
     }
 }
 
-pub struct Located {
-    pub at: Position,
+pub struct LocatedManifest {
+    pub at: DocumentPosition,
     pub value: Value,
 }
 
@@ -40,12 +40,12 @@ pub struct Located {
 pub fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
     let (mut found, mut seen) = (Vec::new(), BTreeSet::new());
     for path in paths {
-        visit(path, &mut seen, &mut found)?;
+        collect_manifest_paths(path, &mut seen, &mut found)?;
     }
     Ok(found)
 }
 
-fn visit(
+fn collect_manifest_paths(
     path: &Path,
     seen: &mut BTreeSet<PathBuf>,
     found: &mut Vec<PathBuf>,
@@ -73,7 +73,7 @@ fn visit(
             .iter()
             .any(|it| extension.eq_ignore_ascii_case(it));
         if !name.starts_with('.') && (is_manifest || name == "Kustomization" || entry.is_dir()) {
-            visit(&entry, seen, found)?;
+            collect_manifest_paths(&entry, seen, found)?;
         }
     }
     Ok(())
@@ -83,10 +83,10 @@ fn visit(
 ///
 /// # Errors
 /// As for [`super::read`], or two objects lack a separator. kubectl reads only the last of them.
-pub fn read(file: &Path) -> Result<Vec<Located>, String> {
+pub fn read(file: &Path) -> Result<Vec<LocatedManifest>, String> {
     let name: Arc<Path> = file.into();
-    let located = |it: super::OnLine| Located {
-        at: Position {
+    let located = |it: super::ValueWithLine| LocatedManifest {
+        at: DocumentPosition {
             file: Arc::clone(&name),
             line: it.line,
             item: it.item,

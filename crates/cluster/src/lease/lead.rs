@@ -127,7 +127,10 @@ impl Lead {
                 }
             }
         };
-        clock::spawn("leader metric", show(lead.leadership.clone(), gauge));
+        clock::spawn(
+            "leader metric",
+            export_leader_metric(lead.leadership.clone(), gauge),
+        );
         Ok(lead)
     }
 
@@ -204,7 +207,7 @@ impl Lead {
     }
 }
 
-async fn show(mut leadership: watch::Receiver<Leadership>, gauge: IntGauge) {
+async fn export_leader_metric(mut leadership: watch::Receiver<Leadership>, gauge: IntGauge) {
     loop {
         let leads = matches!(*leadership.borrow_and_update(), Leadership::Leading { .. });
         gauge.set(i64::from(leads));

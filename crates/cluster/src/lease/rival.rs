@@ -17,7 +17,7 @@ use crate::signal::Signal;
 
 /// The observed state of another program's Lease. Clones share the state.
 #[derive(Clone)]
-pub(crate) struct Rival {
+pub(crate) struct ConflictingLease {
     key: ObjectKey,
     api: Api<Lease>,
     cache: Cache<Lease>,
@@ -27,7 +27,7 @@ pub(crate) struct Rival {
     advice: &'static str,
 }
 
-impl Rival {
+impl ConflictingLease {
     pub(crate) fn watch(client: Client, key: ObjectKey, advice: &'static str) -> Self {
         let changed = Signal::default();
         let notifier = changed.clone();
@@ -48,7 +48,7 @@ impl Rival {
     }
 
     /// Why this process must not act now.
-    pub(crate) fn objection(&self) -> Option<String> {
+    pub(crate) fn blocking_reason(&self) -> Option<String> {
         let (holder, _) = self.holder()?;
         Some(format!(
             "{holder} holds the Lease {}. {}",
@@ -57,22 +57,22 @@ impl Rival {
     }
 
     /// Logs why the other program's Lease blocks this process, or why the Lease can't be read.
-    pub(crate) async fn report(&self) {
+    pub(crate) async fn log_state(&self) {
         let mut reported = None;
-        self.first_read(|error| {
+        self.wait_for_first_read(|error| {
             if reported.as_ref() != Some(&error) {
                 tracing::warn!(%error, "can't read the Lease {}", self.key);
                 reported = Some(error);
             }
         })
         .await;
-        if let Some(why) = self.objection() {
+        if let Some(why) = self.blocking_reason() {
             tracing::error!("this process does nothing while {why}");
         }
     }
 
     /// Waits for the first read. RBAC roles from earlier releases may forbid it, which must not block the process.
-    async fn first_read(&self, mut failed: impl FnMut(ApiError)) {
+    async fn wait_for_first_read(&self, mut failed: impl FnMut(ApiError)) {
         while !self.cache.is_synced() {
             let failure = self.cache.failure();
             let is_refused = matches!(failure, Some(ApiError::Rejected(_)));
@@ -91,7 +91,7 @@ impl Rival {
     /// Waits until nobody holds the Lease.
     pub(crate) async fn wait_until_free(&self) {
         let mut changes = self.changed.waiter();
-        self.first_read(drop).await;
+        self.wait_for_first_read(drop).await;
         while let Some((_, until)) = self.holder() {
             tokio::select! {
                 biased;
@@ -118,7 +118,8 @@ impl Rival {
                     .get(&self.key)
                     .and_then(|lease| lease.spec.clone());
                 if let Some((renewed, until)) = &mut *self.renewal.lock() {
-                    *until = clock::monotonic() + remaining(&spec.unwrap_or_default(), *renewed);
+                    *until = clock::monotonic()
+                        + remaining_duration(&spec.unwrap_or_default(), *renewed);
                 }
             }
         }
@@ -128,7 +129,7 @@ impl Rival {
     pub(crate) async fn wait_until_held(&self) -> String {
         let mut changes = self.changed.waiter();
         loop {
-            match self.objection() {
+            match self.blocking_reason() {
                 Some(why) => return why,
                 None => changes.changed().await,
             }
@@ -151,8 +152,8 @@ impl Rival {
         let until = match *known {
             Some((seen, until)) if seen == renewed => until,
             // A renewal that this process has watched is recent, whatever the holder's clock shows.
-            Some(_) => now + remaining(&spec, renewed),
-            None => now + remaining(&spec, clock::precise_now()),
+            Some(_) => now + remaining_duration(&spec, renewed),
+            None => now + remaining_duration(&spec, clock::precise_now()),
         };
         *known = Some((renewed, until));
         (now < until).then_some((holder, until))
@@ -164,7 +165,7 @@ fn selector(key: &ObjectKey) -> String {
 }
 
 /// How long a Lease still lasts.
-fn remaining(spec: &LeaseSpec, now: Timestamp) -> Duration {
+fn remaining_duration(spec: &LeaseSpec, now: Timestamp) -> Duration {
     let lasts = u64::try_from(spec.lease_duration_seconds.unwrap_or_default()).unwrap_or_default();
     let age = spec
         .renew_time
@@ -189,7 +190,11 @@ mod tests {
                 renew_time: Some(MicroTime(at(renewed))),
                 ..LeaseSpec::default()
             };
-            assert_eq!(remaining(&spec, at(1000)).as_secs(), expected, "{renewed}");
+            assert_eq!(
+                remaining_duration(&spec, at(1000)).as_secs(),
+                expected,
+                "{renewed}"
+            );
         }
     }
 }

@@ -147,7 +147,7 @@ impl LeaseState {
     /// Records the lease that was read. `at` is when the answer arrived, not when the request was sent.
     pub fn observe(&mut self, lease: Option<Lease>, at: Instant) {
         if let Some(lease) = &lease {
-            self.see(lease, at);
+            self.observe_record(lease, at);
         }
         self.lease = lease;
         self.observed_at = Some(at);
@@ -156,7 +156,7 @@ impl LeaseState {
 
     /// Records a successful write of ours, which returned `lease`. `sent` is a time before the request was sent.
     pub fn wrote(&mut self, lease: Lease, sent: Instant) {
-        self.see(&lease, sent);
+        self.observe_record(&lease, sent);
         self.renewed = self.seen.as_ref().and_then(|seen| seen.record.renewed);
         self.lease = Some(lease);
         self.observed_at = Some(sent);
@@ -220,7 +220,7 @@ impl LeaseState {
         Some(lease)
     }
 
-    fn see(&mut self, lease: &Lease, at: Instant) {
+    fn observe_record(&mut self, lease: &Lease, at: Instant) {
         let record = LeaseRecord::of(lease);
         if self.seen.as_ref().is_some_and(|seen| seen.record == record) {
             return;
@@ -240,7 +240,7 @@ impl LeaseState {
     }
 
     /// Why this process has lost leadership, if it has.
-    fn lost(&self, now: Instant) -> Option<Loss> {
+    fn loss_reason(&self, now: Instant) -> Option<Loss> {
         let deadline = self.leads_until()?;
         if self.holder() != Some(&self.contender.identity) {
             return Some(Loss::Taken(self.holder().unwrap_or_default().to_owned()));
@@ -265,7 +265,7 @@ impl LeaseState {
     }
 
     /// The lease with this process as the holder.
-    fn mine(&self, wall: Timestamp) -> Box<Lease> {
+    fn lease_held_by_us(&self, wall: Timestamp) -> Box<Lease> {
         let Contender {
             namespace,
             name,
@@ -283,7 +283,7 @@ impl LeaseState {
         let is_new = lease.spec.is_none();
         let spec = lease.spec.get_or_insert_default();
         let is_ours = spec.holder_identity.as_ref() == Some(identity);
-        let renew = MicroTime(after(wall, spec, is_ours));
+        let renew = MicroTime(next_renew_time(wall, spec, is_ours));
         if !is_ours {
             spec.holder_identity = Some(identity.clone());
             spec.acquire_time = Some(renew.clone());
@@ -298,7 +298,7 @@ impl LeaseState {
 
 /// A time that differs from the one in the record. A write that changes nothing gets no new version, so nobody would
 /// see the renewal. The times of one holder always increase, even if its clock is set back.
-fn after(wall: Timestamp, spec: &LeaseSpec, is_ours: bool) -> Timestamp {
+fn next_renew_time(wall: Timestamp, spec: &LeaseSpec, is_ours: bool) -> Timestamp {
     let Some(MicroTime(last)) = &spec.renew_time else {
         return wall;
     };
@@ -330,7 +330,7 @@ fn after(wall: Timestamp, spec: &LeaseSpec, is_ours: bool) -> Timestamp {
 #[must_use]
 pub fn step(state: &LeaseState, now: Instant, wall: Timestamp) -> Step {
     let timing = &state.contender.timing;
-    if let Some(loss) = state.lost(now) {
+    if let Some(loss) = state.loss_reason(now) {
         return Step::StepDown(loss);
     }
     if let Some(pause) = state.pause.filter(|pause| now < *pause) {
@@ -345,11 +345,11 @@ pub fn step(state: &LeaseState, now: Instant, wall: Timestamp) -> Step {
         return if now < due {
             Step::Wait(due)
         } else {
-            Step::Write(state.mine(wall))
+            Step::Write(state.lease_held_by_us(wall))
         };
     }
     let Some(free) = state.free_at().filter(|free| now < *free) else {
-        return Step::Write(state.mine(wall));
+        return Step::Write(state.lease_held_by_us(wall));
     };
     let due = observed_at + timing.retry();
     if now < due {

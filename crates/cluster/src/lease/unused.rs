@@ -27,16 +27,16 @@ const RETRY: Duration = Duration::from_secs(30);
 #[must_use]
 pub fn is_marked(lease: &Lease) -> bool {
     let mark = lease.annotations().get(keys::UNUSED_SINCE);
-    mark.is_some_and(|mark| mark.parse().ok() == renewed(lease))
+    mark.is_some_and(|mark| mark.parse().ok() == last_renew_time(lease))
 }
 
-fn renewed(lease: &Lease) -> Option<Timestamp> {
+fn last_renew_time(lease: &Lease) -> Option<Timestamp> {
     Some(lease.spec.as_ref()?.renew_time.as_ref()?.0)
 }
 
 /// When to mark a Lease as unused, and the mark's value. A write before the Lease expires would disturb its holder.
-fn due(lease: &Lease) -> Option<(Timestamp, String)> {
-    let renewed = renewed(lease).filter(|_| !is_marked(lease))?;
+fn next_unused_mark(lease: &Lease) -> Option<(Timestamp, String)> {
+    let renewed = last_renew_time(lease).filter(|_| !is_marked(lease))?;
     let seconds = lease
         .spec
         .as_ref()?
@@ -61,7 +61,7 @@ pub async fn mark_during<T>(
     };
     let only = watcher::Config::default().fields(&format!("metadata.name={field_manager}"));
     let api = Api::namespaced(client.clone(), namespace);
-    let marker = Marker {
+    let marker = UnusedLeaseMarker {
         cache: Cache::start("unused lease", api, only, options),
         key: ObjectKey::namespaced(namespace, field_manager),
         writer: Writer::new(client, field_manager),
@@ -71,25 +71,26 @@ pub async fn mark_during<T>(
         tokio::select! {
             biased;
             result = &mut work => break result,
-            () = marker.step(&changed) => {}
+            () = marker.mark_if_due_and_wait(&changed) => {}
         }
     };
     marker.cache.stop();
-    drop(tokio::time::timeout(REMOVAL, marker.remove()).await);
+    drop(tokio::time::timeout(REMOVAL, marker.remove_mark()).await);
     result
 }
 
-struct Marker {
+struct UnusedLeaseMarker {
     cache: Cache<Lease>,
     key: ObjectKey,
     writer: Writer,
 }
 
-impl Marker {
+impl UnusedLeaseMarker {
     /// Marks the Lease if that is due, and waits until it may be due again.
-    async fn step(&self, changed: &Notify) {
+    async fn mark_if_due_and_wait(&self, changed: &Notify) {
         let lease = self.cache.get(&self.key);
-        let Some((lease, (at, mark))) = lease.and_then(|lease| due(&lease).map(|due| (lease, due)))
+        let Some((lease, (at, mark))) =
+            lease.and_then(|lease| next_unused_mark(&lease).map(|due| (lease, due)))
         else {
             return changed.notified().await;
         };
@@ -111,7 +112,7 @@ impl Marker {
     }
 
     /// Removes the mark. Another process that still runs without the Lease sees this, and marks it again.
-    async fn remove(&self) {
+    async fn remove_mark(&self) {
         let Some(lease) = self.cache.get(&self.key).filter(|lease| is_marked(lease)) else {
             return;
         };
@@ -144,9 +145,9 @@ mod tests {
             let lease = json!({"metadata": {"annotations": mark},
                 "spec": {"renewTime": "2026-01-01T00:00:00.000000Z", "leaseDurationSeconds": 10}});
             let lease: Lease = serde_json::from_value(lease).unwrap();
-            assert_eq!(&due(&lease), expected, "{mark}");
+            assert_eq!(&next_unused_mark(&lease), expected, "{mark}");
             assert_eq!(is_marked(&lease), expected.is_none(), "{mark}");
         }
-        assert_eq!(due(&Lease::default()), None);
+        assert_eq!(next_unused_mark(&Lease::default()), None);
     }
 }

@@ -61,7 +61,7 @@ pub(super) struct EnvVar {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct Entry {
+struct ProviderFileEntry {
     name: String,
     exec_config: ExecConfig,
     #[serde(rename = "profileSourcedCLIArgsPolicy")]
@@ -89,24 +89,24 @@ struct ExecConfig {
 }
 
 /// A variable in an argument or in the value of an environment variable.
-pub(super) enum Variable<'a> {
+pub(super) enum ProviderVariable<'a> {
     MemberName,
     /// A key of the cluster's settings for the program.
     Config(&'a str),
 }
 
 /// Replaces the variables in a text. Other text of the same form stays, because a shell script may need it.
-pub(super) fn expand(
+pub(super) fn expand_variables(
     text: &str,
-    value: impl Fn(Variable<'_>) -> Result<String, String>,
+    value: impl Fn(ProviderVariable<'_>) -> Result<String, String>,
 ) -> Result<String, String> {
     let mut parts = text.split("${");
     let mut expanded = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let (name, rest) = part.split_once('}').unwrap_or(("", part));
         expanded += &match (name, name.strip_prefix(CONFIG_KEY)) {
-            (MEMBER_NAME, _) => value(Variable::MemberName)? + rest,
-            (_, Some(key)) => value(Variable::Config(key))? + rest,
+            (MEMBER_NAME, _) => value(ProviderVariable::MemberName)? + rest,
+            (_, Some(key)) => value(ProviderVariable::Config(key))? + rest,
             _ => format!("${{{part}"),
         };
     }
@@ -122,7 +122,8 @@ pub(super) fn parse(documents: &[Value]) -> Result<Vec<Provider>, String> {
         entries.ok_or("the file must be one document with a list under the key providers")?;
     let mut providers: Vec<Provider> = Vec::new();
     for (at, entry) in entries.iter().enumerate() {
-        let provider = Entry::deserialize(entry).map_err(|error| without_values(&error));
+        let provider =
+            ProviderFileEntry::deserialize(entry).map_err(|error| redact_parse_error(&error));
         let provider = provider.and_then(Provider::new);
         let provider = provider.map_err(|why| format!("providers[{at}]: {why}"))?;
         if providers.iter().any(|other| other.name == provider.name) {
@@ -133,7 +134,7 @@ pub(super) fn parse(documents: &[Value]) -> Result<Vec<Provider>, String> {
     Ok(providers)
 }
 
-fn without_values(error: &serde_json::Error) -> String {
+fn redact_parse_error(error: &serde_json::Error) -> String {
     let text = error.to_string();
     match text.rsplit_once(", expected ") {
         Some((_, expected)) if text.starts_with("invalid ") => {
@@ -144,7 +145,7 @@ fn without_values(error: &serde_json::Error) -> String {
 }
 
 impl Provider {
-    fn new(entry: Entry) -> Result<Self, String> {
+    fn new(entry: ProviderFileEntry) -> Result<Self, String> {
         let exec = entry.exec_config;
         let api_version = exec.api_version.filter(|version| !version.is_empty());
         let api_version = api_version.unwrap_or_else(|| API_VERSIONS[0].to_owned());

@@ -10,8 +10,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::hosts;
 
-use super::Target;
-use super::file::{ArgsPolicy, EnvPolicy, Provider, Variable, expand};
+use super::TokenTarget;
+use super::file::{ArgsPolicy, EnvPolicy, Provider, ProviderVariable, expand_variables};
 use crate::proxy;
 
 /// The extension of a cluster with its settings for the program.
@@ -32,16 +32,19 @@ pub(super) struct Invocation {
 }
 
 impl Invocation {
-    pub fn new(provider: &Provider, target: Target<'_>) -> Result<Self, String> {
+    pub fn new(provider: &Provider, target: TokenTarget<'_>) -> Result<Self, String> {
         let cluster = target.cluster;
-        permit(provider, cluster)?;
-        let value = |variable: Variable<'_>| value_of(&variable, target);
-        let args = provider.args.iter().map(|arg| expand(arg, value));
+        check_hosts_allowed(provider, cluster)?;
+        let value = |variable: ProviderVariable<'_>| resolve_variable(&variable, target);
+        let args = provider.args.iter().map(|arg| expand_variables(arg, value));
         let mut args = args.collect::<Result<Vec<_>, _>>()?;
         args.extend(added_args(provider, cluster)?);
         let mut env = BTreeMap::new();
         for variable in &provider.env {
-            env.insert(variable.name.clone(), expand(&variable.value, value)?);
+            env.insert(
+                variable.name.clone(),
+                expand_variables(&variable.value, value)?,
+            );
         }
         for (name, value) in added_variables(provider, cluster)? {
             if provider.env_policy == EnvPolicy::Replace || !env.contains_key(&name) {
@@ -60,7 +63,7 @@ impl Invocation {
 
 /// Whoever names the server also names its CA and its proxy. A proxy could then read the token, so it must be allowed,
 /// too.
-pub(super) fn permit(provider: &Provider, cluster: &Cluster) -> Result<(), String> {
+pub(super) fn check_hosts_allowed(provider: &Provider, cluster: &Cluster) -> Result<(), String> {
     let server = cluster.server.as_deref().unwrap_or_default();
     let server = server.parse::<Uri>().ok().filter(|uri| {
         let has_user = uri.authority().is_some_and(|it| it.as_str().contains('@'));
@@ -105,7 +108,10 @@ fn extension<'a>(cluster: &'a Cluster, name: &str) -> Option<&'a Value> {
     all.find(|it| it.name == name).map(|it| &it.extension)
 }
 
-fn decoded<T: DeserializeOwned + Default>(cluster: &Cluster, name: &str) -> Result<T, String> {
+fn decode_extension<T: DeserializeOwned + Default>(
+    cluster: &Cluster,
+    name: &str,
+) -> Result<T, String> {
     let found = extension(cluster, name).map(T::deserialize);
     let found = found.unwrap_or_else(|| Ok(T::default()));
     found.map_err(|_| format!("can't read the cluster's extension {name}; correct it"))
@@ -116,7 +122,7 @@ fn added_args(provider: &Provider, cluster: &Cluster) -> Result<Vec<String>, Str
     if provider.args_policy == ArgsPolicy::Ignore {
         return Ok(Vec::new());
     }
-    let added: Vec<String> = decoded(cluster, ARGS_EXTENSION)?;
+    let added: Vec<String> = decode_extension(cluster, ARGS_EXTENSION)?;
     let flags = added.iter().filter(|arg| arg.starts_with('-'));
     let mut flags = flags.map(|flag| flag.split_once('=').map_or(flag.as_str(), |(name, _)| name));
     match flags.find(|name| !provider.allowed_flags.iter().any(|it| it == name)) {
@@ -134,7 +140,7 @@ fn added_variables(
     if provider.env_policy == EnvPolicy::Ignore {
         return Ok(BTreeMap::new());
     }
-    let added: BTreeMap<String, String> = decoded(cluster, ENV_EXTENSION)?;
+    let added: BTreeMap<String, String> = decode_extension(cluster, ENV_EXTENSION)?;
     match added
         .keys()
         .find(|name| !provider.allowed_env.contains(name))
@@ -147,10 +153,13 @@ fn added_variables(
 }
 
 /// A value stays one word that is no flag, also if the program is a shell.
-fn value_of(variable: &Variable<'_>, target: Target<'_>) -> Result<String, String> {
+fn resolve_variable(
+    variable: &ProviderVariable<'_>,
+    target: TokenTarget<'_>,
+) -> Result<String, String> {
     let (value, what) = match variable {
-        Variable::MemberName => (target.member, "the name of a cluster".to_owned()),
-        Variable::Config(key) => (
+        ProviderVariable::MemberName => (target.member, "the name of a cluster".to_owned()),
+        ProviderVariable::Config(key) => (
             extension(target.cluster, CONFIG_EXTENSION).and_then(|config| config[key].as_str()),
             format!("the cluster's setting {key}"),
         ),

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use super::file::Provider;
 use super::invocation::Invocation;
-use crate::process_group::Group;
+use crate::process_group::ProcessGroupGuard;
 use crate::simulated::{self, Wire};
 
 const LARGEST_OUTPUT: u64 = 1 << 20;
@@ -26,7 +26,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(300);
 const TRY_IT: &str = "to see why, run the program in the Pod";
 
 /// What a program has printed.
-pub(super) struct Issued {
+pub(super) struct IssuedCredential {
     pub header: HeaderValue,
     pub expires: Option<Timestamp>,
 }
@@ -50,7 +50,7 @@ impl Runner {
         }
     }
 
-    pub async fn run(&self, invocation: &Invocation) -> Result<Issued, String> {
+    pub async fn run(&self, invocation: &Invocation) -> Result<IssuedCredential, String> {
         let name = &invocation.provider;
         let Ok(_turn) = timeout(LONGEST_WAIT, self.turns.acquire()).await else {
             return Err(format!(
@@ -70,7 +70,7 @@ impl Runner {
             )
         };
         let output = timeout(self.timeout, output).await.map_err(late).flatten();
-        let issued = output.and_then(|output| read(&output));
+        let issued = output.and_then(|output| parse_exec_credential(&output));
         match issued {
             Ok(_) => self.succeeded.inc(),
             Err(_) => self.failed.inc(),
@@ -91,7 +91,7 @@ async fn execute(invocation: &Invocation) -> Result<Vec<u8>, String> {
     let mut child = command.spawn().map_err(|error| {
         format!("can't be started: {error}; check that it is mounted, and is statically linked")
     })?;
-    let group = Group::of(&child);
+    let group = ProcessGroupGuard::of(&child);
     let unreadable = |error| format!("can't be read: {error}");
     let mut output = Vec::new();
     if let Some(stdout) = child.stdout.take() {
@@ -120,7 +120,7 @@ async fn simulate(wire: &Wire, invocation: &Invocation) -> Result<Vec<u8>, Strin
     Ok(body.collect().await.map_err(failed)?.to_bytes().into())
 }
 
-fn read(output: &[u8]) -> Result<Issued, String> {
+fn parse_exec_credential(output: &[u8]) -> Result<IssuedCredential, String> {
     let credential: Value = serde_json::from_slice(output)
         .map_err(|_| format!("has not printed an ExecCredential in JSON; {TRY_IT}"))?;
     let status = &credential["status"];
@@ -134,5 +134,5 @@ fn read(output: &[u8]) -> Result<Issued, String> {
     let expires = status["expirationTimestamp"].as_str().map(str::parse);
     let expires = expires.transpose();
     let expires = expires.map_err(|_| "has printed an expirationTimestamp that is not a time")?;
-    Ok(Issued { header, expires })
+    Ok(IssuedCredential { header, expires })
 }

@@ -27,10 +27,10 @@ fn parse(text: &str) -> Result<Providers, String> {
     Providers::new(&files::values(text)?)
 }
 
-fn tokens(providers: &Providers, member: &str, cluster: &Value) -> Result<Tokens, String> {
+fn tokens(providers: &Providers, member: &str, cluster: &Value) -> Result<TokenSource, String> {
     let cluster = &serde_json::from_value(cluster.clone()).unwrap();
     let member = Some(member);
-    providers.tokens("p", Target { member, cluster })
+    providers.tokens("p", TokenTarget { member, cluster })
 }
 
 /// The token that a shell script prints, or the error.
@@ -293,12 +293,12 @@ impl Program {
 }
 
 /// Sends a request every 20 s for an hour, as the hub's probes do. Returns how many had to wait.
-async fn probe_for_an_hour(tokens: &Tokens, is_rejected: bool) -> usize {
+async fn probe_for_an_hour(tokens: &TokenSource, is_rejected: bool) -> usize {
     let mut waits = 0;
     for _ in 0..180 {
         let begun = clock::monotonic();
         if let Some(header) = tokens.header().await.ok().filter(|_| is_rejected) {
-            tokens.reject(&header);
+            tokens.record_rejection(&header);
         }
         waits += usize::from(clock::monotonic() > begun);
         clock::sleep_until(begun + Duration::from_secs(20)).await;
@@ -317,7 +317,7 @@ async fn a_fleet_of_1000_clusters_starts_one_program_per_token_and_waits_only_on
     ] {
         let (program, providers) = Program::start(args, minutes * 60);
         let of = |at| tokens(&providers, &format!("c{at}"), &json!({"server": SERVER})).unwrap();
-        let fleet: Vec<Tokens> = (0..1000).map(of).collect();
+        let fleet: Vec<TokenSource> = (0..1000).map(of).collect();
         let hour = || join_all(fleet.iter().map(|it| probe_for_an_hour(it, false)));
         hour().await;
         let before = program.runs.load(Relaxed);

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use windlass_api::backoff;
 
 use super::invocation::Invocation;
-use super::program::{Issued, Runner};
+use super::program::{IssuedCredential, Runner};
 use crate::clock::{self, Instant};
 use crate::signal::Signal;
 
@@ -32,18 +32,18 @@ const LONGEST_RETRY: Duration = Duration::from_secs(120);
 
 /// The current token of a provider for a server. Clones share it.
 #[derive(Clone)]
-pub struct Tokens(Arc<Shared>);
+pub struct TokenSource(Arc<TokenSourceInner>);
 
-struct Shared {
+struct TokenSourceInner {
     invocation: Invocation,
     runner: Arc<Runner>,
-    state: Mutex<State>,
+    state: Mutex<TokenRefreshState>,
     finished: Signal,
 }
 
 #[derive(Default)]
-struct State {
-    token: Option<Token>,
+struct TokenRefreshState {
+    token: Option<CachedProviderToken>,
     /// Why the last run has failed.
     failure: Option<String>,
     /// The earliest start of the next run.
@@ -53,16 +53,16 @@ struct State {
     setbacks: u32,
 }
 
-struct Token {
+struct CachedProviderToken {
     header: HeaderValue,
     received: Instant,
     expires: Instant,
     is_rejected: bool,
 }
 
-impl Tokens {
+impl TokenSource {
     pub(super) fn new(invocation: Invocation, runner: Arc<Runner>) -> Self {
-        Self(Arc::new(Shared {
+        Self(Arc::new(TokenSourceInner {
             invocation,
             runner,
             state: Mutex::default(),
@@ -80,7 +80,7 @@ impl Tokens {
     pub async fn header(&self) -> Result<HeaderValue, String> {
         let mut waiter = self.0.finished.waiter();
         loop {
-            if let Some(answer) = self.answer() {
+            if let Some(answer) = self.try_header() {
                 return answer;
             }
             waiter.changed().await;
@@ -88,27 +88,27 @@ impl Tokens {
     }
 
     /// Starts the program if that is due. Returns `None` if the caller must wait for it.
-    fn answer(&self) -> Option<Result<HeaderValue, String>> {
+    fn try_header(&self) -> Option<Result<HeaderValue, String>> {
         let (now, mut state) = (clock::monotonic(), self.0.state.lock());
         if !state.is_running && state.due.is_none_or(|due| due <= now) {
             state.is_running = true;
             // The run outlasts a request that gives up, so that the next one finds the token.
-            clock::spawn("credential provider", self.clone().run());
+            clock::spawn("credential provider", self.clone().run_provider());
         }
         let token = state.token.as_ref().filter(|token| now < token.expires);
         let header = token.map(|token| Ok(token.header.clone()));
         header.or_else(|| state.failure.clone().map(Err))
     }
 
-    async fn run(self) {
+    async fn run_provider(self) {
         let result = self.0.runner.run(&self.0.invocation).await;
-        self.0.state.lock().finish(result);
+        self.0.state.lock().record_run_result(result);
         self.0.finished.notify();
     }
 
     /// Reports that a server has answered 401. Others may share the token and accept it, so it stays until the next
     /// one is there.
-    pub fn reject(&self, header: &HeaderValue) {
+    pub fn record_rejection(&self, header: &HeaderValue) {
         let mut state = self.0.state.lock();
         let token = state.token.as_mut();
         let Some(token) = token.filter(|token| token.header == *header && !token.is_rejected)
@@ -122,7 +122,7 @@ impl Tokens {
 
     /// Ends the pause after a failure or a rejection, because a user may have repaired something. The next request
     /// waits for a new run.
-    pub fn retry(&self) {
+    pub fn reset_backoff(&self) {
         let mut state = self.0.state.lock();
         let is_rejected = state.token.take_if(|token| token.is_rejected).is_some();
         if state.failure.take().is_some() || is_rejected {
@@ -137,8 +137,8 @@ impl Tokens {
     }
 }
 
-impl State {
-    fn finish(&mut self, result: Result<Issued, String>) {
+impl TokenRefreshState {
+    fn record_run_result(&mut self, result: Result<IssuedCredential, String>) {
         let now = clock::monotonic();
         self.is_running = false;
         let issued = match result {
@@ -163,7 +163,7 @@ impl State {
         // The jitter spreads the runs of a fleet whose tokens were all issued at the start.
         let margin = clock::jitter((life / 10).min(LONGEST_MARGIN), 0.3);
         (self.due, self.failure) = (Some(now + life.saturating_sub(margin)), None);
-        self.token = Some(Token {
+        self.token = Some(CachedProviderToken {
             header: issued.header,
             received: now,
             expires: now + life,

@@ -10,18 +10,18 @@ use serde_json::value::{RawValue, to_raw_value};
 use crate::error::ApiError;
 
 /// An object with its type, which the API server requires and typed structs may omit.
-pub(super) struct Body<'a> {
+pub(super) struct WriteBody<'a> {
     pub(super) metadata: &'a ObjectMeta,
     pub(super) text: String,
 }
 
-impl<'a> Body<'a> {
+impl<'a> WriteBody<'a> {
     pub(super) fn of<K: Resource + Serialize>(
         object: &'a K,
         kind: &K::DynamicType,
     ) -> Result<Self, ApiError> {
         let text = serde_json::to_string(object)
-            .and_then(|text| with_type(text, &K::api_version(kind), &K::kind(kind)));
+            .and_then(|text| ensure_type_meta(text, &K::api_version(kind), &K::kind(kind)));
         Ok(Self {
             metadata: object.meta(),
             text: text.map_err(|error| ApiError::Rejected(error.to_string()))?,
@@ -29,7 +29,7 @@ impl<'a> Body<'a> {
     }
 }
 
-fn with_type(object: String, api_version: &str, kind: &str) -> serde_json::Result<String> {
+fn ensure_type_meta(object: String, api_version: &str, kind: &str) -> serde_json::Result<String> {
     // Most types write these fields first.
     let start = [
         r#"{"apiVersion":""#,
@@ -56,7 +56,7 @@ fn with_type(object: String, api_version: &str, kind: &str) -> serde_json::Resul
 
 #[cfg(test)]
 mod tests {
-    use super::with_type;
+    use super::ensure_type_meta;
 
     #[test]
     fn api_version_and_kind_are_set_only_at_the_top_level() {
@@ -65,9 +65,12 @@ mod tests {
             r#"{"spec":{"kind":"B"}}"#,
             r#"{"spec":{"kind":"B"},"kind":"C","apiVersion":"v2"}"#,
         ] {
-            assert_eq!(with_type(object.to_owned(), "v1", "A").unwrap(), expected);
+            assert_eq!(
+                ensure_type_meta(object.to_owned(), "v1", "A").unwrap(),
+                expected
+            );
         }
-        let error = with_type(r#""secret""#.to_owned(), "v1", "A").unwrap_err();
+        let error = ensure_type_meta(r#""secret""#.to_owned(), "v1", "A").unwrap_err();
         assert_eq!(error.to_string(), "it is not an object");
     }
 }

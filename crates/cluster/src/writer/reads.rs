@@ -18,7 +18,7 @@ impl Writer {
         name: &str,
     ) -> Result<Option<DynamicObject>, ApiError> {
         let text = self
-            .read(&url::object::<DynamicObject>(kind, namespace, name)?)
+            .read(&url::object_path::<DynamicObject>(kind, namespace, name)?)
             .await?;
         text.as_deref().map(decode).transpose()
     }
@@ -34,7 +34,7 @@ impl Writer {
         namespace: Option<&str>,
         name: &str,
     ) -> Result<Option<DynamicObject>, ApiError> {
-        let url = url::object::<DynamicObject>(kind, namespace, name)?;
+        let url = url::object_path::<DynamicObject>(kind, namespace, name)?;
         match self.read_text(&url).await {
             Ok(text) => decode(&text).map(Some),
             // Only the answer about an object quotes a name: its own, or that of its namespace.
@@ -55,7 +55,7 @@ impl Writer {
         namespace: Option<&str>,
         name: &str,
     ) -> Result<Option<DynamicObject>, ApiError> {
-        let url = url::by_name::<DynamicObject>(kind, namespace, name)?;
+        let url = url::list_by_name_path::<DynamicObject>(kind, namespace, name)?;
         let Some(text) = self.read(&url).await? else {
             return Ok(None);
         };

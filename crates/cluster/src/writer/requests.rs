@@ -8,12 +8,12 @@ use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 
-use super::body::Body;
+use super::body::WriteBody;
 use super::{JSON, Propagation, Writer, settle, url};
 use crate::error::ApiError;
 use crate::exchange::{ExchangeFailure, decode, exchange};
 use crate::failpoint;
-use crate::managed_fields::decode_without;
+use crate::managed_fields::strip_and_decode;
 
 /// The part of a response that every object has.
 #[derive(Deserialize)]
@@ -26,35 +26,35 @@ impl Writer {
     pub(super) fn post<'a>(
         &'a self,
         collection: &'a str,
-        body: &'a Body<'a>,
+        body: &'a WriteBody<'a>,
     ) -> BoxFuture<'a, Result<String, ApiError>> {
-        self.post_and_settle(collection, body).boxed()
+        self.post_and_confirm(collection, body).boxed()
     }
 
     pub(super) fn put<'a>(
         &'a self,
         url: &'a str,
         subresource: &'a str,
-        body: &'a Body<'a>,
+        body: &'a WriteBody<'a>,
     ) -> BoxFuture<'a, Result<String, ApiError>> {
-        self.put_and_settle(url, subresource, body).boxed()
+        self.put_and_confirm(url, subresource, body).boxed()
     }
 
-    pub(super) fn delete_if<'a>(
+    pub(super) fn delete_with_preconditions<'a>(
         &'a self,
         url: &'a str,
         preconditions: &'a Value,
         uid: Option<&'a str>,
         propagation: Propagation,
     ) -> BoxFuture<'a, Result<(), ApiError>> {
-        self.delete_and_settle(url, preconditions, uid, propagation)
+        self.delete_and_confirm(url, preconditions, uid, propagation)
             .boxed()
     }
 
     /// Decodes the answer to a typed write.
-    pub(super) fn typed<K: DeserializeOwned>(&self, answer: &str) -> Result<K, ApiError> {
+    pub(super) fn decode_response<K: DeserializeOwned>(&self, answer: &str) -> Result<K, ApiError> {
         match self.skips_managed_fields {
-            true => decode_without(answer).map_err(|error| ApiError::unreadable(&error)),
+            true => strip_and_decode(answer).map_err(|error| ApiError::from_decode_error(&error)),
             false => decode(answer),
         }
     }
@@ -100,7 +100,9 @@ impl Writer {
                 None => None,
             };
             let exchange = exchange(&self.client, request, self.timeout);
-            self.gate.pass(failpoint::pass(path, exchange)).await
+            self.gate
+                .run_if_open(failpoint::intercept_write(path, exchange))
+                .await
         })
     }
 
@@ -120,7 +122,11 @@ impl Writer {
         self.read(url).await?.as_deref().map(decode).transpose()
     }
 
-    async fn post_and_settle(&self, collection: &str, body: &Body<'_>) -> Result<String, ApiError> {
+    async fn post_and_confirm(
+        &self,
+        collection: &str,
+        body: &WriteBody<'_>,
+    ) -> Result<String, ApiError> {
         let path = format!(
             "{collection}?fieldManager={}&fieldValidation=Ignore",
             self.field_manager
@@ -138,19 +144,19 @@ impl Writer {
         };
         let sent: Value = decode(&body.text)?;
         match self
-            .read_value(&url::in_collection(collection, name)?)
+            .read_value(&url::path_in_collection(collection, name)?)
             .await
         {
-            Ok(Some(live)) if settle::shows(&live, &sent) => Ok(live.to_string()),
+            Ok(Some(live)) if settle::reflects_sent_object(&live, &sent) => Ok(live.to_string()),
             _ => Err(lost),
         }
     }
 
-    async fn put_and_settle(
+    async fn put_and_confirm(
         &self,
         url: &str,
         subresource: &str,
-        body: &Body<'_>,
+        body: &WriteBody<'_>,
     ) -> Result<String, ApiError> {
         // Without a resourceVersion, the server would overwrite any current state.
         let Some(version) = body.metadata.resource_version.as_deref() else {
@@ -184,7 +190,7 @@ impl Writer {
         }
     }
 
-    async fn delete_and_settle(
+    async fn delete_and_confirm(
         &self,
         url: &str,
         preconditions: &Value,
@@ -212,8 +218,8 @@ impl Writer {
         };
         match self.read_value(url).await {
             Ok(None) => Ok(()),
-            Ok(Some(live)) if settle::is_another(&live, uid) => Ok(()),
-            Ok(Some(live)) if error.is_outage() && settle::is_going(&live) => Ok(()),
+            Ok(Some(live)) if settle::has_different_uid(&live, uid) => Ok(()),
+            Ok(Some(live)) if error.is_outage() && settle::is_terminating(&live) => Ok(()),
             _ => Err(error),
         }
     }

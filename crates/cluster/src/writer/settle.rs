@@ -4,7 +4,7 @@ use serde_json::Value;
 
 /// Whether a live object is the one that was sent, because it contains everything that was sent. The server may have
 /// added defaults and its own metadata. A create does not write the status.
-pub(super) fn shows(live: &Value, sent: &Value) -> bool {
+pub(super) fn reflects_sent_object(live: &Value, sent: &Value) -> bool {
     let Some(sent) = sent.as_object() else {
         return false;
     };
@@ -43,13 +43,13 @@ pub(super) fn version(object: &Value) -> Option<&str> {
 }
 
 /// Whether the live object's UID differs from `uid`.
-pub(super) fn is_another(live: &Value, uid: Option<&str>) -> bool {
+pub(super) fn has_different_uid(live: &Value, uid: Option<&str>) -> bool {
     let live = live.pointer("/metadata/uid").and_then(Value::as_str);
     live.is_some() && uid.is_some() && live != uid
 }
 
 /// Whether an object is being deleted.
-pub(super) fn is_going(live: &Value) -> bool {
+pub(super) fn is_terminating(live: &Value) -> bool {
     live.pointer("/metadata/deletionTimestamp")
         .is_some_and(|time| !time.is_null())
 }
@@ -69,7 +69,7 @@ mod tests {
             "metadata": {"name": "a", "uid": "u", "resourceVersion": "5", "labels": {"x": "1", "y": "2"}},
             "spec": {"list": [{"n": 1, "defaulted": true}], "policy": "Default"},
         });
-        assert!(shows(&stored, &sent));
+        assert!(reflects_sent_object(&stored, &sent));
         for (path, other) in [
             ("/metadata/labels/x", json!("2")),
             ("/metadata/labels", json!(null)),
@@ -79,7 +79,7 @@ mod tests {
         ] {
             let mut stored = stored.clone();
             *stored.pointer_mut(path).unwrap() = other;
-            assert!(!shows(&stored, &sent), "{path}");
+            assert!(!reflects_sent_object(&stored, &sent), "{path}");
         }
     }
 
@@ -87,13 +87,15 @@ mod tests {
     fn replaced_and_terminating_objects_are_recognized() {
         let live = json!({"metadata": {"uid": "u"}});
         assert!(
-            is_another(&live, Some("v"))
-                && !is_another(&live, Some("u"))
-                && !is_another(&live, None)
+            has_different_uid(&live, Some("v"))
+                && !has_different_uid(&live, Some("u"))
+                && !has_different_uid(&live, None)
         );
         assert!(
-            !is_going(&live)
-                && is_going(&json!({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}))
+            !is_terminating(&live)
+                && is_terminating(
+                    &json!({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}})
+                )
         );
     }
 }

@@ -8,46 +8,46 @@ use kube::core::params::ListParams;
 use crate::error::ApiError;
 
 /// Path of the objects of a kind.
-pub(super) fn collection<K: Resource>(
+pub(super) fn collection_path<K: Resource>(
     kind: &K::DynamicType,
     namespace: Option<&str>,
 ) -> Result<String, ApiError> {
     let namespace = match namespace {
         None | Some("") => None,
-        Some(namespace) => Some(segment(namespace)?),
+        Some(namespace) => Some(escape_segment(namespace)?),
     };
     Ok(K::url_path(kind, namespace.as_deref()))
 }
 
 /// Path of one object.
-pub(super) fn object<K: Resource>(
+pub(super) fn object_path<K: Resource>(
     kind: &K::DynamicType,
     namespace: Option<&str>,
     name: &str,
 ) -> Result<String, ApiError> {
-    in_collection(&collection::<K>(kind, namespace)?, name)
+    path_in_collection(&collection_path::<K>(kind, namespace)?, name)
 }
 
 /// Path and query that list only the object of this name.
-pub(super) fn by_name<K: Resource>(
+pub(super) fn list_by_name_path<K: Resource>(
     kind: &K::DynamicType,
     namespace: Option<&str>,
     name: &str,
 ) -> Result<String, ApiError> {
     let only = ListParams::default().fields(&format!("metadata.name={name}"));
-    let request = Request::new(collection::<K>(kind, namespace)?).list(&only);
+    let request = Request::new(collection_path::<K>(kind, namespace)?).list(&only);
     let request = request.map_err(|error| ApiError::Rejected(error.to_string()))?;
     Ok(request.uri().to_string())
 }
 
 /// Path of one object in a collection.
-pub(super) fn in_collection(collection: &str, name: &str) -> Result<String, ApiError> {
-    Ok(format!("{collection}/{}", segment(name)?))
+pub(super) fn path_in_collection(collection: &str, name: &str) -> Result<String, ApiError> {
+    Ok(format!("{collection}/{}", escape_segment(name)?))
 }
 
 /// One segment of a path. An empty name is rejected, because a DELETE would then apply to the whole collection. Names
 /// with a slash or a percent sign are rejected, because the server decodes them before it splits the path.
-fn segment(name: &str) -> Result<String, ApiError> {
+fn escape_segment(name: &str) -> Result<String, ApiError> {
     if matches!(name, "" | "." | "..") || name.contains(['/', '%']) {
         return Err(ApiError::Rejected(format!(
             "{name:?} is not a valid object name"
@@ -81,10 +81,10 @@ mod tests {
 
     #[test]
     fn object_path_includes_the_namespace_only_if_there_is_one() {
-        let path = object::<ConfigMap>(&(), Some("web"), "a").unwrap();
+        let path = object_path::<ConfigMap>(&(), Some("web"), "a").unwrap();
         assert_eq!(path, "/api/v1/namespaces/web/configmaps/a");
         assert_eq!(
-            object::<Namespace>(&(), Some(""), "web").unwrap(),
+            object_path::<Namespace>(&(), Some(""), "web").unwrap(),
             "/api/v1/namespaces/web"
         );
     }
@@ -93,13 +93,13 @@ mod tests {
     fn unsafe_names_are_rejected_or_escaped() {
         for name in ["", ".", "..", "a/status", "../../secrets/b", "a%2Fstatus"] {
             assert!(
-                object::<ConfigMap>(&(), Some("web"), name).is_err(),
+                object_path::<ConfigMap>(&(), Some("web"), name).is_err(),
                 "{name:?}"
             );
         }
         for namespace in ["..", "web/configmaps/a", "web%2Fpods"] {
             assert!(
-                collection::<ConfigMap>(&(), Some(namespace)).is_err(),
+                collection_path::<ConfigMap>(&(), Some(namespace)).is_err(),
                 "{namespace:?}"
             );
         }
@@ -109,7 +109,7 @@ mod tests {
             ("system:node", "system:node"),
             ("é", "%C3%A9"),
         ] {
-            assert_eq!(segment(name).unwrap(), escaped);
+            assert_eq!(escape_segment(name).unwrap(), escaped);
         }
     }
 }

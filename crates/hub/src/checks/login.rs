@@ -7,7 +7,7 @@ use http::HeaderValue;
 use kube::config::Cluster;
 use url::Url;
 use windlass_api::class::Prometheus;
-use windlass_cluster::providers::{Providers, Target, Tokens};
+use windlass_cluster::providers::{Providers, TokenSource, TokenTarget};
 
 use crate::endpoint::{Access, SecretError, Secrets};
 
@@ -37,7 +37,7 @@ enum Source {
 /// The header for one request.
 pub(super) struct Credential {
     pub header: HeaderValue,
-    tokens: Option<Tokens>,
+    tokens: Option<TokenSource>,
 }
 
 impl Login {
@@ -101,7 +101,7 @@ impl Login {
                     server: Some(url.origin().ascii_serialization()),
                     ..Cluster::default()
                 };
-                let tokens = providers.tokens(name, Target { member, cluster })?;
+                let tokens = providers.tokens(name, TokenTarget { member, cluster })?;
                 let header = tokio::time::timeout(PROVIDER_WAIT, tokens.header()).await;
                 let header = header
                     .map_err(|_| format!("credential provider {name} has no token yet"))??;
@@ -114,7 +114,7 @@ impl Login {
     /// Reports that a server has answered 401, so that the token is replaced.
     pub async fn rejected(&self, credential: &Credential) {
         match &credential.tokens {
-            Some(tokens) => tokens.reject(&credential.header),
+            Some(tokens) => tokens.record_rejection(&credential.header),
             None => self.access.oauth_rejected(&credential.header).await,
         }
     }

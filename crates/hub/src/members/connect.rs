@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::{ObjectKey, labels, names};
-use windlass_cluster::providers::authorized;
+use windlass_cluster::providers::with_provider_auth;
 use windlass_cluster::{ConnectOptions, connect, parse_stored_kubeconfig};
 use windlass_member::lifetime::Lifetime;
 use windlass_member::properties::Collector;
@@ -92,12 +92,15 @@ impl Members {
         let mut kubeconfig =
             parse_stored_kubeconfig(&bytes.0).map_err(|error| unusable(&error.to_string()))?;
         let endpoint = Endpoint::of(&kubeconfig);
-        let tokens = provider.map(|it| self.providers.tokens_instead(&it, name, &mut kubeconfig));
+        let tokens = provider.map(|it| {
+            self.providers
+                .replace_credentials(&it, name, &mut kubeconfig)
+        });
         let tokens = tokens.transpose()?;
         let client = connect(kubeconfig, &ConnectOptions::new(name), &self.requests)
             .await
             .map_err(|error| unusable(&error.to_string()))?;
-        let client = authorized(client, tokens.clone());
+        let client = with_provider_auth(client, tokens.clone());
         // The liveness of a replaced cluster must not carry over to the new one.
         let old = self.connections.get(name);
         let is_same = old.is_some_and(|old| {

@@ -41,7 +41,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::lease::lead::Seat;
-use windlass_cluster::providers::{Providers, Tokens};
+use windlass_cluster::providers::{Providers, TokenSource};
 use windlass_cluster::{ApiError, RequestCounter, Writer};
 use windlass_member::Member;
 use windlass_member::claim::Elsewhere;
@@ -129,7 +129,7 @@ struct Connection {
     cluster_uid: Option<String>,
     lifetime: Option<Lifetime>,
     /// The tokens of its credential provider, if it has one.
-    tokens: Option<Tokens>,
+    tokens: Option<TokenSource>,
     endpoint: Option<Endpoint>,
     collector: Arc<Collector>,
     state: Arc<Mutex<Liveness>>,

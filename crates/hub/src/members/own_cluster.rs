@@ -18,7 +18,7 @@ use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
-use windlass_cluster::error::if_permitted;
+use windlass_cluster::error::none_if_refused;
 use windlass_member::claim::{Elsewhere, HUB_UID};
 
 use super::Members;
@@ -92,7 +92,7 @@ impl Members {
         }
         let namespace = names::member_namespace(&name);
         // The hub may still run with the RBAC rules of an earlier release, which forbid this read.
-        let applied = if_permitted(self.writer.get::<AppliedWork>(None, &work).await)?.flatten();
+        let applied = none_if_refused(self.writer.get::<AppliedWork>(None, &work).await)?.flatten();
         let is_here = applied.is_some_and(|applied| applied.spec.work_namespace == namespace);
         self.note_place(cluster, is_here);
         Ok(is_here)

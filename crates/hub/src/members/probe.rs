@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
-use windlass_cluster::providers::Tokens;
+use windlass_cluster::providers::TokenSource;
 use windlass_member::claim;
 
 use super::{Connection, Members};
@@ -158,7 +158,7 @@ impl Connection {
     }
 
     async fn version(&self, name: &str) -> Result<String, Miss> {
-        let provider = self.tokens.as_ref().map(Tokens::provider);
+        let provider = self.tokens.as_ref().map(TokenSource::provider);
         let join = || format!("run windlass join {name} --member-context CONTEXT");
         let miss = |error: kube::Error| match (ApiError::from_kube(error), provider) {
             (ApiError::Unauthorized(_), None) => Miss::Credentials(format!(

@@ -50,7 +50,7 @@ impl Connection {
         if state.test != request.metadata.resource_version {
             (state.test, state.had_rights) = (request.resource_version(), None);
             if let Some(tokens) = &self.tokens {
-                tokens.retry();
+                tokens.reset_backoff();
             }
         }
     }

@@ -10,7 +10,7 @@ use windlass_api::moves::Route;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_plan::planner::gates::clusters_with_a_version;
 
@@ -41,18 +41,20 @@ impl Placements for All {
 /// The placements that depend on this one, as far as the user may see them.
 pub(super) async fn of(client: &Client, key: &ObjectKey) -> Result<Vec<ObjectKey>, ApiError> {
     let mut found: Vec<Arc<Placement>> =
-        if_readable(list(&api_in(client.clone(), ""), None).await)?.unwrap_or_default();
+        none_if_refused_or_missing(list(&api_in(client.clone(), ""), None).await)?
+            .unwrap_or_default();
     let namespaced = match key.namespace.is_empty() {
         true => Api::all_with(client.clone(), &Scope::Namespaced),
         false => api_in(client.clone(), &key.namespace),
     };
-    found.extend(if_readable(list(&namespaced, None).await)?.unwrap_or_default());
+    found.extend(none_if_refused_or_missing(list(&namespaced, None).await)?.unwrap_or_default());
     let mut all = All::default();
     if found
         .iter()
         .any(|it| dependencies_of(&**it).next().is_some())
     {
-        all.addons = if_readable(list(&Api::all(client.clone()), None).await)?.unwrap_or_default();
+        all.addons = none_if_refused_or_missing(list(&Api::all(client.clone()), None).await)?
+            .unwrap_or_default();
         all.placements
             .extend(found.into_iter().map(|it| (ObjectKey::of(&*it), it)));
     }
@@ -75,9 +77,10 @@ pub async fn warnings(
     let mut warnings = Vec::new();
     for dependent in of(client, key).await? {
         let label = format!("{}={}", labels::PARENT_PLACEMENT, dependent.name);
-        let bindings: Vec<Arc<Binding>> =
-            if_readable(list(&api_in(client.clone(), &dependent.namespace), Some(&label)).await)?
-                .unwrap_or_default();
+        let bindings: Vec<Arc<Binding>> = none_if_refused_or_missing(
+            list(&api_in(client.clone(), &dependent.namespace), Some(&label)).await,
+        )?
+        .unwrap_or_default();
         let runs_on = |cluster: &String| clusters_with_a_version(&bindings).any(|it| it == cluster);
         warnings.extend(routes.iter().filter(|it| runs_on(&it.from)).map(|Route { from, .. }| {
             format!("the copy on cluster {from} stays while placement {dependent} runs there, because that depends on it")

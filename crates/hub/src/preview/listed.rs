@@ -19,7 +19,7 @@ use windlass_api::scoped::{
 };
 use windlass_api::{Condition, ObjectKey, Time, labels};
 use windlass_cluster::cache::once;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::cluster::MEMBER_AGENT;
@@ -106,11 +106,11 @@ impl ListedPicture {
         key: &ObjectKey,
     ) -> Result<(), ApiError> {
         let runs = list(&api_in(client.clone(), &key.namespace), None).await;
-        self.runs = if_readable(runs)?.unwrap_or_default();
+        self.runs = none_if_refused_or_missing(runs)?.unwrap_or_default();
         self.runs.retain(|run| placement_of_run(run) == *key);
         if !unfinished(self.runs.clone()).is_empty() {
             let requests = list(&api_in(client.clone(), &key.namespace), None).await;
-            self.requests = if_readable(requests)?.unwrap_or_default();
+            self.requests = none_if_refused_or_missing(requests)?.unwrap_or_default();
         }
         Ok(())
     }
@@ -125,7 +125,8 @@ impl ListedPicture {
             |it: &Arc<Binding>| REPLICAS.is_set(it) || EVICTING.is_set(it) || EVICTED.is_set(it);
         if key.namespace.is_empty() && self.bindings.iter().any(may_be_affected) {
             self.evictions =
-                if_readable(list(&Api::all(client.clone()), None).await)?.unwrap_or_default();
+                none_if_refused_or_missing(list(&Api::all(client.clone()), None).await)?
+                    .unwrap_or_default();
             self.evictions
                 .retain(|it| it.spec.placement_name == key.name);
         }

@@ -13,7 +13,7 @@ use windlass_api::names::master_snapshot;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_api::{ObjectKey, labels};
-use windlass_cluster::error::{if_permitted, if_readable};
+use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::identifier::identifier_in;
@@ -185,7 +185,7 @@ async fn read_strategies(client: &Client, live: &mut HubState) -> Result<(), Api
         .filter(|open| !is_initialized(&open.run))
     {
         let strategy = strategy_of(client, &live.picture.placement, &open.run).await;
-        open.strategy = if_permitted(strategy)?.flatten();
+        open.strategy = none_if_refused(strategy)?.flatten();
     }
     Ok(())
 }
@@ -204,7 +204,7 @@ async fn named_overrides(
     let Some((index, group)) = named.filter(|(_, group)| group.is_complete()) else {
         return Ok(None);
     };
-    let content = if_readable(content(client, live, index, group).await)?;
+    let content = none_if_refused_or_missing(content(client, live, index, group).await)?;
     let resolved = content.map(|it| resolve(picture, overrides, &it.manifests, selected).0);
     Ok(resolved.map(|it| it.with_variants(&key, &picture.groups, &[], &picture.clusters)))
 }
@@ -313,7 +313,8 @@ pub async fn left_out(
         unanswered(&error)
     });
     let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-    let stored = if_readable(snapshots(client, &key, &label).await).map_err(failed)?;
+    let stored =
+        none_if_refused_or_missing(snapshots(client, &key, &label).await).map_err(failed)?;
     let groups = Groups::of(&stored.unwrap_or_default());
     let filter = with_renders(client, filter).await.map_err(failed)?;
     let (resources, found, mut all) = find(client, &key, placement, filter, &groups).await?;

@@ -21,10 +21,10 @@ pub async fn abandon(
     caches: &PullCaches,
     work: &WorkMeta,
 ) -> Result<(), ApiError> {
-    let mut retry = ConflictRetry::immediate().attempts(ATTEMPTS);
+    let mut retry = ConflictRetry::immediate().with_max_attempts(ATTEMPTS);
     loop {
         match abandon_once(writer, caches, work).await {
-            Err(ApiError::Conflict(_)) if retry.again().await => {}
+            Err(ApiError::Conflict(_)) if retry.next_attempt().await => {}
             Err(ApiError::Conflict(_)) => break,
             Err(ApiError::NotFound(_)) => {
                 caches.works.observe_deleted(work);

@@ -6,7 +6,7 @@ use kube::core::{DynamicObject, GroupVersionKind};
 use kube::{Api, ResourceExt};
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::ApiError;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_plan::selection::written::is_created_for;
 
@@ -38,7 +38,8 @@ impl Resources {
                 let api: Api<DynamicObject> =
                     Api::namespaced_with(client, namespace, &known.resource);
                 let listed = api.list_metadata(&ListParams::default()).await;
-                let Some(metas) = if_readable(listed.map_err(ApiError::from_kube))? else {
+                let Some(metas) = none_if_refused_or_missing(listed.map_err(ApiError::from_kube))?
+                else {
                     continue;
                 };
                 let own = metas

@@ -13,7 +13,7 @@ use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, Snapshot};
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Cache};
 use windlass_plan::content::sources_of;
 use windlass_plan::planner::protection::{Protected, is_protected, missing};
@@ -360,7 +360,7 @@ impl Resources {
         if had_one && matches!(crd, Err(ApiError::NotFound(_))) {
             return Ok(Definition::Gone);
         }
-        if let Some(crd) = if_readable(crd)? {
+        if let Some(crd) = none_if_refused_or_missing(crd)? {
             return Ok(Definition::Found(Arc::new(crd)));
         }
         let objects: Api<DynamicObject> = match &id.namespace {

@@ -8,7 +8,7 @@ use kube::{Api, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::writer::escape_name;
 use windlass_plan::related::{App, cluster_role_of};
 use windlass_plan::selection::outcome::Selection;
@@ -45,7 +45,7 @@ impl Resources {
                 .rbac(kind, namespace)
                 .list(&ListParams::default())
                 .await;
-            let listed = if_readable(listed.map_err(ApiError::from_kube))?;
+            let listed = none_if_refused_or_missing(listed.map_err(ApiError::from_kube))?;
             let proposed =
                 proposed(kind).filter(|it| it.metadata.namespace.as_deref() == namespace);
             let bindings = listed.into_iter().flatten().chain(proposed);
@@ -61,7 +61,7 @@ impl Resources {
             let role = match proposed("ClusterRole").find(|it| it.name_any() == *name) {
                 None => {
                     let role = self.rbac("ClusterRole", None).get(&escape_name(name)).await;
-                    if_readable(role.map_err(ApiError::from_kube))?
+                    none_if_refused_or_missing(role.map_err(ApiError::from_kube))?
                 }
                 role => role,
             };

@@ -16,7 +16,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_plan::selection::authors::{self, Authors};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::{Selection, hash_of};
@@ -154,7 +154,8 @@ impl Resources {
         let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", "ConfigMap"));
         let api: Api<DynamicObject> =
             Api::namespaced_with(self.inner.watches.client().clone(), HUB_NAMESPACE, &kind);
-        let record = if_readable(api.get(authors::NAME).await.map_err(ApiError::from_kube))?;
+        let record =
+            none_if_refused_or_missing(api.get(authors::NAME).await.map_err(ApiError::from_kube))?;
         Ok(record.map_or(Authors::Unchecked, |it| Authors::of(&it.data["data"])))
     }
 }

@@ -142,7 +142,7 @@ impl Watches {
             async move {
                 tokio::select! {
                     biased;
-                    () = cache.wait_answered() => {}
+                    () = cache.wait_synced_or_failed() => {}
                     () = clock::sleep_until(deadline) => {}
                 }
             }

@@ -19,7 +19,7 @@ use windlass_api::registry::reasons;
 use windlass_api::{ObjectKey, text};
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::{self, current_cluster};
-use windlass_cluster::providers::{self, Providers, Tokens, authorized};
+use windlass_cluster::providers::{self, Providers, TokenSource, with_provider_auth};
 use windlass_cluster::{ConnectError, clock, parse_stored_kubeconfig};
 
 use super::cloud::CloudLogin;
@@ -54,7 +54,7 @@ pub struct Keys {
 #[derive(Clone)]
 pub struct Route {
     pub config: Kubeconfig,
-    tokens: Option<Tokens>,
+    tokens: Option<TokenSource>,
 }
 
 impl Keys {
@@ -73,7 +73,10 @@ impl Keys {
             Offer::Kubeconfig(config) => self.of_kubeconfig(*config, settings.mode),
         };
         let member = source.name.as_deref().unwrap_or_default();
-        let tokens = provider.map(|name| self.providers.tokens_instead(&name, member, &mut config));
+        let tokens = provider.map(|name| {
+            self.providers
+                .replace_credentials(&name, member, &mut config)
+        });
         let tokens = tokens
             .transpose()
             .map_err(|why| SourceState::Refused.because(reasons::PROVIDER_REFUSED, why))?;
@@ -135,7 +138,7 @@ impl Keys {
     /// Of the providers that allow the server: the chosen one, or the one with the cloud's name, or else the first.
     fn provider_for(&self, config: &Kubeconfig, cloud: Option<&str>) -> Option<String> {
         let rank = |name: &&str| (Some(*name) != self.chosen.as_deref(), Some(*name) != cloud);
-        let allowing = self.providers.allowing(current_cluster(config)?);
+        let allowing = self.providers.names_allowed_for(current_cluster(config)?);
         allowing.min_by_key(rank).map(str::to_owned)
     }
 
@@ -245,7 +248,7 @@ impl Route {
         if let Some(tokens) = &self.tokens {
             tokens.header().await?;
         }
-        Ok(authorized(client, self.tokens.clone()))
+        Ok(with_provider_auth(client, self.tokens.clone()))
     }
 }
 

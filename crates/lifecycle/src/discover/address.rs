@@ -106,9 +106,12 @@ impl Move<'_> {
         // Only a process with the same providers can tell whether the hub may send its token there.
         let provider = credentials::provider(secret)
             .filter(|name| self.providers.names().any(|it| it == name));
-        if let Some(name) =
-            provider.filter(|name| !self.providers.allowing(&cluster).any(|it| it == name))
-        {
+        if let Some(name) = provider.filter(|name| {
+            !self
+                .providers
+                .names_allowed_for(&cluster)
+                .any(|it| it == name)
+        }) {
             return refuse(&format!(
                 "credential provider {name} does not allow the new address"
             ));

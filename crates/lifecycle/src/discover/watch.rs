@@ -60,7 +60,7 @@ pub async fn run(
     let mut tasks = Tasks::default();
     let (client, events) = source_cluster(&setup, options.source, &mut tasks).await?;
     let metrics = Metrics::new(&setup.registry)?;
-    options.keys.providers.register(&setup.registry)?;
+    options.keys.providers.register_metrics(&setup.registry)?;
     let inventory = Inventory::new(settings.clone(), metrics.readable.clone());
     for namespace in &settings.namespaces {
         let watch = Arc::clone(&inventory).watch(client.clone(), namespace.clone());

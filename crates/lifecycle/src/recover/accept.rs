@@ -61,7 +61,7 @@ pub async fn hub_version(
         // The rollout passes over a cluster that is deselected or has failed over, so the others must not wait for it.
         kept.stable_sort_by_key(|kept| is_deselected(kept) || FAILED_OVER.is_set(&kept.binding));
         let mut rest = &kept[..];
-        let new_retry = || ConflictRetry::with_jitter().attempts(6);
+        let new_retry = || ConflictRetry::with_jitter().with_max_attempts(6);
         let mut retry = new_retry();
         while !rest.is_empty() {
             let free = if chosen {
@@ -70,7 +70,7 @@ pub async fn hub_version(
                 free(&bindings, rest, &settings, timeout).await?
             };
             let marked = mark(hub, rest.get(..free).unwrap_or(rest)).await?;
-            if marked == 0 && free > 0 && retry.again().await {
+            if marked == 0 && free > 0 && retry.next_attempt().await {
                 // Retry after a conflict. The hub may have given another cluster a new version meanwhile.
                 continue;
             }

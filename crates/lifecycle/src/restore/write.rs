@@ -119,7 +119,7 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Restored
         };
         match result {
             Ok(restored) => return Ok(restored),
-            Err(error) => retry.after(error).await?,
+            Err(error) => retry.retry_if_conflict(error).await?,
         }
     }
 }

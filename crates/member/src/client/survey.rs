@@ -8,7 +8,7 @@ use kube::Api;
 use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_cluster::ApiError;
-use windlass_cluster::error::if_permitted;
+use windlass_cluster::error::none_if_refused;
 use windlass_render::data::Volumes;
 use windlass_render::deletion::facts::{SurveyFacts, Surveyed};
 use windlass_render::deletion::{Contents, holds_data, is_container, is_definition, is_workload};
@@ -60,7 +60,7 @@ impl<'a> Survey<'a> {
         let uid = live.metadata.uid.as_deref().unwrap_or_default();
         let object = &live.data;
         let candidate = Candidate { id, uid, object };
-        let Some(mut all) = if_permitted(self.volumes_near(id, live).await)? else {
+        let Some(mut all) = none_if_refused(self.volumes_near(id, live).await)? else {
             // The hub's rights on the cluster are limited, so only the kind can tell.
             return Ok(by_kind(id, live));
         };
@@ -94,7 +94,7 @@ impl<'a> Survey<'a> {
         let namespace = namespace.or_else(|| is_namespace.then(|| id.name.clone()));
         let volumes = match namespace {
             Some(_) => Arc::default(),
-            None => if_permitted(self.list(VOLUME, None).await)?.unwrap_or_default(),
+            None => none_if_refused(self.list(VOLUME, None).await)?.unwrap_or_default(),
         };
         let claims = self.list(CLAIM, namespace).await?;
         let claims = claims.iter().filter_map(|it| Volume::of(CLAIM, it));
@@ -201,7 +201,7 @@ pub(crate) async fn trace(
         let remembered = known.lock().get(&owner.uid).cloned();
         let found = match remembered {
             Some(found) => found,
-            None => if_permitted(owners_of(connection, &owner).await)?,
+            None => none_if_refused(owners_of(connection, &owner).await)?,
         };
         known.lock().insert(owner.uid, found.clone());
         volume.has_unknown_owners |= found.is_none();

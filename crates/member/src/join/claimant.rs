@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::work::AppliedWork;
-use windlass_cluster::error::if_permitted;
+use windlass_cluster::error::none_if_refused;
 use windlass_cluster::gate::NOT_LEADER;
 use windlass_cluster::{ApiError, clock, version};
 use windlass_render::manifest::ManifestId;
@@ -102,7 +102,7 @@ impl Claimant {
             let namespace = writer.get::<Namespace>(None, "kube-system").await?;
             Ok(namespace.and_then(|namespace| namespace.metadata.uid))
         };
-        let uid = if_permitted(self.cluster_uid.get_or_try_init(read).await)?;
+        let uid = none_if_refused(self.cluster_uid.get_or_try_init(read).await)?;
         Ok(uid.and_then(Option::as_deref))
     }
 
@@ -187,7 +187,7 @@ impl Claimant {
     /// or no right to read it.
     async fn account(&self) -> Result<Option<OwnerReference>, ApiError> {
         let writer = &self.connection.writer;
-        let role = if_permitted(writer.get::<ClusterRole>(None, SERVICE_ACCOUNT).await)?;
+        let role = none_if_refused(writer.get::<ClusterRole>(None, SERVICE_ACCOUNT).await)?;
         Ok(role.and_then(|role| role?.uid()).as_deref().map(account))
     }
 

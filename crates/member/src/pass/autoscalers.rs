@@ -8,7 +8,7 @@ use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client};
 use serde_json::Value;
 use windlass_cluster::ApiError;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::{scaled_by_keda, target_of};
 
@@ -80,7 +80,7 @@ pub(crate) async fn scaled_in(
     for (kind, target) in [(kind(), target_of as Target), (keda, scaled_by_keda)] {
         let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &kind);
         let found = api.list(&ListParams::default()).await;
-        let Some(found) = if_readable(found.map_err(ApiError::from_kube))? else {
+        let Some(found) = none_if_refused_or_missing(found.map_err(ApiError::from_kube))? else {
             continue;
         };
         targets.extend(

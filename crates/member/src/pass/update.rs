@@ -16,7 +16,7 @@ use serde_json::Value;
 use windlass_api::text;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_cluster::error::{if_readable, is_schema_mismatch};
+use windlass_cluster::error::{is_schema_mismatch, none_if_refused_or_missing};
 
 use crate::client::applier::{Refusal, needs_last_version, repeats_a_key};
 use crate::client::writer::MemberWriter;
@@ -155,7 +155,7 @@ impl<'a> Update<'a> {
         let api: Api<DynamicObject> =
             Api::all_with(self.writer.client().clone(), &ApiResource::from_gvk(&kind));
         let all = api.list(&ListParams::default()).await;
-        let Some(all) = if_readable(all.map_err(ApiError::from_kube))? else {
+        let Some(all) = none_if_refused_or_missing(all.map_err(ApiError::from_kube))? else {
             return Ok(None);
         };
         let is_default = "ingressclass.kubernetes.io/is-default-class";

@@ -163,7 +163,7 @@ impl Collector {
     /// Waits until each first list has arrived or failed.
     pub async fn wait_listed(&self) {
         let custom = self.custom.lock().clone();
-        custom.wait_answered().await;
+        custom.wait_synced_or_failed().await;
         tokio::select! {
             biased;
             ((), ()) = futures::future::join(self.nodes.wait_synced(), self.pods.wait_synced()) => {}

@@ -174,7 +174,7 @@ pub(super) async fn remove_finalizer(
         };
         match writer.remove_finalizers(&work, &[keys::RELEASE]).await {
             Ok(_) => return Ok(()),
-            Err(error) => retry.after(error).await?,
+            Err(error) => retry.retry_if_conflict(error).await?,
         }
     }
 }

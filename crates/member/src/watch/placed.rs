@@ -456,7 +456,7 @@ pub(crate) fn trim_definition(definition: &mut DynamicObject) {
 
 /// Waits until the first list of a watch is complete or has failed, but no longer than [`SYNC_TIMEOUT`].
 pub(super) async fn first_answer(cache: &Cache<DynamicObject>) {
-    drop(tokio::time::timeout(SYNC_TIMEOUT, cache.wait_answered()).await);
+    drop(tokio::time::timeout(SYNC_TIMEOUT, cache.wait_synced_or_failed()).await);
 }
 
 #[cfg(test)]

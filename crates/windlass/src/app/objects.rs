@@ -14,7 +14,7 @@ use windlass_api::names::{is_hub_namespace, is_name};
 use windlass_api::placement::EnvelopeIdentifier;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, text};
 use windlass_client::Failure;
-use windlass_cluster::files::located::{self, Located, Position};
+use windlass_cluster::files::located::{self, DocumentPosition, LocatedManifest};
 use windlass_hub::ApiFilter;
 use windlass_plan::selection::listed::{is_own_namespace, namespace_of};
 use windlass_render::fields::annotation;
@@ -71,11 +71,11 @@ pub struct App {
 
 /// The files that were read. A pipe can be read only once.
 #[derive(Default)]
-pub struct Sources(BTreeMap<PathBuf, Vec<Located>>);
+pub struct Sources(BTreeMap<PathBuf, Vec<LocatedManifest>>);
 
 impl Sources {
     /// The values of a file. They stay for [`Self::of_app`].
-    pub fn peek(&mut self, file: &Path) -> Result<&[Located], String> {
+    pub fn peek(&mut self, file: &Path) -> Result<&[LocatedManifest], String> {
         Ok(match self.0.entry(file.to_owned()) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => new.insert(located::read(file)?),
@@ -83,10 +83,10 @@ impl Sources {
     }
 
     /// The values of an app's files and folders. Each of them must have one, because any may be a pipe that failed.
-    pub fn of_app(mut self, paths: &[PathBuf]) -> Result<Vec<Located>, String> {
+    pub fn of_app(mut self, paths: &[PathBuf]) -> Result<Vec<LocatedManifest>, String> {
         let files = located::files(paths)?;
         files.iter().try_for_each(|it| refuse_source(it))?;
-        let is_set = |it: &Located| it.value != json!({});
+        let is_set = |it: &LocatedManifest| it.value != json!({});
         for path in paths {
             let mut has_any = false;
             for file in located::files(std::slice::from_ref(path))? {
@@ -124,7 +124,7 @@ impl App {
     }
 
     pub fn of(
-        mut all: Vec<Located>,
+        mut all: Vec<LocatedManifest>,
         key: &ObjectKey,
         flags: &Reading,
         filter: &ApiFilter,
@@ -150,7 +150,7 @@ impl App {
                 .filter_map(|it| Some((&it.at, malformed(&it.value)?))),
         )?;
         let assumed = rules.settle_namespaces(&mut all);
-        let mut seen: BTreeMap<_, &Position> = BTreeMap::new();
+        let mut seen: BTreeMap<_, &DocumentPosition> = BTreeMap::new();
         first_problems(all.iter().filter_map(|it| {
             let id = ObjectId::of(&it.value);
             let twice = seen.insert((id.group, id.kind, id.namespace, id.name), &it.at);
@@ -295,7 +295,7 @@ fn untimely_hook(object: &Value) -> Option<&str> {
 }
 
 fn first_problems<'a>(
-    problems: impl Iterator<Item = (&'a Position, String)>,
+    problems: impl Iterator<Item = (&'a DocumentPosition, String)>,
 ) -> Result<(), String> {
     let all = Vec::from_iter(problems.map(|(at, why)| line(&format!("{at}: {why}"))));
     match all.len() {
@@ -322,7 +322,7 @@ fn sounds_cluster_scoped(id: &ObjectId<'_>) -> bool {
 
 impl Rules<'_> {
     /// Adds and removes namespaces as kubectl does. Returns the guesses that have done so.
-    fn settle_namespaces(&self, all: &mut [Located]) -> BTreeSet<String> {
+    fn settle_namespaces(&self, all: &mut [LocatedManifest]) -> BTreeSet<String> {
         let defined = crd_scopes(all.iter().filter_map(|it| it.value.as_object()));
         let own = Some(self.key.namespace.as_str()).filter(|it| !it.is_empty());
         let usual = own

@@ -284,7 +284,7 @@ async fn write(
         update::annotate(&mut live, REBALANCE, &json);
         match hub.replace(&live).await {
             Ok(written) => return Ok(condition(&written).cloned()),
-            Err(ApiError::Conflict(_)) if retry.again().await => {}
+            Err(ApiError::Conflict(_)) if retry.next_attempt().await => {}
             Err(ApiError::Conflict(_)) => break,
             Err(error) => return Err(api_failure("requesting the rebalance", &error)),
         }

@@ -28,7 +28,7 @@ impl Server {
         (server, Pool::new(Box::new(dial)))
     }
 
-    async fn accept(self: Arc<Self>, streams: u32) -> Dialed {
+    async fn accept(self: Arc<Self>, streams: u32) -> DialResult {
         self.connections.fetch_add(1, Relaxed);
         clock::sleep(Duration::from_millis(10)).await;
         let ((client, mut near), (mut far, server)) = (duplex(1 << 16), duplex(1 << 16));
@@ -64,8 +64,8 @@ fn request() -> Request<Body> {
 
 async fn watch(pool: &Arc<Pool>) -> Box<DynBody> {
     match pool.send(request()).await.unwrap() {
-        Sent::Answered(response) => response.into_body(),
-        Sent::Unsupported(_) => panic!("the server speaks HTTP/2"),
+        Http2SendOutcome::Answered(response) => response.into_body(),
+        Http2SendOutcome::Unsupported(_) => panic!("the server speaks HTTP/2"),
     }
 }
 
@@ -163,7 +163,7 @@ async fn missing_http2_support_is_remembered() {
     for _ in 0..2 {
         assert!(matches!(
             pool.send(request()).await,
-            Ok(Sent::Unsupported(_))
+            Ok(Http2SendOutcome::Unsupported(_))
         ));
     }
     assert_eq!(attempts.load(Relaxed), 1);

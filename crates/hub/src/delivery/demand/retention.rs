@@ -5,7 +5,7 @@ use kube::ResourceExt;
 use kube::api::ListParams;
 use kube::core::DynamicObject;
 use windlass_cluster::ApiError;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_member::demand::Assessment;
 use windlass_plan::removal::{self, causes};
 use windlass_render::data::Retention;
@@ -86,7 +86,7 @@ impl FleetDemand {
             ..ListParams::default()
         };
         let listed = api.list_metadata(&params).await;
-        let listed = if_readable(listed.map_err(ApiError::from_kube))?;
+        let listed = none_if_refused_or_missing(listed.map_err(ApiError::from_kube))?;
         Ok(listed.map(|list| {
             let alive = list
                 .iter()

@@ -7,7 +7,7 @@ use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::AGENTS_NAMESPACE;
 use windlass_api::registry::{keys, reasons};
 use windlass_cluster::ApiError;
-use windlass_cluster::error::if_permitted;
+use windlass_cluster::error::none_if_refused;
 
 use super::super::Members;
 use crate::installed::{crd_of, is_kind_deleted};
@@ -54,7 +54,7 @@ impl Members {
             return Ok(());
         }
         // The hub's right to read the account is deleted with it.
-        let account = if_permitted(self.writer.get(Some(AGENTS_NAMESPACE), &name).await)?;
+        let account = none_if_refused(self.writer.get(Some(AGENTS_NAMESPACE), &name).await)?;
         let Some(account) = account.flatten().filter(is_made_by_join) else {
             return Ok(());
         };

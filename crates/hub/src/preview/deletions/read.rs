@@ -13,7 +13,7 @@ use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::cache::once;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_plan::render;
 use windlass_plan::selection::proposed::Proposed;
@@ -93,7 +93,7 @@ async fn find_deleted(
             deleted.insert(id.clone());
             continue;
         }
-        match if_readable(is_deleted(client, &discovery, id).await)? {
+        match none_if_refused_or_missing(is_deleted(client, &discovery, id).await)? {
             Some(true) => drop(deleted.insert(id.clone())),
             None => drop(unread.insert(id.clone())),
             Some(false) => {}
@@ -155,7 +155,7 @@ pub(super) async fn earlier(client: &Client, live: &HubState) -> Result<Earlier,
         if let Some((index, group)) =
             group.filter(|(_, group)| group.is_complete() && !is_selection)
         {
-            let content = if_readable(content(client, live, index, group).await)?;
+            let content = none_if_refused_or_missing(content(client, live, index, group).await)?;
             contents.extend(content.map(|content| (name.clone(), content)));
         }
     }
@@ -226,9 +226,11 @@ async fn existing(
     let mut all: Vec<Placement> = Vec::new();
     for scope in Scope::BOTH {
         let api = Api::all_with(client.clone(), &scope);
-        let mut listed = if_readable(once::list(&api, None).await)?;
+        let mut listed = none_if_refused_or_missing(once::list(&api, None).await)?;
         if listed.is_none() && scope == Scope::Namespaced && !namespace.is_empty() {
-            listed = if_readable(once::list(&api_in(client.clone(), &namespace), None).await)?;
+            listed = none_if_refused_or_missing(
+                once::list(&api_in(client.clone(), &namespace), None).await,
+            )?;
         }
         match (listed, scope) {
             (Some(listed), _) => {
@@ -260,7 +262,7 @@ async fn wanted(
     client: &Client,
     proposal: Proposal,
 ) -> Result<Option<BTreeMap<String, Manifests>>, ApiError> {
-    let Some(state) = if_readable(live::read(client, proposal).await)? else {
+    let Some(state) = none_if_refused_or_missing(live::read(client, proposal).await)? else {
         return Ok(None);
     };
     if reports_diff(&state) {

@@ -187,9 +187,9 @@ impl Stored {
 async fn replace(hub: &Writer, read: &Placement, mut wanted: Placement) -> Result<(), ApiError> {
     let mut changed = wanted.annotations().clone();
     changed.retain(|key, value| read.annotations().get(key) != Some(value));
-    let mut retry = ConflictRetry::with_jitter().attempts(6);
+    let mut retry = ConflictRetry::with_jitter().with_max_attempts(6);
     while let Err(error) = hub.replace(&wanted).await {
-        retry.after(error.clone()).await?;
+        retry.retry_if_conflict(error.clone()).await?;
         let api: Api<Placement> =
             api_in(hub.client().clone(), &read.namespace().unwrap_or_default());
         let live = api

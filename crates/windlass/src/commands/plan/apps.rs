@@ -12,7 +12,7 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
 use windlass_client::plan::review::is_app_object;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::ApiError;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_render::ObjectId;
 
 /// Whether a value is an object that `windlass place` would put into an envelope.
@@ -52,7 +52,7 @@ pub async fn having(
         None => Api::all_with(client.clone(), &kind("ClusterResourceEnvelope")),
     };
     let listed = api.list(&ListParams::default().labels(keys::APP)).await;
-    let envelopes = if_readable(listed.map_err(ApiError::from_kube))
+    let envelopes = none_if_refused_or_missing(listed.map_err(ApiError::from_kube))
         .map_err(|error| api_failure("listing the envelopes", &error))?;
     let found = envelopes.iter().flatten().filter(|it| {
         it.data["data"]

@@ -9,7 +9,7 @@ use windlass_api::scoped::Placement;
 use windlass_client::objects::{self, list_metadata};
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::cache::once;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_hub::caches::overrides::without_effect::{Labels, idle, placed};
 use windlass_plan::overrides::kind::Kind;
 use windlass_render::Placed;
@@ -69,7 +69,7 @@ async fn list<K>(client: &Client) -> Result<Vec<K>, Failure>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Send + Sync + 'static,
 {
-    let found = if_readable(once::list(&Api::<K>::all(client.clone()), None).await)
+    let found = none_if_refused_or_missing(once::list(&Api::<K>::all(client.clone()), None).await)
         .map_err(|error| api_failure("reading the overrides", &error))?
         .unwrap_or_default();
     objects::warn_unreadable(&found.unreadable);

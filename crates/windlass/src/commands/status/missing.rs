@@ -9,7 +9,7 @@ use windlass_client::kubernetes::scoped_apis;
 use windlass_client::objects::list_metadata;
 use windlass_client::{Failure, api_failure};
 use windlass_cluster::cache::once::Found;
-use windlass_cluster::error::if_readable;
+use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_plan::owner::placement_of;
 
 /// Counts the bindings of each missing placement. `placements` are those of the namespace; an empty namespace means
@@ -45,7 +45,7 @@ async fn bound(client: &Client, namespace: &str) -> Result<BTreeMap<ObjectKey, u
     let mut bound = BTreeMap::new();
     for (_, api) in scoped_apis::<Binding>(client, namespace) {
         // Users who may read only placements still get their list.
-        let bindings = if_readable(list_metadata(&api).await)
+        let bindings = none_if_refused_or_missing(list_metadata(&api).await)
             .map_err(|error| api_failure("reading the bindings", &error))?;
         for placement in bindings.iter().flatten().filter_map(placement_of) {
             *bound.entry(placement).or_default() += 1;
