@@ -117,21 +117,21 @@ impl<C: Component> Controller<C> {
     /// # Errors
     /// The controller can't start.
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<(), ControllerError> {
-        let running = Running::start(self).await?;
+        let running = RunningController::start(self).await?;
         shutdown.await;
         running.stop().await;
         Ok(())
     }
 }
 
-struct Running<C: Component> {
-    shared: Arc<Shared<C>>,
+struct RunningController<C: Component> {
+    shared: Arc<ComponentReconciler<C>>,
     workers: Vec<tokio::task::JoinHandle<()>>,
     sender: tokio::task::JoinHandle<()>,
 }
 
 /// State that the workers share.
-struct Shared<C: Component> {
+struct ComponentReconciler<C: Component> {
     reconciler: &'static str,
     /// Identity of the cluster that components are on.
     cluster: String,
@@ -147,7 +147,7 @@ struct Shared<C: Component> {
     events: Events,
 }
 
-impl<C: Component> Running<C> {
+impl<C: Component> RunningController<C> {
     async fn start(controller: Controller<C>) -> Result<Self, ControllerError> {
         let writer = Writer::new(controller.client.clone(), controller.reconciler)
             .with_gate(controller.gate);
@@ -182,7 +182,7 @@ impl<C: Component> Running<C> {
         );
         let references =
             ReferenceWatches::new(controller.client, controller.namespace, queue.clone());
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(ComponentReconciler {
             reconciler: controller.reconciler,
             cluster,
             writer,
@@ -197,7 +197,8 @@ impl<C: Component> Running<C> {
             events,
         });
         shared.components.wait_synced().await;
-        let workers = (0..WORKERS).map(|_| clock::spawn("components", Arc::clone(&shared).work()));
+        let workers =
+            (0..WORKERS).map(|_| clock::spawn("components", Arc::clone(&shared).run_worker()));
         Ok(Self {
             workers: workers.collect(),
             shared,
@@ -227,13 +228,13 @@ fn needs_reconcile<C: Resource>(old: &C, new: &C) -> bool {
         || before.finalizers != after.finalizers
 }
 
-impl<C: Component> Shared<C> {
-    async fn work(self: Arc<Self>) {
+impl<C: Component> ComponentReconciler<C> {
+    async fn run_worker(self: Arc<Self>) {
         let span_of = |key: &ObjectKey| tracing::error_span!("work", component = %key);
         let reconcile = |key: ObjectKey| {
             let shared = Arc::clone(&self);
             async move {
-                let next = shared.pass(&key).await?;
+                let next = shared.reconcile_component(&key).await?;
                 Ok(next.map_or(worker::Next::Event, |next| shared.requeue(&key, next)))
             }
         };

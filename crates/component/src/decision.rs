@@ -66,11 +66,11 @@ pub fn need(
     let policies = &wanted.treatment.policies;
     let owned_by = facts.owner.owned_by(&live.metadata);
     let found = Found::Object {
-        ownership: ownership(&owned_by, is_known(item, live)),
+        ownership: ownership(&owned_by, has_applied_uid(item, live)),
         is_going: is_going(live),
     };
     let policy = DesiredState::Present(policy(policies));
-    match decide(found, policy, || content(wanted, item, live, facts)) {
+    match decide(found, policy, || compare_content(wanted, item, live, facts)) {
         Action::Create => Need::Create,
         Action::Wait => Need::Wait,
         Action::Adopt | Action::Update => Need::Change { put_back: false },
@@ -90,7 +90,7 @@ pub fn need(
 }
 
 /// Whether the live object has the UID of the one that we applied.
-fn is_known(item: &InventoryItem, live: &DynamicObject) -> bool {
+fn has_applied_uid(item: &InventoryItem, live: &DynamicObject) -> bool {
     item.uid.is_some() && item.uid == live.metadata.uid
 }
 
@@ -106,7 +106,7 @@ pub(crate) fn ownership(owned_by: &OwnedBy, is_known: bool) -> Ownership {
 }
 
 /// Whether to recreate an object when the server rejects an update.
-pub(crate) fn is_recreated(wanted: &Dependent, owned_by: &OwnedBy) -> bool {
+pub(crate) fn should_recreate(wanted: &Dependent, owned_by: &OwnedBy) -> bool {
     let found = Found::Object {
         ownership: ownership(owned_by, false),
         is_going: false,
@@ -131,7 +131,7 @@ fn policy(policies: &Policies) -> Policy {
     }
 }
 
-fn content(
+fn compare_content(
     wanted: &Dependent,
     item: &InventoryItem,
     live: &DynamicObject,

@@ -171,7 +171,7 @@ pub fn provided_by(manifest: &Manifest) -> Vec<ProvidedType> {
 }
 
 /// Whether a generated CRD defines a kind as namespaced. `None` if there is no such CRD.
-fn scope_by(crds: &[(ProvidedType, bool)], id: &ManifestId) -> Option<bool> {
+fn is_namespaced_by_crd(crds: &[(ProvidedType, bool)], id: &ManifestId) -> Option<bool> {
     let of_kind = |(it, _): &&(ProvidedType, bool)| it.group == id.group && it.kind == id.kind;
     crds.iter().find(of_kind).map(|known| known.1)
 }
@@ -257,12 +257,12 @@ impl Parsed {
             // One of the objects may install a managed kind later. Assume that it is namespaced, like most kinds.
             let managed = reading.managed.iter().any(|kind| kind.has(&manifest.id));
             let scope = known
-                .or_else(|| scope_by(&defined, &manifest.id))
+                .or_else(|| is_namespaced_by_crd(&defined, &manifest.id))
                 .or(managed.then_some(true));
             let Some(namespaced) = scope else {
-                return Err(unknown_kind(&manifest.id));
+                return Err(unknown_kind_error(&manifest.id));
             };
-            all.push(read(manifest, namespaced, reading)?);
+            all.push(parse_dependent(manifest, namespaced, reading)?);
         }
         let provided: HashSet<ProvidedType> = all
             .iter()
@@ -272,14 +272,14 @@ impl Parsed {
         for one in &mut all {
             one.is_instance = provided.iter().any(|kind| kind.has(&one.manifest.id));
         }
-        check(&all)?;
+        check_duplicates_and_order(&all)?;
         reject_own_prerequisites(&all, reading)?;
         Ok(all)
     }
 }
 
 /// The error is transient, because somebody can install the kind at any time.
-fn unknown_kind(id: &ManifestId) -> Error {
+fn unknown_kind_error(id: &ManifestId) -> Error {
     let version = id.api_version();
     Error::retriable(
         format!(
@@ -290,7 +290,11 @@ fn unknown_kind(id: &ManifestId) -> Error {
     )
 }
 
-fn read(manifest: Manifest, namespaced: bool, reading: &Reading<'_>) -> Result<Dependent, Error> {
+fn parse_dependent(
+    manifest: Manifest,
+    namespaced: bool,
+    reading: &Reading<'_>,
+) -> Result<Dependent, Error> {
     let mut object = manifest.object;
     let id = &manifest.id;
     match (&id.namespace, namespaced) {
@@ -331,7 +335,7 @@ fn reject_own_prerequisites(all: &[Dependent], reading: &Reading<'_>) -> Result<
 }
 
 /// Checks that no object occurs twice, and that dependencies are applied first and deleted last.
-fn check(all: &[Dependent]) -> Result<(), Error> {
+fn check_duplicates_and_order(all: &[Dependent]) -> Result<(), Error> {
     let mut seen = HashSet::new();
     for one in all {
         if !seen.insert(one.id().any_version()) {

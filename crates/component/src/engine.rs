@@ -8,7 +8,7 @@ mod replacement;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-pub(crate) use apply::Applied;
+pub(crate) use apply::ComponentApplyOutcome;
 use jiff::Timestamp;
 use kube::Client;
 use kube::core::{DynamicObject, GroupVersionKind};
@@ -42,7 +42,7 @@ pub(crate) struct Engine {
 }
 
 /// A component that is being reconciled.
-pub(crate) struct Work<'a> {
+pub(crate) struct EngineContext<'a> {
     pub key: &'a ObjectKey,
     pub owner: &'a Owner,
     pub now: Timestamp,
@@ -84,7 +84,7 @@ impl Engine {
     ///
     /// # Errors
     /// Discovery fails.
-    pub async fn kinds(
+    pub async fn discover_kinds(
         &self,
         ids: impl Iterator<Item = &ManifestId>,
     ) -> Result<HashMap<ManifestId, KnownKind>, Error> {
@@ -100,7 +100,7 @@ impl Engine {
     }
 
     /// Registers the kinds that a component uses.
-    pub async fn claim(&self, key: &ObjectKey, kinds: &HashMap<ManifestId, KnownKind>) {
+    pub async fn register_kinds(&self, key: &ObjectKey, kinds: &HashMap<ManifestId, KnownKind>) {
         let kinds: Vec<&KnownKind> = kinds.values().collect();
         self.watches.claim(&key.to_string(), &kinds).await;
     }
@@ -132,7 +132,7 @@ impl Engine {
     }
 
     /// Whether an object's spec is unchanged since our last write, regardless of how the server normalizes values.
-    fn is_as_left(&self, id: &ManifestId, live: &DynamicObject) -> bool {
+    fn is_unchanged_since_write(&self, id: &ManifestId, live: &DynamicObject) -> bool {
         let last_written = self.last_written.lock();
         last_written
             .get(&id.any_version())

@@ -24,7 +24,7 @@ pub fn planned(wanted: &[Dependent], items: &[InventoryItem]) -> Result<Vec<Inve
         .collect();
     let mut planned: Vec<InventoryItem> = wanted
         .iter()
-        .map(|one| scheduled(one, known.get(&one.id().any_version()).copied()))
+        .map(|one| item_scheduled_for_apply(one, known.get(&one.id().any_version()).copied()))
         .collect();
     let kept: HashSet<ManifestId> = wanted.iter().map(|one| one.id().any_version()).collect();
     let surplus: Vec<&InventoryItem> = items
@@ -32,7 +32,7 @@ pub fn planned(wanted: &[Dependent], items: &[InventoryItem]) -> Result<Vec<Inve
         .filter(|item| !kept.contains(&id_of(item).any_version()))
         .collect();
     for item in &surplus {
-        if let Some(needs) = wanted.iter().find(|one| needs(one, item)) {
+        if let Some(needs) = wanted.iter().find(|one| depends_on_item(one, item)) {
             return Err(Error::Failed(format!(
                 "{} can't be deleted while {} needs it",
                 id_of(item),
@@ -40,12 +40,12 @@ pub fn planned(wanted: &[Dependent], items: &[InventoryItem]) -> Result<Vec<Inve
             )));
         }
     }
-    planned.extend(surplus.into_iter().map(leaving));
+    planned.extend(surplus.into_iter().map(item_scheduled_for_deletion));
     Ok(planned)
 }
 
 /// Whether an inventory item is an object's namespace or provides its kind.
-fn needs(one: &Dependent, item: &InventoryItem) -> bool {
+fn depends_on_item(one: &Dependent, item: &InventoryItem) -> bool {
     let id = id_of(item);
     let is_home = is_namespace(&id) && one.id().namespace.as_deref() == Some(id.name.as_str());
     // An orphaned item remains available.
@@ -58,7 +58,7 @@ pub fn provides(item: &InventoryItem, id: &ManifestId) -> bool {
     item.provided().any(|kind| kind.has(id))
 }
 
-fn scheduled(one: &Dependent, old: Option<&InventoryItem>) -> InventoryItem {
+fn item_scheduled_for_apply(one: &Dependent, old: Option<&InventoryItem>) -> InventoryItem {
     let id = one.id();
     let treatment = &one.treatment;
     let order = |order: i32| Some(order).filter(|order| *order != 0);
@@ -84,7 +84,7 @@ fn scheduled(one: &Dependent, old: Option<&InventoryItem>) -> InventoryItem {
     }
 }
 
-fn leaving(item: &InventoryItem) -> InventoryItem {
+fn item_scheduled_for_deletion(item: &InventoryItem) -> InventoryItem {
     let phase = match item.phase {
         Phase::Deleting => Phase::Deleting,
         _ => Phase::ScheduledForDeletion,
@@ -109,7 +109,7 @@ impl InventoryItem {
     }
 
     /// Records that the object was applied.
-    pub(crate) fn applied(&mut self, created: bool, now: Timestamp) {
+    pub(crate) fn record_applied(&mut self, created: bool, now: Timestamp) {
         self.phase = if created {
             Phase::Creating
         } else {

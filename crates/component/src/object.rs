@@ -1,6 +1,6 @@
 //! Brings one object to its desired state. Every operator on this library writes its objects through this module.
 //!
-//! The caller's [`Desired`] has the ownership marks and policies, and decides with the table of
+//! The caller's [`DesiredObject`] has the ownership marks and policies, and decides with the table of
 //! [`windlass_member::decision`]. This module carries out the decision, and backs off if somebody else keeps changing
 //! the object.
 
@@ -19,7 +19,7 @@ use windlass_member::object::state_of;
 use crate::decision::Need;
 
 /// An object with its ownership marks and policies.
-pub(crate) trait Desired: Sync {
+pub(crate) trait DesiredObject: Sync {
     /// What the object needs, given its state on the cluster.
     fn need(&self, live: Option<&DynamicObject>) -> Need;
     /// Whether creating the object reverts a deletion by another client.
@@ -27,11 +27,11 @@ pub(crate) trait Desired: Sync {
     /// Whether changes use server-side apply. Otherwise they replace the object.
     fn is_merged(&self) -> bool;
     /// The content of the next write, or why the manifest is invalid.
-    fn request(&self, live: Option<&DynamicObject>) -> Result<Request, String>;
+    fn request(&self, live: Option<&DynamicObject>) -> Result<ObjectWriteRequest, String>;
 }
 
 /// The content of a write.
-pub(crate) struct Request {
+pub(crate) struct ObjectWriteRequest {
     pub object: DynamicObject,
     /// Takes over fields before a server-side apply.
     pub migration: Option<json_patch::Patch>,
@@ -47,7 +47,7 @@ pub(crate) struct ObjectAddress<'a> {
 }
 
 /// The state of an object on the cluster.
-pub(crate) enum Live {
+pub(crate) enum LiveObjectState {
     /// The object from a watch. It may be outdated, and lacks the field managers.
     Cached(Arc<DynamicObject>),
     /// The object as read from the server.
@@ -56,7 +56,7 @@ pub(crate) enum Live {
     Absent,
 }
 
-impl Live {
+impl LiveObjectState {
     pub fn object(&self) -> Option<&Arc<DynamicObject>> {
         match self {
             Self::Cached(object) | Self::Read(object) => Some(object),
@@ -78,11 +78,11 @@ pub(crate) enum ObjectChange {
     /// Another client keeps changing the object. The next revert is allowed after this delay.
     Backoff(Duration),
     /// A write was sent.
-    Sent(Box<Sent>),
+    Sent(Box<CompletedWrite>),
 }
 
 /// A write and its answer.
-pub(crate) struct Sent {
+pub(crate) struct CompletedWrite {
     pub need: Need,
     /// The object before the write; `None` for a create.
     pub before: Option<Arc<DynamicObject>>,
@@ -109,12 +109,14 @@ impl ObjectWriter {
     pub async fn read(
         &self,
         ObjectAddress { kind, id, .. }: ObjectAddress<'_>,
-    ) -> Result<Live, ApiError> {
+    ) -> Result<LiveObjectState, ApiError> {
         let found = self
             .writer
             .get_dyn(kind, id.namespace.as_deref(), &id.name)
             .await?;
-        Ok(found.map_or(Live::Absent, |found| Live::Read(Arc::new(found))))
+        Ok(found.map_or(LiveObjectState::Absent, |found| {
+            LiveObjectState::Read(Arc::new(found))
+        }))
     }
 
     /// Takes the next step. A cached object that needs nothing costs no request.
@@ -124,13 +126,13 @@ impl ObjectWriter {
     pub async fn apply(
         &self,
         target: ObjectAddress<'_>,
-        desired: &dyn Desired,
-        mut live: Live,
+        desired: &dyn DesiredObject,
+        mut live: LiveObjectState,
     ) -> Result<ObjectChange, ApiError> {
-        let need_of = |live: &Live| desired.need(live.object().map(Arc::as_ref));
+        let need_of = |live: &LiveObjectState| desired.need(live.object().map(Arc::as_ref));
         let mut need = need_of(&live);
         let acts = matches!(need, Need::Change { .. } | Need::Again | Need::Refused(_));
-        if acts && desired.is_merged() && matches!(live, Live::Cached(_)) {
+        if acts && desired.is_merged() && matches!(live, LiveObjectState::Cached(_)) {
             live = self.read(target).await?;
             need = need_of(&live);
         }
@@ -157,12 +159,15 @@ impl ObjectWriter {
             .send(target, desired, &request, before.as_deref())
             .await;
         if let Ok(after) = &answer {
-            let reverted = reverts && before.as_ref().is_none_or(|before| differs(before, after));
+            let reverted = reverts
+                && before
+                    .as_ref()
+                    .is_none_or(|before| has_content_changed(before, after));
             let now = clock::monotonic();
             self.memory
                 .applied(target.owner, target.id, state_of(after), reverted, now);
         }
-        Ok(ObjectChange::Sent(Box::new(Sent {
+        Ok(ObjectChange::Sent(Box::new(CompletedWrite {
             need,
             before,
             answer,
@@ -172,8 +177,8 @@ impl ObjectWriter {
     async fn send(
         &self,
         ObjectAddress { kind, id, .. }: ObjectAddress<'_>,
-        desired: &dyn Desired,
-        Request { object, migration }: &Request,
+        desired: &dyn DesiredObject,
+        ObjectWriteRequest { object, migration }: &ObjectWriteRequest,
         live: Option<&DynamicObject>,
     ) -> Result<DynamicObject, Refusal> {
         if live.is_none() {
@@ -196,11 +201,12 @@ impl ObjectWriter {
 }
 
 /// Whether a write has changed more than the status and the field managers.
-fn differs(before: &DynamicObject, after: &DynamicObject) -> bool {
-    before.resource_version() != after.resource_version() && content(before) != content(after)
+fn has_content_changed(before: &DynamicObject, after: &DynamicObject) -> bool {
+    before.resource_version() != after.resource_version()
+        && comparable_content(before) != comparable_content(after)
 }
 
-fn content(object: &DynamicObject) -> Value {
+fn comparable_content(object: &DynamicObject) -> Value {
     let mut content = object.data.clone();
     if let Some(fields) = content.as_object_mut() {
         fields.remove("status");

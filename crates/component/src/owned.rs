@@ -23,7 +23,9 @@ use windlass_member::ownership;
 
 pub use self::watches::{OwnedKind, OwnedWatches, Selector};
 use crate::decision::Need;
-use crate::object::{Desired, Live, ObjectAddress, ObjectChange, ObjectWriter, Request};
+use crate::object::{
+    DesiredObject, LiveObjectState, ObjectAddress, ObjectChange, ObjectWriteRequest, ObjectWriter,
+};
 
 /// The name under which mutations by the cluster are remembered.
 const MUTATED: &str = "mutated";
@@ -66,7 +68,7 @@ pub enum Obstacle {
 
 impl Obstacle {
     /// The retry delay, if the obstacle does not block the remaining objects.
-    const fn retry(&self) -> Option<Duration> {
+    const fn retry_delay(&self) -> Option<Duration> {
         match self {
             Self::Backoff(retry) | Self::Mutated { retry, .. } => Some(*retry),
             Self::Terminating | Self::Refused(_) | Self::Failed(_) => None,
@@ -116,7 +118,7 @@ impl OwnedObjects {
             let Err(obstacle) = self.apply_one(one).await else {
                 continue;
             };
-            let (object, retry) = (one.manifest().id.clone(), obstacle.retry());
+            let (object, retry) = (one.manifest().id.clone(), obstacle.retry_delay());
             let incomplete = Box::new(Incomplete {
                 object,
                 obstacle,
@@ -146,27 +148,32 @@ impl OwnedObjects {
         };
         let key = ObjectKey::namespaced(id.namespace.clone().unwrap_or_default(), &id.name);
         if let Some(cached) = self.watches.get(kind, &key) {
-            return self.step(target, one, Live::Cached(Arc::new(cached))).await;
+            return self
+                .apply_over_live(target, one, LiveObjectState::Cached(Arc::new(cached)))
+                .await;
         }
         // Most names are free, so creating first saves a read.
         if !self.unwatched.lock().contains(&id.any_version()) {
-            match self.step(target, one, Live::Absent).await {
+            match self
+                .apply_over_live(target, one, LiveObjectState::Absent)
+                .await
+            {
                 Err(Obstacle::Failed(ApiError::AlreadyExists(_))) => {}
                 other => return other,
             }
             self.unwatched.lock().insert(id.any_version());
         }
         let live = self.objects.read(target).await.map_err(Obstacle::Failed)?;
-        self.step(target, one, live).await?;
+        self.apply_over_live(target, one, live).await?;
         self.unwatched.lock().remove(&id.any_version());
         Ok(())
     }
 
-    async fn step(
+    async fn apply_over_live(
         &self,
         target: ObjectAddress<'_>,
         one: &dyn OwnedObject,
-        live: Live,
+        live: LiveObjectState,
     ) -> Result<(), Obstacle> {
         if let Some(mutated) = live
             .object()
@@ -174,7 +181,7 @@ impl OwnedObjects {
         {
             return Err(mutated);
         }
-        let desired = Merged {
+        let desired = DesiredOwnedObject {
             one,
             field_manager: self.field_manager,
         };
@@ -235,12 +242,12 @@ impl OwnedObjects {
 }
 
 /// The policies of owned objects: server-side apply, and a deleted object is created again at once.
-struct Merged<'a> {
+struct DesiredOwnedObject<'a> {
     one: &'a dyn OwnedObject,
     field_manager: &'static str,
 }
 
-impl Desired for Merged<'_> {
+impl DesiredObject for DesiredOwnedObject<'_> {
     fn need(&self, live: Option<&DynamicObject>) -> Need {
         self.one.need(live)
     }
@@ -253,7 +260,7 @@ impl Desired for Merged<'_> {
         true
     }
 
-    fn request(&self, live: Option<&DynamicObject>) -> Result<Request, String> {
+    fn request(&self, live: Option<&DynamicObject>) -> Result<ObjectWriteRequest, String> {
         let manifest = self.one.manifest();
         let mut object: DynamicObject = serde_json::from_value(manifest.object.clone())
             .map_err(|error| format!("{} can't be created: {error}", manifest.id))?;
@@ -266,6 +273,6 @@ impl Desired for Merged<'_> {
             }
             None => ownership::migration(live, self.field_manager, &BTreeSet::new()),
         });
-        Ok(Request { object, migration })
+        Ok(ObjectWriteRequest { object, migration })
     }
 }

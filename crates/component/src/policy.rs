@@ -167,43 +167,52 @@ impl Treatment {
     /// # Errors
     /// An annotation is invalid. The message names it and the allowed values.
     pub fn of(object: &Value, reconciler: &str, defaults: Policies) -> Result<Self, Error> {
-        let annotations = Annotations { object, reconciler };
+        let annotations = PolicyAnnotations { object, reconciler };
         let policies = Policies {
-            adoption: annotations.choice("adoption-policy", ADOPTION, defaults.adoption)?,
-            reconcile: annotations.choice("reconcile-policy", RECONCILE, defaults.reconcile)?,
-            update: annotations.choice("update-policy", UPDATE, defaults.update)?,
-            delete: annotations.choice("delete-policy", DELETE, defaults.delete)?,
+            adoption: annotations.parse_choice("adoption-policy", ADOPTION, defaults.adoption)?,
+            reconcile: annotations.parse_choice(
+                "reconcile-policy",
+                RECONCILE,
+                defaults.reconcile,
+            )?,
+            update: annotations.parse_choice("update-policy", UPDATE, defaults.update)?,
+            delete: annotations.parse_choice("delete-policy", DELETE, defaults.delete)?,
             reapply: annotations
-                .duration("reapply-interval")?
+                .parse_duration("reapply-interval")?
                 .unwrap_or(defaults.reapply),
             ..defaults
         };
         for unknown in ["purge-order", "status-hint"] {
             if annotations.get(unknown).is_some() {
-                return Err(annotations.invalid(unknown, "is not supported; remove it"));
+                return Err(annotations.invalid_value_error(unknown, "is not supported; remove it"));
             }
         }
         Ok(Self {
             policies,
-            apply_order: annotations.order("apply-order")?,
-            delete_order: annotations.order("delete-order")?,
+            apply_order: annotations.parse_order("apply-order")?,
+            delete_order: annotations.parse_order("delete-order")?,
         })
     }
 }
 
-struct Annotations<'a> {
+struct PolicyAnnotations<'a> {
     object: &'a Value,
     reconciler: &'a str,
 }
 
-impl Annotations<'_> {
+impl PolicyAnnotations<'_> {
     fn get(&self, name: &str) -> Option<&str> {
         let all = self.object.pointer("/metadata/annotations")?;
         all.get(format!("{}/{name}", self.reconciler))?.as_str()
     }
 
     /// Looks up an annotation's value in `known`. Returns `default` if there is no such annotation.
-    fn choice<T: Copy>(&self, name: &str, known: &[(&str, T)], default: T) -> Result<T, Error> {
+    fn parse_choice<T: Copy>(
+        &self,
+        name: &str,
+        known: &[(&str, T)],
+        default: T,
+    ) -> Result<T, Error> {
         let Some(given) = self.get(name) else {
             return Ok(default);
         };
@@ -211,30 +220,30 @@ impl Annotations<'_> {
         let found = known.iter().find(|(word, _)| plain(word) == plain(given));
         found.map(|(_, value)| *value).ok_or_else(|| {
             let words: Vec<&str> = known.iter().map(|(word, _)| *word).collect();
-            self.invalid(name, &format!("must be one of {}", words.join(", ")))
+            self.invalid_value_error(name, &format!("must be one of {}", words.join(", ")))
         })
     }
 
-    fn order(&self, name: &str) -> Result<i32, Error> {
+    fn parse_order(&self, name: &str) -> Result<i32, Error> {
         let Some(given) = self.get(name) else {
             return Ok(0);
         };
         let order = given.parse().ok().filter(|order| ORDERS.contains(order));
-        order.ok_or_else(|| self.invalid(name, "must be a number from -32768 to 32767"))
+        order.ok_or_else(|| self.invalid_value_error(name, "must be a number from -32768 to 32767"))
     }
 
-    fn duration(&self, name: &str) -> Result<Option<Duration>, Error> {
+    fn parse_duration(&self, name: &str) -> Result<Option<Duration>, Error> {
         let Some(given) = self.get(name) else {
             return Ok(None);
         };
         let parsed = duration::parse(given).and_then(|time| Duration::try_from(time).ok());
         match parsed.filter(|time| !time.is_zero()) {
             Some(time) => Ok(Some(time)),
-            None => Err(self.invalid(name, "must be a duration such as 90s or 1h")),
+            None => Err(self.invalid_value_error(name, "must be a duration such as 90s or 1h")),
         }
     }
 
-    fn invalid(&self, name: &str, what: &str) -> Error {
+    fn invalid_value_error(&self, name: &str, what: &str) -> Error {
         let text = |pointer| self.object.pointer(pointer).and_then(Value::as_str);
         Error::Failed(format!(
             "{} {}: the annotation {}/{name} {what}",

@@ -146,14 +146,14 @@ pub struct NotOnDeletion<T>(pub T);
 /// The JSON form of a reference to a whole ConfigMap or Secret.
 #[derive(Serialize, Deserialize)]
 #[serde(rename = "object")]
-pub(crate) struct OfObject<'a> {
+pub(crate) struct ObjectReferenceJson<'a> {
     pub name: Cow<'a, str>,
 }
 
 /// The JSON form of a reference to one key.
 #[derive(Serialize, Deserialize)]
 #[serde(rename = "key")]
-pub(crate) struct OfKey<'a> {
+pub(crate) struct KeyReferenceJson<'a> {
     pub name: Cow<'a, str>,
     pub key: Cow<'a, str>,
 }
@@ -164,53 +164,53 @@ pub(crate) const SECRET: &str = "Secret";
 pub(crate) const SECRET_KEY: &str = "SecretKey";
 
 /// A value tagged with its reference kind.
-struct Named<'a, T>(&'static str, &'a T);
+struct TaggedReference<'a, T>(&'static str, &'a T);
 
-impl<T: Serialize> Serialize for Named<'_, T> {
+impl<T: Serialize> Serialize for TaggedReference<'_, T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_newtype_struct(self.0, self.1)
     }
 }
 
-fn marked<S: Serializer, T: Serialize>(
+fn serialize_reference<S: Serializer, T: Serialize>(
     serializer: S,
     kind: &'static str,
     value: &T,
 ) -> Result<S::Ok, S::Error> {
-    serializer.serialize_newtype_struct(keys::REFERENCE, &Named(kind, value))
+    serializer.serialize_newtype_struct(keys::REFERENCE, &TaggedReference(kind, value))
 }
 
 impl Serialize for ConfigMapReference {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let name = Cow::Borrowed(self.name.as_str());
-        marked(serializer, CONFIG_MAP, &OfObject { name })
+        serialize_reference(serializer, CONFIG_MAP, &ObjectReferenceJson { name })
     }
 }
 
 impl Serialize for SecretReference {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let name = Cow::Borrowed(self.name.as_str());
-        marked(serializer, SECRET, &OfObject { name })
+        serialize_reference(serializer, SECRET, &ObjectReferenceJson { name })
     }
 }
 
 impl Serialize for ConfigMapKeyReference {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (name, key) = (Cow::Borrowed(&*self.name), Cow::Borrowed(&*self.key));
-        marked(serializer, CONFIG_MAP_KEY, &OfKey { name, key })
+        serialize_reference(serializer, CONFIG_MAP_KEY, &KeyReferenceJson { name, key })
     }
 }
 
 impl Serialize for SecretKeyReference {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (name, key) = (Cow::Borrowed(&*self.name), Cow::Borrowed(&*self.key));
-        marked(serializer, SECRET_KEY, &OfKey { name, key })
+        serialize_reference(serializer, SECRET_KEY, &KeyReferenceJson { name, key })
     }
 }
 
 impl<T: Reference> Serialize for Ref<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        marked(serializer, T::KIND, &self.0)
+        serialize_reference(serializer, T::KIND, &self.0)
     }
 }
 
@@ -222,21 +222,25 @@ impl<T: Serialize> Serialize for NotOnDeletion<T> {
 
 impl<'de> Deserialize<'de> for ConfigMapReference {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let name = OfObject::deserialize(deserializer)?.name.into_owned();
+        let name = ObjectReferenceJson::deserialize(deserializer)?
+            .name
+            .into_owned();
         Ok(Self { name })
     }
 }
 
 impl<'de> Deserialize<'de> for SecretReference {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let name = OfObject::deserialize(deserializer)?.name.into_owned();
+        let name = ObjectReferenceJson::deserialize(deserializer)?
+            .name
+            .into_owned();
         Ok(Self { name })
     }
 }
 
 impl<'de> Deserialize<'de> for ConfigMapKeyReference {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let OfKey { name, key } = OfKey::deserialize(deserializer)?;
+        let KeyReferenceJson { name, key } = KeyReferenceJson::deserialize(deserializer)?;
         let (name, key) = (name.into_owned(), key.into_owned());
         Ok(Self { name, key })
     }
@@ -244,7 +248,7 @@ impl<'de> Deserialize<'de> for ConfigMapKeyReference {
 
 impl<'de> Deserialize<'de> for SecretKeyReference {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let OfKey { name, key } = OfKey::deserialize(deserializer)?;
+        let KeyReferenceJson { name, key } = KeyReferenceJson::deserialize(deserializer)?;
         let (name, key) = (name.into_owned(), key.into_owned());
         Ok(Self { name, key })
     }

@@ -143,20 +143,24 @@ pub struct Decision {
 #[must_use]
 pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision> {
     if view.previous.observed_generation.unwrap_or(0) <= 0 {
-        let summary = Summary::new(
+        let summary = StateSummary::new(
             State::Pending,
             Reason::FirstSeen,
             "Found for the first time",
         );
-        return Some(view.decide(&summary, Clock::of(view.previous), Next::Now));
+        return Some(view.build_decision(
+            &summary,
+            ProcessingClockFields::of(view.previous),
+            Next::Now,
+        ));
     }
     match loaded {
-        Err(error) => Some(view.failed(error)),
+        Err(error) => Some(view.decide_failed(error)),
         Ok(digest) if has_digest(view.previous, *digest) => None,
         Ok(digest) => {
             let message = "The desired state has changed; processing starts again";
-            let summary = Summary::new(State::Pending, Reason::Restarting, message);
-            let clock = Clock {
+            let summary = StateSummary::new(State::Pending, Reason::Restarting, message);
+            let clock = ProcessingClockFields {
                 digest: Some(digest.to_string()),
                 since: Some(conditions::time(view.now).0),
             };
@@ -169,7 +173,7 @@ pub fn open(view: &View<'_>, loaded: &Result<Digest, Error>) -> Option<Decision>
                 },
                 false => Next::Now,
             };
-            let mut decision = view.decide(&summary, clock, next);
+            let mut decision = view.build_decision(&summary, clock, next);
             if view.previous.processing_digest.is_none() && view.previous.ready().is_some() {
                 // The first digest is not a restart, so keep the previous state and conditions.
                 decision.status.state = view.previous.state;
@@ -200,19 +204,20 @@ pub fn close(view: &View<'_>, outcome: &Outcome) -> Decision {
                 activity: Reason::Processing,
                 restart: *progress,
             };
-            view.not_ready(State::Processing, Reason::Processing, waits_for, next)
+            view.decide_not_ready(State::Processing, Reason::Processing, waits_for, next)
         }
-        Outcome::Ready => view.ready(),
-        Outcome::Failed(error) => view.failed(error),
+        Outcome::Ready => view.decide_ready(),
+        Outcome::Failed(error) => view.decide_failed(error),
         Outcome::Suspended => {
-            let summary = Summary::new(State::Pending, Reason::Suspended, "Suspended by its spec");
-            view.decide(
+            let summary =
+                StateSummary::new(State::Pending, Reason::Suspended, "Suspended by its spec");
+            view.build_decision(
                 &summary,
-                Clock::stopped(view.previous),
+                ProcessingClockFields::stopped(view.previous),
                 Next::After(view.timing.requeue),
             )
         }
-        Outcome::Deletion(deletion) => view.deleting(deletion),
+        Outcome::Deletion(deletion) => view.decide_deleting(deletion),
     }
 }
 
@@ -223,13 +228,13 @@ fn has_digest(status: &ComponentStatus, digest: Digest) -> bool {
 }
 
 /// The state, reason and message to report.
-struct Summary {
+struct StateSummary {
     state: State,
     reason: Reason,
     message: String,
 }
 
-impl Summary {
+impl StateSummary {
     fn new(state: State, reason: Reason, message: impl Into<String>) -> Self {
         Self {
             state,
@@ -241,12 +246,12 @@ impl Summary {
 
 /// The clock fields of the new status.
 #[derive(Clone)]
-struct Clock {
+struct ProcessingClockFields {
     digest: Option<String>,
     since: Option<Timestamp>,
 }
 
-impl Clock {
+impl ProcessingClockFields {
     fn of(status: &ComponentStatus) -> Self {
         Self {
             digest: status.processing_digest.clone(),
@@ -276,8 +281,14 @@ impl Clock {
 
 impl View<'_> {
     /// Runs the clock for a component that is not ready. Reports the given state, or a timeout after the deadline.
-    fn not_ready(&self, state: State, reason: Reason, message: &str, next: Next) -> Decision {
-        let clock = Clock::running(self.previous, self.now);
+    fn decide_not_ready(
+        &self,
+        state: State,
+        reason: Reason,
+        message: &str,
+        next: Next,
+    ) -> Decision {
+        let clock = ProcessingClockFields::running(self.previous, self.now);
         let summary = if clock::is_over(self.deadline(&clock), self.now) {
             let state = match state {
                 State::Pending => State::Pending,
@@ -286,24 +297,29 @@ impl View<'_> {
             let limit =
                 SignedDuration::try_from(self.timing.timeout).unwrap_or(SignedDuration::MAX);
             let message = format!("Not ready within {}: {message}", duration::show(limit));
-            Summary::new(state, Reason::Timeout, message)
+            StateSummary::new(state, Reason::Timeout, message)
         } else {
-            Summary::new(state, reason, message)
+            StateSummary::new(state, reason, message)
         };
-        self.decide(&summary, clock, next)
+        self.build_decision(&summary, clock, next)
     }
 
-    fn failed(&self, error: &Error) -> Decision {
+    fn decide_failed(&self, error: &Error) -> Decision {
         let (state, reason) = if error.is_transient() {
             (State::Pending, Reason::Retrying)
         } else {
             (State::Error, Reason::Error)
         };
-        self.not_ready(state, reason, &error.to_string(), self.after(error))
+        self.decide_not_ready(
+            state,
+            reason,
+            &error.to_string(),
+            self.retry_after_error(error),
+        )
     }
 
     /// When to retry after an error.
-    fn after(&self, error: &Error) -> Next {
+    fn retry_after_error(&self, error: &Error) -> Next {
         match error {
             Error::Retriable { after, .. } => Next::After(after.unwrap_or(self.timing.retry)),
             Error::Missing(_) => Next::After(MISSING_AGAIN),
@@ -312,8 +328,8 @@ impl View<'_> {
         }
     }
 
-    fn ready(&self) -> Decision {
-        let summary = Summary::new(
+    fn decide_ready(&self) -> Decision {
+        let summary = StateSummary::new(
             State::Ready,
             Reason::Ready,
             "All objects exist and are ready",
@@ -324,7 +340,11 @@ impl View<'_> {
         } else {
             Next::After(self.timing.requeue)
         };
-        let mut decision = self.decide(&summary, Clock::stopped(self.previous), next);
+        let mut decision = self.build_decision(
+            &summary,
+            ProcessingClockFields::stopped(self.previous),
+            next,
+        );
         let was_ready = self.previous.state == Some(State::Ready);
         decision.status.applied_generation = Some(self.generation);
         if !was_ready || self.previous.applied_generation != Some(self.generation) {
@@ -334,7 +354,7 @@ impl View<'_> {
         decision
     }
 
-    fn deleting(&self, deletion: &Deletion) -> Decision {
+    fn decide_deleting(&self, deletion: &Deletion) -> Decision {
         let (state, reason, message, next) = match deletion {
             Deletion::Processing {
                 waits_for,
@@ -364,23 +384,33 @@ impl View<'_> {
                 } else {
                     (State::Error, Reason::Error)
                 };
-                (state, reason, error.to_string(), self.after(error))
+                (
+                    state,
+                    reason,
+                    error.to_string(),
+                    self.retry_after_error(error),
+                )
             }
         };
-        let clock = Clock {
+        let clock = ProcessingClockFields {
             digest: None,
             since: None,
         };
-        self.decide(&Summary::new(state, reason, message), clock, next)
+        self.build_decision(&StateSummary::new(state, reason, message), clock, next)
     }
 
-    fn deadline(&self, clock: &Clock) -> Option<Timestamp> {
+    fn deadline(&self, clock: &ProcessingClockFields) -> Option<Timestamp> {
         // A timeout that overflows means no deadline.
         let timeout = SignedDuration::try_from(self.timing.timeout).ok();
         clock::deadline(clock.since?, timeout)
     }
 
-    fn decide(&self, summary: &Summary, clock: Clock, next: Next) -> Decision {
+    fn build_decision(
+        &self,
+        summary: &StateSummary,
+        clock: ProcessingClockFields,
+        next: Next,
+    ) -> Decision {
         let deadline = self.deadline(&clock);
         let status = ComponentStatus {
             observed_generation: Some(self.generation),
@@ -398,7 +428,7 @@ impl View<'_> {
     }
 
     /// The Ready condition, and the conditions that kstatus needs.
-    fn conditions(&self, summary: &Summary) -> Vec<windlass_api::Condition> {
+    fn conditions(&self, summary: &StateSummary) -> Vec<windlass_api::Condition> {
         let ready = match summary.state {
             State::Ready => Status::True,
             State::Error => Status::False,

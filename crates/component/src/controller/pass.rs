@@ -15,11 +15,11 @@ use windlass_cluster::{ApiError, clock};
 use windlass_status::Digest;
 
 use crate::component::{Component, Context, Moment, REQUEUE, Settings};
-use crate::controller::Shared;
+use crate::controller::ComponentReconciler;
 use crate::controller::resources::write_status;
 use crate::dependent::{Parsed, ProvidedType, Reading, id_of};
 use crate::digest::{self, Inputs};
-use crate::engine::{Applied, Work};
+use crate::engine::{ComponentApplyOutcome, EngineContext};
 use crate::error::Error;
 use crate::inventory::planned;
 use crate::owner::Owner;
@@ -33,7 +33,7 @@ use crate::status::{ComponentStatus, InventoryItem};
 const STEP_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The state of one reconcile.
-struct Pass<C: Component> {
+struct ComponentReconcile<C: Component> {
     key: ObjectKey,
     /// The component as it was read. Writes update its metadata.
     object: C,
@@ -47,12 +47,15 @@ struct Pass<C: Component> {
     digest: Option<Digest>,
 }
 
-impl<C: Component> Shared<C> {
+impl<C: Component> ComponentReconciler<C> {
     /// Reconciles a component. Returns `None` if it needs no requeue.
     ///
     /// # Errors
     /// The status can't be written. The status reports all other errors.
-    pub(super) async fn pass(&self, key: &ObjectKey) -> Result<Option<Next>, ApiError> {
+    pub(super) async fn reconcile_component(
+        &self,
+        key: &ObjectKey,
+    ) -> Result<Option<Next>, ApiError> {
         let Some(component) = self.components.get(key) else {
             self.engine.forget(key).await;
             self.references.claim(key, &[]);
@@ -61,10 +64,10 @@ impl<C: Component> Shared<C> {
         };
         let object = match &component.0 {
             Ok(object) => object.clone(),
-            Err(why) => return self.unreadable(key, why).await,
+            Err(why) => return self.report_unreadable(key, why).await,
         };
         let status = object.status().cloned().unwrap_or_default();
-        let mut pass = Pass {
+        let mut pass = ComponentReconcile {
             key: key.clone(),
             previous: status.as_ref().clone(),
             status,
@@ -78,11 +81,11 @@ impl<C: Component> Shared<C> {
             return self.delete(pass).await;
         }
         if pass.settings.is_suspended {
-            let decision = close(&pass.view(), &Outcome::Suspended);
-            return self.finish(pass, decision).await.map(Some);
+            let decision = close(&pass.status_view(), &Outcome::Suspended);
+            return self.publish_status(pass, decision).await.map(Some);
         }
-        let known = guarded(async {
-            let loaded = self.load(&pass, false).await?;
+        let known = catch_panic_or_timeout(async {
+            let loaded = self.load_references(&pass, false).await?;
             let digest = self.digest(&pass, &loaded)?;
             Ok((loaded, digest))
         });
@@ -90,21 +93,24 @@ impl<C: Component> Shared<C> {
         let digest = known.as_ref().map(|(_, digest)| *digest);
         let digest = digest.map_err(Clone::clone);
         pass.digest = digest.as_ref().ok().copied();
-        if let Some(decision) = open(&pass.view(), &digest) {
-            return self.finish(pass, decision).await.map(Some);
+        if let Some(decision) = open(&pass.status_view(), &digest) {
+            return self.publish_status(pass, decision).await.map(Some);
         }
         let Ok((loaded, _)) = known else {
             // `open` has already ended the reconcile if loading failed.
             return Ok(Some(Next::Backoff(None)));
         };
-        let outcome = guarded(self.reconcile(&mut pass, &loaded)).await;
-        let outcome =
-            outcome.unwrap_or_else(|error| Outcome::Failed(loaded.without_secrets(error)));
-        let decision = close(&pass.view(), &outcome);
-        self.finish(pass, decision).await.map(Some)
+        let outcome = catch_panic_or_timeout(self.reconcile_objects(&mut pass, &loaded)).await;
+        let outcome = outcome.unwrap_or_else(|error| Outcome::Failed(loaded.redact_secrets(error)));
+        let decision = close(&pass.status_view(), &outcome);
+        self.publish_status(pass, decision).await.map(Some)
     }
 
-    async fn load(&self, pass: &Pass<C>, is_deleting: bool) -> Result<Loaded, Error> {
+    async fn load_references(
+        &self,
+        pass: &ComponentReconcile<C>,
+        is_deleting: bool,
+    ) -> Result<Loaded, Error> {
         let found = references(pass.object.spec())?;
         let is_watched = self.references.claim(&pass.key, &found);
         let referrer = Referrer::new(&pass.key.namespace, Some(&pass.object));
@@ -116,7 +122,7 @@ impl<C: Component> Shared<C> {
         loaded
     }
 
-    fn digest(&self, pass: &Pass<C>, loaded: &Loaded) -> Result<Digest, Error> {
+    fn digest(&self, pass: &ComponentReconcile<C>, loaded: &Loaded) -> Result<Digest, Error> {
         let spec = serde_json::to_value(pass.object.spec())
             .map_err(|error| Error::Failed(format!("the spec can't be read: {error}")))?;
         let renderer = self.generator.version();
@@ -130,33 +136,44 @@ impl<C: Component> Shared<C> {
     }
 
     /// The steps between loading the references and computing the status.
-    async fn reconcile(&self, pass: &mut Pass<C>, loaded: &Loaded) -> Result<Outcome, Error> {
-        self.hooks(Moment::PostRead, pass, loaded).await?;
+    async fn reconcile_objects(
+        &self,
+        pass: &mut ComponentReconcile<C>,
+        loaded: &Loaded,
+    ) -> Result<Outcome, Error> {
+        self.run_hooks(Moment::PostRead, pass, loaded).await?;
         if self.add_finalizer(pass).await? {
             return Ok(Outcome::FinalizerAdded);
         }
-        self.hooks(Moment::PreReconcile, pass, loaded).await?;
+        self.run_hooks(Moment::PreReconcile, pass, loaded).await?;
         let context = self.context(pass, loaded);
         let objects = self.generator.generate(&context).await?;
         let before = pass.previous.items().to_vec();
         let applied = self.apply(pass, objects).await;
         let progress = pass.inventory() != before;
         match applied? {
-            Applied::Ready => {
-                self.hooks(Moment::PostReconcile, pass, loaded).await?;
+            ComponentApplyOutcome::Ready => {
+                self.run_hooks(Moment::PostReconcile, pass, loaded).await?;
                 Ok(Outcome::Ready)
             }
-            Applied::Waits(waits_for) => Ok(Outcome::NotReady {
+            ComponentApplyOutcome::Waits(waits_for) => Ok(Outcome::NotReady {
                 waits_for,
                 progress,
             }),
         }
     }
 
-    async fn apply(&self, pass: &mut Pass<C>, objects: Vec<Value>) -> Result<Applied, Error> {
+    async fn apply(
+        &self,
+        pass: &mut ComponentReconcile<C>,
+        objects: Vec<Value>,
+    ) -> Result<ComponentApplyOutcome, Error> {
         let parsed = Parsed::of(objects)?;
         let leaving: Vec<_> = pass.previous.items().iter().map(id_of).collect();
-        let kinds = self.engine.kinds(parsed.ids().chain(&leaving)).await?;
+        let kinds = self
+            .engine
+            .discover_kinds(parsed.ids().chain(&leaving))
+            .await?;
         let context_namespace = pass.namespace().to_owned();
         let reading = Reading {
             reconciler: self.reconciler,
@@ -171,23 +188,23 @@ impl<C: Component> Shared<C> {
             managed: &pass.settings.managed_types,
         };
         let wanted = parsed.finish(&kinds, &reading)?;
-        self.engine.claim(&pass.key, &kinds).await;
+        self.engine.register_kinds(&pass.key, &kinds).await;
         let inventory = planned(&wanted, pass.previous.items())?;
         if inventory != pass.previous.items() {
-            self.persist(pass, inventory.clone()).await?;
+            self.persist_inventory(pass, inventory.clone()).await?;
         }
-        let mut work = pass.work(inventory);
+        let mut work = pass.engine_context(inventory);
         let result = self.engine.apply(&mut work, &wanted, &kinds).await;
         let inventory = work.inventory;
         pass.set_inventory(inventory);
         result
     }
 
-    async fn delete(&self, mut pass: Pass<C>) -> Result<Option<Next>, ApiError> {
-        if !finalizers::has(&pass.object, &self.finalizer()) {
+    async fn delete(&self, mut pass: ComponentReconcile<C>) -> Result<Option<Next>, ApiError> {
+        if !finalizers::has(&pass.object, &self.finalizer_name()) {
             return Ok(None);
         }
-        let deletion = match guarded(self.delete_objects(&mut pass)).await {
+        let deletion = match catch_panic_or_timeout(self.delete_objects(&mut pass)).await {
             Ok(None) => {
                 self.remove_finalizer(&pass).await?;
                 return Ok(None);
@@ -195,29 +212,32 @@ impl<C: Component> Shared<C> {
             Ok(Some(deletion)) => deletion,
             Err(error) => Deletion::Failed(error),
         };
-        let decision = close(&pass.view(), &Outcome::Deletion(deletion));
-        self.finish(pass, decision).await.map(Some)
+        let decision = close(&pass.status_view(), &Outcome::Deletion(deletion));
+        self.publish_status(pass, decision).await.map(Some)
     }
 
     /// Returns what the deletion waits for, or `None` if all objects are gone. Loads references only if there are
     /// delete hooks. Without such hooks, it does no harm that deleting a namespace also deletes the referenced objects.
-    async fn delete_objects(&self, pass: &mut Pass<C>) -> Result<Option<Deletion>, Error> {
+    async fn delete_objects(
+        &self,
+        pass: &mut ComponentReconcile<C>,
+    ) -> Result<Option<Deletion>, Error> {
         let is_delete_hook =
             |moment: &Moment| matches!(moment, Moment::PreDelete | Moment::PostDelete);
         let loaded = match self.hooks.iter().any(|(moment, _)| is_delete_hook(moment)) {
-            true => self.load(pass, true).await?,
+            true => self.load_references(pass, true).await?,
             false => Loaded::default(),
         };
-        let deletion = self.delete_with(pass, &loaded).await;
-        deletion.map_err(|error| loaded.without_secrets(error))
+        let deletion = self.delete_with_hooks(pass, &loaded).await;
+        deletion.map_err(|error| loaded.redact_secrets(error))
     }
 
-    async fn delete_with(
+    async fn delete_with_hooks(
         &self,
-        pass: &mut Pass<C>,
+        pass: &mut ComponentReconcile<C>,
         loaded: &Loaded,
     ) -> Result<Option<Deletion>, Error> {
-        self.hooks(Moment::PreDelete, pass, loaded).await?;
+        self.run_hooks(Moment::PreDelete, pass, loaded).await?;
         let items = pass.previous.items();
         // An orphaned kind remains available to its users.
         let to_delete = items
@@ -225,10 +245,14 @@ impl<C: Component> Shared<C> {
             .filter(|item| item.delete_policy.deletes_in_the_end());
         let mut types: Vec<_> = to_delete.flat_map(InventoryItem::provided).collect();
         types.extend(pass.settings.managed_types.iter().cloned());
-        if let Some(how) = self.engine.used(&types, &pass.owner).await? {
+        if let Some(how) = self
+            .engine
+            .describe_foreign_usage(&types, &pass.owner)
+            .await?
+        {
             return Ok(Some(Deletion::Blocked(format!("its kinds are {how}"))));
         }
-        let own = self.finalizer();
+        let own = self.finalizer_name();
         let foreign = pass
             .object
             .finalizers()
@@ -241,9 +265,9 @@ impl<C: Component> Shared<C> {
         }
         let before = pass.previous.items().to_vec();
         let kinds = before.iter().map(id_of).collect::<Vec<_>>();
-        let kinds = self.engine.kinds(kinds.iter()).await?;
-        self.engine.claim(&pass.key, &kinds).await;
-        let mut work = pass.work(before.clone());
+        let kinds = self.engine.discover_kinds(kinds.iter()).await?;
+        self.engine.register_kinds(&pass.key, &kinds).await;
+        let mut work = pass.engine_context(before.clone());
         let left = self.engine.remove_all(&mut work).await;
         let inventory = work.inventory;
         let progress = inventory != before;
@@ -254,13 +278,17 @@ impl<C: Component> Shared<C> {
                 progress,
             })),
             None => {
-                self.hooks(Moment::PostDelete, pass, loaded).await?;
+                self.run_hooks(Moment::PostDelete, pass, loaded).await?;
                 Ok(None)
             }
         }
     }
 
-    fn context<'a>(&'a self, pass: &'a Pass<C>, loaded: &'a Loaded) -> Context<'a, C> {
+    fn context<'a>(
+        &'a self,
+        pass: &'a ComponentReconcile<C>,
+        loaded: &'a Loaded,
+    ) -> Context<'a, C> {
         Context {
             component: &pass.object,
             namespace: pass.namespace(),
@@ -273,7 +301,12 @@ impl<C: Component> Shared<C> {
         }
     }
 
-    async fn hooks(&self, at: Moment, pass: &mut Pass<C>, loaded: &Loaded) -> Result<(), Error> {
+    async fn run_hooks(
+        &self,
+        at: Moment,
+        pass: &mut ComponentReconcile<C>,
+        loaded: &Loaded,
+    ) -> Result<(), Error> {
         for (_, hook) in self.hooks.iter().filter(|(moment, _)| *moment == at) {
             let mut status = pass.status.clone();
             let result = hook(&self.context(pass, loaded), &mut status).await;
@@ -285,25 +318,25 @@ impl<C: Component> Shared<C> {
         Ok(())
     }
 
-    fn finalizer(&self) -> String {
+    fn finalizer_name(&self) -> String {
         format!("{}/finalizer", self.reconciler)
     }
 
     /// Adds the finalizer. Returns whether it was missing.
-    async fn add_finalizer(&self, pass: &mut Pass<C>) -> Result<bool, Error> {
-        if finalizers::has(&pass.object, &self.finalizer()) {
+    async fn add_finalizer(&self, pass: &mut ComponentReconcile<C>) -> Result<bool, Error> {
+        if finalizers::has(&pass.object, &self.finalizer_name()) {
             return Ok(false);
         }
         let mut changed = pass.object.clone();
-        finalizers::add(&mut changed, &self.finalizer());
+        finalizers::add(&mut changed, &self.finalizer_name());
         let meta = self.patch_finalizers(pass, changed.finalizers()).await?;
         *pass.object.meta_mut() = meta;
         Ok(true)
     }
 
-    async fn remove_finalizer(&self, pass: &Pass<C>) -> Result<(), ApiError> {
+    async fn remove_finalizer(&self, pass: &ComponentReconcile<C>) -> Result<(), ApiError> {
         let mut changed = pass.object.clone();
-        finalizers::remove(&mut changed, &[&self.finalizer()]);
+        finalizers::remove(&mut changed, &[&self.finalizer_name()]);
         match self.patch_finalizers(pass, changed.finalizers()).await {
             Err(ApiError::NotFound(_)) => Ok(()),
             other => other.map(drop),
@@ -313,7 +346,7 @@ impl<C: Component> Shared<C> {
     /// Uses a patch instead of an update, to preserve spec fields that this operator does not know.
     async fn patch_finalizers(
         &self,
-        pass: &Pass<C>,
+        pass: &ComponentReconcile<C>,
         all: &[String],
     ) -> Result<ObjectMeta, ApiError> {
         let meta = pass.object.meta();
@@ -337,9 +370,9 @@ impl<C: Component> Shared<C> {
     }
 
     /// Writes the inventory, before any change to the objects in it.
-    async fn persist(
+    async fn persist_inventory(
         &self,
-        pass: &mut Pass<C>,
+        pass: &mut ComponentReconcile<C>,
         inventory: Vec<InventoryItem>,
     ) -> Result<(), Error> {
         let mut status = pass.status.clone();
@@ -347,7 +380,7 @@ impl<C: Component> Shared<C> {
             inventory: Some(inventory).filter(|all| !all.is_empty()),
             ..pass.previous.clone()
         };
-        let meta = self.write(&pass.object, status.clone()).await?;
+        let meta = self.write_status(&pass.object, status.clone()).await?;
         // Keep the inventory only after the write. A rejected one must not block the status that reports the error.
         pass.status = status;
         *pass.object.meta_mut() = meta;
@@ -355,7 +388,7 @@ impl<C: Component> Shared<C> {
     }
 
     /// Writes a status and returns the object's new metadata.
-    async fn write(&self, object: &C, status: C::Status) -> Result<ObjectMeta, ApiError> {
+    async fn write_status(&self, object: &C, status: C::Status) -> Result<ObjectMeta, ApiError> {
         let mut object = object.clone();
         *object.status_mut() = Some(status);
         let written = write_status(&self.writer, &self.components, &object).await?;
@@ -363,11 +396,15 @@ impl<C: Component> Shared<C> {
     }
 
     /// Writes the status if it has changed, and reports the transition.
-    async fn finish(&self, pass: Pass<C>, decision: Decision) -> Result<Next, ApiError> {
+    async fn publish_status(
+        &self,
+        pass: ComponentReconcile<C>,
+        decision: Decision,
+    ) -> Result<Next, ApiError> {
         let mut status = pass.status.clone();
         *status.as_mut() = decision.status;
         if pass.object.status() != Some(&status) {
-            self.write(&pass.object, status.clone()).await?;
+            self.write_status(&pass.object, status.clone()).await?;
             self.report_transition(&pass.object, &pass.previous, status.as_ref(), pass.digest);
         }
         // Also requeue at the deadline, to report a timeout on time.
@@ -382,8 +419,8 @@ impl<C: Component> Shared<C> {
     }
 }
 
-impl<C: Component> Pass<C> {
-    fn view(&self) -> View<'_> {
+impl<C: Component> ComponentReconcile<C> {
+    fn status_view(&self) -> View<'_> {
         View {
             // Use the current inventory, because the decision copies it.
             previous: self.status.as_ref(),
@@ -400,8 +437,8 @@ impl<C: Component> Pass<C> {
             .unwrap_or(&self.key.namespace)
     }
 
-    fn work(&self, inventory: Vec<InventoryItem>) -> Work<'_> {
-        Work {
+    fn engine_context(&self, inventory: Vec<InventoryItem>) -> EngineContext<'_> {
+        EngineContext {
             key: &self.key,
             owner: &self.owner,
             now: self.now,
@@ -420,7 +457,9 @@ impl<C: Component> Pass<C> {
 }
 
 /// Turns a panic or a hang in the author's code into an error, so that it affects only one component.
-async fn guarded<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+async fn catch_panic_or_timeout<T>(
+    work: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
     let caught = tokio::time::timeout(STEP_TIMEOUT, AssertUnwindSafe(work).catch_unwind()).await;
     let Ok(caught) = caught else {
         return Err(Error::Outage {

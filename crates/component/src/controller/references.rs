@@ -51,7 +51,7 @@ pub type Metadata = PartialObjectMeta<DynamicObject>;
 
 /// A referenced object.
 type ReferencedObject = (Kind, ObjectKey);
-type Users = Arc<Mutex<HashMap<ReferencedObject, HashSet<ObjectKey>>>>;
+type ReferrersByObject = Arc<Mutex<HashMap<ReferencedObject, HashSet<ObjectKey>>>>;
 
 /// Watches the ConfigMaps and Secrets that components refer to, and queues those components when they change.
 pub struct ReferenceWatches {
@@ -59,7 +59,7 @@ pub struct ReferenceWatches {
     namespace: Option<String>,
     queue: Queue<ObjectKey>,
     wakes: Wakes,
-    users: Users,
+    users: ReferrersByObject,
     /// The inverse of `users`, so that the cost of a reconcile depends only on that component's references.
     uses: Mutex<HashMap<ObjectKey, HashSet<ReferencedObject>>>,
     /// Components that may still be missing a referenced object.
@@ -76,7 +76,7 @@ impl ReferenceWatches {
             namespace,
             queue,
             wakes: Wakes::default(),
-            users: Users::default(),
+            users: ReferrersByObject::default(),
             uses: Mutex::default(),
             waiting: Arc::default(),
             caches: Mutex::default(),
@@ -102,16 +102,23 @@ impl ReferenceWatches {
             };
             Some((kind, reference.value.get("name")?.as_str()?))
         });
-        self.uses(component, used)
+        self.register_references(component, used)
     }
 
     /// Like [`Self::claim`], but takes the kinds and names of objects in the component's namespace.
-    fn uses<'a>(&self, component: &ObjectKey, used: impl Iterator<Item = (Kind, &'a str)>) -> bool {
+    fn register_references<'a>(
+        &self,
+        component: &ObjectKey,
+        used: impl Iterator<Item = (Kind, &'a str)>,
+    ) -> bool {
         let key = |name: &str| ObjectKey::namespaced(component.namespace.clone(), name);
         let used: HashSet<ReferencedObject> = used.map(|(kind, name)| (kind, key(name))).collect();
         let kinds: HashSet<Kind> = used.iter().map(|(kind, _)| *kind).collect();
         // No short-circuit: the call also starts the watch of each kind.
-        let unwatched = kinds.into_iter().filter(|kind| !self.watch(*kind)).count();
+        let unwatched = kinds
+            .into_iter()
+            .filter(|kind| !self.ensure_watch(*kind))
+            .count();
         let is_watched = unwatched == 0;
         let before = {
             let mut uses = self.uses.lock();
@@ -164,24 +171,24 @@ impl ReferenceWatches {
             };
             let (resource, namespace) = (kind.resource(), self.namespace.as_deref());
             let config = watcher::Config::default();
-            let options = self.options(kind);
+            let options = self.cache_options(kind);
             Cache::start_metadata(name, &self.client, &resource, namespace, config, options)
         });
         cache.clone()
     }
 
     /// Whether the watch of a kind is up.
-    fn watch(&self, kind: Kind) -> bool {
+    fn ensure_watch(&self, kind: Kind) -> bool {
         self.cache(kind).is_synced()
     }
 
-    fn options(&self, kind: Kind) -> CacheOptions<Metadata> {
+    fn cache_options(&self, kind: Kind) -> CacheOptions<Metadata> {
         let (users, waiting) = (Arc::clone(&self.users), Arc::clone(&self.waiting));
         let (queue, wakes) = (self.queue.clone(), self.wakes);
         CacheOptions {
             trim: Some(trim as fn(&mut Metadata)),
             on_change: Arc::new(move |change: &Change<Metadata>| {
-                if wakes == Wakes::OnIdentity && is_same(change) {
+                if wakes == Wakes::OnIdentity && has_same_uid(change) {
                     return;
                 }
                 let (users, waiting) = (users.lock(), waiting.lock());
@@ -219,7 +226,8 @@ impl ReferenceWatches {
         names: &[&str],
     ) -> Result<Vec<String>, ApiError> {
         self.waits(component, !names.is_empty());
-        let is_watched = self.uses(component, names.iter().map(|name| (kind, *name)));
+        let is_watched =
+            self.register_references(component, names.iter().map(|name| (kind, *name)));
         let cache = Some(self.cache(kind)).filter(|_| self.is_healthy(kind));
         let is_cached = |name: &str| {
             let key = ObjectKey::namespaced(component.namespace.clone(), name);
@@ -259,7 +267,7 @@ async fn find_missing<F: Future<Output = Result<bool, ApiError>>>(
 }
 
 /// Whether the object has the same UID after a change.
-fn is_same(change: &Change<Metadata>) -> bool {
+fn has_same_uid(change: &Change<Metadata>) -> bool {
     let identity = |one: &Option<Arc<Metadata>>| one.as_ref().map(|one| one.metadata.uid.clone());
     identity(&change.old) == identity(&change.new)
 }

@@ -54,8 +54,8 @@ async fn creating_or_deleting_a_secret_queues_its_users() {
     let client = windlass_sim::Server::new().client();
     let watches = ReferenceWatches::new(client, None, queue.clone()).wakes(Wakes::OnIdentity);
     let chat = ObjectKey::namespaced("ai", "chat");
-    watches.uses(&chat, [(Kind::Secret, "keys")].into_iter());
-    let secrets = Cache::detached("secrets", watches.options(Kind::Secret));
+    watches.register_references(&chat, [(Kind::Secret, "keys")].into_iter());
+    let secrets = Cache::detached("secrets", watches.cache_options(Kind::Secret));
     let secret = |namespace: &str, name: &str, version: &str| -> Metadata {
         let metadata: Value = json!({"name": name, "namespace": namespace, "uid": format!("{namespace}-{name}"),
             "resourceVersion": version});

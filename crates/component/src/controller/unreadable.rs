@@ -8,18 +8,18 @@ use windlass_api::ObjectKey;
 use windlass_cluster::{ApiError, clock};
 
 use crate::component::{Component, Settings};
-use crate::controller::Shared;
+use crate::controller::ComponentReconciler;
 use crate::controller::pass::timing;
 use crate::error::Error;
 use crate::state::{Deletion, Next, Outcome, View, close};
 use crate::status::ComponentStatus;
 
-impl<C: Component> Shared<C> {
+impl<C: Component> ComponentReconciler<C> {
     /// Reports in a component's status why it can't be read. Its next change triggers a reconcile.
     ///
     /// # Errors
     /// The status can't be written.
-    pub(super) async fn unreadable(
+    pub(super) async fn report_unreadable(
         &self,
         key: &ObjectKey,
         why: &InvalidObject,
@@ -45,7 +45,7 @@ impl<C: Component> Shared<C> {
             None => Outcome::Failed(error),
         };
         let decision = close(&view, &outcome);
-        let status = overlaid(stored.clone(), &decision.status);
+        let status = overlay_status(stored.clone(), &decision.status);
         if status != stored {
             self.put_status(&kind, key, &raw, &status).await?;
             let invalid = DeserializeGuard::<C>(Err(why.clone()));
@@ -76,7 +76,7 @@ impl<C: Component> Shared<C> {
 }
 
 /// Overwrites a stored status with the fields of a new one.
-fn overlaid(mut stored: Value, update: &ComponentStatus) -> Value {
+fn overlay_status(mut stored: Value, update: &ComponentStatus) -> Value {
     let update = serde_json::to_value(update).unwrap_or_default();
     if let (Some(stored), Value::Object(update)) = (stored.as_object_mut(), update) {
         stored.extend(update);

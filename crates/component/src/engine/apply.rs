@@ -14,13 +14,15 @@ use windlass_member::manifest::ManifestId;
 use windlass_member::object::{Marks, marked, state_of};
 use windlass_member::ownership;
 
-use super::replacement::replacement;
-use crate::decision::{Facts, Need, is_recreated, need};
+use super::replacement::build_replacement;
+use crate::decision::{Facts, Need, need, should_recreate};
 use crate::dependent::{Dependent, Rank, kind_of};
 use crate::digest;
-use crate::engine::{CONCURRENCY, Engine, Work};
+use crate::engine::{CONCURRENCY, Engine, EngineContext};
 use crate::error::Error;
-use crate::object::{Desired, Live, ObjectAddress, ObjectChange, Request, Sent};
+use crate::object::{
+    CompletedWrite, DesiredObject, LiveObjectState, ObjectAddress, ObjectChange, ObjectWriteRequest,
+};
 use crate::owner::{OwnedBy, Owner};
 use crate::policy::{DeletePolicy, MissingNamespaces, UpdatePolicy};
 use crate::ready::{Readiness, readiness};
@@ -31,7 +33,7 @@ const NOT_ESTABLISHED: Duration = Duration::from_secs(1);
 
 /// The effect of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Written {
+enum WriteEffect {
     /// The write created the object.
     Created,
     /// The write changed the object.
@@ -42,7 +44,7 @@ enum Written {
     Again,
 }
 
-impl Written {
+impl WriteEffect {
     /// The effect of a write that succeeded.
     ///
     /// A reapply never counts as a change. It can cause a new resourceVersion, for example when it moves fields to
@@ -65,7 +67,7 @@ impl Written {
 #[derive(Default)]
 struct ObjectResult {
     /// None when nothing was sent.
-    written: Option<Written>,
+    written: Option<WriteEffect>,
     /// `None` if the object does not exist.
     uid: Option<String>,
     /// `None` if the object does not exist.
@@ -76,7 +78,7 @@ struct ObjectResult {
 
 /// The result for all objects.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Applied {
+pub(crate) enum ComponentApplyOutcome {
     /// Everything is ready, and nothing had to be changed.
     Ready,
     /// Some objects are not ready. The text says what the component waits for.
@@ -90,15 +92,15 @@ impl Engine {
     /// Returns the first error of the first stage that fails. The rest of that stage is still applied.
     pub async fn apply(
         &self,
-        work: &mut Work<'_>,
+        work: &mut EngineContext<'_>,
         wanted: &[Dependent],
         kinds: &HashMap<ManifestId, KnownKind>,
-    ) -> Result<Applied, Error> {
+    ) -> Result<ComponentApplyOutcome, Error> {
         let mut wrote = false;
         let mut waits = BTreeSet::new();
         let mut errors = Vec::new();
         let mut stage = None;
-        for (rank, members) in ranked(wanted) {
+        for (rank, members) in group_by_rank(wanted) {
             if stage.is_some_and(|stage| stage != rank.stage()) && !waits.is_empty() {
                 break;
             }
@@ -113,7 +115,7 @@ impl Engine {
                 let id = wanted[at].id();
                 match result {
                     Ok(done) => {
-                        wrote |= done.written.is_some_and(Written::is_change);
+                        wrote |= done.written.is_some_and(WriteEffect::is_change);
                         update_item(&mut work.inventory[at], &done, work.now);
                         waits.extend(done.waits_for.map(|what| format!("{id}: {what}")));
                     }
@@ -137,11 +139,11 @@ impl Engine {
             waits.extend(left.waits_for);
         }
         Ok(match summarize_waits(&waits) {
-            Some(text) => Applied::Waits(text),
-            None if wrote => {
-                Applied::Waits("checking the objects that were just applied".to_owned())
-            }
-            None => Applied::Ready,
+            Some(text) => ComponentApplyOutcome::Waits(text),
+            None if wrote => ComponentApplyOutcome::Waits(
+                "checking the objects that were just applied".to_owned(),
+            ),
+            None => ComponentApplyOutcome::Ready,
         })
     }
 
@@ -150,7 +152,7 @@ impl Engine {
         wanted: &Dependent,
         item: &InventoryItem,
         kinds: &HashMap<ManifestId, KnownKind>,
-        work: &Work<'_>,
+        work: &EngineContext<'_>,
     ) -> Result<ObjectResult, Error> {
         let id = wanted.id();
         let Some(kind) = kinds.get(&kind_of(id)) else {
@@ -165,7 +167,7 @@ impl Engine {
             id,
             owner: &owner,
         };
-        let desired = Marked {
+        let desired = MarkedDependent {
             engine: self,
             wanted,
             item,
@@ -173,47 +175,52 @@ impl Engine {
         };
         // Objects without our label are not in the cache.
         let live = match self.watches.get(kind, id) {
-            Some(cached) => Live::Cached(cached),
+            Some(cached) => LiveObjectState::Cached(cached),
             None => self.objects.read(target).await?,
         };
         let mut step = self.objects.apply(target, &desired, live).await?;
         if id.namespace.is_some() && lacks_namespace(&step) {
-            self.missing_namespace(wanted, work).await?;
-            step = self.objects.apply(target, &desired, Live::Absent).await?;
+            self.create_missing_namespace(wanted, work).await?;
+            step = self
+                .objects
+                .apply(target, &desired, LiveObjectState::Absent)
+                .await?;
         }
         match step {
-            ObjectChange::Kept(live) => Ok(assess(id, &live, None, work)),
-            ObjectChange::Terminating => Ok(waiting("it is being deleted; it will be recreated")),
+            ObjectChange::Kept(live) => Ok(assess_readiness(id, &live, None, work)),
+            ObjectChange::Terminating => {
+                Ok(waiting_result("it is being deleted; it will be recreated"))
+            }
             ObjectChange::Recreate => self.delete_to_recreate(wanted, kind, work).await,
             ObjectChange::Refused(why) => Err(Error::Failed(why)),
             ObjectChange::Backoff(left) => {
                 let message = "somebody else keeps changing it, so the operator resets it less and less often";
                 Err(Error::retriable(message, left))
             }
-            ObjectChange::Sent(sent) => self.record(*sent, wanted, kind, work).await,
+            ObjectChange::Sent(sent) => self.handle_write_result(*sent, wanted, kind, work).await,
         }
     }
 
     /// Handles the answer to a write.
-    async fn record(
+    async fn handle_write_result(
         &self,
-        sent: Sent,
+        sent: CompletedWrite,
         wanted: &Dependent,
         kind: &KnownKind,
-        work: &Work<'_>,
+        work: &EngineContext<'_>,
     ) -> Result<ObjectResult, Error> {
         let (id, is_refresh) = (wanted.id(), sent.need == Need::Again);
-        if let Some(live) = overtaken_reapply(&sent) {
-            return Ok(assess(id, live, None, work));
+        if let Some(live) = live_if_reapply_raced(&sent) {
+            return Ok(assess_readiness(id, live, None, work));
         }
         match (
-            sent.answer.map_err(|refusal| redacted(id, refusal)),
+            sent.answer.map_err(|refusal| redacted_error(id, refusal)),
             sent.before,
         ) {
             (Ok(after), before) => {
                 self.record_write(id, &after);
-                let written = Written::of(&sent.need, before.as_deref(), &after);
-                let done = assess(id, &after, Some(written), work);
+                let written = WriteEffect::of(&sent.need, before.as_deref(), &after);
+                let done = assess_readiness(id, &after, Some(written), work);
                 self.watches.observe(kind, after);
                 Ok(done)
             }
@@ -221,10 +228,10 @@ impl Engine {
             (Err(Error::Failed(_)), Some(live)) if is_refresh => {
                 // The reason is not logged, because it may quote values from Secrets.
                 tracing::debug!(object = %id, "the object is up to date; it can't be applied again");
-                Ok(assess(id, &live, Some(Written::Again), work))
+                Ok(assess_readiness(id, &live, Some(WriteEffect::Again), work))
             }
             (Err(Error::Failed(_)), Some(live))
-                if is_recreated(wanted, &work.owner.owned_by(&live.metadata)) =>
+                if should_recreate(wanted, &work.owner.owned_by(&live.metadata)) =>
             {
                 self.delete_to_recreate(wanted, kind, work).await
             }
@@ -237,18 +244,22 @@ impl Engine {
         &self,
         wanted: &Dependent,
         kind: &KnownKind,
-        work: &Work<'_>,
+        work: &EngineContext<'_>,
     ) -> Result<ObjectResult, Error> {
         if let Some(live) = self.read(kind, wanted.id()).await?
             && work.owner.owned_by(&live.metadata) == OwnedBy::Ours
         {
             self.delete_live(kind, &live).await?;
         }
-        Ok(waiting("it was deleted to recreate it"))
+        Ok(waiting_result("it was deleted to recreate it"))
     }
 
     /// Creates an object's missing namespace, if the policy allows it.
-    async fn missing_namespace(&self, wanted: &Dependent, work: &Work<'_>) -> Result<(), Error> {
+    async fn create_missing_namespace(
+        &self,
+        wanted: &Dependent,
+        work: &EngineContext<'_>,
+    ) -> Result<(), Error> {
         let name = wanted.id().namespace.clone().unwrap_or_default();
         if wanted.treatment.policies.missing_namespaces == MissingNamespaces::DoNotCreate {
             return Err(Error::retriable(
@@ -284,21 +295,22 @@ impl Engine {
 }
 
 /// An object of a component, with the component's marks and policies.
-struct Marked<'a> {
+struct MarkedDependent<'a> {
     engine: &'a Engine,
     wanted: &'a Dependent,
     item: &'a InventoryItem,
-    work: &'a Work<'a>,
+    work: &'a EngineContext<'a>,
 }
 
-impl Desired for Marked<'_> {
+impl DesiredObject for MarkedDependent<'_> {
     fn need(&self, live: Option<&DynamicObject>) -> Need {
         let (engine, id) = (self.engine, self.wanted.id());
         let facts = Facts {
             owner: self.work.owner,
             reconciler: engine.reconciler,
             is_as_left: live.is_some_and(|live| {
-                engine.is_as_left(id, live) || engine.objects.memory.is_clean(id, &state_of(live))
+                engine.is_unchanged_since_write(id, live)
+                    || engine.objects.memory.is_clean(id, &state_of(live))
             }),
             now: self.work.now,
         };
@@ -316,7 +328,7 @@ impl Desired for Marked<'_> {
         matches!(policy, UpdatePolicy::SsaMerge | UpdatePolicy::SsaOverride)
     }
 
-    fn request(&self, live: Option<&DynamicObject>) -> Result<Request, String> {
+    fn request(&self, live: Option<&DynamicObject>) -> Result<ObjectWriteRequest, String> {
         let (wanted, owner, reconciler) = (self.wanted, self.work.owner, self.engine.reconciler);
         let (owner_key, digest_key) = (Owner::key(reconciler), digest::key(reconciler));
         let marks = Marks {
@@ -337,10 +349,10 @@ impl Desired for Marked<'_> {
                     object.metadata.resource_version = live.resource_version();
                 }
             }
-            Some(live) => object = replacement(object, wanted.id(), live),
+            Some(live) => object = build_replacement(object, wanted.id(), live),
             None => {}
         }
-        Ok(Request { object, migration })
+        Ok(ObjectWriteRequest { object, migration })
     }
 }
 
@@ -353,7 +365,7 @@ fn lacks_namespace(step: &ObjectChange) -> bool {
 
 /// The live object, if its reapply lost a race with another write. That is not an error: the object was up to date, the
 /// watch reports the other write if it matters, and the reapply stays due.
-fn overtaken_reapply(sent: &Sent) -> Option<&DynamicObject> {
+fn live_if_reapply_raced(sent: &CompletedWrite) -> Option<&DynamicObject> {
     match (&sent.need, &sent.answer) {
         (Need::Again, Err(Refusal::Raced | Refusal::Answer(ApiError::Conflict(_)))) => {
             sent.before.as_deref()
@@ -363,7 +375,7 @@ fn overtaken_reapply(sent: &Sent) -> Option<&DynamicObject> {
 }
 
 /// The indexes of the objects, in apply order.
-fn ranked(wanted: &[Dependent]) -> BTreeMap<Rank, Vec<usize>> {
+fn group_by_rank(wanted: &[Dependent]) -> BTreeMap<Rank, Vec<usize>> {
     let mut ranks: BTreeMap<Rank, Vec<usize>> = BTreeMap::new();
     for (at, one) in wanted.iter().enumerate() {
         ranks.entry(one.rank()).or_default().push(at);
@@ -372,7 +384,7 @@ fn ranked(wanted: &[Dependent]) -> BTreeMap<Rank, Vec<usize>> {
 }
 
 /// The server's error, without values of Secrets.
-fn redacted(id: &ManifestId, refusal: Refusal) -> Error {
+fn redacted_error(id: &ManifestId, refusal: Refusal) -> Error {
     let error = Error::from(refusal);
     if quotes_a_secret(id, &error.to_string()) {
         return Error::Failed(
@@ -383,18 +395,18 @@ fn redacted(id: &ManifestId, refusal: Refusal) -> Error {
     error
 }
 
-fn waiting(what: &str) -> ObjectResult {
+fn waiting_result(what: &str) -> ObjectResult {
     ObjectResult {
         waits_for: Some(what.to_owned()),
         ..ObjectResult::default()
     }
 }
 
-fn assess(
+fn assess_readiness(
     id: &ManifestId,
     live: &DynamicObject,
-    written: Option<Written>,
-    work: &Work<'_>,
+    written: Option<WriteEffect>,
+    work: &EngineContext<'_>,
 ) -> ObjectResult {
     let readiness = readiness(id, live, work.now);
     let waits_for = (!readiness.is_ready).then(|| match readiness.message.as_str() {
@@ -412,9 +424,9 @@ fn assess(
 fn update_item(item: &mut InventoryItem, done: &ObjectResult, now: jiff::Timestamp) {
     // A write can change nothing because a webhook reverts it. That needs no status update.
     let is_first = item.phase == Phase::ScheduledForApplication || item.applied_at().is_none();
-    let counts = |written: &Written| *written != Written::Same || is_first;
+    let counts = |written: &WriteEffect| *written != WriteEffect::Same || is_first;
     if let Some(written) = done.written.filter(counts) {
-        item.applied(written == Written::Created, now);
+        item.record_applied(written == WriteEffect::Created, now);
     }
     if done.uid.is_some() {
         item.uid.clone_from(&done.uid);
@@ -464,15 +476,16 @@ mod tests {
         let change = |put_back| Need::Change { put_back };
         // Columns: the need, the resourceVersions before and after, the effect, and whether it counts as a change.
         let rows = [
-            (Need::Create, None, "1", Written::Created, true),
-            (change(false), Some("1"), "2", Written::Changed, true),
-            (change(true), Some("1"), "2", Written::Changed, true),
-            (change(true), Some("1"), "1", Written::Same, false),
-            (Need::Again, Some("1"), "1", Written::Again, false),
-            (Need::Again, Some("1"), "2", Written::Again, false),
+            (Need::Create, None, "1", WriteEffect::Created, true),
+            (change(false), Some("1"), "2", WriteEffect::Changed, true),
+            (change(true), Some("1"), "2", WriteEffect::Changed, true),
+            (change(true), Some("1"), "1", WriteEffect::Same, false),
+            (Need::Again, Some("1"), "1", WriteEffect::Again, false),
+            (Need::Again, Some("1"), "2", WriteEffect::Again, false),
         ];
         for (need, before, after, expected, is_change) in rows {
-            let written = Written::of(&need, before.map(in_version).as_ref(), &in_version(after));
+            let written =
+                WriteEffect::of(&need, before.map(in_version).as_ref(), &in_version(after));
             assert_eq!(
                 (written, written.is_change()),
                 (expected, is_change),
@@ -493,12 +506,16 @@ mod tests {
             (Need::Change { put_back: true }, Err(Refusal::Raced), false),
         ];
         for (row, (need, answer, expected)) in rows.into_iter().enumerate() {
-            let sent = Sent {
+            let sent = CompletedWrite {
                 need,
                 before: Some(in_version("1").into()),
                 answer,
             };
-            assert_eq!(overtaken_reapply(&sent).is_some(), expected, "row {row}");
+            assert_eq!(
+                live_if_reapply_raced(&sent).is_some(),
+                expected,
+                "row {row}"
+            );
         }
     }
 

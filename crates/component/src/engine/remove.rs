@@ -20,7 +20,7 @@ use crate::decision::ownership;
 use crate::dependent::{ProvidedType, id_of, is_namespace};
 use crate::digest;
 use crate::engine::apply::summarize_waits;
-use crate::engine::{Engine, Work};
+use crate::engine::{Engine, EngineContext};
 use crate::error::Error;
 use crate::inventory::next_to_go;
 use crate::owner::{OwnedBy, Owner};
@@ -29,7 +29,7 @@ use crate::status::{InventoryItem, Phase};
 
 /// The progress of a removal.
 #[derive(Default)]
-pub(crate) struct Progress {
+pub(crate) struct ComponentRemovalProgress {
     /// Something was written.
     pub wrote: bool,
     /// The wait reasons.
@@ -54,11 +54,11 @@ impl Engine {
     /// The cluster is unreachable or rejects a request.
     pub async fn remove(
         &self,
-        work: &mut Work<'_>,
+        work: &mut EngineContext<'_>,
         leaving: impl Fn(&InventoryItem) -> bool,
         deletes: impl Fn(DeletePolicy) -> bool,
-    ) -> Result<Progress, Error> {
-        let mut progress = Progress::default();
+    ) -> Result<ComponentRemovalProgress, Error> {
+        let mut progress = ComponentRemovalProgress::default();
         if work.inventory.iter().any(&leaving) {
             // The served kinds may have changed since the last discovery.
             self.discovery.invalidate();
@@ -112,7 +112,7 @@ impl Engine {
         item: &InventoryItem,
         id: &ManifestId,
         deletes: bool,
-        work: &Work<'_>,
+        work: &EngineContext<'_>,
     ) -> Result<RemovalState, Error> {
         // Removing a kind also removes its objects.
         let Some(kind) = &self.kind_in_any_version(id).await? else {
@@ -137,7 +137,7 @@ impl Engine {
             })
         };
         let (action, blocked_by) = match action(Inside::Unknown) {
-            Action::Inspect => match self.blocked_by(item, id, work).await? {
+            Action::Inspect => match self.deletion_blocker(item, id, work).await? {
                 Some(by) => (action(Inside::Others), by),
                 None => (action(Inside::Nothing), String::new()),
             },
@@ -145,7 +145,7 @@ impl Engine {
         };
         match action {
             Action::Release => {
-                let patch = self.release(&live)?;
+                let patch = self.orphan_patch(&live)?;
                 let namespace = id.namespace.as_deref();
                 let released =
                     self.writer
@@ -191,7 +191,7 @@ impl Engine {
     }
 
     /// Builds a patch that removes our ownership marks.
-    fn release(&self, live: &DynamicObject) -> Result<json_patch::Patch, Error> {
+    fn orphan_patch(&self, live: &DynamicObject) -> Result<json_patch::Patch, Error> {
         let owner = Owner::key(self.reconciler);
         let digest = digest::key(self.reconciler);
         let mut steps = vec![json!({"op": "test", "path": "/metadata/resourceVersion",
@@ -212,11 +212,11 @@ impl Engine {
     }
 
     /// Returns a wait reason if deleting this object would also delete an object that the component does not own.
-    async fn blocked_by(
+    async fn deletion_blocker(
         &self,
         item: &InventoryItem,
         id: &ManifestId,
-        work: &Work<'_>,
+        work: &EngineContext<'_>,
     ) -> Result<Option<String>, Error> {
         let is_ours = |object: &Metadata| work.owner.owned_by(&object.metadata) == OwnedBy::Ours;
         if is_namespace(id) {
@@ -229,7 +229,7 @@ impl Engine {
             }));
         }
         let types: Vec<ProvidedType> = item.provided().collect();
-        let used = self.used(&types, work.owner).await?;
+        let used = self.describe_foreign_usage(&types, work.owner).await?;
         Ok(used.map(|how| format!("{id}: its kinds are {how}")))
     }
 
@@ -237,7 +237,7 @@ impl Engine {
     ///
     /// # Errors
     /// A request fails. The caller must not conclude that the kinds are unused.
-    pub async fn used(
+    pub async fn describe_foreign_usage(
         &self,
         types: &[ProvidedType],
         owner: &Owner,
@@ -249,7 +249,7 @@ impl Engine {
         let mut silent = all.silent.iter();
         let is_of = |version: &&GroupVersion| types.iter().any(|kind| kind.group == version.group);
         if let Some(version) = silent.find(is_of) {
-            return Ok(Some(usage_unknown(version)));
+            return Ok(Some(unknown_usage_message(version)));
         }
         for kind in &all.preferred {
             let ApiResource {
@@ -277,7 +277,7 @@ impl Engine {
                 // The kind was discovered before its server went down.
                 Err(ApiError::Transient { .. }) if provided.is_of_service() => {
                     let version = GroupVersion::gv(group, &kind.resource.version);
-                    return Ok(Some(usage_unknown(&version)));
+                    return Ok(Some(unknown_usage_message(&version)));
                 }
                 Err(error) => return Err(error.into()),
             }
@@ -289,7 +289,7 @@ impl Engine {
     ///
     /// # Errors
     /// See [`Self::remove`].
-    pub async fn remove_all(&self, work: &mut Work<'_>) -> Result<Option<String>, Error> {
+    pub async fn remove_all(&self, work: &mut EngineContext<'_>) -> Result<Option<String>, Error> {
         let progress = self
             .remove(work, |_| true, DeletePolicy::deletes_in_the_end)
             .await?;
@@ -310,7 +310,7 @@ fn is_controlled_by(types: &[ProvidedType], object: &Metadata) -> bool {
 }
 
 /// The message for kinds whose use can't be checked.
-fn usage_unknown(version: &GroupVersion) -> String {
+fn unknown_usage_message(version: &GroupVersion) -> String {
     format!(
         "served by the API {}, whose server does not answer, so their use can't be checked; fix the server, or \
          delete the APIService {}.{}",

@@ -7,7 +7,7 @@ use windlass_member::manifest::ManifestId;
 
 /// Builds the replacement for a live object. Preserves finalizers, owner references, and fields that the cluster
 /// manages.
-pub(super) fn replacement(
+pub(super) fn build_replacement(
     mut object: DynamicObject,
     id: &ManifestId,
     live: &DynamicObject,
@@ -99,7 +99,7 @@ mod tests {
                 kind: kind.into(),
                 ..ManifestId::default()
             };
-            let made = replacement(object(wanted), &id, &object(live));
+            let made = build_replacement(object(wanted), &id, &object(live));
             assert_eq!(
                 made.annotations()["pv.kubernetes.io/x"],
                 "new",

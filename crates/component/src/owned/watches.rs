@@ -78,7 +78,7 @@ impl OwnedWatches {
     /// An object, if it exists and has the label.
     #[must_use]
     pub fn get(&self, kind: &ApiResource, key: &ObjectKey) -> Option<DynamicObject> {
-        unpacked(&*self.cache(kind)?.get(key)?)
+        unpack(&*self.cache(kind)?.get(key)?)
     }
 
     /// Adds the answer to a write, unless a webhook has removed the label: the watch would never report its deletion.
@@ -108,7 +108,7 @@ fn pack_without_status(object: &mut DynamicObject) {
     pack(object);
 }
 
-fn unpacked(packed: &DynamicObject) -> Option<DynamicObject> {
+fn unpack(packed: &DynamicObject) -> Option<DynamicObject> {
     let data = serde_json::from_str(packed.data.as_str()?).ok()?;
     Some(DynamicObject {
         types: packed.types.clone(),
@@ -130,11 +130,11 @@ mod tests {
         .unwrap();
         let mut packed = whole.clone();
         pack(&mut packed);
-        assert_eq!(unpacked(&packed), Some(whole.clone()));
+        assert_eq!(unpack(&packed), Some(whole.clone()));
         let mut packed = whole.clone();
         pack_without_status(&mut packed);
         let mut expected = whole;
         expected.data.as_object_mut().unwrap().remove("status");
-        assert_eq!(unpacked(&packed), Some(expected));
+        assert_eq!(unpack(&packed), Some(expected));
     }
 }

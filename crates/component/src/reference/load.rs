@@ -22,8 +22,9 @@ use windlass_status::Digest;
 use crate::error::Error;
 use crate::reference::walk::Found;
 use crate::reference::{
-    CONFIG_MAP, CONFIG_MAP_KEY, ConfigMapKeyReference, ConfigMapReference, OfKey, OfObject, Ref,
-    Reference, Referrer, SECRET, SECRET_KEY, SecretKeyReference, SecretReference,
+    CONFIG_MAP, CONFIG_MAP_KEY, ConfigMapKeyReference, ConfigMapReference, KeyReferenceJson,
+    ObjectReferenceJson, Ref, Reference, Referrer, SECRET, SECRET_KEY, SecretKeyReference,
+    SecretReference,
 };
 
 pub use crate::compat::load::*;
@@ -37,8 +38,8 @@ const HIDDEN: &str = "…";
 /// Maximum number of references in a spec.
 pub const MAX_REFERENCES: usize = 1000;
 
-type Strings = BTreeMap<String, String>;
-type Bytes = BTreeMap<String, ByteString>;
+type StringData = BTreeMap<String, String>;
+type BinaryData = BTreeMap<String, ByteString>;
 type AnyContent = Arc<dyn Any + Send + Sync>;
 
 /// The references loaded in one reconcile.
@@ -61,7 +62,7 @@ impl fmt::Debug for Loaded {
 /// The loaders of custom references, by kind.
 #[derive(Clone, Default)]
 pub struct Loaders {
-    kinds: HashMap<&'static str, Arc<dyn Load>>,
+    kinds: HashMap<&'static str, Arc<dyn ErasedLoader>>,
 }
 
 impl Loaders {
@@ -72,7 +73,7 @@ impl Loaders {
     }
 }
 
-trait Load: Send + Sync {
+trait ErasedLoader: Send + Sync {
     fn load<'a>(
         &'a self,
         value: &'a Value,
@@ -83,7 +84,7 @@ trait Load: Send + Sync {
 
 struct Loader<R>(std::marker::PhantomData<fn() -> R>);
 
-impl<R: Reference> Load for Loader<R> {
+impl<R: Reference> ErasedLoader for Loader<R> {
     fn load<'a>(
         &'a self,
         value: &'a Value,
@@ -121,7 +122,7 @@ pub async fn load_for(
     let mut loaded = Loaded::default();
     for reference in found {
         let digest = loaded
-            .one(reference, loaders, reader, referrer)
+            .load_reference(reference, loaders, reader, referrer)
             .await
             .map_err(|error| error.context(&reference.place()));
         let digest = match digest {
@@ -135,7 +136,7 @@ pub async fn load_for(
 
 impl Loaded {
     /// Loads one reference and returns the digest of its content.
-    async fn one(
+    async fn load_reference(
         &mut self,
         found: &Found,
         loaders: &Loaders,
@@ -181,27 +182,31 @@ impl Loaded {
         let parse = |error: serde_json::Error| Error::Failed(error.to_string());
         let digest = match found.kind {
             CONFIG_MAP => {
-                let OfObject { name } = Deserialize::deserialize(&found.value).map_err(parse)?;
+                let ObjectReferenceJson { name } =
+                    Deserialize::deserialize(&found.value).map_err(parse)?;
                 let data = self.config_map_object(&name, namespace)?.data.as_ref();
                 Digest::of_json(&serde_json::json!(data))
             }
             SECRET => {
-                let OfObject { name } = Deserialize::deserialize(&found.value).map_err(parse)?;
+                let ObjectReferenceJson { name } =
+                    Deserialize::deserialize(&found.value).map_err(parse)?;
                 let data = self.secret_object(&name, namespace)?.data.as_ref();
                 Digest::of_json(&serde_json::json!(data))
             }
             CONFIG_MAP_KEY => {
-                let OfKey { name, key } = Deserialize::deserialize(&found.value).map_err(parse)?;
+                let KeyReferenceJson { name, key } =
+                    Deserialize::deserialize(&found.value).map_err(parse)?;
                 let object = self.config_map_object(&name, namespace)?;
                 let value = object.data.as_ref().and_then(|data| data.get(&*key));
-                let missing = || missing_key("ConfigMap", namespace, &name, &key);
+                let missing = || missing_key_error("ConfigMap", namespace, &name, &key);
                 Digest::of_bytes(value.ok_or_else(missing)?.as_bytes())
             }
             _ => {
-                let OfKey { name, key } = Deserialize::deserialize(&found.value).map_err(parse)?;
+                let KeyReferenceJson { name, key } =
+                    Deserialize::deserialize(&found.value).map_err(parse)?;
                 let object = self.secret_object(&name, namespace)?;
                 let value = object.data.as_ref().and_then(|data| data.get(&*key));
-                let missing = || missing_key("Secret", namespace, &name, &key);
+                let missing = || missing_key_error("Secret", namespace, &name, &key);
                 Digest::of_bytes(&value.ok_or_else(missing)?.0)
             }
         };
@@ -212,17 +217,20 @@ impl Loaded {
         let found = self
             .config_maps
             .get(name)
-            .ok_or_else(|| not_in_spec(name))?;
+            .ok_or_else(|| not_in_spec_error(name))?;
         found
             .as_deref()
-            .ok_or_else(|| missing("ConfigMap", namespace, name))
+            .ok_or_else(|| missing_object_error("ConfigMap", namespace, name))
     }
 
     fn secret_object(&self, name: &str, namespace: &str) -> Result<&Secret, Error> {
-        let found = self.secrets.get(name).ok_or_else(|| not_in_spec(name))?;
+        let found = self
+            .secrets
+            .get(name)
+            .ok_or_else(|| not_in_spec_error(name))?;
         found
             .as_deref()
-            .ok_or_else(|| missing("Secret", namespace, name))
+            .ok_or_else(|| missing_object_error("Secret", namespace, name))
     }
 
     /// Digests of the references, by path. The digest is empty if the reference was not loaded.
@@ -233,18 +241,18 @@ impl Loaded {
 
     /// Redacts the loaded Secret values from an error, because a server may quote the values that it rejects.
     #[must_use]
-    pub(crate) fn without_secrets(&self, error: Error) -> Error {
+    pub(crate) fn redact_secrets(&self, error: Error) -> Error {
         let values = self.secrets.values().flatten();
         let values = values.flat_map(|secret| secret.data.iter().flat_map(BTreeMap::values));
-        error.reworded(|message| redacted(message, values))
+        error.reworded(|message| redact_values(message, values))
     }
 
     /// The data of a ConfigMap.
     ///
     /// # Errors
     /// The reference was not loaded: it is not in this spec, or its object is missing during deletion.
-    pub fn config_map(&self, reference: &ConfigMapReference) -> Result<&Strings, Error> {
-        static NONE: Strings = BTreeMap::new();
+    pub fn config_map(&self, reference: &ConfigMapReference) -> Result<&StringData, Error> {
+        static NONE: StringData = BTreeMap::new();
         let object = self.config_map_object(&reference.name, "")?;
         Ok(object.data.as_ref().unwrap_or(&NONE))
     }
@@ -259,15 +267,15 @@ impl Loaded {
         let value = data.and_then(|data| data.get(key));
         value
             .map(String::as_str)
-            .ok_or_else(|| missing_key("ConfigMap", "", name, key))
+            .ok_or_else(|| missing_key_error("ConfigMap", "", name, key))
     }
 
     /// The data of a Secret.
     ///
     /// # Errors
     /// See [`Self::config_map`].
-    pub fn secret(&self, reference: &SecretReference) -> Result<&Bytes, Error> {
-        static NONE: Bytes = BTreeMap::new();
+    pub fn secret(&self, reference: &SecretReference) -> Result<&BinaryData, Error> {
+        static NONE: BinaryData = BTreeMap::new();
         let object = self.secret_object(&reference.name, "")?;
         Ok(object.data.as_ref().unwrap_or(&NONE))
     }
@@ -282,7 +290,7 @@ impl Loaded {
         let value = data.and_then(|data| data.get(key));
         value
             .map(|value| value.0.as_slice())
-            .ok_or_else(|| missing_key("Secret", "", name, key))
+            .ok_or_else(|| missing_key_error("Secret", "", name, key))
     }
 
     /// The content of a custom reference.
@@ -298,8 +306,8 @@ impl Loaded {
 }
 
 /// Redacts values from a message, however it quotes them.
-fn redacted<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> String {
-    let mut texts: Vec<String> = values.flat_map(quotations).collect();
+fn redact_values<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> String {
+    let mut texts: Vec<String> = values.flat_map(quoted_forms).collect();
     // One value may contain another.
     texts.sort_unstable_by_key(|text| std::cmp::Reverse(text.len()));
     texts.dedup();
@@ -313,12 +321,12 @@ fn redacted<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> 
     let pieces: Vec<&str> = message.split(HIDDEN).collect();
     let kept = pieces.iter().enumerate().map(|(at, piece)| {
         let start = if at > 0 {
-            leading_end(piece, &texts)
+            leading_suffix_len(piece, &texts)
         } else {
             0
         };
         let end = if at + 1 < pieces.len() {
-            trailing_start(piece, &texts)
+            trailing_prefix_len(piece, &texts)
         } else {
             0
         };
@@ -328,7 +336,7 @@ fn redacted<'a>(message: &str, values: impl Iterator<Item = &'a ByteString>) -> 
 }
 
 /// The length of the longest prefix of a value that `piece` ends with.
-fn trailing_start(piece: &str, values: &[String]) -> usize {
+fn trailing_prefix_len(piece: &str, values: &[String]) -> usize {
     let is_start = |length: &usize| {
         let part = piece.get(piece.len() - length..);
         part.is_some_and(|part| values.iter().any(|value| value.starts_with(part)))
@@ -337,7 +345,7 @@ fn trailing_start(piece: &str, values: &[String]) -> usize {
 }
 
 /// The length of the longest suffix of a value that `piece` starts with.
-fn leading_end(piece: &str, values: &[String]) -> usize {
+fn leading_suffix_len(piece: &str, values: &[String]) -> usize {
     let is_end = |length: &usize| {
         let part = piece.get(..*length);
         part.is_some_and(|part| values.iter().any(|value| value.ends_with(part)))
@@ -346,7 +354,7 @@ fn leading_end(piece: &str, values: &[String]) -> usize {
 }
 
 /// The forms of a value in a message: verbatim, escaped, in base64, or a single line.
-fn quotations(value: &ByteString) -> Vec<String> {
+fn quoted_forms(value: &ByteString) -> Vec<String> {
     let unquoted = |json: serde_json::Result<String>| {
         let json = json.unwrap_or_default();
         json.trim_matches('"').to_owned()
@@ -371,7 +379,7 @@ fn name(value: &Value) -> String {
     name.unwrap_or_default().to_owned()
 }
 
-fn place(namespace: &str, name: &str) -> String {
+fn qualified_name(namespace: &str, name: &str) -> String {
     match namespace {
         "" => name.to_owned(),
         namespace => format!("{namespace}/{name}"),
@@ -379,20 +387,20 @@ fn place(namespace: &str, name: &str) -> String {
 }
 
 /// The error for a reference that was not found in the spec.
-fn not_in_spec(name: &str) -> Error {
+fn not_in_spec_error(name: &str) -> Error {
     Error::Failed(format!(
         "the reference to {name} was not found in the spec; the operator's author must put it where the library \
          finds it (see the docs of the module reference)"
     ))
 }
 
-fn missing(kind: &str, namespace: &str, name: &str) -> Error {
-    let place = place(namespace, name);
+fn missing_object_error(kind: &str, namespace: &str, name: &str) -> Error {
+    let place = qualified_name(namespace, name);
     Error::Missing(format!("{kind} {place} does not exist; create it"))
 }
 
-fn missing_key(kind: &str, namespace: &str, name: &str, key: &str) -> Error {
-    let place = place(namespace, name);
+fn missing_key_error(kind: &str, namespace: &str, name: &str, key: &str) -> Error {
+    let place = qualified_name(namespace, name);
     Error::Missing(format!("{kind} {place} has no key {key}; add it"))
 }
 
@@ -493,7 +501,7 @@ mod tests {
 
     #[test]
     fn secret_values_are_redacted_from_errors() {
-        let said = |message: &str| loaded().without_secrets(Error::Failed(message.into()));
+        let said = |message: &str| loaded().redact_secrets(Error::Failed(message.into()));
         let refusal = "labels: Invalid value: \"s3cr3t\": not so";
         assert_eq!(
             said(refusal).to_string(),
@@ -501,7 +509,7 @@ mod tests {
         );
         // A ConfigMap's values are not secret.
         assert_eq!(said("value 1").to_string(), "value 1");
-        let passes = loaded().without_secrets(Error::retriable("s3cr3t", None));
+        let passes = loaded().redact_secrets(Error::retriable("s3cr3t", None));
         assert_eq!(passes, Error::retriable("…", None));
     }
 
@@ -537,7 +545,7 @@ mod tests {
         ];
         for (values, message, expected) in rows {
             let values: Vec<ByteString> = values.iter().map(|text| value(text)).collect();
-            assert_eq!(redacted(message, values.iter()), expected);
+            assert_eq!(redact_values(message, values.iter()), expected);
         }
     }
 }

@@ -47,14 +47,14 @@ impl Found {
 /// # Errors
 /// The spec can't be serialized. No client could have sent such a spec.
 pub fn references(spec: &impl Serialize) -> Result<Vec<Found>, Error> {
-    let mut walk = Walk::default();
+    let mut walk = ReferenceCollector::default();
     spec.serialize(&mut walk)
         .map_err(|error| Error::Failed(format!("the spec can't be read: {error}")))?;
     Ok(walk.found)
 }
 
 #[derive(Default)]
-struct Walk {
+struct ReferenceCollector {
     path: Vec<String>,
     found: Vec<Found>,
     not_on_deletion: bool,
@@ -74,8 +74,12 @@ impl serde::ser::Error for WalkError {
     }
 }
 
-impl Walk {
-    fn at<T: Serialize + ?Sized>(&mut self, step: String, value: &T) -> Result<(), WalkError> {
+impl ReferenceCollector {
+    fn visit_child<T: Serialize + ?Sized>(
+        &mut self,
+        step: String,
+        value: &T,
+    ) -> Result<(), WalkError> {
         if self.path.len() >= MAX_DEPTH {
             return Err(WalkError(format!(
                 "it is nested deeper than {MAX_DEPTH} levels"
@@ -89,29 +93,29 @@ impl Walk {
 }
 
 /// Traverses a list, with the indexes as path segments.
-struct Items<'a> {
-    walk: &'a mut Walk,
+struct ListWalker<'a> {
+    walk: &'a mut ReferenceCollector,
     position: usize,
 }
 
-impl Items<'_> {
-    fn item<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
+impl ListWalker<'_> {
+    fn visit_item<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
         let step = self.position.to_string();
         self.position += 1;
-        self.walk.at(step, value)
+        self.walk.visit_child(step, value)
     }
 }
 
-impl<'a> Serializer for &'a mut Walk {
+impl<'a> Serializer for &'a mut ReferenceCollector {
     type Ok = ();
     type Error = WalkError;
-    type SerializeSeq = Items<'a>;
-    type SerializeTuple = Items<'a>;
-    type SerializeTupleStruct = Items<'a>;
-    type SerializeTupleVariant = Items<'a>;
-    type SerializeMap = &'a mut Walk;
-    type SerializeStruct = &'a mut Walk;
-    type SerializeStructVariant = &'a mut Walk;
+    type SerializeSeq = ListWalker<'a>;
+    type SerializeTuple = ListWalker<'a>;
+    type SerializeTupleStruct = ListWalker<'a>;
+    type SerializeTupleVariant = ListWalker<'a>;
+    type SerializeMap = &'a mut ReferenceCollector;
+    type SerializeStruct = &'a mut ReferenceCollector;
+    type SerializeStructVariant = &'a mut ReferenceCollector;
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
         self,
@@ -152,18 +156,22 @@ impl<'a> Serializer for &'a mut Walk {
         variant: &'static str,
         value: &T,
     ) -> Result<(), WalkError> {
-        self.at(variant.to_owned(), value)
+        self.visit_child(variant.to_owned(), value)
     }
-    fn serialize_seq(self, _: Option<usize>) -> Result<Items<'a>, WalkError> {
-        Ok(Items {
+    fn serialize_seq(self, _: Option<usize>) -> Result<ListWalker<'a>, WalkError> {
+        Ok(ListWalker {
             walk: self,
             position: 0,
         })
     }
-    fn serialize_tuple(self, _: usize) -> Result<Items<'a>, WalkError> {
+    fn serialize_tuple(self, _: usize) -> Result<ListWalker<'a>, WalkError> {
         self.serialize_seq(None)
     }
-    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Items<'a>, WalkError> {
+    fn serialize_tuple_struct(
+        self,
+        _: &'static str,
+        _: usize,
+    ) -> Result<ListWalker<'a>, WalkError> {
         self.serialize_seq(None)
     }
     fn serialize_tuple_variant(
@@ -172,7 +180,7 @@ impl<'a> Serializer for &'a mut Walk {
         _: u32,
         _: &'static str,
         _: usize,
-    ) -> Result<Items<'a>, WalkError> {
+    ) -> Result<ListWalker<'a>, WalkError> {
         self.serialize_seq(None)
     }
     fn serialize_map(self, _: Option<usize>) -> Result<Self, WalkError> {
@@ -252,51 +260,51 @@ impl<'a> Serializer for &'a mut Walk {
     }
 }
 
-impl SerializeSeq for Items<'_> {
+impl SerializeSeq for ListWalker<'_> {
     type Ok = ();
     type Error = WalkError;
     fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
-        self.item(value)
+        self.visit_item(value)
     }
     fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
-impl SerializeTuple for Items<'_> {
+impl SerializeTuple for ListWalker<'_> {
     type Ok = ();
     type Error = WalkError;
     fn serialize_element<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
-        self.item(value)
+        self.visit_item(value)
     }
     fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
-impl SerializeTupleStruct for Items<'_> {
+impl SerializeTupleStruct for ListWalker<'_> {
     type Ok = ();
     type Error = WalkError;
     fn serialize_field<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
-        self.item(value)
+        self.visit_item(value)
     }
     fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
-impl SerializeTupleVariant for Items<'_> {
+impl SerializeTupleVariant for ListWalker<'_> {
     type Ok = ();
     type Error = WalkError;
     fn serialize_field<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
-        self.item(value)
+        self.visit_item(value)
     }
     fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
-impl SerializeMap for &mut Walk {
+impl SerializeMap for &mut ReferenceCollector {
     type Ok = ();
     type Error = WalkError;
     fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), WalkError> {
@@ -309,14 +317,14 @@ impl SerializeMap for &mut Walk {
     }
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), WalkError> {
         let key = self.key.take().unwrap_or_default();
-        self.at(key, value)
+        self.visit_child(key, value)
     }
     fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
-impl SerializeStruct for &mut Walk {
+impl SerializeStruct for &mut ReferenceCollector {
     type Ok = ();
     type Error = WalkError;
     fn serialize_field<T: Serialize + ?Sized>(
@@ -324,14 +332,14 @@ impl SerializeStruct for &mut Walk {
         name: &'static str,
         value: &T,
     ) -> Result<(), WalkError> {
-        self.at(name.to_owned(), value)
+        self.visit_child(name.to_owned(), value)
     }
     fn end(self) -> Result<(), WalkError> {
         Ok(())
     }
 }
 
-impl SerializeStructVariant for &mut Walk {
+impl SerializeStructVariant for &mut ReferenceCollector {
     type Ok = ();
     type Error = WalkError;
     fn serialize_field<T: Serialize + ?Sized>(
@@ -339,7 +347,7 @@ impl SerializeStructVariant for &mut Walk {
         name: &'static str,
         value: &T,
     ) -> Result<(), WalkError> {
-        self.at(name.to_owned(), value)
+        self.visit_child(name.to_owned(), value)
     }
     fn end(self) -> Result<(), WalkError> {
         Ok(())
