@@ -14,60 +14,64 @@ use windlass_views::run::step::{self, Step};
 use windlass_views::run::view;
 
 use crate::model::run::Confirmation;
-use crate::route::Action;
+use crate::route::RunControlAction;
 
 /// A user action that is possible in the run's current state.
-pub struct Prepared {
+pub struct PreparedAction {
     pub question: Confirmation,
     run: UpdateRun,
-    write: Write,
+    write: ActionWrite,
 }
 
-enum Write {
+enum ActionWrite {
     Approval(String),
     State(RunState),
     Create(Box<UpdateRun>),
 }
 
 /// Reads the run, and finds out what the action would do.
-pub async fn prepare(hub: &Writer, key: &ObjectKey, action: Action) -> Result<Prepared, Failure> {
+pub async fn prepare(
+    hub: &Writer,
+    key: &ObjectKey,
+    action: RunControlAction,
+) -> Result<PreparedAction, Failure> {
     let run = runs::read(hub, key).await?;
-    let state = |step: Step| step.into_state().map(Write::State);
+    let state = |step: Step| step.into_state().map(ActionWrite::State);
     let (question, write) = match action {
-        Action::Approve(request) => {
+        RunControlAction::Approve(request) => {
             // The right to approve doesn't depend on the right to read checks.
             let checks = checks::list(hub.client(), &run).await.unwrap_or_default();
             let question = Confirmation::approve(&run, &view::with_checks(&run, &checks), &request);
             let late = || format!("{key} does not wait for approval request {request}");
-            (question.ok_or_else(late)?, Write::Approval(request))
+            (question.ok_or_else(late)?, ActionWrite::Approval(request))
         }
-        Action::Stop => (Confirmation::stop(&run), state(step::stopping(&run)?)?),
-        Action::Resume => {
+        RunControlAction::Stop => (Confirmation::stop(&run), state(step::stopping(&run)?)?),
+        RunControlAction::Resume => {
             let write = state(step::resuming(&run)?)?;
             (
                 Confirmation::resume(&run, &runs::others(hub, &run).await),
                 write,
             )
         }
-        Action::Rollback => {
+        RunControlAction::Rollback => {
             let request = rollback::Request::new(placement_of_run(&run));
             let plan = rollback::plan(hub, &request).await?.map_err(|same| {
                 format!("{} already rolls back to version {}", same.name, same.index)
             })?;
             (
                 Confirmation::rollback(&run, &plan),
-                Write::Create(Box::new(plan.run)),
+                ActionWrite::Create(Box::new(plan.run)),
             )
         }
     };
-    Ok(Prepared {
+    Ok(PreparedAction {
         question,
         run,
         write,
     })
 }
 
-impl Prepared {
+impl PreparedAction {
     /// Performs the action, and returns the update run that shows its result.
     pub async fn execute(self, hub: &Writer, confirmed: &str) -> Result<ObjectKey, Failure> {
         if self.question.digest() != confirmed {
@@ -78,11 +82,11 @@ impl Prepared {
             .into());
         }
         match &self.write {
-            Write::Approval(request) => {
+            ActionWrite::Approval(request) => {
                 runs::approve_request(hub, &self.run, request, "the dashboard").await?;
             }
-            Write::State(state) => runs::set_state(hub, &self.run, *state).await?,
-            Write::Create(new) => {
+            ActionWrite::State(state) => runs::set_state(hub, &self.run, *state).await?,
+            ActionWrite::Create(new) => {
                 rollback::create(hub, new).await?;
                 return Ok(ObjectKey::of(&**new));
             }

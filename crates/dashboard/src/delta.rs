@@ -20,12 +20,12 @@ pub enum Instruction<'a> {
 
 /// The hashes of the parts that a browser has.
 #[derive(Default)]
-pub struct Sent(Vec<u64>);
+pub struct SentParts(Vec<u64>);
 
-impl Sent {
+impl SentParts {
     /// Returns the steps that build this version of the page. `None` if the browser already has it.
     pub fn update<'a>(&mut self, html: &'a str) -> Option<Vec<Instruction<'a>>> {
-        let parts = parts(html);
+        let parts = split_into_parts(html);
         let hashes: Vec<u64> = parts.iter().map(hash).collect();
         if hashes == self.0 {
             return None;
@@ -50,7 +50,7 @@ pub fn hash(value: impl Hash) -> u64 {
     hasher.finish()
 }
 
-fn parts(html: &str) -> Vec<&str> {
+fn split_into_parts(html: &str) -> Vec<&str> {
     let is_boundary = |at: &usize| BOUNDARIES.iter().any(|tag| html[*at..].starts_with(tag));
     let ends = html
         .match_indices('<')
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn delta_contains_only_the_changed_row() {
-        let mut sent = Sent::default();
+        let mut sent = SentParts::default();
         sent.update(&table(0..1000));
         assert_eq!(sent.update(&table(0..1000)), None);
         let next = table((0..1000).map(|row| if row == 500 { 7777 } else { row }));
@@ -88,7 +88,7 @@ mod tests {
     proptest! {
         #[test]
         fn applying_deltas_reproduces_each_version(versions in prop::collection::vec(prop::collection::vec(0..8u16, 0..12), 1..6)) {
-            let (mut sent, mut browser) = (Sent::default(), Vec::<String>::new());
+            let (mut sent, mut browser) = (SentParts::default(), Vec::<String>::new());
             for html in versions.into_iter().map(table) {
                 if let Some(steps) = sent.update(&html) {
                     browser = steps.into_iter().flat_map(|step| match step {

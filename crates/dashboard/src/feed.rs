@@ -30,11 +30,11 @@ const TICK: Duration = Duration::from_millis(100);
 const LINGER: Duration = Duration::from_secs(120);
 /// How often a feed checks which objects can't be read.
 const UNREADABLE_CHECK: Duration = Duration::from_secs(2);
-/// The name of the cache index on [`Watched::parent`].
+/// The name of the cache index on [`FeedKind::parent`].
 pub const BY_PARENT: &str = "parent";
 
 /// A kind that the dashboard watches for its pages.
-pub trait Watched: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static {
+pub trait FeedKind: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static {
     fn start_cache(
         api: Api<Self>,
         config: watcher::Config,
@@ -62,7 +62,7 @@ pub trait AnyCache: Any + Send + Sync {
     fn stop(&self);
 }
 
-impl<K: Watched> AnyCache for Cache<K> {
+impl<K: FeedKind> AnyCache for Cache<K> {
     fn is_synced(&self) -> bool {
         self.is_synced()
     }
@@ -99,7 +99,7 @@ pub trait Collection: Sync {
     ) -> Arc<dyn AnyCache>;
 }
 
-impl<K: Watched> Collection for &(dyn Fn(Client) -> Api<K> + Sync) {
+impl<K: FeedKind> Collection for &(dyn Fn(Client) -> Api<K> + Sync) {
     fn url(&self, client: Client) -> String {
         self(client).resource_url().to_owned()
     }
@@ -169,7 +169,7 @@ impl Feeds {
     }
 
     /// Whether a feed exists, and its watch works.
-    pub fn works(&self, source: &FeedSource) -> bool {
+    pub fn is_healthy(&self, source: &FeedSource) -> bool {
         let running = self.running.lock();
         let cache = running.get(source).map(|feed| &feed.cache);
         cache.is_some_and(|cache| cache.is_synced() && cache.failure().is_none())
@@ -200,7 +200,8 @@ impl Feeds {
 
     fn start(self: &Arc<Self>, source: &FeedSource, collection: &dyn Collection) -> Feed {
         let (clients, subscribers) = watch::channel(Vec::new());
-        let service = tower::service_fn(move |request| send(request, subscribers.clone()));
+        let service =
+            tower::service_fn(move |request| send_as_viewer(request, subscribers.clone()));
         let changed = Arc::new(Notify::new());
         let config = watcher::Config {
             field_selector: source.fields.clone(),
@@ -232,7 +233,7 @@ impl Feeds {
     ) {
         tokio::select! {
             biased;
-            () = self.abandoned(&source, &version) => cache.stop(),
+            () = self.remove_when_unused(&source, &version) => cache.stop(),
             () = self.publish(&*cache, &changed, &version) => {}
         }
     }
@@ -245,7 +246,7 @@ impl Feeds {
                 () = cache.wait_synced(), if !is_synced => {}
                 () = cache.wait_failing(!is_failing) => {}
                 () = changed.notified() => {}
-                () = unreadable_changed(cache, &unreadable) => {}
+                () = wait_for_unreadable_change(cache, &unreadable) => {}
             }
             let age = clock::monotonic().saturating_duration_since(self.began);
             clock::sleep(TICK - Duration::from_nanos_u128(age.as_nanos() % TICK.as_nanos())).await;
@@ -256,7 +257,7 @@ impl Feeds {
     }
 
     /// Removes the feed once no page uses it.
-    async fn abandoned(&self, source: &FeedSource, version: &watch::Sender<u64>) {
+    async fn remove_when_unused(&self, source: &FeedSource, version: &watch::Sender<u64>) {
         loop {
             version.closed().await;
             let clients = self
@@ -285,7 +286,7 @@ fn unreadable_texts(cache: &dyn AnyCache) -> Vec<String> {
 }
 
 /// Polls the cache, because it does not report that an object has become unreadable. Sends no request.
-async fn unreadable_changed(cache: &dyn AnyCache, known: &[String]) {
+async fn wait_for_unreadable_change(cache: &dyn AnyCache, known: &[String]) {
     while unreadable_texts(cache) == known {
         clock::sleep(UNREADABLE_CHECK).await;
     }
@@ -293,7 +294,7 @@ async fn unreadable_changed(cache: &dyn AnyCache, known: &[String]) {
 
 /// Sends a read with the credentials of the newest viewer that the API server accepts. Without a viewer, it waits for
 /// one.
-async fn send(
+async fn send_as_viewer(
     request: Request<Body>,
     mut subscribers: watch::Receiver<Vec<Weak<Client>>>,
 ) -> Result<Response<Body>, tower::BoxError> {

@@ -31,13 +31,13 @@ use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::Manifest;
 use windlass_render::variants::Table;
 
-use crate::html::Lifetime;
+use crate::html::PageLifetime;
 use crate::model::notice::Problem;
 use crate::model::object::current_status;
-use crate::model::placement::unhealthy;
+use crate::model::placement::unhealthy_condition;
 
 /// The content of one version of a placement, with envelopes opened.
-pub async fn content(
+pub async fn version_content(
     client: &Client,
     placement: &ObjectKey,
     index: u64,
@@ -50,7 +50,7 @@ pub async fn content(
         let part = api
             .get(&part.name_any())
             .await
-            .map_err(|error| unread("resource snapshots", error))?;
+            .map_err(|error| problem_from_get_error("resource snapshots", error))?;
         objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
     }
     let hashes = hashes_of(&objects);
@@ -58,7 +58,7 @@ pub async fn content(
     Ok(opened.into_content(placement.clone(), (index, group), hashes))
 }
 
-fn unread(resource: &str, error: kube::Error) -> Problem {
+fn problem_from_get_error(resource: &str, error: kube::Error) -> Problem {
     match ApiError::from_kube(error) {
         ApiError::NotFound(message) => Problem::Absent(message),
         ApiError::Rejected(message) => Problem::Forbidden {
@@ -83,7 +83,7 @@ pub struct Delivery {
 impl Delivery {
     /// Returns the binding's version and its manifests after overrides. During a rollout, this version can be older
     /// than the hub's latest.
-    pub async fn desired(&self) -> Result<(u64, Arc<[Arc<Manifest>]>), Problem> {
+    pub async fn desired_manifests(&self) -> Result<(u64, Arc<[Arc<Manifest>]>), Problem> {
         let spec = &self.binding.spec;
         let group = self.groups.by_name(&spec.resource_snapshot_name);
         let (index, group) = group.ok_or_else(|| {
@@ -93,12 +93,13 @@ impl Delivery {
             })
         })?;
         let placement = ObjectKey::of(&*self.placement);
-        let content = content(&self.client, &placement, index, group, &self.filter).await?;
+        let content = version_content(&self.client, &placement, index, group, &self.filter).await?;
         let mut overrides = BTreeMap::new();
         for key in named_by(spec) {
             let version = self.override_version(&key).await;
             let version = version.or_else(|error| copy_of(&self.binding, &key).ok_or(error));
-            let version = version.map_err(|error| unread("override snapshots", error))?;
+            let version =
+                version.map_err(|error| problem_from_get_error("override snapshots", error))?;
             overrides.insert(key, version);
         }
         let labels = &match &self.cluster {
@@ -134,7 +135,10 @@ impl Delivery {
 
     /// Compares a manifest with the cluster if the viewer can read the hub's credentials for it, or else uses the
     /// binding's status. If the request to the cluster fails, the result comes from the status and needs a retry.
-    pub async fn compare(&self, manifest: Arc<Manifest>) -> Result<(Compared, Lifetime), Problem> {
+    pub async fn compare(
+        &self,
+        manifest: Arc<Manifest>,
+    ) -> Result<(Compared, PageLifetime), Problem> {
         let name = &self.binding.spec.target_cluster;
         let status = current_status(&self.binding);
         let last_report = || reported(name.clone(), status.cloned().unwrap_or_default(), "");
@@ -145,20 +149,20 @@ impl Delivery {
         };
         let cluster = match &self.cluster {
             Ok(cluster) => cluster,
-            Err(problem) => return from_status(problem.to_string(), Lifetime::UntilChanged),
+            Err(problem) => return from_status(problem.to_string(), PageLifetime::UntilChanged),
         };
-        if let Some(condition) = unhealthy(cluster) {
+        if let Some(condition) = unhealthy_condition(cluster) {
             let why = format!(
                 "the cluster is not healthy, so this is its last report. {}",
                 condition.message
             );
-            return from_status(why, Lifetime::UntilChanged);
+            return from_status(why, PageLifetime::UntilChanged);
         }
         let members = Members::new(&self.client, vec![Arc::clone(cluster)]);
         let members = members.map_err(Problem::failed)?;
         let member = match members.connect(name, Use::Read).await {
             Ok(member) => member,
-            Err(why) => return from_status(why, Lifetime::UntilChanged),
+            Err(why) => return from_status(why, PageLifetime::UntilChanged),
         };
         let comparison = Comparison::new(
             &self.placement,
@@ -173,11 +177,11 @@ impl Delivery {
         };
         let mut compared = comparison.one(name.clone(), target).await;
         if let Some(why) = compared.error {
-            return from_status(why, Lifetime::UntilRetried);
+            return from_status(why, PageLifetime::UntilRetried);
         }
         // The cluster may have refused to show this object.
         compared.reported = last_report().reported;
-        Ok((compared, Lifetime::UntilChanged))
+        Ok((compared, PageLifetime::UntilChanged))
     }
 }
 
@@ -210,7 +214,7 @@ pub async fn plan(
     };
     let parsed = clock::spawn_blocking("dashboard manifest", parse)
         .await
-        .map_err(|_| Problem::bug())?;
+        .map_err(|_| Problem::internal_error())?;
     let parsed = parsed.map_err(unusable)?;
     let input = input::Input::change(&client, parsed.placements, (None, None), &namespace).await;
     let input = input.map_err(|why| unusable(why.to_string()))?;
@@ -221,9 +225,9 @@ pub async fn plan(
 }
 
 /// The manifest of an existing placement, to edit.
-pub async fn manifest(client: &Client, key: &ObjectKey) -> Result<String, Problem> {
+pub async fn placement_manifest(client: &Client, key: &ObjectKey) -> Result<String, Problem> {
     let placement = existing(client, key).await.map_err(Problem::failed)?;
-    let placement = placement.ok_or_else(|| Problem::no_placement(key))?;
+    let placement = placement.ok_or_else(|| Problem::placement_not_found(key))?;
     let mut metadata = json!({ "name": key.name });
     if !key.namespace.is_empty() {
         metadata["namespace"] = json!(key.namespace);

@@ -53,7 +53,11 @@ pub fn is_loopback(headers: &HeaderMap) -> bool {
 }
 
 /// Rejects unknown hosts, and cross-site requests except links. `hosts` are allowed in addition to loopback names.
-pub fn check(method: &Method, headers: &HeaderMap, hosts: &[String]) -> Result<(), Refusal> {
+pub fn check_host_and_origin(
+    method: &Method,
+    headers: &HeaderMap,
+    hosts: &[String],
+) -> Result<(), Refusal> {
     if !is_loopback(headers) && !host(headers).is_some_and(|host| hosts.contains(&host)) {
         return Err(Refusal::UnknownHost);
     }
@@ -140,7 +144,7 @@ mod tests {
         ] {
             let hosts = ["fleet.example.com".to_owned()];
             assert_eq!(
-                check(&method.parse().unwrap(), &headers(lines), &hosts),
+                check_host_and_origin(&method.parse().unwrap(), &headers(lines), &hosts),
                 expected,
                 "{method} {lines}"
             );

@@ -18,12 +18,12 @@ use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 
 use crate::guard::{self, Refusal};
-use crate::html::layout::{ASSETS, Frame, User};
+use crate::html::layout::{ASSETS, PageLayout, User};
 use crate::html::{PageContent, forms, preview, problem};
-use crate::live::{Renderer, signed_out};
+use crate::live::{Renderer, signed_out_event};
 use crate::model::notice::Problem;
-use crate::route::{Action, Fields, Page, Route};
-use crate::viewer::{Access, Credentials, TOKEN_COOKIE, Viewer};
+use crate::route::{DashboardPage, PageRoute, RunControlAction, UrlEncodedFields};
+use crate::viewer::{TOKEN_COOKIE, Viewer, ViewerAuth, ViewerCredentialSource};
 use crate::{actions, fetch};
 
 /// The maximum size of a URL's path and query, in bytes.
@@ -54,15 +54,15 @@ const HEADERS: [(&str, &str); 6] = [
 ];
 
 #[derive(Clone)]
-pub struct App {
-    access: Arc<Access>,
+pub struct DashboardState {
+    access: Arc<ViewerAuth>,
     hosts: Arc<[String]>,
     renderer: Arc<Renderer>,
 }
 
-impl App {
+impl DashboardState {
     /// Creates the app. `hosts` are the allowed host names in addition to the loopback names.
-    pub fn new(access: Access, hosts: Vec<String>, filter: ApiFilter) -> Self {
+    pub fn new(access: ViewerAuth, hosts: Vec<String>, filter: ApiFilter) -> Self {
         Self {
             access: Arc::new(access),
             hosts: hosts.into(),
@@ -71,7 +71,7 @@ impl App {
     }
 }
 
-pub fn router(app: App) -> Router {
+pub fn router(app: DashboardState) -> Router {
     let mut router = Router::new();
     for asset in ASSETS.iter() {
         let headers = [
@@ -84,21 +84,29 @@ pub fn router(app: App) -> Router {
         );
     }
     router
-        .route("/stream", get(stream))
+        .route("/stream", get(stream_updates))
         .route(
             "/sign-in",
             post(sign_in).get(|| async { Redirect::to("/") }),
         )
         .route("/sign-out", post(sign_out))
-        .fallback(get(show).post(submit))
-        .layer(middleware::from_fn_with_state(app.clone(), guarded))
+        .fallback(get(show_page).post(submit_form))
+        .layer(middleware::from_fn_with_state(app.clone(), guard_request))
         // The health check bypasses the guard, because load balancers send the Pod's address as the host.
         .route("/healthz", get("ok\n"))
         .with_state(app)
 }
 
-async fn guarded(State(app): State<App>, request: Request, next: Next) -> Response {
-    let mut response = match guard::check(request.method(), request.headers(), &app.hosts) {
+async fn guard_request(
+    State(app): State<DashboardState>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let mut response = match guard::check_host_and_origin(
+        request.method(),
+        request.headers(),
+        &app.hosts,
+    ) {
         Err(Refusal::UnknownHost) => {
             let why = "The dashboard does not answer to this host name. Use 127.0.0.1, or add the name to the hub's \
                        --dashboard-hosts.";
@@ -109,7 +117,7 @@ async fn guarded(State(app): State<App>, request: Request, next: Next) -> Respon
             "The dashboard refuses requests from other sites.",
         )
             .into_response(),
-        Ok(()) if url(request.uri()).len() > LONGEST_URL => (
+        Ok(()) if path_and_query(request.uri()).len() > LONGEST_URL => (
             StatusCode::URI_TOO_LONG,
             format!("A URL can have at most {LONGEST_URL} bytes."),
         )
@@ -125,31 +133,33 @@ async fn guarded(State(app): State<App>, request: Request, next: Next) -> Respon
     response
 }
 
-fn url(uri: &Uri) -> &str {
+fn path_and_query(uri: &Uri) -> &str {
     uri.path_and_query().map_or("/", |url| url.as_str())
 }
 
 /// A request for a page, from a user whom the API server has not rejected.
-struct Visit {
-    route: Route,
+struct PageRequest {
+    route: PageRoute,
     viewer: Arc<Viewer>,
     name: Option<String>,
 }
 
-impl Visit {
-    async fn begin(app: &App, uri: &Uri, headers: &HeaderMap) -> Result<Self, Response> {
-        let Some(route) = Route::parse(url(uri)) else {
-            return Err(anonymous(&problem::alone(&Problem::no_page())));
+impl PageRequest {
+    async fn begin(app: &DashboardState, uri: &Uri, headers: &HeaderMap) -> Result<Self, Response> {
+        let Some(route) = PageRoute::parse(path_and_query(uri)) else {
+            return Err(respond_without_user(&problem::page_without_advice(
+                &Problem::page_not_found(),
+            )));
         };
         let Some(viewer) = app.access.viewer(headers) else {
             return Err(sign_in_page(headers, &route, None));
         };
         let name = match &*app.access {
-            Access::Own(_, name) => name.clone(),
-            Access::Token(_) => match viewer.name().await {
+            ViewerAuth::Own(_, name) => name.clone(),
+            ViewerAuth::Token(_) => match viewer.name().await {
                 Ok(name) => Some(name),
                 Err(ApiError::Unauthorized(_)) => {
-                    let why = rejected(viewer.credentials);
+                    let why = token_rejected_message(viewer.credentials);
                     return Err(sign_in_page(headers, &route, Some(why)));
                 }
                 // Ignore other errors: each read is checked anyway, and the page explains what fails.
@@ -164,9 +174,9 @@ impl Visit {
     }
 
     /// Builds the response for a page. If `version` is set, the page receives live updates.
-    fn answer(&self, content: &PageContent, version: Option<u64>) -> Response {
-        let can_sign_out = self.viewer.credentials == Credentials::Cookie;
-        let frame = Frame {
+    fn respond(&self, content: &PageContent, version: Option<u64>) -> Response {
+        let can_sign_out = self.viewer.credentials == ViewerCredentialSource::Cookie;
+        let frame = PageLayout {
             route: Some(&self.route),
             user: Some(User {
                 name: self.name.as_deref(),
@@ -177,70 +187,76 @@ impl Visit {
         respond(&frame, content)
     }
 
-    fn answer_or_explain(&self, content: Result<PageContent, Problem>) -> Response {
+    fn respond_or_show_error(&self, content: Result<PageContent, Problem>) -> Response {
         let content = content.unwrap_or_else(|problem| problem::page(&self.route, &problem));
-        self.answer(&content, None)
+        self.respond(&content, None)
     }
 }
 
-const fn rejected(credentials: Credentials) -> &'static str {
+const fn token_rejected_message(credentials: ViewerCredentialSource) -> &'static str {
     match credentials {
-        Credentials::Header => "The API server does not accept the token that your proxy sent.",
+        ViewerCredentialSource::Header => {
+            "The API server does not accept the token that your proxy sent."
+        }
         _ => "The API server does not accept your token. It may have expired.",
     }
 }
 
-fn anonymous(content: &PageContent) -> Response {
-    respond(&Frame::default(), content)
+fn respond_without_user(content: &PageContent) -> Response {
+    respond(&PageLayout::default(), content)
 }
 
-fn respond(frame: &Frame<'_>, content: &PageContent) -> Response {
-    let page = frame.around(content, clock::precise_now());
+fn respond(frame: &PageLayout<'_>, content: &PageContent) -> Response {
+    let page = frame.wrap(content, clock::precise_now());
     (content.status, Html(page.0)).into_response()
 }
 
-async fn show(State(app): State<App>, uri: Uri, headers: HeaderMap) -> Result<Response, Response> {
-    let visit = Visit::begin(&app, &uri, &headers).await?;
+async fn show_page(
+    State(app): State<DashboardState>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Result<Response, Response> {
+    let visit = PageRequest::begin(&app, &uri, &headers).await?;
     let (route, viewer) = (&visit.route, &visit.viewer);
     Ok(match &route.page {
-        Page::Confirm(name, action) => {
+        DashboardPage::Confirm(name, action) => {
             let key = route.key(name);
             let prepared = actions::prepare(&viewer.writer(), &key, action.clone()).await;
-            let ask = |prepared: actions::Prepared| {
-                forms::confirm(route, &key, &prepared.question, &viewer.form_token)
+            let ask = |prepared: actions::PreparedAction| {
+                forms::confirmation_form(route, &key, &prepared.question, &viewer.form_token)
             };
-            visit.answer_or_explain(prepared.map(ask).map_err(Problem::failed))
+            visit.respond_or_show_error(prepared.map(ask).map_err(Problem::failed))
         }
-        Page::Preview(name) => {
+        DashboardPage::Preview(name) => {
             let manifest = match name {
-                Some(name) => fetch::manifest(&viewer.client, &route.key(name)).await,
+                Some(name) => fetch::placement_manifest(&viewer.client, &route.key(name)).await,
                 None => Ok(String::new()),
             };
             let form = |manifest: String| preview::page(route, &manifest, &viewer.form_token, None);
-            visit.answer_or_explain(manifest.map(form))
+            visit.respond_or_show_error(manifest.map(form))
         }
         _ => {
-            let (content, version) = app.renderer.page(route, Arc::clone(viewer)).await;
-            visit.answer(&content, Some(version))
+            let (content, version) = app.renderer.render_page(route, Arc::clone(viewer)).await;
+            visit.respond(&content, Some(version))
         }
     })
 }
 
-async fn stream(
-    State(app): State<App>,
+async fn stream_updates(
+    State(app): State<DashboardState>,
     uri: Uri,
     headers: HeaderMap,
 ) -> Result<Response, StatusCode> {
-    let query = Fields::parse(uri.query().unwrap_or_default().as_bytes());
-    let route = Route::parse(query.get("page")).ok_or(StatusCode::NOT_FOUND)?;
+    let query = UrlEncodedFields::parse(uri.query().unwrap_or_default().as_bytes());
+    let route = PageRoute::parse(query.get("page")).ok_or(StatusCode::NOT_FOUND)?;
     let Some(viewer) = app.access.viewer(&headers) else {
         // The user has signed out in another tab. A script can't read a stream's status code.
-        let event = Ok::<_, Infallible>(signed_out());
+        let event = Ok::<_, Infallible>(signed_out_event());
         return Ok(Sse::new(futures::stream::iter([event])).into_response());
     };
     let events = app
         .renderer
-        .follow(route, viewer, query.get("version").parse().ok());
+        .stream_updates(route, viewer, query.get("version").parse().ok());
     let heartbeat = KeepAlive::new()
         .interval(HEARTBEAT)
         .event(Event::default().event("heartbeat").data("{}"));
@@ -250,45 +266,49 @@ async fn stream(
 }
 
 /// Reads a form, and checks that it has the expected token.
-async fn form(body: Body, limit: usize, token: &str) -> Result<Fields, Problem> {
+async fn read_verified_form(
+    body: Body,
+    limit: usize,
+    token: &str,
+) -> Result<UrlEncodedFields, Problem> {
     let bytes = tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, limit)).await;
     let bytes =
         bytes.map_err(|_| Problem::Failed("The form did not arrive in time.".to_owned()))?;
-    let fields = Fields::parse(&bytes.map_err(|_| Problem::TooLarge(limit))?);
+    let fields = UrlEncodedFields::parse(&bytes.map_err(|_| Problem::TooLarge(limit))?);
     match guard::is_same_token(token, fields.get("form-token")) {
         true => Ok(fields),
         false => Err(Problem::ForeignForm),
     }
 }
 
-async fn submit(
-    State(app): State<App>,
+async fn submit_form(
+    State(app): State<DashboardState>,
     uri: Uri,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Response> {
-    let visit = Visit::begin(&app, &uri, &headers).await?;
+    let visit = PageRequest::begin(&app, &uri, &headers).await?;
     Ok(match &visit.route.page {
-        Page::Confirm(name, action) => {
-            match act(&visit, &visit.route.key(name), action.clone(), body).await {
-                Ok(run) => Redirect::to(&Route::run(&run).to_string()).into_response(),
-                Err(problem) => visit.answer_or_explain(Err(problem)),
+        DashboardPage::Confirm(name, action) => {
+            match execute_action(&visit, &visit.route.key(name), action.clone(), body).await {
+                Ok(run) => Redirect::to(&PageRoute::run(&run).to_string()).into_response(),
+                Err(problem) => visit.respond_or_show_error(Err(problem)),
             }
         }
-        Page::Preview(_) => visit.answer_or_explain(preview(&app, &visit, body).await),
+        DashboardPage::Preview(_) => visit.respond_or_show_error(preview(&app, &visit, body).await),
         _ => StatusCode::METHOD_NOT_ALLOWED.into_response(),
     })
 }
 
-async fn act(
-    visit: &Visit,
+async fn execute_action(
+    visit: &PageRequest,
     key: &ObjectKey,
-    action: Action,
+    action: RunControlAction,
     body: Body,
 ) -> Result<ObjectKey, Problem> {
-    let fields = form(body, LARGEST_FORM, &visit.viewer.form_token).await?;
+    let fields = read_verified_form(body, LARGEST_FORM, &visit.viewer.form_token).await?;
     let hub = visit.viewer.writer();
-    // Bypass `Renderer::job`, because stopping a run must not wait for previews.
+    // Bypass `Renderer::run_detached`, because stopping a run must not wait for previews.
     let prepared = actions::prepare(&hub, key, action)
         .await
         .map_err(Problem::failed)?;
@@ -300,9 +320,13 @@ async fn act(
     Ok(run)
 }
 
-async fn preview(app: &App, visit: &Visit, body: Body) -> Result<PageContent, Problem> {
+async fn preview(
+    app: &DashboardState,
+    visit: &PageRequest,
+    body: Body,
+) -> Result<PageContent, Problem> {
     let viewer = &visit.viewer;
-    let fields = form(body, LARGEST_MANIFEST, &viewer.form_token).await?;
+    let fields = read_verified_form(body, LARGEST_MANIFEST, &viewer.form_token).await?;
     let manifest = fields.get("manifest").trim_start_matches('\u{feff}');
     let namespace = Some(&visit.route.namespace).filter(|namespace| !namespace.is_empty());
     let namespace = namespace
@@ -315,7 +339,7 @@ async fn preview(app: &App, visit: &Visit, body: Body) -> Result<PageContent, Pr
         namespace,
         app.renderer.filter.clone(),
     );
-    let result = app.renderer.job(plan).await;
+    let result = app.renderer.run_detached(plan).await;
     Ok(preview::page(
         &visit.route,
         manifest,
@@ -340,29 +364,36 @@ fn with_cookie(mut response: Response, request: &HeaderMap, name: &str, value: &
     response
 }
 
-fn sign_in_page(headers: &HeaderMap, next: &Route, error: Option<&str>) -> Response {
+fn sign_in_page(headers: &HeaderMap, next: &PageRoute, error: Option<&str>) -> Response {
     let known = guard::cookie(headers, VISITOR_COOKIE).map(str::to_owned);
     let Some(visitor) = known.or_else(|| clock::secret().map(|secret| guard::form_token(&secret)))
     else {
-        return anonymous(&problem::alone(&Problem::bug()));
+        return respond_without_user(&problem::page_without_advice(&Problem::internal_error()));
     };
-    let page = forms::sign_in(next, error, &guard::form_token(visitor.as_bytes()));
-    with_cookie(anonymous(&page), headers, VISITOR_COOKIE, &visitor)
+    let page = forms::sign_in_form(next, error, &guard::form_token(visitor.as_bytes()));
+    with_cookie(
+        respond_without_user(&page),
+        headers,
+        VISITOR_COOKIE,
+        &visitor,
+    )
 }
 
 async fn sign_in(
-    State(app): State<App>,
+    State(app): State<DashboardState>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Response> {
-    let home = Route::to(Page::Fleet);
+    let home = PageRoute::to(DashboardPage::Fleet);
     let Some(visitor) = guard::cookie(&headers, VISITOR_COOKIE) else {
         let why = "Your browser did not keep the dashboard's cookie. Use https://, or localhost with kubectl port-forward.";
         return Err(sign_in_page(&headers, &home, Some(why)));
     };
-    let fields = form(body, LARGEST_FORM, &guard::form_token(visitor.as_bytes())).await;
-    let fields = fields.map_err(|problem| anonymous(&problem::alone(&problem)))?;
-    let next = Route::parse(fields.get("next")).unwrap_or(home);
+    let fields =
+        read_verified_form(body, LARGEST_FORM, &guard::form_token(visitor.as_bytes())).await;
+    let fields =
+        fields.map_err(|problem| respond_without_user(&problem::page_without_advice(&problem)))?;
+    let next = PageRoute::parse(fields.get("next")).unwrap_or(home);
     let again = |why: &str| sign_in_page(&headers, &next, Some(why));
     let token = fields.get("token").trim();
     if token.len() > LONGEST_TOKEN {
@@ -370,13 +401,17 @@ async fn sign_in(
             "A pasted token can have at most {LONGEST_TOKEN} bytes. Pass it through a proxy."
         )));
     }
-    let viewer = app.access.bearer(token, Credentials::Cookie);
+    let viewer = app
+        .access
+        .viewer_for_token(token, ViewerCredentialSource::Cookie);
     match viewer
         .ok_or_else(|| again("This is not a token."))?
         .name()
         .await
     {
-        Err(ApiError::Unauthorized(_)) => Err(again(rejected(Credentials::Cookie))),
+        Err(ApiError::Unauthorized(_)) => Err(again(token_rejected_message(
+            ViewerCredentialSource::Cookie,
+        ))),
         Err(error) if error.is_transient() => {
             Err(again(&format!("The API server did not answer: {error}")))
         }
@@ -389,13 +424,13 @@ async fn sign_in(
     }
 }
 
-async fn sign_out(State(app): State<App>, headers: HeaderMap, body: Body) -> Response {
+async fn sign_out(State(app): State<DashboardState>, headers: HeaderMap, body: Body) -> Response {
     let home = Redirect::to("/").into_response();
     let Some(viewer) = app.access.viewer(&headers) else {
         return home;
     };
-    match form(body, LARGEST_FORM, &viewer.form_token).await {
+    match read_verified_form(body, LARGEST_FORM, &viewer.form_token).await {
         Ok(_) => with_cookie(home, &headers, TOKEN_COOKIE, ""),
-        Err(problem) => anonymous(&problem::alone(&problem)),
+        Err(problem) => respond_without_user(&problem::page_without_advice(&problem)),
     }
 }

@@ -22,12 +22,12 @@ pub struct PageContent {
     pub status: StatusCode,
     title: String,
     pub body: Markup,
-    pub lifetime: Lifetime,
+    pub lifetime: PageLifetime,
 }
 
 /// How long a drawn page is valid.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Lifetime {
+pub enum PageLifetime {
     UntilChanged,
     /// A request has failed. The page needs a timed retry, because no change may follow.
     UntilRetried,
@@ -39,7 +39,7 @@ impl PageContent {
             status: StatusCode::OK,
             title: title.into(),
             body,
-            lifetime: Lifetime::UntilChanged,
+            lifetime: PageLifetime::UntilChanged,
         }
     }
 

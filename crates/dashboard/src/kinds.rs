@@ -18,7 +18,7 @@ use windlass_plan::owner::{placement_of, placement_of_run};
 use windlass_plan::record::{FAILED_OVER, REPLICAS};
 use windlass_render::data::DataRecord;
 
-use crate::feed::Watched;
+use crate::feed::FeedKind;
 
 /// Pages show the message of a cluster's condition only if it is the last one or is not True. With thousands of
 /// clusters, the other messages would take most of the memory.
@@ -36,7 +36,7 @@ fn trim_messages(conditions: &mut Option<Vec<Condition>>) {
     }
 }
 
-impl Watched for Placement {
+impl FeedKind for Placement {
     fn trim(&mut self) {
         self.metadata
             .annotations
@@ -50,7 +50,7 @@ impl Watched for Placement {
     }
 }
 
-impl Watched for Binding {
+impl FeedKind for Binding {
     fn start_cache(
         api: Api<Self>,
         config: watcher::Config,
@@ -81,7 +81,7 @@ impl Watched for Binding {
     }
 }
 
-impl Watched for PolicySnapshot {
+impl FeedKind for PolicySnapshot {
     fn trim(&mut self) {
         if self
             .labels()
@@ -97,19 +97,19 @@ impl Watched for PolicySnapshot {
     }
 }
 
-impl Watched for SnapshotMeta {
+impl FeedKind for SnapshotMeta {
     fn parent(&self) -> Option<String> {
         placement_of(self).map(|key| key.to_string())
     }
 }
 
-impl Watched for UpdateRun {
+impl FeedKind for UpdateRun {
     fn parent(&self) -> Option<String> {
         Some(placement_of_run(self).to_string())
     }
 }
 
-impl Watched for MetricCheck {
+impl FeedKind for MetricCheck {
     fn trim(&mut self) {
         (self.metadata.labels, self.metadata.owner_references) = (None, None);
     }
@@ -119,7 +119,7 @@ impl Watched for MetricCheck {
     }
 }
 
-impl Watched for Event {
+impl FeedKind for Event {
     fn parent(&self) -> Option<String> {
         let about = &self.involved_object;
         let namespace = about.namespace.as_deref().unwrap_or_default();
@@ -127,7 +127,7 @@ impl Watched for Event {
     }
 }
 
-impl Watched for AddonChart {
+impl FeedKind for AddonChart {
     fn trim(&mut self) {
         self.spec
             .versions
@@ -136,10 +136,10 @@ impl Watched for AddonChart {
     }
 }
 
-impl Watched for MemberCluster {}
+impl FeedKind for MemberCluster {}
 
-impl Watched for Lease {}
+impl FeedKind for Lease {}
 
-impl Watched for Addon {}
+impl FeedKind for Addon {}
 
-impl Watched for AddonRepository {}
+impl FeedKind for AddonRepository {}

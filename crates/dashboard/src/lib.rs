@@ -66,9 +66,9 @@ use tokio::net::TcpListener;
 use windlass_client::Failure;
 use windlass_hub::ApiFilter;
 
-use self::handlers::App;
-use self::route::{Page, Route};
-use self::viewer::Access;
+use self::handlers::DashboardState;
+use self::route::{DashboardPage, PageRoute};
+use self::viewer::ViewerAuth;
 
 pub use self::guard::host_name;
 pub use self::route::is_namespace;
@@ -76,19 +76,19 @@ pub use self::route::is_namespace;
 /// A dashboard, configured with the source of the credentials for its requests.
 #[non_exhaustive]
 pub struct Dashboard {
-    access: Access,
+    access: ViewerAuth,
 }
 
 impl Dashboard {
     /// Uses the client's credentials for every request. `namespace` replaces the kubeconfig's, unless it is empty.
     pub async fn for_user(client: Client, namespace: &str) -> Result<Self, Failure> {
-        let access = Access::own(client, namespace).await?;
+        let access = ViewerAuth::with_own_credentials(client, namespace).await?;
         Ok(Self { access })
     }
 
     /// Requires a token with each request. It never uses the kubeconfig's credentials.
     pub async fn for_tokens(kubeconfig: Kubeconfig) -> Result<Self, Failure> {
-        let access = Access::by_token(kubeconfig).await?;
+        let access = ViewerAuth::with_viewer_tokens(kubeconfig).await?;
         Ok(Self { access })
     }
 
@@ -99,14 +99,16 @@ impl Dashboard {
         hosts: Vec<String>,
         filter: ApiFilter,
     ) -> BoxFuture<'static, Infallible> {
-        server::serve(listener, App::new(self.access, hosts, filter)).boxed()
+        server::serve(listener, DashboardState::new(self.access, hosts, filter)).boxed()
     }
 }
 
 /// The path of the page to open first: the placements of a namespace, or the fleet if `namespace` is empty.
 pub fn first_page(namespace: &str) -> String {
     match namespace {
-        "" => Route::to(Page::Fleet).to_string(),
-        namespace => Route::to(Page::Placements).within(namespace).to_string(),
+        "" => PageRoute::to(DashboardPage::Fleet).to_string(),
+        namespace => PageRoute::to(DashboardPage::Placements)
+            .with_namespace(namespace)
+            .to_string(),
     }
 }

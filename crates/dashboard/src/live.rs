@@ -15,13 +15,13 @@ use windlass_api::backoff;
 use windlass_cluster::clock::{self, Instant};
 use windlass_hub::ApiFilter;
 
-use crate::delta::{Sent, hash};
+use crate::delta::{SentParts, hash};
 use crate::feed::Feeds;
-use crate::html::{Lifetime, PageContent, problem};
+use crate::html::{PageContent, PageLifetime, problem};
 use crate::model::notice::Problem;
-use crate::pages::{self, Draw};
-use crate::reader::Reader;
-use crate::route::Route;
+use crate::pages::{self, DrawJob};
+use crate::reader::FeedReader;
+use crate::route::PageRoute;
 use crate::viewer::Viewer;
 
 /// How many rendered pages are cached for other viewers.
@@ -39,12 +39,12 @@ const MAX_RETRIES: u32 = 5;
 /// The version number of a page whose request has failed. It makes the page's stream render the page again.
 const OUTDATED: u64 = 0;
 
-type Drawing = Arc<OnceCell<PageContent>>;
+type SharedRender = Arc<OnceCell<PageContent>>;
 
 pub struct Renderer {
     pub filter: ApiFilter,
     feeds: Arc<Feeds>,
-    recent: Mutex<VecDeque<(u64, Drawing)>>,
+    recent: Mutex<VecDeque<(u64, SharedRender)>>,
     /// Allows only one render at a time, so that viewers can't take more than one core from a hub.
     drawing: Arc<Semaphore>,
     jobs: Arc<Semaphore>,
@@ -52,10 +52,10 @@ pub struct Renderer {
 }
 
 /// The data of a page that is not rendered yet.
-struct Read {
+struct PageData {
     /// The version of the data. Equal versions render to equal pages.
     version: u64,
-    draw: Result<Draw, Problem>,
+    draw: Result<DrawJob, Problem>,
 }
 
 impl Renderer {
@@ -71,46 +71,46 @@ impl Renderer {
     }
 
     /// Renders a page, and returns it with its version.
-    pub async fn page(&self, route: &Route, viewer: Arc<Viewer>) -> (PageContent, u64) {
-        let mut reader = Reader::new(Arc::clone(&self.feeds), viewer);
+    pub async fn render_page(&self, route: &PageRoute, viewer: Arc<Viewer>) -> (PageContent, u64) {
+        let mut reader = FeedReader::new(Arc::clone(&self.feeds), viewer);
         let read = self.read(route, &mut reader).await;
         let version = read.version;
         let content = self.draw(route, read, &reader).await;
         match content.lifetime {
-            Lifetime::UntilChanged => (content, version),
-            Lifetime::UntilRetried => (content, OUTDATED),
+            PageLifetime::UntilChanged => (content, version),
+            PageLifetime::UntilRetried => (content, OUTDATED),
         }
     }
 
     /// Streams the changes of a page, starting from the browser's version. None if too many pages are open.
-    pub fn follow(
+    pub fn stream_updates(
         self: &Arc<Self>,
-        route: Route,
+        route: PageRoute,
         viewer: Arc<Viewer>,
         version: Option<u64>,
     ) -> Option<impl Stream<Item = Result<Event, Infallible>> + use<>> {
         let page = OpenPage {
             _permit: Arc::clone(&self.streams).try_acquire_owned().ok()?,
-            reader: Reader::new(Arc::clone(&self.feeds), viewer),
+            reader: FeedReader::new(Arc::clone(&self.feeds), viewer),
             renderer: Arc::clone(self),
             route,
             version: version.unwrap_or(OUTDATED),
-            sent: Sent::default(),
+            sent: SentParts::default(),
             pause: None,
             failures: 0,
             retry_at: None,
         };
         Some(stream::unfold(Some(page), |page| async {
             let mut page = page?;
-            Some(match page.next().await {
+            Some(match page.next_event().await {
                 Some(event) => (Ok(event), Some(page)),
-                None => (Ok(signed_out()), None),
+                None => (Ok(signed_out_event()), None),
             })
         }))
     }
 
     /// Runs a job to completion even if the browser disconnects, because only the job can stop its watches.
-    pub async fn job<T: Send + 'static>(
+    pub async fn run_detached<T: Send + 'static>(
         &self,
         work: impl Future<Output = Result<T, Problem>> + Send + 'static,
     ) -> Result<T, Problem> {
@@ -123,34 +123,34 @@ impl Renderer {
         task.await
             .ok()
             .flatten()
-            .unwrap_or_else(|| Err(Problem::bug()))
+            .unwrap_or_else(|| Err(Problem::internal_error()))
     }
 
-    async fn read(&self, route: &Route, reader: &mut Reader) -> Read {
-        reader.begin().await;
-        let draw = pages::read(route.clone(), reader, &self.filter).await;
+    async fn read(&self, route: &PageRoute, reader: &mut FeedReader) -> PageData {
+        reader.begin_reads().await;
+        let draw = pages::prepare_page(route.clone(), reader, &self.filter).await;
         let content = match &draw {
-            Ok(Draw::Shared(_)) => reader.version(),
-            Ok(Draw::Private(version, _)) => *version,
+            Ok(DrawJob::Shared(_)) => reader.version(),
+            Ok(DrawJob::Private(version, _)) => *version,
             Err(problem) => hash(problem),
         };
-        Read {
+        PageData {
             version: hash((route, content, reader.notices())),
             draw,
         }
     }
 
-    async fn draw(&self, route: &Route, read: Read, reader: &Reader) -> PageContent {
+    async fn draw(&self, route: &PageRoute, read: PageData, reader: &FeedReader) -> PageContent {
         let content = match read.draw {
-            Ok(Draw::Shared(draw)) => Ok(self.shared(read.version, draw).await),
-            Ok(Draw::Private(_, draw)) => self.job(draw).await,
+            Ok(DrawJob::Shared(draw)) => Ok(self.draw_once_per_version(read.version, draw).await),
+            Ok(DrawJob::Private(_, draw)) => self.run_detached(draw).await,
             Err(problem) => Err(problem),
         };
         let content = content.unwrap_or_else(|problem| problem::page(route, &problem));
         problem::with_notices(reader.notices(), content)
     }
 
-    async fn shared(
+    async fn draw_once_per_version(
         &self,
         version: u64,
         draw: Box<dyn FnOnce() -> PageContent + Send>,
@@ -161,7 +161,7 @@ impl Renderer {
             known
                 .map(|(_, drawing)| Arc::clone(drawing))
                 .unwrap_or_else(|| {
-                    let drawing = Drawing::default();
+                    let drawing = SharedRender::default();
                     recent.truncate(CACHED_PAGES - 1);
                     recent.push_front((version, Arc::clone(&drawing)));
                     drawing
@@ -175,23 +175,23 @@ impl Renderer {
                 draw()
             };
             let drawn = clock::spawn_blocking("dashboard page", draw).await;
-            drawn.unwrap_or_else(|_| problem::alone(&Problem::bug()))
+            drawn.unwrap_or_else(|_| problem::page_without_advice(&Problem::internal_error()))
         });
         drawn.await.clone()
     }
 }
 
 /// The event that makes the browser reload the page, which then asks for a token.
-pub fn signed_out() -> Event {
+pub fn signed_out_event() -> Event {
     Event::default().event("signed-out").data("{}")
 }
 
 struct OpenPage {
     renderer: Arc<Renderer>,
-    route: Route,
-    reader: Reader,
+    route: PageRoute,
+    reader: FeedReader,
     version: u64,
-    sent: Sent,
+    sent: SentParts,
     /// The delay before the page's next version. `None` before the first version.
     pause: Option<Duration>,
     /// How many attempts in a row to draw this version have failed.
@@ -202,12 +202,12 @@ struct OpenPage {
 
 impl OpenPage {
     /// Waits for the next change. Returns `None` if the viewer must sign in again. The first event is immediate.
-    async fn next(&mut self) -> Option<Event> {
+    async fn next_event(&mut self) -> Option<Event> {
         loop {
             let is_first = self.pause.is_none();
             if let Some(pause) = self.pause.replace(Duration::ZERO) {
                 clock::sleep(pause).await;
-                self.wait().await;
+                self.wait_for_change().await;
             }
             let read = self.renderer.read(&self.route, &mut self.reader).await;
             if self.reader.is_signed_out() {
@@ -233,23 +233,23 @@ impl OpenPage {
         }
     }
 
-    async fn wait(&mut self) {
+    async fn wait_for_change(&mut self) {
         match self.retry_at {
-            Some(at) => drop(tokio::time::timeout_at(at, self.reader.changed()).await),
-            None => self.reader.changed().await,
+            Some(at) => drop(tokio::time::timeout_at(at, self.reader.wait_for_change()).await),
+            None => self.reader.wait_for_change().await,
         }
     }
 
-    async fn draw(&mut self, read: Read) -> PageContent {
+    async fn draw(&mut self, read: PageData) -> PageContent {
         let (began, version) = (clock::monotonic(), read.version);
         let content = self.renderer.draw(&self.route, read, &self.reader).await;
         let now = clock::monotonic();
         // A page that takes longer to draw is drawn less often.
         self.pause = Some(now.saturating_duration_since(began).min(MAX_DELAY));
         self.failures = match content.lifetime {
-            Lifetime::UntilChanged => 0,
-            Lifetime::UntilRetried if version == self.version => self.failures + 1,
-            Lifetime::UntilRetried => 1,
+            PageLifetime::UntilChanged => 0,
+            PageLifetime::UntilRetried if version == self.version => self.failures + 1,
+            PageLifetime::UntilRetried => 1,
         };
         self.version = version;
         let repeats = (1..=MAX_RETRIES).contains(&self.failures);
@@ -268,7 +268,7 @@ mod tests {
     use windlass_api::{ObjectKey, labels};
 
     use super::*;
-    use crate::route::{Page, Tab};
+    use crate::route::{DashboardPage, Tab};
     use crate::testing::Account;
 
     fn snapshot(index: u64, greeting: &str) -> (&'static str, Value) {
@@ -296,8 +296,9 @@ mod tests {
     /// Opens a diff page whose first read fails.
     async fn failed_diff(account: &Arc<Account>) -> impl Stream<Item: Debug> + Unpin + use<> {
         account.refuse("web-1-snapshot", 503);
-        let route = Route::placement(&ObjectKey::cluster("web"), Tab::Diff { from: 0, to: 1 });
-        let events = Renderer::new(ApiFilter::default()).follow(route, account.viewer(), None);
+        let route = PageRoute::placement(&ObjectKey::cluster("web"), Tab::Diff { from: 0, to: 1 });
+        let events =
+            Renderer::new(ApiFilter::default()).stream_updates(route, account.viewer(), None);
         let mut events = Box::pin(events.unwrap());
         assert!(
             next(&mut events)
@@ -344,7 +345,13 @@ mod tests {
     #[tokio::test]
     async fn number_of_open_pages_is_limited() {
         let (renderer, viewer) = (Renderer::new(ApiFilter::default()), account().viewer());
-        let open = || renderer.follow(Route::to(Page::Fleet), Arc::clone(&viewer), None);
+        let open = || {
+            renderer.stream_updates(
+                PageRoute::to(DashboardPage::Fleet),
+                Arc::clone(&viewer),
+                None,
+            )
+        };
         let mut pages: Vec<_> = (0..=STREAMS).filter_map(|_| open()).collect();
         assert_eq!(pages.len(), STREAMS);
         pages.pop();

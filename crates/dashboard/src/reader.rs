@@ -25,9 +25,9 @@ use windlass_hub::FIELD_MANAGER;
 use windlass_hub::caches::scoped::{Scoped, api_in};
 
 use crate::delta::hash;
-use crate::feed::{AnyCache, BY_PARENT, Collection, FeedSource, Feeds, Subscription, Watched};
-use crate::model::notice::{Notice, Problem, cause};
-use crate::viewer::{Credentials, Viewer};
+use crate::feed::{AnyCache, BY_PARENT, Collection, FeedKind, FeedSource, Feeds, Subscription};
+use crate::model::notice::{Notice, Problem, root_cause_message};
+use crate::viewer::{Viewer, ViewerCredentialSource};
 
 /// How long a successful permission check is valid.
 const CONFIRMED_FOR: Duration = Duration::from_secs(60);
@@ -43,17 +43,17 @@ const MAX_RETRIES: u32 = 6;
 /// How many unreadable objects of a kind get a notice of their own. One more notice names the others.
 const MAX_UNREADABLE_NOTICES: usize = 5;
 
-type ApiFor<'a, K> = &'a (dyn Fn(Client) -> Api<K> + Sync);
+type ApiFactory<'a, K> = &'a (dyn Fn(Client) -> Api<K> + Sync);
 
 /// Reads the shared feeds for one request of a viewer.
-pub struct Reader {
+pub struct FeedReader {
     pub viewer: Arc<Viewer>,
     feeds: Arc<Feeds>,
-    checks: HashMap<FeedSource, Check>,
-    pass: Pass,
+    checks: HashMap<FeedSource, PermissionCheck>,
+    pass: PageReads,
 }
 
-struct Check {
+struct PermissionCheck {
     at: Instant,
     result: Result<Subscription, ApiError>,
     /// The feed's version that the page has last read.
@@ -63,7 +63,7 @@ struct Check {
 }
 
 /// The reads for one version of a page.
-struct Pass {
+struct PageReads {
     until: Instant,
     /// The version of each feed.
     versions: Vec<u64>,
@@ -71,7 +71,7 @@ struct Pass {
     wake_at: Option<Instant>,
 }
 
-impl Pass {
+impl PageReads {
     fn new() -> Self {
         Self {
             until: clock::monotonic() + LIST_TIMEOUT,
@@ -81,7 +81,7 @@ impl Pass {
         }
     }
 
-    fn note(&mut self, notice: Notice) {
+    fn add_notice(&mut self, notice: Notice) {
         if !self.notices.contains(&notice) {
             self.notices.push(notice);
         }
@@ -92,28 +92,28 @@ impl Pass {
     }
 }
 
-impl Reader {
+impl FeedReader {
     pub fn new(feeds: Arc<Feeds>, viewer: Arc<Viewer>) -> Self {
         Self {
             viewer,
             feeds,
             checks: HashMap::new(),
-            pass: Pass::new(),
+            pass: PageReads::new(),
         }
     }
 
     /// Starts the reads for a new version of the page.
-    pub async fn begin(&mut self) {
+    pub async fn begin_reads(&mut self) {
         for subscription in self.checks.values_mut().flat_map(|check| &mut check.result) {
             subscription.version.mark_unchanged();
         }
-        self.pass = Pass::new();
-        self.check_hub().await;
+        self.pass = PageReads::new();
+        self.warn_if_hub_down().await;
         // Drop the lease's version, so that the hub's constant renewals don't cause redraws.
         self.pass.versions.clear();
     }
 
-    /// Identifies the feeds that were read since [`Self::begin`], and their content.
+    /// Identifies the feeds that were read since [`Self::begin_reads`], and their content.
     pub fn version(&self) -> u64 {
         hash(&self.pass.versions)
     }
@@ -125,12 +125,12 @@ impl Reader {
     /// Whether the API server no longer accepts the viewer's token.
     pub fn is_signed_out(&self) -> bool {
         let mut results = self.checks.values().map(|check| &check.result);
-        self.viewer.credentials != Credentials::Kubeconfig
+        self.viewer.credentials != ViewerCredentialSource::Kubeconfig
             && results.any(|result| matches!(result, Err(ApiError::Unauthorized(_))))
     }
 
     /// Waits until the page's data may have changed.
-    pub async fn changed(&mut self) {
+    pub async fn wait_for_change(&mut self) {
         let subscriptions = self.checks.values_mut().flat_map(|check| &mut check.result);
         let mut waits: Vec<_> = subscriptions
             .map(|of| of.version.changed().map(drop).boxed())
@@ -143,41 +143,45 @@ impl Reader {
     }
 
     /// Unwraps an optional read. After an error, the page says that `missing` is not shown, and why.
-    pub fn optional<T>(&mut self, missing: &'static str, result: Result<T, Problem>) -> Option<T> {
-        let notice = |problem| self.pass.note(Notice::Missing(missing, problem));
+    pub fn ok_or_add_notice<T>(
+        &mut self,
+        missing: &'static str,
+        result: Result<T, Problem>,
+    ) -> Option<T> {
+        let notice = |problem| self.pass.add_notice(Notice::Missing(missing, problem));
         result.map_err(notice).ok()
     }
 
-    /// Like [`Self::scoped`], with a short timeout. The page adds these objects when their list is complete.
-    pub async fn scoped_or_loading<K: Watched + Scoped>(
+    /// Like [`Self::read_scoped`], with a short timeout. The page adds these objects when their list is complete.
+    pub async fn read_scoped_or_loading<K: FeedKind + Scoped>(
         &mut self,
         namespace: &str,
     ) -> Result<Cache<K>, Problem> {
         let until = self.pass.until;
         self.pass.until = until.min(clock::monotonic() + OPTIONAL_LIST_TIMEOUT);
-        let cache = self.scoped(namespace).await;
+        let cache = self.read_scoped(namespace).await;
         self.pass.until = until;
         cache
     }
 
     /// All objects of a cluster-scoped kind.
-    pub async fn all<K: Watched<DynamicType = ()>>(&mut self) -> Result<Cache<K>, Problem> {
+    pub async fn read_all<K: FeedKind<DynamicType = ()>>(&mut self) -> Result<Cache<K>, Problem> {
         self.watch(&Api::all, None).await
     }
 
     /// Reads the cluster-scoped kind, or the namespaced kind for a namespace. The cache may span more namespaces.
-    pub async fn scoped<K: Watched + Scoped>(
+    pub async fn read_scoped<K: FeedKind + Scoped>(
         &mut self,
         namespace: &str,
     ) -> Result<Cache<K>, Problem> {
         match namespace {
             "" => self.watch(&|client| api_in(client, ""), None).await,
-            namespace => self.namespaced(Some(namespace)).await,
+            namespace => self.read_namespaced(Some(namespace)).await,
         }
     }
 
     /// Reads the namespaced kind in all namespaces, or only in the given one if the viewer lacks permission.
-    pub async fn namespaced<K: Watched + Scoped>(
+    pub async fn read_namespaced<K: FeedKind + Scoped>(
         &mut self,
         namespace: Option<&str>,
     ) -> Result<Cache<K>, Problem> {
@@ -191,16 +195,16 @@ impl Reader {
     }
 
     /// The objects of a kind that belong to a placement.
-    pub async fn owned<K: Watched + Scoped>(
+    pub async fn read_owned_by<K: FeedKind + Scoped>(
         &mut self,
         placement: &ObjectKey,
     ) -> Result<Vec<Arc<K>>, Problem> {
-        let cache = self.scoped::<K>(&placement.namespace).await?;
+        let cache = self.read_scoped::<K>(&placement.namespace).await?;
         Ok(cache.by_index(BY_PARENT, &placement.to_string()))
     }
 
     /// The events about a placement.
-    pub async fn events(&mut self, placement: &ObjectKey) -> Result<Vec<Arc<Event>>, Problem> {
+    pub async fn read_events(&mut self, placement: &ObjectKey) -> Result<Vec<Arc<Event>>, Problem> {
         let kind = Placement::default()
             .within(&placement.namespace)
             .kind_text();
@@ -219,8 +223,8 @@ impl Reader {
 
     /// Adds a notice if no hub is running, because statuses are then outdated. Does nothing if the viewer can't read
     /// the lease.
-    async fn check_hub(&mut self) {
-        let api: ApiFor<Lease> = &|client| Api::namespaced(client, HUB_NAMESPACE);
+    async fn warn_if_hub_down(&mut self) {
+        let api: ApiFactory<Lease> = &|client| Api::namespaced(client, HUB_NAMESPACE);
         let fields = Some(format!("metadata.name={FIELD_MANAGER}"));
         let source = self.source(&api, fields.clone());
         if let Some(check) = self
@@ -253,9 +257,9 @@ impl Reader {
         FeedSource { url, fields }
     }
 
-    async fn watch<K: Watched>(
+    async fn watch<K: FeedKind>(
         &mut self,
-        api: ApiFor<'_, K>,
+        api: ApiFactory<'_, K>,
         fields: Option<String>,
     ) -> Result<Cache<K>, Problem> {
         let source = self.source(&api, fields);
@@ -273,14 +277,16 @@ impl Reader {
         let resource = source.resource();
         let mut check = match self.checks.remove(source) {
             Some(check) if !check.is_due() => check,
-            previous => self.check(source, collection, previous).await,
+            previous => self.check_permission(source, collection, previous).await,
         };
         let result = match &check.result {
             Ok(subscription) => {
                 // Read the version first, so that the content is never older than its version.
                 check.shown = *subscription.version.borrow();
                 self.pass.versions.push(check.shown);
-                let listed = self.listed(&*subscription.cache, resource).await;
+                let listed = self
+                    .wait_for_cache_sync(&*subscription.cache, resource)
+                    .await;
                 listed.map(|()| Arc::clone(&subscription.cache))
             }
             Err(error) => {
@@ -295,17 +301,17 @@ impl Reader {
         result
     }
 
-    async fn check(
+    async fn check_permission(
         &self,
         source: &FeedSource,
         collection: &dyn Collection,
-        previous: Option<Check>,
-    ) -> Check {
-        let works = self.feeds.works(source);
+        previous: Option<PermissionCheck>,
+    ) -> PermissionCheck {
+        let works = self.feeds.is_healthy(source);
         // With a kubeconfig there is only one user, so the watch itself proves the permission.
         let answer = match self.viewer.credentials {
-            Credentials::Kubeconfig if works => Ok(()),
-            _ => list_one(&self.viewer.client, source).await,
+            ViewerCredentialSource::Kubeconfig if works => Ok(()),
+            _ => probe_list_permission(&self.viewer.client, source).await,
         };
         let denials = match &answer {
             Err(error) if !error.is_outage() => {
@@ -324,7 +330,7 @@ impl Reader {
             }
             (Err(error), _) => Err(error),
         };
-        Check {
+        PermissionCheck {
             at,
             result,
             shown: 0,
@@ -333,7 +339,11 @@ impl Reader {
     }
 
     /// Waits until the cache is complete. An incomplete one would show existing objects as missing.
-    async fn listed(&mut self, cache: &dyn AnyCache, resource: String) -> Result<(), Problem> {
+    async fn wait_for_cache_sync(
+        &mut self,
+        cache: &dyn AnyCache,
+        resource: String,
+    ) -> Result<(), Problem> {
         tokio::select! {
             biased;
             () = cache.wait_synced() => {}
@@ -354,18 +364,18 @@ impl Reader {
         if let Some(error) = failure.filter(|_| !is_reported) {
             notices.push(Notice::Stale(format!(
                 "Watching {resource} failed: {}",
-                cause(&error)
+                root_cause_message(&error)
             )));
         }
         let unreadable = cache.unreadable();
         let (explained, others) = unreadable.split_at(unreadable.len().min(MAX_UNREADABLE_NOTICES));
         for object in explained {
             let why = format!("{resource} {}: {}", object.key, object.error);
-            self.pass.note(Notice::Unreadable(why));
+            self.pass.add_notice(Notice::Unreadable(why));
         }
         if !others.is_empty() {
             let names: Vec<String> = others.iter().map(|object| object.key.to_string()).collect();
-            self.pass.note(Notice::Unreadable(format!(
+            self.pass.add_notice(Notice::Unreadable(format!(
                 "{resource} {}",
                 names.join(", ")
             )));
@@ -374,7 +384,7 @@ impl Reader {
     }
 }
 
-impl Check {
+impl PermissionCheck {
     fn is_due(&self) -> bool {
         let now = clock::monotonic();
         match &self.result {
@@ -393,7 +403,7 @@ impl Check {
 }
 
 /// The cheapest request that needs the same permission as the feed's list.
-async fn list_one(client: &Client, source: &FeedSource) -> Result<(), ApiError> {
+async fn probe_list_permission(client: &Client, source: &FeedSource) -> Result<(), ApiError> {
     let params = ListParams {
         field_selector: source.fields.clone(),
         ..ListParams::default().limit(1)

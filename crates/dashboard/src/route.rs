@@ -13,8 +13,8 @@ const MAX_ROWS: usize = 10_000;
 
 /// A page and its parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Route {
-    pub page: Page,
+pub struct PageRoute {
+    pub page: DashboardPage,
     /// The namespace of the named object, or the filter of a list. Empty means cluster-scoped, or all namespaces.
     pub namespace: String,
     /// Shows only the rows whose name contains this text.
@@ -26,7 +26,7 @@ pub struct Route {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Page {
+pub enum DashboardPage {
     Fleet,
     Cluster(String),
     Placements,
@@ -34,7 +34,7 @@ pub enum Page {
     Runs,
     Run(String),
     /// Asks the user to confirm an action on a run.
-    Confirm(String, Action),
+    Confirm(String, RunControlAction),
     /// The preview form, prefilled with the manifest of the named placement, if any.
     Preview(Option<String>),
     Addons,
@@ -58,7 +58,7 @@ pub enum Tab {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Action {
+pub enum RunControlAction {
     /// Approves the request with this name.
     Approve(String),
     Stop,
@@ -101,9 +101,9 @@ impl Sort {
 }
 
 /// The fields of a query or a form.
-pub struct Fields(Vec<(String, String)>);
+pub struct UrlEncodedFields(Vec<(String, String)>);
 
-impl Fields {
+impl UrlEncodedFields {
     pub fn parse(encoded: &[u8]) -> Self {
         /// The maximum number of fields. No form has more, and tiny fields take far more memory than their text.
         const MAX_FIELDS: usize = 32;
@@ -128,12 +128,12 @@ pub fn is_namespace(name: &str) -> bool {
 }
 
 /// Accepts only valid object names, because names become part of API requests.
-fn name(text: &str) -> Option<String> {
+fn parse_object_name(text: &str) -> Option<String> {
     is_object_name(text).then(|| text.to_owned())
 }
 
-impl Route {
-    pub fn to(page: Page) -> Self {
+impl PageRoute {
+    pub fn to(page: DashboardPage) -> Self {
         Self {
             page,
             namespace: String::new(),
@@ -144,17 +144,17 @@ impl Route {
         }
     }
 
-    pub fn within(mut self, namespace: &str) -> Self {
+    pub fn with_namespace(mut self, namespace: &str) -> Self {
         namespace.clone_into(&mut self.namespace);
         self
     }
 
     pub fn placement(key: &ObjectKey, tab: Tab) -> Self {
-        Self::to(Page::Placement(key.name.clone(), tab)).within(&key.namespace)
+        Self::to(DashboardPage::Placement(key.name.clone(), tab)).with_namespace(&key.namespace)
     }
 
     pub fn run(key: &ObjectKey) -> Self {
-        Self::to(Page::Run(key.name.clone())).within(&key.namespace)
+        Self::to(DashboardPage::Run(key.name.clone())).with_namespace(&key.namespace)
     }
 
     /// The key of an object that the page names.
@@ -174,14 +174,14 @@ impl Route {
     /// Parses a path with its query. Returns `None` if there is no such page.
     pub fn parse(url: &str) -> Option<Self> {
         let (path, query) = url.split_once('?').unwrap_or((url, ""));
-        let fields = Fields::parse(query.as_bytes());
+        let fields = UrlEncodedFields::parse(query.as_bytes());
         let steps: Vec<&str> = path.strip_prefix('/')?.split_terminator('/').collect();
         let namespace = fields.get("namespace").trim();
         let sort = Sort::ALL
             .into_iter()
             .find(|sort| sort.as_str() == fields.get("sort"));
         (namespace.is_empty() || is_namespace(namespace)).then_some(Self {
-            page: Page::parse(&steps, &fields)?,
+            page: DashboardPage::parse(&steps, &fields)?,
             namespace: namespace.to_owned(),
             search: fields.get("search").trim().to_lowercase(),
             selector: fields.get("selector").trim().to_owned(),
@@ -195,25 +195,30 @@ impl Route {
     }
 }
 
-impl Page {
-    fn parse(steps: &[&str], fields: &Fields) -> Option<Self> {
+impl DashboardPage {
+    fn parse(steps: &[&str], fields: &UrlEncodedFields) -> Option<Self> {
         Some(match steps {
             [] => Self::Fleet,
-            ["clusters", cluster] => Self::Cluster(name(cluster)?),
+            ["clusters", cluster] => Self::Cluster(parse_object_name(cluster)?),
             ["placements"] => Self::Placements,
             ["placements", placement, rest @ ..] => {
-                Self::Placement(name(placement)?, Tab::parse(rest, fields)?)
+                Self::Placement(parse_object_name(placement)?, Tab::parse(rest, fields)?)
             }
             ["runs"] => Self::Runs,
-            ["runs", run] => Self::Run(name(run)?),
-            ["runs", run, "approve", request] => {
-                Self::Confirm(name(run)?, Action::Approve(name(request)?))
+            ["runs", run] => Self::Run(parse_object_name(run)?),
+            ["runs", run, "approve", request] => Self::Confirm(
+                parse_object_name(run)?,
+                RunControlAction::Approve(parse_object_name(request)?),
+            ),
+            ["runs", run, "stop"] => Self::Confirm(parse_object_name(run)?, RunControlAction::Stop),
+            ["runs", run, "resume"] => {
+                Self::Confirm(parse_object_name(run)?, RunControlAction::Resume)
             }
-            ["runs", run, "stop"] => Self::Confirm(name(run)?, Action::Stop),
-            ["runs", run, "resume"] => Self::Confirm(name(run)?, Action::Resume),
-            ["runs", run, "rollback"] => Self::Confirm(name(run)?, Action::Rollback),
+            ["runs", run, "rollback"] => {
+                Self::Confirm(parse_object_name(run)?, RunControlAction::Rollback)
+            }
             ["preview"] => Self::Preview(None),
-            ["preview", placement] => Self::Preview(Some(name(placement)?)),
+            ["preview", placement] => Self::Preview(Some(parse_object_name(placement)?)),
             ["addons"] => Self::Addons,
             _ => return None,
         })
@@ -228,12 +233,12 @@ impl Page {
             Self::Placement(name, tab) => format!("/placements/{name}{}", tab.path()),
             Self::Runs => "/runs".to_owned(),
             Self::Run(name) => format!("/runs/{name}"),
-            Self::Confirm(run, Action::Approve(request)) => {
+            Self::Confirm(run, RunControlAction::Approve(request)) => {
                 format!("/runs/{run}/approve/{request}")
             }
-            Self::Confirm(run, Action::Stop) => format!("/runs/{run}/stop"),
-            Self::Confirm(run, Action::Resume) => format!("/runs/{run}/resume"),
-            Self::Confirm(run, Action::Rollback) => format!("/runs/{run}/rollback"),
+            Self::Confirm(run, RunControlAction::Stop) => format!("/runs/{run}/stop"),
+            Self::Confirm(run, RunControlAction::Resume) => format!("/runs/{run}/resume"),
+            Self::Confirm(run, RunControlAction::Rollback) => format!("/runs/{run}/rollback"),
             Self::Preview(None) => "/preview".to_owned(),
             Self::Preview(Some(name)) => format!("/preview/{name}"),
             Self::Addons => "/addons".to_owned(),
@@ -242,7 +247,7 @@ impl Page {
 }
 
 impl Tab {
-    fn parse(steps: &[&str], fields: &Fields) -> Option<Self> {
+    fn parse(steps: &[&str], fields: &UrlEncodedFields) -> Option<Self> {
         Some(match steps {
             [] => Self::Clusters,
             ["scheduling"] => Self::Scheduling,
@@ -252,7 +257,7 @@ impl Tab {
                 from: fields.get("from").parse().ok()?,
                 to: fields.get("to").parse().ok()?,
             },
-            ["clusters", cluster] => Self::Objects(name(cluster)?),
+            ["clusters", cluster] => Self::Objects(parse_object_name(cluster)?),
             ["clusters", cluster, "object"] => {
                 let namespace = Some(fields.get("in")).filter(|namespace| !namespace.is_empty());
                 let id = ManifestId {
@@ -262,7 +267,7 @@ impl Tab {
                     namespace: namespace.map(str::to_owned),
                     name: fields.get("name").to_owned(),
                 };
-                Self::Object(name(cluster)?, id)
+                Self::Object(parse_object_name(cluster)?, id)
             }
             _ => return None,
         })
@@ -281,7 +286,7 @@ impl Tab {
     }
 }
 
-impl fmt::Display for Route {
+impl fmt::Display for PageRoute {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut query = Serializer::new(String::new());
         let mut add = |name: &str, value: &str| {
@@ -291,11 +296,11 @@ impl fmt::Display for Route {
         };
         add("namespace", &self.namespace);
         match &self.page {
-            Page::Placement(_, Tab::Diff { from, to }) => {
+            DashboardPage::Placement(_, Tab::Diff { from, to }) => {
                 add("from", &from.to_string());
                 add("to", &to.to_string());
             }
-            Page::Placement(_, Tab::Object(_, id)) => {
+            DashboardPage::Placement(_, Tab::Object(_, id)) => {
                 add("group", &id.group);
                 add("kind", &id.kind);
                 add("in", id.namespace.as_deref().unwrap_or_default());
@@ -347,7 +352,9 @@ mod tests {
             "/addons",
         ] {
             assert_eq!(
-                Route::parse(url).map(|route| route.to_string()).as_deref(),
+                PageRoute::parse(url)
+                    .map(|route| route.to_string())
+                    .as_deref(),
                 Some(url)
             );
         }
@@ -369,7 +376,9 @@ mod tests {
             ("https://example.com/", None),
         ] {
             assert_eq!(
-                Route::parse(url).map(|route| route.to_string()).as_deref(),
+                PageRoute::parse(url)
+                    .map(|route| route.to_string())
+                    .as_deref(),
                 expected,
                 "{url}"
             );

@@ -13,7 +13,7 @@ use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use windlass_cluster::clock;
 
-use crate::handlers::{self, App};
+use crate::handlers::{self, DashboardState};
 
 /// The maximum number of connections. Further ones wait until one closes.
 const CONNECTIONS: usize = 800;
@@ -23,7 +23,7 @@ const HEAD: usize = 64 * 1024;
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// `axum::serve` has none of these limits.
-pub async fn serve(listener: TcpListener, app: App) -> Infallible {
+pub async fn serve(listener: TcpListener, app: DashboardState) -> Infallible {
     let service = TowerToHyperService::new(handlers::router(app));
     let permits = Arc::new(Semaphore::new(CONNECTIONS));
     loop {

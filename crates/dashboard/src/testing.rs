@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 
-use crate::viewer::{Credentials, Viewer};
+use crate::viewer::{Viewer, ViewerCredentialSource};
 
 /// The mock API server as one user sees it.
 #[derive(Default)]
@@ -62,7 +62,7 @@ impl Account {
         });
         Arc::new(Viewer {
             client: Client::new(service, "default"),
-            credentials: Credentials::Header,
+            credentials: ViewerCredentialSource::Header,
             namespace: None,
             form_token: String::new(),
         })

@@ -24,7 +24,7 @@ const FIELD_MANAGER: &str = "windlass-dashboard";
 /// The user behind a request.
 pub struct Viewer {
     pub client: Client,
-    pub credentials: Credentials,
+    pub credentials: ViewerCredentialSource,
     /// The namespace to show if the user can't read all namespaces.
     pub namespace: Option<String>,
     /// The token that this user's forms must carry.
@@ -32,7 +32,7 @@ pub struct Viewer {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Credentials {
+pub enum ViewerCredentialSource {
     Kubeconfig,
     /// A token from a proxy.
     Header,
@@ -41,23 +41,23 @@ pub enum Credentials {
 }
 
 /// How requests get their credentials.
-pub enum Access {
+pub enum ViewerAuth {
     /// All requests use the kubeconfig of the user who started the command. The string is that user's name.
     Own(Arc<Viewer>, Option<String>),
     /// Each request carries a token. This client has no credentials.
     Token(Client),
 }
 
-impl Access {
+impl ViewerAuth {
     /// Uses the client's credentials. A non-empty `namespace` overrides the kubeconfig's namespace.
-    pub async fn own(client: Client, namespace: &str) -> Result<Self, Failure> {
+    pub async fn with_own_credentials(client: Client, namespace: &str) -> Result<Self, Failure> {
         let namespace = match namespace {
             "" => client.default_namespace(),
             chosen => chosen,
         };
         let viewer = Viewer {
             namespace: Some(namespace.to_owned()),
-            credentials: Credentials::Kubeconfig,
+            credentials: ViewerCredentialSource::Kubeconfig,
             form_token: form_token(
                 &clock::secret().ok_or("the system has no source of randomness")?,
             ),
@@ -68,7 +68,7 @@ impl Access {
     }
 
     /// Keeps only the server and its certificate authority from the hub's kubeconfig.
-    pub async fn by_token(mut kubeconfig: Kubeconfig) -> Result<Self, Failure> {
+    pub async fn with_viewer_tokens(mut kubeconfig: Kubeconfig) -> Result<Self, Failure> {
         // Behind plain HTTP there is usually `kubectl proxy`, which would add its own credentials.
         if !server(&kubeconfig).is_some_and(|url| url.starts_with("https://")) {
             return Err("--dashboard sends users' tokens to the API server, so its URL must begin with https://".into());
@@ -83,13 +83,17 @@ impl Access {
             Self::Own(viewer, _) => Some(Arc::clone(viewer)),
             Self::Token(_) => {
                 let (token, credentials) = token(headers)?;
-                self.bearer(token, credentials).map(Arc::new)
+                self.viewer_for_token(token, credentials).map(Arc::new)
             }
         }
     }
 
     /// The user with this token; none if the token is malformed.
-    pub fn bearer(&self, token: &str, credentials: Credentials) -> Option<Viewer> {
+    pub fn viewer_for_token(
+        &self,
+        token: &str,
+        credentials: ViewerCredentialSource,
+    ) -> Option<Viewer> {
         let Self::Token(anonymous) = self else {
             return None;
         };
@@ -114,15 +118,18 @@ impl Access {
     }
 }
 
-fn token(headers: &HeaderMap) -> Option<(&str, Credentials)> {
+fn token(headers: &HeaderMap) -> Option<(&str, ViewerCredentialSource)> {
     let authorization = header(headers, AUTHORIZATION).and_then(|value| value.split_once(' '));
     let bearer = authorization.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
     let passed = bearer
         .map(|(_, token)| token)
         .or_else(|| header(headers, PROXY_HEADER));
     match passed {
-        Some(token) => Some((token.trim(), Credentials::Header)),
-        None => Some((cookie(headers, TOKEN_COOKIE)?, Credentials::Cookie)),
+        Some(token) => Some((token.trim(), ViewerCredentialSource::Header)),
+        None => Some((
+            cookie(headers, TOKEN_COOKIE)?,
+            ViewerCredentialSource::Cookie,
+        )),
     }
 }
 
@@ -141,7 +148,7 @@ impl Viewer {
 
 #[cfg(test)]
 mod tests {
-    use super::Credentials::{Cookie, Header};
+    use super::ViewerCredentialSource::{Cookie, Header};
     use super::*;
 
     #[test]

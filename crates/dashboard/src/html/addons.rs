@@ -5,11 +5,14 @@ use maud::{Markup, html};
 use windlass_api::ObjectKey;
 
 use super::PageContent;
-use super::parts::{brief, filter, long, more_link, or_dash, placement_link, table, time};
-use crate::model::addons::{Addons, Chart, Installed, Repository};
-use crate::route::Route;
+use super::parts::{
+    filter_form, more_link, or_dash, placement_link, relative_time, table, truncate_brief,
+    truncate_long,
+};
+use crate::model::addons::{AddonChartRow, AddonRow, Addons, RepositoryRow};
+use crate::route::PageRoute;
 
-pub fn page(route: &Route, all: &Addons<'_>) -> PageContent {
+pub fn page(route: &PageRoute, all: &Addons<'_>) -> PageContent {
     let lengths = [
         all.installed.as_ref().map(Vec::len),
         all.repositories.as_ref().map(Vec::len),
@@ -17,17 +20,17 @@ pub fn page(route: &Route, all: &Addons<'_>) -> PageContent {
     ];
     let body = html! {
         h1 { "Add-ons" }
-        (filter(route, &html! {}))
-        (list(route, "Addons", &["Addon", "State", "Chart", "Version", "Placement", "Details"], all.installed.as_deref(), installed))
-        (list(route, "Repositories", &["Repository", "State", "URL", "Charts", "Last sync", "Details"], all.repositories.as_deref(), repository))
-        (list(route, "Charts", &["Chart", "State", "Repository", "Latest", "Versions", "Description"], all.charts.as_deref(), chart))
+        (filter_form(route, &html! {}))
+        (list_section(route, "Addons", &["Addon", "State", "Chart", "Version", "Placement", "Details"], all.installed.as_deref(), addon_row))
+        (list_section(route, "Repositories", &["Repository", "State", "URL", "Charts", "Last sync", "Details"], all.repositories.as_deref(), repository_row))
+        (list_section(route, "Charts", &["Chart", "State", "Repository", "Latest", "Versions", "Description"], all.charts.as_deref(), chart_row))
         @if lengths.into_iter().flatten().any(|length| length > route.rows) { (more_link(route, "Some rows are not shown.")) }
     };
     PageContent::new("Add-ons", body)
 }
 
-fn list<T>(
-    route: &Route,
+fn list_section<T>(
+    route: &PageRoute,
     title: &str,
     headings: &[&str],
     rows: Option<&[T]>,
@@ -43,7 +46,7 @@ fn list<T>(
     }
 }
 
-fn installed(one: &Installed<'_>) -> Markup {
+fn addon_row(one: &AddonRow<'_>) -> Markup {
     let (spec, status) = (&one.addon.spec, one.addon.status.as_ref());
     html! {
         tr id={ "a-" (one.addon.name_any()) } {
@@ -56,40 +59,40 @@ fn installed(one: &Installed<'_>) -> Markup {
             }
             td { (or_dash(status.and_then(|status| status.placement.as_ref()).map(|name| placement_link(&ObjectKey::cluster(name))))) }
             td {
-                (long(one.message))
+                (truncate_long(one.message))
                 @if let Some(clock) = &one.clock {
-                    small { "Started " (time(Some(clock.since))) @if let Some(at) = clock.ends.deadline() { ", timeout " (time(Some(at))) } }
+                    small { "Started " (relative_time(Some(clock.since))) @if let Some(at) = clock.ends.deadline() { ", timeout " (relative_time(Some(at))) } }
                 }
             }
         }
     }
 }
 
-fn repository(one: &Repository<'_>) -> Markup {
+fn repository_row(one: &RepositoryRow<'_>) -> Markup {
     let status = one.repository.status.as_ref();
     html! {
         tr id={ "r-" (one.repository.name_any()) } {
             th scope="row" { (one.repository.name_any()) }
             td { (one.state) }
             // Omit the URL's query, which can contain a signature that grants access.
-            td { (brief(one.repository.spec.url.split('?').next().unwrap_or_default())) }
+            td { (truncate_brief(one.repository.spec.url.split('?').next().unwrap_or_default())) }
             td { (or_dash(status.and_then(|status| status.chart_count))) }
-            td { (time(status.and_then(|status| Some(status.last_successful_sync_time.as_ref()?.0)))) }
-            td { (long(one.message)) }
+            td { (relative_time(status.and_then(|status| Some(status.last_successful_sync_time.as_ref()?.0)))) }
+            td { (truncate_long(one.message)) }
         }
     }
 }
 
-fn chart(one: &Chart<'_>) -> Markup {
+fn chart_row(one: &AddonChartRow<'_>) -> Markup {
     let spec = &one.chart.spec;
     html! {
         tr id={ "c-" (one.chart.name_any()) } {
-            th scope="row" { (brief(&spec.chart)) }
+            th scope="row" { (truncate_brief(&spec.chart)) }
             td { (one.state) }
             td { (spec.repository) }
             td { (or_dash(spec.latest.as_ref())) }
             td { (one.versions) }
-            td { (brief(spec.description.as_deref().unwrap_or_default())) }
+            td { (truncate_brief(spec.description.as_deref().unwrap_or_default())) }
         }
     }
 }

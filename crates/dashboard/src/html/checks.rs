@@ -6,8 +6,8 @@ use windlass_api::text;
 use windlass_views::run::check::{Check, describe};
 use windlass_views::run::view::View;
 
-use super::parts::{brief, or_dash, time};
-use crate::model::chart::{self, BOTTOM, HEIGHT, LEFT, Place, Point, STRIP, TOP, WIDTH};
+use super::parts::{or_dash, relative_time, truncate_brief};
+use crate::model::chart::{self, BOTTOM, HEIGHT, LEFT, Point, PointKind, STRIP, TOP, WIDTH};
 use crate::model::notice::Problem;
 use crate::model::run;
 
@@ -25,13 +25,13 @@ const MARKS: [(Outcome, &str, &str, &str); 4] = [
     (Outcome::Error, "error", "M0-4.5l4.5 8h-9z", "error"),
 ];
 
-fn id(stage: &str, check: &Check) -> String {
+fn element_id(stage: &str, check: &Check) -> String {
     format!("check-{stage}-{}", check.name)
 }
 
 /// A check in the card of its stage.
 pub fn chip(stage: &str, check: &Check) -> Markup {
-    html! { p.task { (run::check(check.state)) " " a href={ "#" (id(stage, check)) } { "check " (check.name) } } }
+    html! { p.task { (run::check_badge(check.state)) " " a href={ "#" (element_id(stage, check)) } { "check " (check.name) } } }
 }
 
 /// A card for each check. `hidden` is why the checks are unknown.
@@ -55,15 +55,15 @@ pub fn section(view: &View, hidden: Option<&Problem>) -> Markup {
 }
 
 fn card(view: &View, stage: &str, check: &Check) -> Markup {
-    let at = |measurement: Option<&Measurement>| time(measurement.map(|it| it.time.0));
+    let at = |measurement: Option<&Measurement>| relative_time(measurement.map(|it| it.time.0));
     let all = &check.measurements;
     html! {
-        article.card id=(id(stage, check)) {
-            h3 { span { (check.name) " " span.muted { "in " (stage) @if check.dry_run { ", dry run" } } } " " (run::check(check.state)) }
-            p { (brief(&check.message)) }
-            @if let Some(query) = &check.query { p.muted { code { (brief(query)) } } }
+        article.card id=(element_id(stage, check)) {
+            h3 { span { (check.name) " " span.muted { "in " (stage) @if check.dry_run { ", dry run" } } } " " (run::check_badge(check.state)) }
+            p { (truncate_brief(&check.message)) }
+            @if let Some(query) = &check.query { p.muted { code { (truncate_brief(query)) } } }
             @if !all.is_empty() {
-                (drawing(check))
+                (chart_svg(check))
                 div.span[all.len() > 1].muted.times { (at(all.first())) " " (at(all.last().filter(|_| all.len() > 1))) }
                 (legend(all))
             }
@@ -72,45 +72,47 @@ fn card(view: &View, stage: &str, check: &Check) -> Markup {
                     div { dt { "Limits" } dd { (check.bounds_text()) } }
                     div { dt { "Passes" } dd { (passes) } }
                     div { dt { "Failures" } dd { (failures) } }
-                    @if let Some(next) = &check.next_measurement_time { div { dt { "Next" } dd { (time(Some(next.0))) } } }
+                    @if let Some(next) = &check.next_measurement_time { div { dt { "Next" } dd { (relative_time(Some(next.0))) } } }
                 }
             }
             @if view.is_stuck_on(stage, check) {
                 p { "To continue without it: " code { (format!("windlass run skip {} {} {stage}", view.key(), check.name)) } }
             }
-            @if !all.is_empty() { (values(all)) }
+            @if !all.is_empty() { (measurements_table(all)) }
         }
     }
 }
 
-fn drawing(check: &Check) -> Markup {
-    let chart = chart::of(check);
+fn chart_svg(check: &Check) -> Markup {
+    let chart = chart::build_chart(check);
     let width = WIDTH - LEFT;
     html! {
-        svg.chart viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } role="img" aria-label=(alternative(check)) {
+        svg.chart viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } role="img" aria-label=(chart_alt_text(check)) {
             rect.plot x=(LEFT) y=(TOP) width=(width) height=(BOTTOM - TOP) {}
             @for limit in &chart.limits {
                 rect.beyond x=(LEFT) y=(limit.beyond.0) width=(width) height=(limit.beyond.1) {}
                 line.limit x1=(LEFT) x2=(WIDTH) y1=(limit.y) y2=(limit.y) { title { (limit.name) } }
             }
             @for (y, label) in &chart.ticks { text.tick x=(LEFT - 6.0) y=(y) { (label) } }
-            @if chart.points.iter().any(|point| point.place == Place::Gap) { text.tick x=(LEFT - 6.0) y=(STRIP) { "no value" } }
-            @for point in infinities(&chart.points) { text.tick x=(LEFT - 6.0) y=(point.y) { (or_dash(point.measurement.value.as_ref())) } }
+            @if chart.points.iter().any(|point| point.place == PointKind::Gap) { text.tick x=(LEFT - 6.0) y=(STRIP) { "no value" } }
+            @for point in infinite_points(&chart.points) { text.tick x=(LEFT - 6.0) y=(point.y) { (or_dash(point.measurement.value.as_ref())) } }
             @if !chart.path.is_empty() { path.values d=(chart.path) {} }
-            @for point in &chart.points { (mark(point)) }
+            @for point in &chart.points { (point_marker(point)) }
         }
     }
 }
 
 /// One point for each edge that has infinite values.
-fn infinities<'a>(points: &'a [Point<'a>]) -> impl Iterator<Item = &'a Point<'a>> {
+fn infinite_points<'a>(points: &'a [Point<'a>]) -> impl Iterator<Item = &'a Point<'a>> {
     [true, false].into_iter().filter_map(|is_top| {
-        let mut infinite = points.iter().filter(|point| point.place == Place::Infinite);
+        let mut infinite = points
+            .iter()
+            .filter(|point| point.place == PointKind::Infinite);
         infinite.find(|point| (point.y < BOTTOM / 2.0) == is_top)
     })
 }
 
-fn mark(point: &Point<'_>) -> Markup {
+fn point_marker(point: &Point<'_>) -> Markup {
     let measurement = point.measurement;
     let mark = MARKS
         .iter()
@@ -127,7 +129,7 @@ fn mark(point: &Point<'_>) -> Markup {
     }
 }
 
-fn count(all: &[Measurement], outcome: Outcome) -> usize {
+fn count_with_outcome(all: &[Measurement], outcome: Outcome) -> usize {
     all.iter().filter(|it| it.outcome == outcome).count()
 }
 
@@ -135,7 +137,7 @@ fn legend(all: &[Measurement]) -> Markup {
     html! {
         div.legend aria-hidden="true" {
             @for (outcome, class, shape, name) in MARKS {
-                @if count(all, outcome) > 0 { span { svg.key viewBox="-6 -6 12 12" { path class=(class) d=(shape) {} } (name) } }
+                @if count_with_outcome(all, outcome) > 0 { span { svg.key viewBox="-6 -6 12 12" { path class=(class) d=(shape) {} } (name) } }
             }
             span { svg.key viewBox="-6 -6 12 12" { line.limit x1="-6" x2="6" {} } "limit" }
         }
@@ -143,11 +145,11 @@ fn legend(all: &[Measurement]) -> Markup {
 }
 
 /// The chart in words.
-fn alternative(check: &Check) -> String {
+fn chart_alt_text(check: &Check) -> String {
     let all = &check.measurements;
     let counts = MARKS
         .iter()
-        .map(|(outcome, .., name)| (name, count(all, *outcome)));
+        .map(|(outcome, .., name)| (name, count_with_outcome(all, *outcome)));
     let counts = counts.filter(|(_, count)| *count > 0);
     let counts = Vec::from_iter(counts.map(|(name, count)| format!("{name}: {count}")));
     format!(
@@ -159,7 +161,7 @@ fn alternative(check: &Check) -> String {
     )
 }
 
-fn values(all: &[Measurement]) -> Markup {
+fn measurements_table(all: &[Measurement]) -> Markup {
     html! {
         details {
             summary { (text::count(all.len(), "measurement")) }
@@ -167,7 +169,7 @@ fn values(all: &[Measurement]) -> Markup {
                 thead { tr { @for heading in ["Time", "Value", "Cluster"] { th scope="col" { (heading) } } } }
                 tbody {
                     @for one in all.iter().rev() {
-                        tr { td { (time(Some(one.time.0))) } td { (describe(one)) } td { (or_dash(one.cluster.as_ref())) } }
+                        tr { td { (relative_time(Some(one.time.0))) } td { (describe(one)) } td { (or_dash(one.cluster.as_ref())) } }
                     }
                 }
             }

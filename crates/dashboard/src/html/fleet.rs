@@ -4,20 +4,21 @@ use maud::{Markup, html};
 
 use super::PageContent;
 use super::parts::{
-    brief, cluster_link, filter, long, more, or_dash, placement_link, same_namespace, table,
-    table_with, time, toned, version,
+    cluster_link, filter_form, hidden_namespace_field, or_dash, placement_link, relative_time,
+    status_text, table, table_footer, table_with_heading_markup, truncate_brief, truncate_long,
+    version,
 };
-use crate::model::fleet::{Capacity, Cluster, Fleet, Placements};
-use crate::route::{Page, Route, Sort, Tab};
+use crate::model::fleet::{Capacity, Cluster, ClusterPlacementSummary, Fleet};
+use crate::route::{DashboardPage, PageRoute, Sort, Tab};
 
 /// How many labels and placements a row shows. The cluster's own page has all.
 const MAX_PER_ROW: usize = 3;
 
-pub fn list(route: &Route, fleet: &Fleet) -> PageContent {
+pub fn fleet_page(route: &PageRoute, fleet: &Fleet) -> PageContent {
     let fields = html! {
         label { "Labels" input name="selector" value=(route.selector) placeholder="env=prod,region!=eu"; }
         @if route.sort != Sort::default() { input type="hidden" name="sort" value=(route.sort.as_str()); }
-        (same_namespace(route))
+        (hidden_namespace_field(route))
     };
     let rows = html! { @for cluster in fleet.clusters.iter().take(route.rows) { (row(cluster)) } };
     let empty = match fleet.health.is_empty() {
@@ -29,17 +30,17 @@ pub fn list(route: &Route, fleet: &Fleet) -> PageContent {
     let body = html! {
         h1 { "Fleet" }
         p.legend.large {
-            @for (badge, count) in fleet.health.iter().rev() { (toned(badge.0, format!("{count} {}", badge.1.to_lowercase()))) " " }
+            @for (badge, count) in fleet.health.iter().rev() { (status_text(badge.0, format!("{count} {}", badge.1.to_lowercase()))) " " }
         }
-        (filter(route, &fields))
+        (filter_form(route, &fields))
         @if let Some(error) = &fleet.error { p.notice.warning { (error) } }
-        (table_with("Clusters", &headings(route), &rows))
-        (more(route, fleet.clusters.len(), empty))
+        (table_with_heading_markup("Clusters", &headings(route), &rows))
+        (table_footer(route, fleet.clusters.len(), empty))
     };
     PageContent::new("Fleet", body)
 }
 
-fn headings(route: &Route) -> Markup {
+fn headings(route: &PageRoute) -> Markup {
     let sortable = [
         (Sort::Name, "Cluster", "ascending"),
         (Sort::Health, "Health", "other"),
@@ -48,11 +49,11 @@ fn headings(route: &Route) -> Markup {
         (Sort::Cpu, "Free CPU", "descending"),
         (Sort::Memory, "Free memory", "descending"),
     ];
-    let first_rows = Route::to(Page::Fleet).rows;
+    let first_rows = PageRoute::to(DashboardPage::Fleet).rows;
     html! {
         @for (sort, heading, order) in sortable {
             th scope="col" aria-sort=[(route.sort == sort).then_some(order)] {
-                a href=(Route { sort, rows: first_rows, ..route.clone() }) { (heading) }
+                a href=(PageRoute { sort, rows: first_rows, ..route.clone() }) { (heading) }
             }
         }
         th scope="col" { "Placements" }
@@ -67,9 +68,9 @@ fn row(cluster: &Cluster) -> Markup {
             td {
                 (cluster.health)
                 @if !cluster.taints.is_empty() { " tainted" }
-                @if let Some(problem) = &cluster.problem { " " (time(cluster.since)) small { (brief(problem)) } }
+                @if let Some(problem) = &cluster.problem { " " (relative_time(cluster.since)) small { (truncate_brief(problem)) } }
             }
-            td { (or_dash(cluster.version.as_deref().map(brief))) }
+            td { (or_dash(cluster.version.as_deref().map(truncate_brief))) }
             td { (or_dash(cluster.nodes)) }
             td { (capacity(cluster.cpu, "")) }
             td { (capacity(cluster.memory, " GiB")) }
@@ -93,7 +94,7 @@ fn capacity(amounts: Option<Capacity>, unit: &str) -> Markup {
     }))
 }
 
-fn placements(all: &Placements) -> Markup {
+fn placements(all: &ClusterPlacementSummary) -> Markup {
     html! {
         (all.ready) " of " (all.total) " ready"
         @for here in all.listed.iter().take(MAX_PER_ROW) { div { (here.state.badge()) " " (placement_link(&here.placement)) } }
@@ -104,18 +105,18 @@ fn placements(all: &Placements) -> Markup {
 fn labels(all: &[String], most: usize) -> Markup {
     html! {
         @for label in all.iter().take(most) {
-            a.tag href=(Route { selector: label.clone(), ..Route::to(Page::Fleet) }) { (label) } " "
+            a.tag href=(PageRoute { selector: label.clone(), ..PageRoute::to(DashboardPage::Fleet) }) { (label) } " "
         }
         @if all.len() > most { "+" (all.len() - most) }
     }
 }
 
-pub fn cluster(route: &Route, cluster: &Cluster) -> PageContent {
+pub fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
     let body = html! {
         h1 { (cluster.name) " " span role="status" { (cluster.health) } }
-        @if let Some(problem) = &cluster.problem { p.notice.warning { (long(problem)) " (" (time(cluster.since)) ")" } }
+        @if let Some(problem) = &cluster.problem { p.notice.warning { (truncate_long(problem)) " (" (relative_time(cluster.since)) ")" } }
         dl.facts {
-            div { dt { "Kubernetes" } dd { (or_dash(cluster.version.as_deref().map(brief))) } }
+            div { dt { "Kubernetes" } dd { (or_dash(cluster.version.as_deref().map(truncate_brief))) } }
             div { dt { "Nodes" } dd { (or_dash(cluster.nodes)) } }
             div { dt { "Free CPU" } dd { (capacity(cluster.cpu, "")) } }
             div { dt { "Free memory" } dd { (capacity(cluster.memory, " GiB")) } }
@@ -131,11 +132,11 @@ pub fn cluster(route: &Route, cluster: &Cluster) -> PageContent {
                         td { (here.state.badge()) }
                         td { (version(here.version)) }
                         td { (version(here.target)) }
-                        td { a href=(Route::placement(&here.placement, Tab::Objects(cluster.name.clone()))) { "Objects" } }
+                        td { a href=(PageRoute::placement(&here.placement, Tab::Objects(cluster.name.clone()))) { "Objects" } }
                     }
                 }
             }))
-            (more(route, placements.listed.len(), "No placement selects this cluster."))
+            (table_footer(route, placements.listed.len(), "No placement selects this cluster."))
         }
     };
     PageContent::new(&cluster.name, body)

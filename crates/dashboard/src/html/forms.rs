@@ -6,9 +6,9 @@ use windlass_api::ObjectKey;
 
 use super::PageContent;
 use crate::model::run::Confirmation;
-use crate::route::Route;
+use crate::route::PageRoute;
 
-pub fn sign_in(next: &Route, error: Option<&str>, form_token: &str) -> PageContent {
+pub fn sign_in_form(next: &PageRoute, error: Option<&str>, form_token: &str) -> PageContent {
     let body = html! {
         form.card.narrow method="post" action="/sign-in" {
             h1 { "Sign in" }
@@ -27,8 +27,8 @@ pub fn sign_in(next: &Route, error: Option<&str>, form_token: &str) -> PageConte
     }
 }
 
-pub fn confirm(
-    route: &Route,
+pub fn confirmation_form(
+    route: &PageRoute,
     run: &ObjectKey,
     question: &Confirmation,
     form_token: &str,
@@ -39,7 +39,7 @@ pub fn confirm(
             @for effect in &question.effects { p { (effect) } }
             input type="hidden" name="form-token" value=(form_token);
             input type="hidden" name="question" value=(question.digest());
-            p.actions { button.primary #confirm { (question.button) } a.button href=(Route::run(run)) { "Cancel" } }
+            p.actions { button.primary #confirm { (question.button) } a.button href=(PageRoute::run(run)) { "Cancel" } }
         }
     };
     PageContent::new(&question.title, body)

@@ -7,7 +7,7 @@ use maud::{DOCTYPE, Markup, html};
 
 use super::PageContent;
 use crate::delta::hash;
-use crate::route::{Page, Route};
+use crate::route::{DashboardPage, PageRoute};
 
 /// A static file that is embedded in the binary.
 pub struct Asset {
@@ -43,8 +43,8 @@ pub static ASSETS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
 });
 
 #[derive(Default)]
-pub struct Frame<'a> {
-    pub route: Option<&'a Route>,
+pub struct PageLayout<'a> {
+    pub route: Option<&'a PageRoute>,
     pub user: Option<User<'a>>,
     /// The version of a live page.
     pub version: Option<u64>,
@@ -56,9 +56,9 @@ pub struct User<'a> {
     pub sign_out: Option<&'a str>,
 }
 
-impl Frame<'_> {
+impl PageLayout<'_> {
     /// Wraps the content in the layout. Relative times count from `now`, because the browser's clock may be wrong.
-    pub fn around(&self, content: &PageContent, now: Timestamp) -> Markup {
+    pub fn wrap(&self, content: &PageContent, now: Timestamp) -> Markup {
         let [style, script, icon] = &*ASSETS;
         html! {
             (DOCTYPE)
@@ -81,13 +81,13 @@ impl Frame<'_> {
 
     fn header(&self) -> Markup {
         let namespace = self.route.map_or("", |route| &route.namespace);
-        let current = self.route.map(|route| section(&route.page));
+        let current = self.route.map(|route| navigation_section(&route.page));
         let sections = [
-            (Page::Fleet, "Fleet", ""),
-            (Page::Placements, "Placements", namespace),
-            (Page::Runs, "Update runs", namespace),
-            (Page::Addons, "Add-ons", ""),
-            (Page::Preview(None), "Preview", namespace),
+            (DashboardPage::Fleet, "Fleet", ""),
+            (DashboardPage::Placements, "Placements", namespace),
+            (DashboardPage::Runs, "Update runs", namespace),
+            (DashboardPage::Addons, "Add-ons", ""),
+            (DashboardPage::Preview(None), "Preview", namespace),
         ];
         html! {
             header {
@@ -95,7 +95,7 @@ impl Frame<'_> {
                 b { "Windlass" }
                 nav aria-label="Main" {
                     @for (page, name, namespace) in sections {
-                        a aria-current=[(current.as_ref() == Some(&page)).then_some("page")] href=(Route::to(page).within(namespace)) { (name) }
+                        a aria-current=[(current.as_ref() == Some(&page)).then_some("page")] href=(PageRoute::to(page).with_namespace(namespace)) { (name) }
                     }
                 }
                 span #connection role="status" {}
@@ -114,12 +114,14 @@ impl Frame<'_> {
     }
 }
 
-const fn section(page: &Page) -> Page {
+const fn navigation_section(page: &DashboardPage) -> DashboardPage {
     match page {
-        Page::Fleet | Page::Cluster(_) => Page::Fleet,
-        Page::Placements | Page::Placement(..) => Page::Placements,
-        Page::Runs | Page::Run(_) | Page::Confirm(..) => Page::Runs,
-        Page::Addons => Page::Addons,
-        Page::Preview(_) => Page::Preview(None),
+        DashboardPage::Fleet | DashboardPage::Cluster(_) => DashboardPage::Fleet,
+        DashboardPage::Placements | DashboardPage::Placement(..) => DashboardPage::Placements,
+        DashboardPage::Runs | DashboardPage::Run(_) | DashboardPage::Confirm(..) => {
+            DashboardPage::Runs
+        }
+        DashboardPage::Addons => DashboardPage::Addons,
+        DashboardPage::Preview(_) => DashboardPage::Preview(None),
     }
 }

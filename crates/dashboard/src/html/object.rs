@@ -5,25 +5,31 @@ use windlass_api::{ObjectKey, text};
 
 use super::PageContent;
 use super::parts::{
-    cluster_link, code, diff, filter, long, more, or_dash, placement_link, same_namespace, table,
-    version,
+    cluster_link, code_block, diff, filter_form, hidden_namespace_field, or_dash, placement_link,
+    table, table_footer, truncate_long, version,
 };
-use crate::model::object::{Actual, DeployedVersion, LEFT_OVER, Object, Report};
-use crate::model::versions::Change;
-use crate::route::{Route, Tab};
+use crate::model::object::{
+    DeployedVersion, LEFT_OVER, LiveObjectView, ObjectDetailView, ObjectStatusRow,
+};
+use crate::model::versions::VersionObjectDiff;
+use crate::route::{PageRoute, Tab};
 
-pub fn list(route: &Route, place: &DeployedVersion, objects: &[Report]) -> PageContent {
+pub fn list_page(
+    route: &PageRoute,
+    place: &DeployedVersion,
+    objects: &[ObjectStatusRow],
+) -> PageContent {
     let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let rows = html! {
         @for object in objects.iter().take(route.rows) {
             tr {
                 th scope="row" {
                     @if object.state == LEFT_OVER { (object.id) } @else {
-                        a href=(Route::placement(key, Tab::Object(cluster.to_owned(), object.id.any_version()))) { (object.id) }
+                        a href=(PageRoute::placement(key, Tab::Object(cluster.to_owned(), object.id.any_version()))) { (object.id) }
                     }
                 }
                 td { (object.state) }
-                td { (long(&object.message)) }
+                td { (truncate_long(&object.message)) }
             }
         }
     };
@@ -31,35 +37,35 @@ pub fn list(route: &Route, place: &DeployedVersion, objects: &[Report]) -> PageC
     let body = html! {
         h1 { (title) }
         p.muted { "The last report of cluster " (cluster_link(cluster)) " about " (version(Some(index))) " of " (placement_link(key)) }
-        @if let Some(note) = &place.note { p.notice { (long(note)) } }
-        (filter(route, &same_namespace(route)))
+        @if let Some(note) = &place.note { p.notice { (truncate_long(note)) } }
+        (filter_form(route, &hidden_namespace_field(route)))
         (table("Objects", &["Object", "State", "The cluster reports"], &rows))
-        (more(route, objects.len(), "No objects found."))
+        (table_footer(route, objects.len(), "No objects found."))
     };
     PageContent::new(title, body)
 }
 
-pub fn one(place: &DeployedVersion, object: &Object) -> PageContent {
+pub fn object_page(place: &DeployedVersion, object: &ObjectDetailView) -> PageContent {
     let (key, cluster, index) = (&place.placement, place.cluster.as_str(), place.version);
     let body = html! {
         h1 { (object.id) @if let Some(report) = &object.report { " " span role="status" { (report.state) } } }
         p.muted {
             (version(Some(index))) " of " (placement_link(key)) " on cluster " (cluster_link(cluster)) " · "
-            a href=(Route::placement(key, Tab::Objects(cluster.to_owned()))) { "All objects" }
+            a href=(PageRoute::placement(key, Tab::Objects(cluster.to_owned()))) { "All objects" }
         }
         @if let Some(report) = object.report.as_ref().filter(|report| !report.message.is_empty()) {
-            p.notice.warning { (long(&report.message)) }
+            p.notice.warning { (truncate_long(&report.message)) }
         }
-        @for warning in &object.warnings { p.notice { "The comparison is incomplete: " (long(warning)) } }
-        section #difference { h2 { "Difference" } (difference(&object.actual)) }
+        @for warning in &object.warnings { p.notice { "The comparison is incomplete: " (truncate_long(warning)) } }
+        section #difference { h2 { "Difference" } (difference_section(&object.actual)) }
         div.columns {
-            section #desired { h2 { "Desired" } (code(&object.desired)) }
+            section #desired { h2 { "Desired" } (code_block(&object.desired)) }
             section #actual {
                 h2 { "Actual" }
                 @match &object.actual {
-                    Actual::Read { yaml, .. } => (code(yaml)),
-                    Actual::Missing => p { "The cluster does not have this object." },
-                    Actual::Reported(_) => p { "The dashboard could not read the object from the cluster." },
+                    LiveObjectView::Read { yaml, .. } => (code_block(yaml)),
+                    LiveObjectView::Missing => p { "The cluster does not have this object." },
+                    LiveObjectView::Reported(_) => p { "The dashboard could not read the object from the cluster." },
                 }
             }
         }
@@ -67,19 +73,19 @@ pub fn one(place: &DeployedVersion, object: &Object) -> PageContent {
     PageContent::new(format!("{} on {cluster}", object.id), body)
 }
 
-fn difference(actual: &Actual) -> Markup {
+fn difference_section(actual: &LiveObjectView) -> Markup {
     html! {
         @match actual {
-            Actual::Read { diff, .. } if diff.is_empty() => p { "The object on the cluster matches the desired one." },
-            Actual::Read { diff: text, .. } => { p.muted { "Lines with - are on the cluster. Lines with + are desired." } (diff(text)) },
-            Actual::Missing => p { "The whole object is missing." },
-            Actual::Reported(fields) if fields.is_empty() => p { "The cluster's status lists no difference." },
-            Actual::Reported(fields) => (table("Reported differences", &["Field", "Desired", "Actual"], &html! {
+            LiveObjectView::Read { diff, .. } if diff.is_empty() => p { "The object on the cluster matches the desired one." },
+            LiveObjectView::Read { diff: text, .. } => { p.muted { "Lines with - are on the cluster. Lines with + are desired." } (diff(text)) },
+            LiveObjectView::Missing => p { "The whole object is missing." },
+            LiveObjectView::Reported(fields) if fields.is_empty() => p { "The cluster's status lists no difference." },
+            LiveObjectView::Reported(fields) => (table("Reported differences", &["Field", "Desired", "Actual"], &html! {
                 @for field in fields {
                     tr {
-                        th scope="row" { code { (long(&field.path)) } }
-                        td { (or_dash(field.value_in_hub.as_deref().map(long))) }
-                        td { (or_dash(field.value_in_member.as_deref().map(long))) }
+                        th scope="row" { code { (truncate_long(&field.path)) } }
+                        td { (or_dash(field.value_in_hub.as_deref().map(truncate_long))) }
+                        td { (or_dash(field.value_in_member.as_deref().map(truncate_long))) }
                     }
                 }
             })),
@@ -87,14 +93,18 @@ fn difference(actual: &Actual) -> Markup {
     }
 }
 
-pub fn changes(key: &ObjectKey, [from, to]: [u64; 2], changes: &[Change]) -> PageContent {
+pub fn version_diff_page(
+    key: &ObjectKey,
+    [from, to]: [u64; 2],
+    changes: &[VersionObjectDiff],
+) -> PageContent {
     let title = format!("{key}: from v{from} to v{to}");
     let body = html! {
         h1 { (title) }
         p.muted {
             (text::count(changes.len(), "object")) " " (text::agree(changes.len(), "differs", "differ"))
             ", before overrides · "
-            a href=(Route::placement(key, Tab::Versions)) { "All versions" }
+            a href=(PageRoute::placement(key, Tab::Versions)) { "All versions" }
         }
         @for change in changes {
             section {

@@ -9,7 +9,7 @@ use windlass_views::tone::Tone;
 
 use crate::model::Badge;
 use crate::model::placement::CopyState;
-use crate::route::{Page, Route, Tab};
+use crate::route::{DashboardPage, PageRoute, Tab};
 
 /// The number of colours for versions in the stylesheet.
 const COLOURS: u64 = 5;
@@ -18,7 +18,7 @@ const BRIEF: usize = 400;
 /// The maximum size of any other message, in bytes.
 const LONG: usize = 2000;
 
-impl Render for Route {
+impl Render for PageRoute {
     fn render_to(&self, buffer: &mut String) {
         self.to_string().render_to(buffer);
     }
@@ -26,25 +26,25 @@ impl Render for Route {
 
 impl Render for Badge {
     fn render(&self) -> Markup {
-        toned(self.0, self.1)
+        status_text(self.0, self.1)
     }
 }
 
 /// Text with the colour and icon of a tone.
-pub fn toned(tone: Tone, text: impl Render) -> Markup {
+pub fn status_text(tone: Tone, text: impl Render) -> Markup {
     html! { span class={ "s " (tone.as_str()) } { (text) } }
 }
 
-pub fn brief(message: &str) -> String {
+pub fn truncate_brief(message: &str) -> String {
     text::shortened(message, BRIEF)
 }
 
-pub fn long(message: &str) -> String {
+pub fn truncate_long(message: &str) -> String {
     text::shortened(message, LONG)
 }
 
 /// A timestamp that the script shows as a relative time, so that the HTML does not change as time passes.
-pub fn time(at: Option<Timestamp>) -> Markup {
+pub fn relative_time(at: Option<Timestamp>) -> Markup {
     html! {
         @if let Some(at) = at.map(|at| format!("{at:.0}")) { time datetime=(at) { (at) } }
     }
@@ -59,23 +59,23 @@ pub fn version(index: Option<u64>) -> Markup {
 }
 
 pub fn placement_link(key: &ObjectKey) -> Markup {
-    html! { a href=(Route::placement(key, Tab::Clusters)) { (key) } }
+    html! { a href=(PageRoute::placement(key, Tab::Clusters)) { (key) } }
 }
 
 pub fn cluster_link(name: &str) -> Markup {
-    html! { a href=(Route::to(Page::Cluster(name.to_owned()))) { (name) } }
+    html! { a href=(PageRoute::to(DashboardPage::Cluster(name.to_owned()))) { (name) } }
 }
 
 /// A table that scrolls sideways on a narrow screen, also by keyboard.
 pub fn table(label: &str, headings: &[&str], rows: &Markup) -> Markup {
-    table_with(
+    table_with_heading_markup(
         label,
         &html! { @for heading in headings { th scope="col" { (heading) } } },
         rows,
     )
 }
 
-pub fn table_with(label: &str, headings: &Markup, rows: &Markup) -> Markup {
+pub fn table_with_heading_markup(label: &str, headings: &Markup, rows: &Markup) -> Markup {
     html! {
         div.table id={ "table-" (label.replace(' ', "-")) } role="region" aria-label=(label) tabindex="0" {
             table { thead { tr { (headings) } } tbody { (rows) } }
@@ -84,21 +84,21 @@ pub fn table_with(label: &str, headings: &Markup, rows: &Markup) -> Markup {
 }
 
 /// The footer of a table with `total` rows. The script follows its link when it scrolls into view.
-pub fn more(route: &Route, total: usize, empty: &str) -> Markup {
+pub fn table_footer(route: &PageRoute, total: usize, empty: &str) -> Markup {
     html! {
         @if total == 0 { p.empty { (empty) } }
         @if total > route.rows { (more_link(route, &format!("{} of {total} shown.", route.rows))) }
     }
 }
 
-pub fn more_link(route: &Route, text: &str) -> Markup {
+pub fn more_link(route: &PageRoute, text: &str) -> Markup {
     html! {
         p.empty #rest { (text) @if let Some(next) = route.with_more_rows() { " " a #more href=(next) { "Show more" } } }
     }
 }
 
 /// A form that filters a list, with a search by name and the given extra fields.
-pub fn filter(route: &Route, fields: &Markup) -> Markup {
+pub fn filter_form(route: &PageRoute, fields: &Markup) -> Markup {
     html! {
         form.filter #filter role="search" action=(route.page.path()) {
             label { "Name" input type="search" name="search" value=(route.search); }
@@ -108,19 +108,19 @@ pub fn filter(route: &Route, fields: &Markup) -> Markup {
     }
 }
 
-pub fn namespace_field(route: &Route) -> Markup {
+pub fn namespace_field(route: &PageRoute) -> Markup {
     html! {
         label { "Namespace" input name="namespace" value=(route.namespace) placeholder="all" maxlength="63" pattern=r"[a-z0-9]([a-z0-9\-]*[a-z0-9])?"; }
     }
 }
 
 /// Keeps the namespace of the page when a form is sent.
-pub fn same_namespace(route: &Route) -> Markup {
+pub fn hidden_namespace_field(route: &PageRoute) -> Markup {
     html! { @if !route.namespace.is_empty() { input type="hidden" name="namespace" value=(route.namespace); } }
 }
 
 /// A stacked bar. Each segment has a CSS class and a size. The legend next to the bar repeats it as text.
-fn bar(parts: &[(String, usize)]) -> Markup {
+fn stacked_bar(parts: &[(String, usize)]) -> Markup {
     let starts = parts
         .iter()
         .scan(0, |at, (_, size)| Some(std::mem::replace(at, *at + size)));
@@ -140,10 +140,10 @@ pub fn state_bar(states: &BTreeMap<CopyState, usize>) -> Markup {
         .rev()
         .map(|(state, count)| (state.badge().0.as_str().to_owned(), *count));
     html! {
-        (bar(&parts.collect::<Vec<_>>()))
+        (stacked_bar(&parts.collect::<Vec<_>>()))
         div.legend {
             @for (state, count) in states.iter().rev() {
-                (toned(state.badge().0, format!("{count} {}", state.badge().1.to_lowercase()))) " "
+                (status_text(state.badge().0, format!("{count} {}", state.badge().1.to_lowercase()))) " "
             }
             @if states.is_empty() { "no clusters" }
         }
@@ -162,7 +162,7 @@ pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>) -> Markup {
         .rev()
         .map(|(index, count)| (class(*index), *count));
     html! {
-        (bar(&parts.collect::<Vec<_>>()))
+        (stacked_bar(&parts.collect::<Vec<_>>()))
         div.legend {
             @for (index, count) in versions.iter().rev() {
                 span { @if index.is_some() { (version(*index)) } @else { "none" } " on " (count) } " "
@@ -172,12 +172,12 @@ pub fn version_bar(versions: &BTreeMap<Option<u64>, usize>) -> Markup {
 }
 
 /// A block of preformatted text. It scrolls sideways, also by keyboard.
-pub fn code(text: impl Render) -> Markup {
+pub fn code_block(text: impl Render) -> Markup {
     html! { pre tabindex="0" { (text) } }
 }
 
 pub fn diff(text: &str) -> Markup {
-    code(html! {
+    code_block(html! {
         @for line in text.split_inclusive('\n') {
             @match line.as_bytes().first() {
                 Some(b'+') => ins { (line) },

@@ -11,14 +11,14 @@ use windlass_views::tone::Tone;
 
 use super::PageContent;
 use super::parts::{
-    brief, cluster_link, filter, long, more, or_dash, same_namespace, state_bar, table, time,
-    toned, version, version_bar,
+    cluster_link, filter_form, hidden_namespace_field, or_dash, relative_time, state_bar,
+    status_text, table, table_footer, truncate_brief, truncate_long, version, version_bar,
 };
-use crate::model::placement::{CopyState, OnCluster, Overview, mark};
-use crate::model::scheduling::Scheduling;
-use crate::model::versions::Version;
+use crate::model::placement::{ClusterCopyView, CopyState, Overview, condition_badge};
+use crate::model::scheduling::SchedulingTabView;
+use crate::model::versions::VersionRow;
 use crate::model::{Badge, events, object, run};
-use crate::route::{Page, Route, Tab};
+use crate::route::{DashboardPage, PageRoute, Tab};
 
 /// How many failed objects are listed. Each cluster's own page has all of its objects.
 const FAILURES: usize = 10;
@@ -41,47 +41,47 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
         h1 { (key) " " span role="status" { (overview.state) } }
         p.muted {
             (overview.kind) " · " (overview.policy) " · " (overview.strategy) " · "
-            @if let Some(class) = overview.gates.class { "class " (brief(class)) " · " }
-            @if !overview.gates.depends_on.is_empty() { "depends on " (brief(&overview.gates.depends_on.join(", "))) " · " }
-            a href=(Route::to(Page::Preview(Some(key.name.clone()))).within(&key.namespace)) { "Preview a change" }
+            @if let Some(class) = overview.gates.class { "class " (truncate_brief(class)) " · " }
+            @if !overview.gates.depends_on.is_empty() { "depends on " (truncate_brief(&overview.gates.depends_on.join(", "))) " · " }
+            a href=(PageRoute::to(DashboardPage::Preview(Some(key.name.clone()))).with_namespace(&key.namespace)) { "Preview a change" }
         }
-        (retained(overview))
+        (retained_objects_section(overview))
         section.card #summary {
             div.columns {
-                div { h2 { (text::count(overview.total(), "cluster")) " by state" } (state_bar(&overview.states)) }
+                div { h2 { (text::count(overview.cluster_count(), "cluster")) " by state" } (state_bar(&overview.states)) }
                 div { h2 { "By version" } (version_bar(&overview.versions)) }
             }
             @if let Some(why) = &overview.waits_for {
-                p #waits { (long(why)) " " span.muted { (time(overview.summary.as_ref().map(|of| of.since.0))) } }
+                p #waits { (truncate_long(why)) " " span.muted { (relative_time(overview.summary.as_ref().map(|of| of.since.0))) } }
             }
-            @if let Some(on) = overview.blocker() {
-                div #blocker { (on.state.badge()) " " a href=(Route::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } (details(on)) }
+            @if let Some(on) = overview.blocking_cluster() {
+                div #blocker { (on.state.badge()) " " a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } (wait_details(on)) }
             }
             @for gate in overview.gates.decisions.iter().chain(&overview.gates.closed) {
                 p id={ "gate-" (gate.type_) } {
-                    (toned(Tone::Waiting, &gate.reason)) " "
-                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&gate.message)) { (long(&gate.message)) " " }
-                    span.muted { (time(Some(gate.last_transition_time.0))) }
+                    (status_text(Tone::Waiting, &gate.reason)) " "
+                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&gate.message)) { (truncate_long(&gate.message)) " " }
+                    span.muted { (relative_time(Some(gate.last_transition_time.0))) }
                 }
             }
             @for found in &overview.gates.moves {
                 p id={ "move-" (found.type_) } {
-                    (found.type_) " " (toned(if found.status == "True" { Tone::Good } else { Tone::Waiting }, &found.reason)) " "
-                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&found.message)) { (long(&found.message)) " " }
-                    @if found.status != "True" { span.muted { (time(Some(found.last_transition_time.0))) } }
+                    (found.type_) " " (status_text(if found.status == "True" { Tone::Good } else { Tone::Waiting }, &found.reason)) " "
+                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&found.message)) { (truncate_long(&found.message)) " " }
+                    @if found.status != "True" { span.muted { (relative_time(Some(found.last_transition_time.0))) } }
                 }
             }
             @if !overview.replicas.is_empty() {
-                div #replicas { @for sum in overview.replicas.sums() { p { (long(&sum)) } } }
+                div #replicas { @for sum in overview.replicas.sums() { p { (truncate_long(&sum)) } } }
             }
-            @for note in &overview.notes { p { (long(note)) } }
+            @for note in &overview.notes { p { (truncate_long(note)) } }
             @for view in runs.iter().take(RUNS) {
-                p { "Update run " a href=(Route::run(&view.key())) { (view.run) } " " (run::phase(view.state)) @if !view.ended { " " (brief(&view.message)) } }
+                p { "Update run " a href=(PageRoute::run(&view.key())) { (view.run) } " " (run::phase_badge(view.state)) @if !view.ended { " " (truncate_brief(&view.message)) } }
             }
         }
         nav.tabs #tabs aria-label="Placement" {
             @for (tab, name) in tabs {
-                a aria-current=[(*current == tab).then_some("page")] href=(Route::placement(key, tab)) { (name) }
+                a aria-current=[(*current == tab).then_some("page")] href=(PageRoute::placement(key, tab)) { (name) }
             }
         }
         (tab)
@@ -90,12 +90,12 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
 }
 
 /// The objects that are deleted with their data unless somebody acts.
-fn retained(overview: &Overview<'_>) -> Markup {
+fn retained_objects_section(overview: &Overview<'_>) -> Markup {
     let all = overview.retained;
     let rows = html! {
         @for one in all.iter().take(RETAINED) {
             tr {
-                th scope="row" { (long(&id_of(&one.id).to_string())) }
+                th scope="row" { (truncate_long(&id_of(&one.id).to_string())) }
                 td { (cluster_link(&one.cluster)) }
                 td { (format!("{:.0}", one.until.0)) }
             }
@@ -105,7 +105,7 @@ fn retained(overview: &Overview<'_>) -> Markup {
         @if overview.retention.is_some() || !all.is_empty() {
             section.card #retained {
                 h2 { "Retained data" }
-                @if let Some(message) = overview.retention { p.notice.warning { (long(message)) } }
+                @if let Some(message) = overview.retention { p.notice.warning { (truncate_long(message)) } }
                 @if !all.is_empty() { (table("Retained objects", &["Object", "Cluster", "Deleted at"], &rows)) }
                 @if all.len() > RETAINED { p.muted { "and " (all.len() - RETAINED) " more" } }
             }
@@ -113,7 +113,7 @@ fn retained(overview: &Overview<'_>) -> Markup {
     }
 }
 
-pub fn clusters(route: &Route, overview: &Overview<'_>) -> Markup {
+pub fn clusters_tab(route: &PageRoute, overview: &Overview<'_>) -> Markup {
     let stages = overview.stages();
     let conditions = stages.iter().map(|stage| stage.as_str());
     let replicas = overview.replicas.heading("Replicas");
@@ -128,32 +128,31 @@ pub fn clusters(route: &Route, overview: &Overview<'_>) -> Markup {
         .iter()
         .filter(|on| on.name.contains(&route.search))
         .collect();
-    let rows =
-        html! { @for on in matching.iter().take(route.rows) { (row(overview, on, &stages)) } };
+    let rows = html! { @for on in matching.iter().take(route.rows) { (cluster_row(overview, on, &stages)) } };
     html! {
-        (failures(&overview.key, &matching))
-        (filter(route, &same_namespace(route)))
+        (failures_section(&overview.key, &matching))
+        (filter_form(route, &hidden_namespace_field(route)))
         (table("Clusters", &headings, &rows))
-        (more(route, matching.len(), "No clusters found."))
+        (table_footer(route, matching.len(), "No clusters found."))
     }
 }
 
-fn row(overview: &Overview<'_>, on: &OnCluster<'_>, stages: &[Stage]) -> Markup {
+fn cluster_row(overview: &Overview<'_>, on: &ClusterCopyView<'_>, stages: &[Stage]) -> Markup {
     let (key, replicas) = (&overview.key, overview.replicas);
     html! {
         tr id={ "c-" (on.name) } {
-            th scope="row" { a href=(Route::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } }
+            th scope="row" { a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } }
             td { (on.state.badge()) }
             td { (version(on.version)) }
             @if !replicas.is_empty() { td { (replicas.cell(on.name)) } }
-            @for stage in stages { td { (or_dash(mark(on.view.entry, *stage))) } }
-            td { (details(on)) }
+            @for stage in stages { td { (or_dash(condition_badge(on.view.entry, *stage))) } }
+            td { (wait_details(on)) }
         }
     }
 }
 
 /// What a cluster waits for, since when, and until when.
-fn details(on: &OnCluster<'_>) -> Markup {
+fn wait_details(on: &ClusterCopyView<'_>) -> Markup {
     let entry = on.view.entry;
     let summary = on.view.summary.as_ref();
     let open = summary
@@ -172,20 +171,21 @@ fn details(on: &OnCluster<'_>) -> Markup {
         ),
     ];
     html! {
-        @if let Some(message) = on.unreachable.or(open) { div { (brief(message)) } }
+        @if let Some(message) = on.unreachable.or(open) { div { (truncate_brief(message)) } }
         @if is_change_pending(entry) { div { "Waits for changed overrides or a changed apply strategy" } }
         @if let Some(text) = unlisted_objects(entry) { div { "Some " (text) } }
         @for (count, what) in counts { @if let Some(count) = count { div { (text::count(count, "object")) " " (what) } } }
         small {
             @if on.state == CopyState::Unreachable { "Last report " } @else if open.is_some() { "Started " }
-            (time(since.map(|since| since.0)))
-            @if let Some(ends) = clock.and_then(|clock| clock.ends) { ", " (ends.label()) (time(ends.deadline())) }
+            (relative_time(since.map(|since| since.0)))
+            @if let Some(ends) = clock.and_then(|clock| clock.ends) { ", " (ends.label()) (relative_time(ends.deadline())) }
         }
     }
 }
 
-fn failures(key: &ObjectKey, clusters: &[&OnCluster<'_>]) -> Markup {
-    let of = |on: &&OnCluster<'_>| on.view.entry.failed_placements.as_ref().map_or(0, Vec::len);
+fn failures_section(key: &ObjectKey, clusters: &[&ClusterCopyView<'_>]) -> Markup {
+    let of =
+        |on: &&ClusterCopyView<'_>| on.view.entry.failed_placements.as_ref().map_or(0, Vec::len);
     let total: usize = clusters.iter().map(of).sum();
     let all = clusters.iter().flat_map(|on| {
         on.view
@@ -197,7 +197,7 @@ fn failures(key: &ObjectKey, clusters: &[&OnCluster<'_>]) -> Markup {
     });
     let link = |cluster: &str, id: &ResourceIdentifier| {
         let id = id_of(id);
-        html! { a href=(Route::placement(key, Tab::Object(cluster.to_owned(), id.any_version()))) { (id) } }
+        html! { a href=(PageRoute::placement(key, Tab::Object(cluster.to_owned(), id.any_version()))) { (id) } }
     };
     html! {
         @if total > 0 {
@@ -208,7 +208,7 @@ fn failures(key: &ObjectKey, clusters: &[&OnCluster<'_>]) -> Markup {
                         tr {
                             th scope="row" { (link(cluster, &failed.identifier)) }
                             td { (cluster_link(cluster)) }
-                            td { (object::failure(failed)) }
+                            td { (object::failure_badge(failed)) }
                             td { (text::shortened(&failed.condition.message, FAILURE_LENGTH)) }
                         }
                     }
@@ -219,7 +219,7 @@ fn failures(key: &ObjectKey, clusters: &[&OnCluster<'_>]) -> Markup {
     }
 }
 
-pub fn scheduling(route: &Route, scheduling: &Scheduling) -> Markup {
+pub fn scheduling_tab(route: &PageRoute, scheduling: &SchedulingTabView) -> Markup {
     let rows = html! {
         @for decision in scheduling.decisions.iter().take(route.rows) {
             tr id={ "c-" (decision.cluster_name) } {
@@ -227,19 +227,19 @@ pub fn scheduling(route: &Route, scheduling: &Scheduling) -> Markup {
                 td { @if decision.selected { (Badge(Tone::Good, "Chosen")) } @else { (Badge(Tone::Waiting, "Not chosen")) } }
                 td { (or_dash(decision.cluster_score.and_then(|score| score.affinity_score))) }
                 td { (or_dash(decision.cluster_score.and_then(|score| score.topology_spread_score))) }
-                td { (long(&decision.reason)) }
+                td { (truncate_long(&decision.reason)) }
             }
         }
     };
     html! {
-        p { (long(scheduling.message.as_deref().unwrap_or("The hub has not scheduled this placement yet."))) }
-        (filter(route, &same_namespace(route)))
+        p { (truncate_long(scheduling.message.as_deref().unwrap_or("The hub has not scheduled this placement yet."))) }
+        (filter_form(route, &hidden_namespace_field(route)))
         (table("Decisions", &["Cluster", "Decision", "Affinity score", "Spread score", "Reason"], &rows))
-        (more(route, scheduling.decisions.len(), "No clusters found."))
+        (table_footer(route, scheduling.decisions.len(), "No clusters found."))
     }
 }
 
-pub fn versions(route: &Route, key: &ObjectKey, history: &[Version]) -> Markup {
+pub fn versions_tab(route: &PageRoute, key: &ObjectKey, history: &[VersionRow]) -> Markup {
     let choice = |name: &str, chosen: usize| {
         html! {
             select name=(name) {
@@ -251,11 +251,11 @@ pub fn versions(route: &Route, key: &ObjectKey, history: &[Version]) -> Markup {
         @for of in history.iter().take(route.rows) {
             tr id={ "v-" (of.index) } {
                 th scope="row" { (version(Some(of.index))) }
-                td { (time(of.created)) }
+                td { (relative_time(of.created)) }
                 td { (of.clusters) }
                 td {
                     (or_dash(of.previous.map(|from| html! {
-                        a href=(Route::placement(key, Tab::Diff { from, to: of.index })) { "Compare with v" (from) }
+                        a href=(PageRoute::placement(key, Tab::Diff { from, to: of.index })) { "Compare with v" (from) }
                     })))
                 }
             }
@@ -263,31 +263,31 @@ pub fn versions(route: &Route, key: &ObjectKey, history: &[Version]) -> Markup {
     };
     html! {
         @if history.len() > 1 {
-            form.filter #compare action=(Page::Placement(key.name.clone(), Tab::Diff { from: 0, to: 0 }).path()) {
-                (same_namespace(route))
+            form.filter #compare action=(DashboardPage::Placement(key.name.clone(), Tab::Diff { from: 0, to: 0 }).path()) {
+                (hidden_namespace_field(route))
                 label { "From" (choice("from", 1)) }
                 label { "To" (choice("to", 0)) }
                 button { "Compare" }
             }
         }
         (table("Versions", &["Version", "Created", "Clusters", "Changes"], &rows))
-        (more(route, history.len(), "The placement has no version yet."))
+        (table_footer(route, history.len(), "The placement has no version yet."))
     }
 }
 
-pub fn events(route: &Route, lines: &[events::Line]) -> Markup {
+pub fn events_tab(route: &PageRoute, lines: &[events::EventRow]) -> Markup {
     let rows = html! {
         @for line in lines.iter().take(route.rows) {
             tr id={ "e-" (line.name) } {
-                td { (time(line.last_seen)) }
+                td { (relative_time(line.last_seen)) }
                 td { (line.severity) }
-                td { (brief(&line.reason)) @if line.count > 1 { " (" (line.count) " times)" } }
-                td { (long(&line.message)) }
+                td { (truncate_brief(&line.reason)) @if line.count > 1 { " (" (line.count) " times)" } }
+                td { (truncate_long(&line.message)) }
             }
         }
     };
     html! {
         (table("Events", &["Last seen", "Type", "Reason", "Message"], &rows))
-        (more(route, lines.len(), "No events. By default, the API server keeps them for an hour."))
+        (table_footer(route, lines.len(), "No events. By default, the API server keeps them for an hour."))
     }
 }

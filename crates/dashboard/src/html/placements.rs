@@ -4,12 +4,13 @@ use maud::html;
 
 use super::PageContent;
 use super::parts::{
-    filter, long, more, namespace_field, placement_link, state_bar, table, time, version_bar,
+    filter_form, namespace_field, placement_link, relative_time, state_bar, table, table_footer,
+    truncate_long, version_bar,
 };
-use crate::model::fleet::Line;
-use crate::route::Route;
+use crate::model::fleet::PlacementRow;
+use crate::route::PageRoute;
 
-pub fn list(route: &Route, lines: &[Line]) -> PageContent {
+pub fn list_page(route: &PageRoute, lines: &[PlacementRow]) -> PageContent {
     let rows = html! {
         @for line in lines.iter().take(route.rows) {
             tr id={ "p-" (line.key) } {
@@ -17,7 +18,7 @@ pub fn list(route: &Route, lines: &[Line]) -> PageContent {
                 td { (line.state) }
                 td { (state_bar(&line.states)) }
                 td { (version_bar(&line.versions)) }
-                td { (time(line.since)) @if let Some(why) = &line.waits_for { small { (long(why)) } } }
+                td { (relative_time(line.since)) @if let Some(why) = &line.waits_for { small { (truncate_long(why)) } } }
             }
         }
     };
@@ -30,9 +31,9 @@ pub fn list(route: &Route, lines: &[Line]) -> PageContent {
     ];
     let body = html! {
         h1 { "Placements" }
-        (filter(route, &namespace_field(route)))
+        (filter_form(route, &namespace_field(route)))
         (table("Placements", &headings, &rows))
-        (more(route, lines.len(), "No placements found."))
+        (table_footer(route, lines.len(), "No placements found."))
     };
     PageContent::new("Placements", body)
 }

@@ -10,14 +10,14 @@ use windlass_hub::preview::{Cluster, Decided, Fate};
 use windlass_plan::identifier::id_of;
 use windlass_views::tone::Tone;
 
-use super::parts::{cluster_link, code, long, or_dash, table, version};
+use super::parts::{cluster_link, code_block, or_dash, table, truncate_long, version};
 use super::{PageContent, problem};
 use crate::model::Badge;
 use crate::model::notice::Problem;
-use crate::route::Route;
+use crate::route::PageRoute;
 
 pub fn page(
-    route: &Route,
+    route: &PageRoute,
     manifest: &str,
     form_token: &str,
     result: Option<&Result<View, Problem>>,
@@ -38,8 +38,8 @@ pub fn page(
         }
         @match result {
             None => {},
-            Some(Err(problem)) => p.notice.warning #plan role="alert" { (long(&problem.to_string())) },
-            Some(Ok(view)) => section #plan { (plan(view)) },
+            Some(Err(problem)) => p.notice.warning #plan role="alert" { (truncate_long(&problem.to_string())) },
+            Some(Ok(view)) => section #plan { (plan_section(view)) },
         }
     };
     PageContent {
@@ -50,22 +50,22 @@ pub fn page(
     }
 }
 
-fn plan(view: &View) -> Markup {
+fn plan_section(view: &View) -> Markup {
     let preview = &view.preview;
     let (switches, moves) = (view.switch_text(), moves::text(&view.moves, false));
     html! {
         h2 { (preview.kind) " " (preview.name) " " span.tag { @if preview.exists { "exists" } @else { "would be new" } } }
-        @for warning in &view.warnings { p.notice { (long(warning)) } }
+        @for warning in &view.warnings { p.notice { (truncate_long(warning)) } }
         @if let Some(scheduled) = &preview.scheduled { p { (condition(scheduled)) } }
-        @if !view.deletions.is_empty() { (deleted(&view.deletions)) }
-        @if let Some(deleting) = &preview.deleting { (code(ending::of(deleting))) }
-        @if !moves.is_empty() { (code(moves.trim())) }
-        @if let Some(found) = &preview.decided { (decided(found, view.gates.as_ref())) } @else if let Some(found) = &view.gates { (gated(found)) }
-        @if !switches.is_empty() { (code(switches.trim())) }
+        @if !view.deletions.is_empty() { (deletions_section(&view.deletions)) }
+        @if let Some(deleting) = &preview.deleting { (code_block(ending::of(deleting))) }
+        @if !moves.is_empty() { (code_block(moves.trim())) }
+        @if let Some(found) = &preview.decided { (decision_section(found, view.gates.as_ref())) } @else if let Some(found) = &view.gates { (gates_section(found)) }
+        @if !switches.is_empty() { (code_block(switches.trim())) }
     }
 }
 
-fn deleted(all: &[Deletion]) -> Markup {
+fn deletions_section(all: &[Deletion]) -> Markup {
     let loses_data = all
         .iter()
         .any(|one| one.effect.loses_data() || one.effect.action == Action::Retain);
@@ -87,11 +87,11 @@ fn deletion(deletion: &Deletion) -> Markup {
     };
     html! {
         tr {
-            th scope="row" { (long(&id_of(&deletion.id).to_string())) }
+            th scope="row" { (truncate_long(&id_of(&deletion.id).to_string())) }
             td { (Badge(tone, effect.action.as_str())) }
             td { (or_dash(effect.holds_data.then_some(deletions::DATA))) }
             td { (text::names(&deletion.clusters)) }
-            td { (long(&effect.message)) }
+            td { (truncate_long(&effect.message)) }
         }
     }
 }
@@ -102,24 +102,24 @@ fn condition(of: &Condition) -> Markup {
         "False" => Badge(Tone::Bad, "False"),
         _ => Badge(Tone::Unknown, "Unknown"),
     };
-    html! { (badge) " " (of.type_) small { (long(&of.message)) } }
+    html! { (badge) " " (of.type_) small { (truncate_long(&of.message)) } }
 }
 
-fn gated(found: &gates::Gates) -> Markup {
+fn gates_section(found: &gates::Gates) -> Markup {
     let lines = found.lines();
     html! {
         @if !lines.is_empty() {
             h3 { "Gates" }
-            @for line in &lines { p { (long(line)) } }
+            @for line in &lines { p { (truncate_long(line)) } }
         }
         @if let Some(run) = &found.forecast.run {
             h3 { "New update run" }
-            @for line in gates::of_run(run) { p { (long(&line)) } }
+            @for line in gates::of_run(run) { p { (truncate_long(&line)) } }
             ol {
                 @for (title, details) in gates::steps(run, false) {
                     li {
-                        (long(&title))
-                        @if !details.is_empty() { ul { @for detail in &details { li { (long(detail)) } } } }
+                        (truncate_long(&title))
+                        @if !details.is_empty() { ul { @for detail in &details { li { (truncate_long(detail)) } } } }
                     }
                 }
             }
@@ -127,7 +127,7 @@ fn gated(found: &gates::Gates) -> Markup {
     }
 }
 
-fn decided(decided: &Decided, gates: Option<&gates::Gates>) -> Markup {
+fn decision_section(decided: &Decided, gates: Option<&gates::Gates>) -> Markup {
     let rollout = &decided.rollout;
     html! {
         p {
@@ -135,28 +135,28 @@ fn decided(decided: &Decided, gates: Option<&gates::Gates>) -> Markup {
             @if decided.snapshot.new { ", a new version" } @else { ", unchanged" }
         }
         h3 { "Changes" }
-        @for idle in &decided.idle_overrides { p.notice { (long(idle)) } }
+        @for idle in &decided.idle_overrides { p.notice { (truncate_long(idle)) } }
         @for pending in &decided.pending { p.notice { "The hub has not processed " (pending) " yet. This preview includes it." } }
         @if !rollout.steps.is_empty() { ol { @for step in &rollout.steps { li { (text::of_step(step)) } } } }
         @for line in text::gated_end(rollout, gates).lines() { p { (line) } }
         @for run in &decided.update_runs {
-            p { "Update run " (run.name) ": " (long(&run.message)) @if !run.clusters.is_empty() { "; next: " (long(&list(&run.clusters))) } }
+            p { "Update run " (run.name) ": " (truncate_long(&run.message)) @if !run.clusters.is_empty() { "; next: " (truncate_long(&list(&run.clusters))) } }
         }
-        @if let Some(gates) = gates { (gated(gates)) }
+        @if let Some(gates) = gates { (gates_section(gates)) }
         @if !decided.variants.is_empty() {
             h3 { "Objects" }
-            (code(html! { @for variant in &decided.variants { (text::of_variant(variant, &decided.clusters)) } }))
+            (code_block(html! { @for variant in &decided.variants { (text::of_variant(variant, &decided.clusters)) } }))
         }
         h3 { "Status at the end" }
         @for one in &decided.conditions { p { (condition(one)) } }
         h3 { "Clusters" }
         (table("Clusters", &["Cluster", "Decision", "Affinity score", "Spread score", "Reason"], &html! {
-            @for one in &decided.clusters { (cluster(one)) }
+            @for one in &decided.clusters { (cluster_row(one)) }
         }))
     }
 }
 
-fn cluster(cluster: &Cluster) -> Markup {
+fn cluster_row(cluster: &Cluster) -> Markup {
     let badge = match cluster.fate {
         Fate::Picked => Badge(Tone::Busy, "Picked"),
         Fate::Kept => Badge(Tone::Good, "Kept"),
@@ -169,7 +169,7 @@ fn cluster(cluster: &Cluster) -> Markup {
             td { (badge) }
             td { (or_dash(cluster.affinity_score)) }
             td { (or_dash(cluster.topology_spread_score)) }
-            td { (long(&cluster.reason)) }
+            td { (truncate_long(&cluster.reason)) }
         }
     }
 }

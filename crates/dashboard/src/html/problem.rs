@@ -3,41 +3,40 @@
 use http::StatusCode;
 use maud::{Markup, html};
 
-use super::parts::{long, namespace_field, time};
-use super::{Lifetime, PageContent};
+use super::parts::{namespace_field, relative_time, truncate_long};
+use super::{PageContent, PageLifetime};
 use crate::model::notice::{Notice, Problem};
-use crate::route::{Page, Route};
+use crate::route::{DashboardPage, PageRoute};
 
-pub fn alone(problem: &Problem) -> PageContent {
-    with_advice(problem, &html! {})
+pub fn page_without_advice(problem: &Problem) -> PageContent {
+    page_with_advice(problem, &html! {})
 }
 
 /// The error page for a route, with advice on what to do next.
-pub fn page(route: &Route, problem: &Problem) -> PageContent {
-    let list = if route.page == Page::Runs {
-        Page::Runs
+pub fn page(route: &PageRoute, problem: &Problem) -> PageContent {
+    let list = if route.page == DashboardPage::Runs {
+        DashboardPage::Runs
     } else {
-        Page::Placements
+        DashboardPage::Placements
     };
     let advice = html! {
-        @if let Page::Confirm(run, _) = &route.page {
-            p { a href=(Route::run(&route.key(run))) { "Back to the run" } }
+        @if let DashboardPage::Confirm(run, _) = &route.page {
+            p { a href=(PageRoute::run(&route.key(run))) { "Back to the run" } }
         } @else if matches!(problem, Problem::Forbidden { .. }) {
             p { "If your permissions are for one namespace, enter it here. After you get a permission, reload the page." }
             form.filter action=(list.path()) { (namespace_field(route)) button { "Show" } }
         }
     };
-    with_advice(problem, &advice)
+    page_with_advice(problem, &advice)
 }
 
-fn with_advice(problem: &Problem, advice: &Markup) -> PageContent {
-    let body =
-        html! { h1 { (problem.title()) } p #problem { (long(&problem.to_string())) } (advice) };
+fn page_with_advice(problem: &Problem, advice: &Markup) -> PageContent {
+    let body = html! { h1 { (problem.title()) } p #problem { (truncate_long(&problem.to_string())) } (advice) };
     PageContent {
         status: status(problem),
         lifetime: match problem {
-            Problem::Outage(_) => Lifetime::UntilRetried,
-            _ => Lifetime::UntilChanged,
+            Problem::Outage(_) => PageLifetime::UntilRetried,
+            _ => PageLifetime::UntilChanged,
         },
         ..PageContent::new(problem.title(), body)
     }
@@ -70,11 +69,11 @@ pub fn with_notices(notices: &[Notice], content: PageContent) -> PageContent {
                 @match notice {
                     Notice::Missing(what, problem) => details.notice {
                         summary { (what) " are not shown. " (problem.title()) "." }
-                        (long(&problem.to_string()))
+                        (truncate_long(&problem.to_string()))
                     },
-                    Notice::Stale(why) => p.muted { (long(why)) },
-                    Notice::NoHub(since) => p.muted { "The hub last renewed its lease " (time(Some(*since))) "." },
-                    Notice::Unreadable(why) => p.notice { "An object can't be read, so it is missing or outdated here: " (long(why)) },
+                    Notice::Stale(why) => p.muted { (truncate_long(why)) },
+                    Notice::NoHub(since) => p.muted { "The hub last renewed its lease " (relative_time(Some(*since))) "." },
+                    Notice::Unreadable(why) => p.notice { "An object can't be read, so it is missing or outdated here: " (truncate_long(why)) },
                 }
             }
         }

@@ -16,25 +16,25 @@ use super::Badge;
 
 /// The lists on the add-ons page. A list is `None` if the viewer can't read it.
 pub struct Addons<'a> {
-    pub installed: Option<Vec<Installed<'a>>>,
-    pub repositories: Option<Vec<Repository<'a>>>,
-    pub charts: Option<Vec<Chart<'a>>>,
+    pub installed: Option<Vec<AddonRow<'a>>>,
+    pub repositories: Option<Vec<RepositoryRow<'a>>>,
+    pub charts: Option<Vec<AddonChartRow<'a>>>,
 }
 
-pub struct Installed<'a> {
+pub struct AddonRow<'a> {
     pub addon: &'a Addon,
     pub state: Badge,
     pub message: &'a str,
     pub clock: Option<Running>,
 }
 
-pub struct Repository<'a> {
+pub struct RepositoryRow<'a> {
     pub repository: &'a AddonRepository,
     pub state: Badge,
     pub message: &'a str,
 }
 
-pub struct Chart<'a> {
+pub struct AddonChartRow<'a> {
     pub chart: &'a AddonChart,
     /// The state of the chart's latest version.
     pub state: Badge,
@@ -42,7 +42,7 @@ pub struct Chart<'a> {
 }
 
 /// The rows of the objects whose name contains `search`, sorted by name.
-pub fn rows<'a, K: ResourceExt, T>(
+pub fn matching_rows<'a, K: ResourceExt, T>(
     all: Option<&'a [Arc<K>]>,
     search: &str,
     row: fn(&'a K) -> T,
@@ -54,7 +54,10 @@ pub fn rows<'a, K: ResourceExt, T>(
 }
 
 /// Derives an object's state from its Ready and Stalled conditions, and returns why it is not ready.
-fn state<'a>(object: &impl ResourceExt, conditions: Option<&'a [Condition]>) -> (Badge, &'a str) {
+fn readiness_badge<'a>(
+    object: &impl ResourceExt,
+    conditions: Option<&'a [Condition]>,
+) -> (Badge, &'a str) {
     let conditions = conditions.unwrap_or_default();
     let ready = find(conditions, condition_types::READY)
         .filter(|ready| ready.observed_generation >= object.meta().generation);
@@ -69,11 +72,11 @@ fn state<'a>(object: &impl ResourceExt, conditions: Option<&'a [Condition]>) -> 
     }
 }
 
-pub fn installed(addon: &Addon) -> Installed<'_> {
+pub fn addon_row(addon: &Addon) -> AddonRow<'_> {
     let status = addon.status.as_ref();
     let conditions = status.and_then(|status| status.conditions.as_deref());
-    let (state, message) = state(addon, conditions);
-    Installed {
+    let (state, message) = readiness_badge(addon, conditions);
+    AddonRow {
         addon,
         state,
         message,
@@ -81,7 +84,7 @@ pub fn installed(addon: &Addon) -> Installed<'_> {
     }
 }
 
-pub fn repository(repository: &AddonRepository) -> Repository<'_> {
+pub fn repository_row(repository: &AddonRepository) -> RepositoryRow<'_> {
     let conditions = repository
         .status
         .as_ref()
@@ -89,7 +92,7 @@ pub fn repository(repository: &AddonRepository) -> Repository<'_> {
     let unsynced = conditions
         .and_then(|list| find(list, condition_types::SYNCED))
         .filter(|synced| synced.status == "False");
-    let (state, message) = match (state(repository, conditions), unsynced) {
+    let (state, message) = match (readiness_badge(repository, conditions), unsynced) {
         _ if repository.spec.suspend == Some(true) => (Badge(Tone::Waiting, "Suspended"), ""),
         // The repository's charts from an earlier sync still work.
         ((Badge(Tone::Good, _), _), Some(synced)) => {
@@ -97,20 +100,20 @@ pub fn repository(repository: &AddonRepository) -> Repository<'_> {
         }
         (state, _) => state,
     };
-    Repository {
+    RepositoryRow {
         repository,
         state,
         message,
     }
 }
 
-pub fn chart(chart: &AddonChart) -> Chart<'_> {
+pub fn chart_row(chart: &AddonChart) -> AddonChartRow<'_> {
     let spec = &chart.spec;
     let latest = spec
         .versions
         .iter()
         .find(|version| Some(&version.version) == spec.latest.as_ref());
-    Chart {
+    AddonChartRow {
         chart,
         state: match latest.filter(|version| version.unavailable.is_none()) {
             None => Badge(Tone::Bad, "Unavailable"),
@@ -152,7 +155,7 @@ mod tests {
         ] {
             let stored = object(json!({ "metadata": { "generation": generation },
                 "spec": { "url": "oci://a", "suspend": suspend }, "status": { "conditions": conditions(words) } }));
-            let shown = repository(&stored);
+            let shown = repository_row(&stored);
             assert_eq!((shown.state.1, shown.message), expected, "{words}");
         }
     }
@@ -175,7 +178,7 @@ mod tests {
                 json!({ "metadata": {}, "spec": { "repository": "r", "chart": "c", "latest": "2.0.0",
                 "omittedVersions": 3, "versions": [{ "version": "3.0.0-rc.1" }, latest] } }),
             );
-            let shown = chart(&stored);
+            let shown = chart_row(&stored);
             assert_eq!((shown.state.1, shown.versions), (expected, 5));
         }
     }

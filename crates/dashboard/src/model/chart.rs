@@ -18,7 +18,7 @@ const INSET: f64 = 12.0;
 /// The height of a label.
 const LABEL: f64 = 12.0;
 
-pub struct Chart<'a> {
+pub struct MetricChart<'a> {
     pub points: Vec<Point<'a>>,
     /// The path that connects consecutive finite values.
     pub path: String,
@@ -30,12 +30,12 @@ pub struct Chart<'a> {
 pub struct Point<'a> {
     pub x: f64,
     pub y: f64,
-    pub place: Place,
+    pub place: PointKind,
     pub measurement: &'a Measurement,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum PointKind {
     Value,
     /// The value is infinite, so the point is at an edge of the plot.
     Infinite,
@@ -63,11 +63,11 @@ impl Scale {
             _ if span > 0.0 => (value / 2.0 - self.0 / 2.0) / span,
             _ => 0.5,
         };
-        rounded(BOTTOM - MARGIN - share * (BOTTOM - TOP - 2.0 * MARGIN))
+        round_coordinate(BOTTOM - MARGIN - share * (BOTTOM - TOP - 2.0 * MARGIN))
     }
 }
 
-fn rounded(coordinate: f64) -> f64 {
+fn round_coordinate(coordinate: f64) -> f64 {
     (coordinate * 10.0).round() / 10.0
 }
 
@@ -76,7 +76,7 @@ fn value(measurement: &Measurement) -> Option<f64> {
     value.filter(|value: &f64| !value.is_nan() && measurement.outcome != Outcome::Error)
 }
 
-pub fn of(check: &Check) -> Chart<'_> {
+pub fn build_chart(check: &Check) -> MetricChart<'_> {
     let bounds = check.bounds().into_iter();
     let bounds = bounds.filter_map(|(name, text)| Some((name, text.trim().parse::<f64>().ok()?)));
     let bounds = Vec::from_iter(bounds.filter(|(_, bound)| bound.is_finite()));
@@ -97,14 +97,14 @@ pub fn of(check: &Check) -> Chart<'_> {
     let limit = |&(name, bound): &(&'static str, f64)| {
         let y = scale.y(bound);
         let beyond = match name {
-            "max" => (TOP, rounded(y - TOP)),
-            _ => (y, rounded(BOTTOM - y)),
+            "max" => (TOP, round_coordinate(y - TOP)),
+            _ => (y, round_coordinate(BOTTOM - y)),
         };
         Limit { name, y, beyond }
     };
     let points = points(&check.measurements, &scale);
-    Chart {
-        path: path(&points),
+    MetricChart {
+        path: svg_path(&points),
         points,
         limits: bounds.iter().map(limit).collect(),
         ticks,
@@ -121,12 +121,12 @@ fn points<'a>(measurements: &'a [Measurement], scale: &Scale) -> Vec<Point<'a>> 
             span => (second(measurement) - first) as f64 / span as f64,
         };
         let (y, place) = match value(measurement) {
-            Some(value) if value.is_finite() => (scale.y(value), Place::Value),
-            Some(value) => (scale.y(value), Place::Infinite),
-            None => (STRIP, Place::Gap),
+            Some(value) if value.is_finite() => (scale.y(value), PointKind::Value),
+            Some(value) => (scale.y(value), PointKind::Infinite),
+            None => (STRIP, PointKind::Gap),
         };
         Point {
-            x: rounded(LEFT + INSET + share * (WIDTH - LEFT - 2.0 * INSET)),
+            x: round_coordinate(LEFT + INSET + share * (WIDTH - LEFT - 2.0 * INSET)),
             y,
             place,
             measurement,
@@ -135,8 +135,8 @@ fn points<'a>(measurements: &'a [Measurement], scale: &Scale) -> Vec<Point<'a>> 
     measurements.iter().map(point).collect()
 }
 
-fn path(points: &[Point<'_>]) -> String {
-    let parts = points.split(|point| point.place != Place::Value);
+fn svg_path(points: &[Point<'_>]) -> String {
+    let parts = points.split(|point| point.place != PointKind::Value);
     let parts = parts.filter(|part| part.len() > 1).map(|part| {
         let each = part.iter().map(|point| format!("{} {}", point.x, point.y));
         format!("M{}", Vec::from_iter(each).join("L"))
@@ -196,7 +196,7 @@ mod tests {
                 "NaN x 1",
             ] {
                 let check = check(limits, values);
-                let chart = of(&check);
+                let chart = build_chart(&check);
                 assert_eq!(chart.points.len(), check.measurements.len());
                 for point in &chart.points {
                     let is_inside =
@@ -212,7 +212,7 @@ mod tests {
     #[test]
     fn values_are_on_the_right_side_of_their_limits() {
         let check = check(&json!({ "min": "1", "max": "2" }), "-Inf 0 1 1.5 2 3 +Inf");
-        let chart = of(&check);
+        let chart = build_chart(&check);
         let heights = Vec::from_iter(chart.points.iter().map(|point| point.y));
         assert!(heights.is_sorted_by(|a, b| a > b), "{heights:?}");
         assert_eq!(
@@ -234,7 +234,7 @@ mod tests {
             ("1 +Inf 2 3", 1),
             ("1 - 2", 0),
         ] {
-            let path = of(&check(&json!({ "max": "5" }), values)).path;
+            let path = build_chart(&check(&json!({ "max": "5" }), values)).path;
             assert_eq!(path.matches('M').count(), parts, "{values}");
         }
     }

@@ -10,7 +10,7 @@ use windlass_views::tone::Tone;
 
 use super::Badge;
 
-pub struct Line {
+pub struct EventRow {
     pub name: String,
     pub severity: Badge,
     pub reason: String,
@@ -20,7 +20,7 @@ pub struct Line {
 }
 
 /// Lists a placement's events, newest first. Omits the events of an earlier placement with the same name.
-pub fn of(events: &[Arc<Event>], uid: &str) -> Vec<Line> {
+pub fn event_rows(events: &[Arc<Event>], uid: &str) -> Vec<EventRow> {
     let own = events.iter().filter(|event| {
         event
             .involved_object
@@ -28,18 +28,18 @@ pub fn of(events: &[Arc<Event>], uid: &str) -> Vec<Line> {
             .as_deref()
             .is_none_or(|own| own == uid)
     });
-    let mut lines: Vec<Line> = own.map(|event| line(event)).collect();
+    let mut lines: Vec<EventRow> = own.map(|event| event_row(event)).collect();
     lines.stable_sort_by_key(|line| Reverse(line.last_seen));
     lines
 }
 
 /// Events from the two APIs keep their count and time in different fields.
-fn line(event: &Event) -> Line {
+fn event_row(event: &Event) -> EventRow {
     let series = event.series.as_ref();
     let precise = series
         .and_then(|series| series.last_observed_time.as_ref())
         .or(event.event_time.as_ref());
-    Line {
+    EventRow {
         name: event.metadata.name.clone().unwrap_or_default(),
         severity: match event.type_.as_deref() {
             Some("Warning") => Badge(Tone::Bad, "Warning"),
@@ -89,7 +89,7 @@ mod tests {
                 (json!({ "name": name }), json!({ "uid": uid }));
             object(event)
         });
-        let lines = super::of(&events, "u");
+        let lines = super::event_rows(&events, "u");
         let found: Vec<_> = lines.iter().map(|line| (&*line.name, line.count)).collect();
         assert_eq!(found, [("series", 3), ("once", 1), ("old-api", 2)]);
     }

@@ -18,8 +18,8 @@ use windlass_views::table::by_key;
 use windlass_views::tone::Tone;
 
 use super::Badge;
-use super::placement::{ClusterContext, CopyState, Placed, unhealthy};
-use crate::route::{Route, Sort};
+use super::placement::{ClusterContext, CopyState, PlacementWithEntries, unhealthy_condition};
+use crate::route::{PageRoute, Sort};
 
 pub struct Fleet {
     /// The number of clusters in each health state, before filtering.
@@ -46,7 +46,7 @@ pub struct Cluster {
     pub labels: Vec<String>,
     pub taints: Vec<String>,
     /// The cluster's placements. `None` if the viewer can't read placements.
-    pub placements: Option<Placements>,
+    pub placements: Option<ClusterPlacementSummary>,
 }
 
 /// The available and allocatable amounts of a resource, in tenths of a unit.
@@ -57,7 +57,7 @@ pub struct Capacity {
 }
 
 #[derive(Clone, Default)]
-pub struct Placements {
+pub struct ClusterPlacementSummary {
     pub total: usize,
     pub ready: usize,
     /// The placements to show, sorted by state. The fleet page omits ready placements.
@@ -73,11 +73,15 @@ pub struct PlacementOnCluster {
     pub target: Option<u64>,
 }
 
-pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Route) -> Fleet {
+pub fn fleet_view(
+    clusters: &[Arc<MemberCluster>],
+    placed: Option<&[PlacementWithEntries]>,
+    route: &PageRoute,
+) -> Fleet {
     let context = ClusterContext::of_clusters(clusters);
     // The cluster's row already says that it is unreachable, so don't repeat that for each placement.
     let is_listed = |_: &str, state| !matches!(state, CopyState::Ready | CopyState::Unreachable);
-    let mut placements = placed.map(|placed| by_cluster(placed, &context, is_listed));
+    let mut placements = placed.map(|placed| placements_by_cluster(placed, &context, is_listed));
     let mut counts = BTreeMap::new();
     for cluster in clusters {
         *counts.entry(health(cluster)).or_default() += 1;
@@ -109,19 +113,23 @@ pub fn of(clusters: &[Arc<MemberCluster>], placed: Option<&[Placed]>, route: &Ro
 }
 
 /// One cluster, with all its placements.
-pub fn cluster(cluster: &Arc<MemberCluster>, placed: Option<&[Placed]>) -> Cluster {
+pub fn cluster_view(
+    cluster: &Arc<MemberCluster>,
+    placed: Option<&[PlacementWithEntries]>,
+) -> Cluster {
     let own = cluster.name_any();
     let context = ClusterContext::of_clusters(std::slice::from_ref(cluster));
-    let mut placements = placed.map(|placed| by_cluster(placed, &context, |name, _| name == own));
+    let mut placements =
+        placed.map(|placed| placements_by_cluster(placed, &context, |name, _| name == own));
     row(cluster, placements.as_mut())
 }
 
-fn by_cluster<'a>(
-    placed: &'a [Placed],
+fn placements_by_cluster<'a>(
+    placed: &'a [PlacementWithEntries],
     context: &'a ClusterContext,
     is_listed: impl Fn(&str, CopyState) -> bool,
-) -> HashMap<&'a str, Placements> {
-    let mut all: HashMap<&str, Placements> = HashMap::new();
+) -> HashMap<&'a str, ClusterPlacementSummary> {
+    let mut all: HashMap<&str, ClusterPlacementSummary> = HashMap::new();
     for overview in placed.iter().map(|placed| placed.overview(context)) {
         for on in &overview.clusters {
             let placements = all.entry(on.name).or_default();
@@ -137,7 +145,7 @@ fn by_cluster<'a>(
                 }));
         }
     }
-    for Placements { listed, .. } in all.values_mut() {
+    for ClusterPlacementSummary { listed, .. } in all.values_mut() {
         listed.stable_sort_by_key(|here| (here.state, by_key(&here.placement)));
     }
     all
@@ -146,7 +154,7 @@ fn by_cluster<'a>(
 fn health(cluster: &MemberCluster) -> Badge {
     match (
         &cluster.metadata.deletion_timestamp,
-        unhealthy(cluster),
+        unhealthy_condition(cluster),
         reachable_since(cluster),
     ) {
         (Some(_), ..) => Badge(Tone::Busy, "Leaving"),
@@ -156,7 +164,10 @@ fn health(cluster: &MemberCluster) -> Badge {
     }
 }
 
-fn row(cluster: &MemberCluster, placements: Option<&mut HashMap<&str, Placements>>) -> Cluster {
+fn row(
+    cluster: &MemberCluster,
+    placements: Option<&mut HashMap<&str, ClusterPlacementSummary>>,
+) -> Cluster {
     let status = cluster.status.as_ref();
     let property = |name: &str| Some(status?.properties.as_ref()?.get(name)?.value.clone());
     let capacity = |name: &str, unit: i128| {
@@ -178,8 +189,8 @@ fn row(cluster: &MemberCluster, placements: Option<&mut HashMap<&str, Placements
     let name = cluster.name_any();
     Cluster {
         health: health(cluster),
-        problem: unhealthy(cluster).map(|condition| condition.message.clone()),
-        since: unhealthy(cluster).map(|condition| condition.last_transition_time.0),
+        problem: unhealthy_condition(cluster).map(|condition| condition.message.clone()),
+        since: unhealthy_condition(cluster).map(|condition| condition.last_transition_time.0),
         version: property(VERSION),
         nodes: property(NODE_COUNT).and_then(|count| count.parse().ok()),
         cpu: capacity("cpu", 1),
@@ -229,7 +240,7 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
 }
 
 /// A line in the list of placements.
-pub struct Line {
+pub struct PlacementRow {
     pub key: ObjectKey,
     pub state: Badge,
     pub waits_for: Option<String>,
@@ -239,12 +250,16 @@ pub struct Line {
 }
 
 /// Builds the list of placements. Placements with failures come first.
-pub fn placements(placed: &[Placed], clusters: &[Arc<MemberCluster>], route: &Route) -> Vec<Line> {
+pub fn placement_rows(
+    placed: &[PlacementWithEntries],
+    clusters: &[Arc<MemberCluster>],
+    route: &PageRoute,
+) -> Vec<PlacementRow> {
     let context = ClusterContext::of_clusters(clusters);
     let overviews = placed.iter().map(|placed| placed.overview(&context));
     let matching = overviews.filter(|overview| overview.key.to_string().contains(&route.search));
-    let mut lines: Vec<Line> = matching
-        .map(|overview| Line {
+    let mut lines: Vec<PlacementRow> = matching
+        .map(|overview| PlacementRow {
             key: overview.key,
             state: overview.state,
             waits_for: overview.waits_for,
@@ -285,7 +300,7 @@ mod tests {
         ]
     }
 
-    fn placed() -> [Placed; 2] {
+    fn placed() -> [PlacementWithEntries; 2] {
         let web = [
             entry("a", "1", "Available"),
             entry("b", "2", "Available=False/Timeout"),
@@ -295,7 +310,7 @@ mod tests {
             placement("db", "0", "", &[entry("a", "0", "Available")]),
             placement("web", "2", "", &web),
         ]
-        .map(|placement| Placed::new(placement, &[], &[]))
+        .map(|placement| PlacementWithEntries::new(placement, &[], &[]))
     }
 
     #[test]
@@ -309,7 +324,11 @@ mod tests {
             ("/?search=b", "b"),
             ("/?selector=env+prod", ""),
         ] {
-            let fleet = of(&clusters(), Some(&placed()), &Route::parse(url).unwrap());
+            let fleet = fleet_view(
+                &clusters(),
+                Some(&placed()),
+                &PageRoute::parse(url).unwrap(),
+            );
             assert_eq!(
                 fleet
                     .clusters
@@ -325,10 +344,10 @@ mod tests {
 
     #[test]
     fn cluster_row_shows_capacity_and_unready_placements() {
-        let fleet = of(
+        let fleet = fleet_view(
             &clusters(),
             Some(&placed()),
-            &Route::parse("/?sort=name").unwrap(),
+            &PageRoute::parse("/?sort=name").unwrap(),
         );
         let rows = fleet.clusters.iter().map(|row| {
             let placements = row.placements.as_ref().unwrap();
@@ -358,10 +377,10 @@ mod tests {
 
     #[test]
     fn placements_with_failures_come_first() {
-        let lines = placements(
+        let lines = placement_rows(
             &placed(),
             &clusters(),
-            &Route::parse("/placements").unwrap(),
+            &PageRoute::parse("/placements").unwrap(),
         );
         assert_eq!([&lines[0].key.name, &lines[1].key.name], ["web", "db"]);
         assert_eq!(

@@ -32,7 +32,7 @@ pub enum Problem {
 impl Problem {
     /// Converts the error of a list or a watch.
     pub fn of(resource: String, error: &ApiError) -> Self {
-        let message = cause(error);
+        let message = root_cause_message(error);
         match error {
             ApiError::Rejected(_) => Self::Forbidden {
                 resource,
@@ -53,15 +53,15 @@ impl Problem {
         Self::Failed(error.to_string())
     }
 
-    pub fn no_page() -> Self {
+    pub fn page_not_found() -> Self {
         Self::Absent("There is no such page.".to_owned())
     }
 
-    pub fn no_placement(key: &ObjectKey) -> Self {
+    pub fn placement_not_found(key: &ObjectKey) -> Self {
         Self::Absent(format!("There is no {}.", naming::placement_text(key)))
     }
 
-    pub fn bug() -> Self {
+    pub fn internal_error() -> Self {
         Self::Failed("The dashboard has a bug. Its log has the details.".to_owned())
     }
 
@@ -102,7 +102,7 @@ impl fmt::Display for Problem {
 }
 
 /// An error's message, without the prefix that each nested client adds.
-pub fn cause(error: &ApiError) -> String {
+pub fn root_cause_message(error: &ApiError) -> String {
     error.message().replace("ServiceError: ", "")
 }
 

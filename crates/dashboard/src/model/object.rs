@@ -22,8 +22,8 @@ use windlass_views::manifest::versions;
 use windlass_views::tone::Tone;
 
 use super::Badge;
-use super::placement::unhealthy;
-use super::versions::{LONGEST_TEXT, unified};
+use super::placement::unhealthy_condition;
+use super::versions::{LONGEST_TEXT, format_unified_diff};
 
 /// A version of a placement on a cluster.
 pub struct DeployedVersion {
@@ -41,7 +41,7 @@ impl DeployedVersion {
         cluster: Option<&MemberCluster>,
         version: u64,
     ) -> Self {
-        let silence = cluster.and_then(unhealthy).map(|condition| {
+        let silence = cluster.and_then(unhealthy_condition).map(|condition| {
             format!(
                 "The cluster is not healthy, so this is its last report. {}",
                 condition.message
@@ -69,7 +69,7 @@ pub fn current_status(binding: &Binding) -> Option<&BindingStatus> {
 
 /// What a cluster reports about an object.
 #[derive(Clone)]
-pub struct Report {
+pub struct ObjectStatusRow {
     pub id: ManifestId,
     pub state: Badge,
     pub message: String,
@@ -77,7 +77,7 @@ pub struct Report {
 
 pub const LEFT_OVER: Badge = Badge(Tone::Waiting, "Not deleted yet");
 
-pub fn failure(object: &FailedResourcePlacement) -> Badge {
+pub fn failure_badge(object: &FailedResourcePlacement) -> Badge {
     match ManifestReason::parse(&object.condition.reason) {
         Some(ManifestReason::ManifestNotAvailableYet) => Badge(Tone::Busy, "Not available yet"),
         Some(ManifestReason::PreparingToProcess) => Badge(Tone::Busy, "Not applied yet"),
@@ -86,10 +86,10 @@ pub fn failure(object: &FailedResourcePlacement) -> Badge {
 }
 
 /// The objects that a status mentions. A failure replaces other reports about the same object.
-fn reports(status: &BindingStatus) -> HashMap<ManifestId, Report> {
+fn reported_objects(status: &BindingStatus) -> HashMap<ManifestId, ObjectStatusRow> {
     let report = |id: &ResourceIdentifier, state, message: &str| {
         let (id, message) = (id_of(id), message.to_owned());
-        (id.any_version(), Report { id, state, message })
+        (id.any_version(), ObjectStatusRow { id, state, message })
     };
     let diffed = status.diffed_placements.iter().flatten();
     let drifted = status.drifted_placements.iter().flatten();
@@ -98,15 +98,19 @@ fn reports(status: &BindingStatus) -> HashMap<ManifestId, Report> {
     diffed
         .map(|of| report(&of.identifier, Badge(Tone::Unknown, "Differs"), ""))
         .chain(drifted.map(|of| report(&of.identifier, Badge(Tone::Unknown, "Drifted"), "")))
-        .chain(failed.map(|of| report(&of.identifier, failure(of), &of.condition.message)))
+        .chain(failed.map(|of| report(&of.identifier, failure_badge(of), &of.condition.message)))
         .chain(left.map(|of| report(&of.identifier, LEFT_OVER, &of.message)))
         .collect()
 }
 
 /// Lists a placement's objects on a cluster. Objects with problems come first.
-pub fn list(manifests: &[Arc<Manifest>], binding: &Binding, search: &str) -> Vec<Report> {
+pub fn object_rows(
+    manifests: &[Arc<Manifest>],
+    binding: &Binding,
+    search: &str,
+) -> Vec<ObjectStatusRow> {
     let status = current_status(binding);
-    let mut reported = status.map(reports).unwrap_or_default();
+    let mut reported = status.map(reported_objects).unwrap_or_default();
     let conditions = status.and_then(|status| status.conditions.as_deref());
     let state = match is_true(conditions.unwrap_or_default(), Stage::Available.as_str()) {
         true => Badge(Tone::Good, "Available"),
@@ -114,13 +118,13 @@ pub fn list(manifests: &[Arc<Manifest>], binding: &Binding, search: &str) -> Vec
     };
     let report = |manifest: &Arc<Manifest>| {
         let found = reported.remove(&manifest.id.any_version());
-        found.unwrap_or_else(|| Report {
+        found.unwrap_or_else(|| ObjectStatusRow {
             id: manifest.id.clone(),
             state,
             message: String::new(),
         })
     };
-    let mut all: Vec<Report> = manifests.iter().map(report).collect();
+    let mut all: Vec<ObjectStatusRow> = manifests.iter().map(report).collect();
     all.extend(
         reported
             .into_values()
@@ -142,18 +146,18 @@ pub fn list(manifests: &[Arc<Manifest>], binding: &Binding, search: &str) -> Vec
     all
 }
 
-pub struct Object {
-    pub report: Option<Report>,
+pub struct ObjectDetailView {
+    pub report: Option<ObjectStatusRow>,
     pub id: ManifestId,
     /// The desired object, as YAML.
     pub desired: String,
-    pub actual: Actual,
+    pub actual: LiveObjectView,
     /// Why the comparison is incomplete.
     pub warnings: Vec<String>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub enum Actual {
+pub enum LiveObjectView {
     /// The cluster's version as YAML, and the diff from it to the desired one. The diff is empty if they are equal.
     Read {
         yaml: String,
@@ -164,7 +168,11 @@ pub enum Actual {
     Reported(Vec<PatchDetail>),
 }
 
-pub fn one(manifest: &Arc<Manifest>, binding: &Binding, compared: Compared) -> Object {
+pub fn object_view(
+    manifest: &Arc<Manifest>,
+    binding: &Binding,
+    compared: Compared,
+) -> ObjectDetailView {
     let id = &manifest.id;
     let cut = |mut yaml: String| {
         text::cut_counted(&mut yaml, LONGEST_TEXT);
@@ -177,15 +185,15 @@ pub fn one(manifest: &Arc<Manifest>, binding: &Binding, compared: Compared) -> O
             let diff = if between(id, hub, member).is_empty() {
                 String::new()
             } else {
-                unified(&before, &after)
+                format_unified_diff(&before, &after)
             };
             let [yaml, _] = versions(id, member, &Value::Null);
-            Actual::Read {
+            LiveObjectView::Read {
                 yaml: cut(yaml),
                 diff,
             }
         }
-        (None, Some(_)) => Actual::Missing,
+        (None, Some(_)) => LiveObjectView::Missing,
         (_, None) => {
             let own = compared
                 .reported
@@ -197,12 +205,12 @@ pub fn one(manifest: &Arc<Manifest>, binding: &Binding, compared: Compared) -> O
                 redact(&id.group, &id.kind, field);
                 redact_inner_secret(&manifest.object, field);
             }
-            Actual::Reported(fields)
+            LiveObjectView::Reported(fields)
         }
     };
     let [desired, _] = versions(id, &manifest.object, &Value::Null);
-    let reports = list(std::slice::from_ref(manifest), binding, "");
-    Object {
+    let reports = object_rows(std::slice::from_ref(manifest), binding, "");
+    ObjectDetailView {
         report: reports.into_iter().find(|report| report.state != LEFT_OVER),
         id: id.clone(),
         desired: cut(desired),
@@ -259,7 +267,10 @@ mod tests {
             let fields = between(&manifest.id, &manifest.object, &member).listed;
             let mut compared = Compared::default();
             compared.reported = vec![(manifest.id.clone(), fields)];
-            let shown = format!("{:?}", one(&manifest, &Binding::default(), compared).actual);
+            let shown = format!(
+                "{:?}",
+                object_view(&manifest, &Binding::default(), compared).actual
+            );
             assert!(
                 shown.contains(expected) && !shown.contains("hunter"),
                 "{shown}"
@@ -293,7 +304,7 @@ mod tests {
             let reported = vec![(manifest.id.clone(), vec![field.clone()])];
             let mut compared = Compared::default();
             (compared.objects, compared.reported) = (objects, reported);
-            let object = one(&manifest, &Binding::default(), compared);
+            let object = object_view(&manifest, &Binding::default(), compared);
             let all = format!("{} {:?}", object.desired, object.actual);
             assert!(all.contains(expected) && !all.contains("hunter"), "{all}");
         }

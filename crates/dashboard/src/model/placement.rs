@@ -80,7 +80,10 @@ pub struct ClusterContext {
 impl ClusterContext {
     pub fn of_clusters(clusters: &[Arc<MemberCluster>]) -> Self {
         let down = |cluster: &Arc<MemberCluster>| {
-            Some((cluster.name_any(), unhealthy(cluster)?.message.clone()))
+            Some((
+                cluster.name_any(),
+                unhealthy_condition(cluster)?.message.clone(),
+            ))
         };
         Self {
             unreachable: clusters.iter().filter_map(down).collect(),
@@ -109,13 +112,13 @@ impl ClusterContext {
 }
 
 /// Returns a cluster's Healthy condition, unless it is True.
-pub fn unhealthy(cluster: &MemberCluster) -> Option<&Condition> {
+pub fn unhealthy_condition(cluster: &MemberCluster) -> Option<&Condition> {
     let conditions = cluster.status.as_ref()?.conditions.as_deref()?;
     find(conditions, condition_types::HEALTHY).filter(|_| reachable_since(cluster).is_none())
 }
 
 /// How many clusters the status omits to limit its size.
-fn omitted(placement: &Placement) -> usize {
+fn omitted_cluster_count(placement: &Placement) -> usize {
     let status = placement
         .status
         .as_ref()
@@ -124,7 +127,7 @@ fn omitted(placement: &Placement) -> usize {
 }
 
 /// A placement, with entries for the clusters that its status omits.
-pub struct Placed {
+pub struct PlacementWithEntries {
     placement: Arc<Placement>,
     restored: Vec<Entry>,
     leaving: Vec<Entry>,
@@ -134,7 +137,7 @@ pub struct Placed {
 }
 
 /// The placement on one cluster.
-pub struct OnCluster<'a> {
+pub struct ClusterCopyView<'a> {
     pub name: &'a str,
     pub state: CopyState,
     /// The version that the cluster was given. `None` if it has none, or if the status omits the cluster.
@@ -164,7 +167,7 @@ pub struct Overview<'a> {
     /// The target version of all clusters, if it is known.
     pub target: Option<u64>,
     /// The clusters, sorted by state and then by name.
-    pub clusters: Vec<OnCluster<'a>>,
+    pub clusters: Vec<ClusterCopyView<'a>>,
     /// How many clusters are in each state, including those without an entry.
     pub states: BTreeMap<CopyState, usize>,
     /// How many clusters have each version.
@@ -173,7 +176,7 @@ pub struct Overview<'a> {
 
 impl Overview<'_> {
     /// The most urgent of the clusters that the rollout waits for.
-    pub fn blocker(&self) -> Option<&OnCluster<'_>> {
+    pub fn blocking_cluster(&self) -> Option<&ClusterCopyView<'_>> {
         let first = self.clusters.first().filter(|_| self.waits_for.is_some())?;
         matches!(
             first.state,
@@ -182,13 +185,14 @@ impl Overview<'_> {
         .then_some(first)
     }
 
-    pub fn total(&self) -> usize {
+    pub fn cluster_count(&self) -> usize {
         self.states.values().sum()
     }
 
     /// The condition types that the placement's clusters go through.
     pub fn stages(&self) -> Vec<Stage> {
-        let has = |on: &OnCluster<'_>| condition(on.view.entry, Stage::DiffReported).is_some();
+        let has =
+            |on: &ClusterCopyView<'_>| condition(on.view.entry, Stage::DiffReported).is_some();
         match self.clusters.iter().any(has) {
             true => Stage::REPORT_DIFF.to_vec(),
             false => Stage::APPLY.to_vec(),
@@ -202,7 +206,7 @@ pub fn condition(entry: &Entry, stage: Stage) -> Option<&Condition> {
 }
 
 /// The badge of a condition. False often only means "not yet".
-pub fn mark(entry: &Entry, stage: Stage) -> Option<Badge> {
+pub fn condition_badge(entry: &Entry, stage: Stage) -> Option<Badge> {
     let found = condition(entry, stage)?;
     Some(match found.status.as_str() {
         "True" => Badge(Tone::Good, "True"),
@@ -219,11 +223,11 @@ fn has_failed(entry: &Entry, stage: Stage, condition: &Condition) -> bool {
         || objects.any(|object| object.condition.reason == ManifestReason::Failed.as_str())
 }
 
-fn number(index: Option<&str>) -> Option<u64> {
+fn parse_index(index: Option<&str>) -> Option<u64> {
     index?.parse().ok()
 }
 
-impl Placed {
+impl PlacementWithEntries {
     /// Without bindings, clusters that the status omits are only counted, and deselected clusters are unknown.
     pub fn new(
         placement: Arc<Placement>,
@@ -247,17 +251,17 @@ impl Placed {
                 || binding.metadata.deletion_timestamp.is_some()
                 || binding.spec.state == BindingState::Unscheduled
         });
-        let mut known: HashSet<&str> = listed(&placement)
+        let mut known: HashSet<&str> = status_entries(&placement)
             .iter()
             .filter_map(|entry| entry.cluster_name.as_deref())
             .collect();
-        let has_omissions = omitted(&placement) > 0;
+        let has_omissions = omitted_cluster_count(&placement) > 0;
         let restored = staying
             .into_iter()
             .filter(|binding| has_omissions && known.insert(&binding.spec.target_cluster));
         // Ignore a status about an earlier spec, unless the rollout is complete. While overrides roll out, ignore every
         // status, because a binding does not say whether it still waits for them.
-        let may_wait = listed(&placement).iter().any(is_change_pending);
+        let may_wait = status_entries(&placement).iter().any(is_change_pending);
         let has_status = |binding| is_complete || (lag(binding) == 0 && !may_wait);
         let restored = restored
             .map(|binding| entry_of(&name, binding, has_status(binding)))
@@ -271,7 +275,7 @@ impl Placed {
             .map(|binding| entry_of(&name, binding, true))
             .collect();
         Self {
-            target: run::target(runs, number(observed_index(&placement))),
+            target: run::target_version(runs, parse_index(observed_index(&placement))),
             replicas: Replicas::of_placement(
                 &placement,
                 bindings.iter().map(Arc::as_ref),
@@ -285,13 +289,17 @@ impl Placed {
     }
 
     /// Returns the placement's clusters, sorted by state and then by name.
-    fn clusters<'a>(&'a self, context: &'a ClusterContext) -> Vec<OnCluster<'a>> {
-        let on = |entry| on_cluster(entry, self.target, context);
-        let leaving = self.leaving.iter().filter_map(on).map(|on| OnCluster {
-            state: CopyState::Leaving,
-            ..on
-        });
-        let selected = listed(&self.placement).iter().chain(&self.restored);
+    fn clusters<'a>(&'a self, context: &'a ClusterContext) -> Vec<ClusterCopyView<'a>> {
+        let on = |entry| cluster_copy_view(entry, self.target, context);
+        let leaving = self
+            .leaving
+            .iter()
+            .filter_map(on)
+            .map(|on| ClusterCopyView {
+                state: CopyState::Leaving,
+                ..on
+            });
+        let selected = status_entries(&self.placement).iter().chain(&self.restored);
         let mut all: Vec<_> = selected.filter_map(on).chain(leaving).collect();
         all.stable_sort_by_key(|on| (on.state, text::natural(on.name)));
         all
@@ -301,19 +309,19 @@ impl Placed {
         let placement = &*self.placement;
         let clusters = self.clusters(context);
         let (mut states, mut versions) = (BTreeMap::new(), BTreeMap::new());
-        let version = number(observed_index(placement));
+        let version = parse_index(observed_index(placement));
         let unlisted = match view::is_reported_complete(placement) {
-            true => (available(version, self.target), version),
+            true => (state_when_available(version, self.target), version),
             false => (CopyState::Unknown, None),
         };
-        let missing = omitted(placement).saturating_sub(self.restored.len());
+        let missing = omitted_cluster_count(placement).saturating_sub(self.restored.len());
         let listed = clusters.iter().map(|on| (on.state, on.version));
         for (state, version) in listed.chain(std::iter::repeat_n(unlisted, missing)) {
             *states.entry(state).or_default() += 1;
             *versions.entry(version).or_default() += 1;
         }
         let summary = of_placement(placement);
-        let (state, waits_for) = verdict(placement);
+        let (state, waits_for) = placement_badge(placement);
         let [policy, strategy] = policy_and_strategy(placement);
         Overview {
             key: ObjectKey::of(placement),
@@ -337,7 +345,7 @@ impl Placed {
 }
 
 /// The state of the whole placement, and why it is not ready.
-fn verdict(placement: &Placement) -> (Badge, Option<String>) {
+fn placement_badge(placement: &Placement) -> (Badge, Option<String>) {
     if placement.metadata.deletion_timestamp.is_some() {
         let message = of_placement(placement).map(|condition| condition.message.clone());
         return (Badge(Tone::Busy, "Deleting"), message);
@@ -359,7 +367,7 @@ fn verdict(placement: &Placement) -> (Badge, Option<String>) {
 }
 
 /// The per-cluster entries in the status. Empty during a deletion, when they are outdated.
-fn listed(placement: &Placement) -> &[Entry] {
+fn status_entries(placement: &Placement) -> &[Entry] {
     match placement.metadata.deletion_timestamp {
         Some(_) => &[],
         None => entries(placement),
@@ -367,7 +375,7 @@ fn listed(placement: &Placement) -> &[Entry] {
 }
 
 /// The state of a cluster on which this version is available.
-fn available(version: Option<u64>, target: Option<u64>) -> CopyState {
+fn state_when_available(version: Option<u64>, target: Option<u64>) -> CopyState {
     match target.is_none() || version == target {
         true => CopyState::Ready,
         false => CopyState::Behind,
@@ -396,16 +404,16 @@ fn entry_of(placement: &str, binding: &Binding, has_status: bool) -> Entry {
     }
 }
 
-fn on_cluster<'a>(
+fn cluster_copy_view<'a>(
     entry: &'a Entry,
     target: Option<u64>,
     context: &'a ClusterContext,
-) -> Option<OnCluster<'a>> {
+) -> Option<ClusterCopyView<'a>> {
     let name = entry.cluster_name.as_deref()?;
     let unreachable = context.unreachable.get(name).map(String::as_str);
     // Fall back to the placement's status, because a tenant can't read the MemberClusters.
     let unreachable = unreachable.or_else(|| Some(&mark_of(entry)?.message));
-    let mut version = number(entry.observed_resource_index.as_deref());
+    let mut version = parse_index(entry.observed_resource_index.as_deref());
     let summary = cluster_summary_condition(entry).filter(|condition| condition.type_ != SCHEDULED);
     let summary = summary.and_then(|condition| Some((Stage::parse(&condition.type_)?, condition)));
     if summary.is_some_and(|(stage, c)| stage == Stage::RolloutStarted && c.status == "False")
@@ -422,7 +430,7 @@ fn on_cluster<'a>(
         Some((Stage::Available | Stage::DiffReported, condition)) if condition.status == "True" => {
             match is_change_pending(entry) {
                 true => CopyState::Behind,
-                false => available(version, target),
+                false => state_when_available(version, target),
             }
         }
         Some((stage, condition)) if has_failed(entry, stage, condition) => CopyState::Failed,
@@ -431,7 +439,7 @@ fn on_cluster<'a>(
         }
         Some(_) => CopyState::Updating,
     };
-    Some(OnCluster {
+    Some(ClusterCopyView {
         name,
         state,
         version,

@@ -17,7 +17,7 @@ use windlass_views::run::step::{self, Step};
 use windlass_views::run::view::{self, View};
 
 use super::Badge;
-use crate::route::Action;
+use crate::route::RunControlAction;
 
 /// Lists update runs: unfinished runs first, then the newest.
 pub fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
@@ -35,7 +35,7 @@ fn newest_first(runs: &[Arc<UpdateRun>]) -> Vec<&UpdateRun> {
 
 /// The target version of a placement's clusters. `common` is the index in its status, which an External placement has
 /// only while all clusters agree. The highest version would be wrong during a rollback.
-pub fn target(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
+pub fn target_version(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
     let runs = newest_first(runs);
     let deciding = match runs.iter().find(|run| is_under_way(run)) {
         Some(run) => view::of(run),
@@ -49,21 +49,21 @@ pub fn target(runs: &[Arc<UpdateRun>], common: Option<u64>) -> Option<u64> {
     }
 }
 
-pub struct Run {
+pub struct RunPageView {
     /// The run's view model. The cluster lists of its stages may be truncated, but the counts are complete.
     pub view: View,
     /// The actions that a user can take now, with their button labels.
-    pub actions: Vec<(Action, String)>,
+    pub actions: Vec<(RunControlAction, String)>,
     pub is_truncated: bool,
 }
 
 /// Shows about `3 * rows` clusters, divided among the stages. Clusters that need attention are kept.
-pub fn of(
+pub fn run_page_view(
     run: &UpdateRun,
     placement: Option<&Placement>,
     checks: &[Arc<MetricCheck>],
     rows: usize,
-) -> Run {
+) -> RunPageView {
     let mut view = view::with_checks(run, checks.iter().map(Arc::as_ref));
     if let Some(placement) = placement {
         view.explain(placement);
@@ -83,20 +83,23 @@ pub fn of(
         is_truncated = true;
     }
     let mut actions = Vec::new();
-    for (stage, request) in approvals(&view) {
-        let action = Action::Approve(request.to_owned());
+    for (stage, request) in grantable_approvals(&view) {
+        let action = RunControlAction::Approve(request.to_owned());
         actions.push((action, format!("Approve {stage}")));
     }
     if matches!(step::resuming(run), Ok(Step::To(_))) {
-        actions.push((Action::Resume, resume_word(&view).to_owned()));
+        actions.push((
+            RunControlAction::Resume,
+            resume_button_label(&view).to_owned(),
+        ));
     }
     if matches!(step::stopping(run), Ok(Step::To(_))) {
-        actions.push((Action::Stop, "Stop".to_owned()));
+        actions.push((RunControlAction::Stop, "Stop".to_owned()));
     }
     if view.stage > 0 {
-        actions.push((Action::Rollback, "Roll back".to_owned()));
+        actions.push((RunControlAction::Rollback, "Roll back".to_owned()));
     }
-    Run {
+    RunPageView {
         view,
         actions,
         is_truncated,
@@ -104,35 +107,35 @@ pub fn of(
 }
 
 /// The stage and the request of each approval that a user can give.
-pub fn approvals(view: &View) -> Vec<(&str, &str)> {
+pub fn grantable_approvals(view: &View) -> Vec<(&str, &str)> {
     match view.is_over() {
         true => Vec::new(),
         false => view::pending_approvals(view),
     }
 }
 
-const fn resume_word(view: &View) -> &'static str {
+const fn resume_button_label(view: &View) -> &'static str {
     if view.stage == 0 { "Start" } else { "Resume" }
 }
 
-pub const fn phase(phase: Phase) -> Badge {
+pub const fn phase_badge(phase: Phase) -> Badge {
     Badge(phase.tone(), phase.text())
 }
 
-pub const fn stage(state: StageState) -> Badge {
+pub const fn stage_badge(state: StageState) -> Badge {
     Badge(state.tone(), state.text())
 }
 
-pub const fn cluster(state: ClusterState) -> Badge {
+pub const fn cluster_badge(state: ClusterState) -> Badge {
     Badge(state.tone(), state.text())
 }
 
-pub const fn task(type_: TaskType, state: TaskState) -> Badge {
+pub const fn task_badge(type_: TaskType, state: TaskState) -> Badge {
     let (tone, text) = state.label(type_);
     Badge(tone, text)
 }
 
-pub const fn check(state: CheckState) -> Badge {
+pub const fn check_badge(state: CheckState) -> Badge {
     let (tone, text) = state.label();
     Badge(tone, text)
 }
@@ -160,7 +163,7 @@ impl Confirmation {
 
     /// The prompt for approving a request. `None` if the run does not wait for that request.
     pub fn approve(run: &UpdateRun, view: &View, request: &str) -> Option<Self> {
-        let (name, _) = approvals(view)
+        let (name, _) = grantable_approvals(view)
             .into_iter()
             .find(|(_, pending)| *pending == request)?;
         let stage = view.stages.iter().find(|stage| stage.name == name)?;
@@ -207,8 +210,9 @@ impl Confirmation {
             "The run updates the remaining clusters of {}.",
             run.spec.placement_name
         );
-        let button = resume_word(&view::of(run));
-        Self::new(run, button, &ObjectKey::of(run).to_string(), vec![effect]).ending(others)
+        let button = resume_button_label(&view::of(run));
+        Self::new(run, button, &ObjectKey::of(run).to_string(), vec![effect])
+            .with_superseded_runs(others)
     }
 
     pub fn rollback(run: &UpdateRun, plan: &Rollback) -> Self {
@@ -227,14 +231,15 @@ impl Confirmation {
         effects.push("If the placement has automatic runs and the hub has another version, it is paused until you resume it.".to_owned());
         effects.extend(plan.warning.iter().map(|warning| format!("{warning}.")));
         let what = format!("{} to version {}", spec.placement_name, plan.to);
-        let mut question = Self::new(run, "Roll back", &what, effects).ending(&plan.ends);
+        let mut question =
+            Self::new(run, "Roll back", &what, effects).with_superseded_runs(&plan.ends);
         question
             .terms
             .extend(plan.undoes.iter().chain(&plan.warning).cloned());
         question
     }
 
-    fn ending(mut self, runs: &[String]) -> Self {
+    fn with_superseded_runs(mut self, runs: &[String]) -> Self {
         self.effects.extend(
             runs.iter()
                 .map(|run| format!("Run {run} is in progress, and ends.")),
@@ -291,7 +296,7 @@ mod tests {
             ("Run", "Succeeded=False", "Progressing", asked, "Roll back"),
             ("Run", "Initialized=False", "", "", ""),
         ] {
-            let actions = of(&run(state, words, stage, task), None, &[], 40).actions;
+            let actions = run_page_view(&run(state, words, stage, task), None, &[], 40).actions;
             let labels: Vec<String> = actions.into_iter().map(|(_, label)| label).collect();
             assert_eq!(labels.join(", "), expected, "{state} {words}");
         }
@@ -333,13 +338,13 @@ mod tests {
                 None,
             ),
         ] {
-            assert_eq!(target(&runs, common), expected, "{runs:?}");
+            assert_eq!(target_version(&runs, common), expected, "{runs:?}");
         }
     }
 
     #[test]
     fn truncated_stage_still_lists_clusters_in_progress() {
-        let shown = of(&run("Run", "Progressing", "Progressing", ""), None, &[], 1);
+        let shown = run_page_view(&run("Run", "Progressing", "Progressing", ""), None, &[], 1);
         let stage = &shown.view.stages[0];
         let names: Vec<&str> = stage
             .clusters

@@ -16,7 +16,7 @@ use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::scheduling;
 use windlass_plan::snapshots::policy_index;
 
-pub struct Scheduling {
+pub struct SchedulingTabView {
     /// The scheduler's message about how many clusters match the policy.
     pub message: Option<String>,
     /// The decision for each cluster, sorted with chosen clusters first, then by score and name.
@@ -24,7 +24,7 @@ pub struct Scheduling {
 }
 
 /// Explains the scheduling. `picture` must contain the clusters, the bindings and the policy snapshots.
-pub fn of(mut picture: Picture, search: &str) -> Scheduling {
+pub fn explain_scheduling(mut picture: Picture, search: &str) -> SchedulingTabView {
     let latest = picture.policies.iter().max_by_key(|it| policy_index(it));
     let (name, status) = latest
         .map(|policy| (policy.name_any(), policy.status.clone()))
@@ -57,7 +57,7 @@ pub fn of(mut picture: Picture, search: &str) -> Scheduling {
         )
     });
     let scheduled = status.conditions.unwrap_or_default().into_iter().next();
-    Scheduling {
+    SchedulingTabView {
         message: scheduled.map(|condition| condition.message),
         decisions,
     }
@@ -93,7 +93,7 @@ mod tests {
                 { "clusterName": "a", "selected": false, "reason": "recorded" },
             ] },
         }))];
-        let decisions = of(picture, "").decisions;
+        let decisions = explain_scheduling(picture, "").decisions;
         let found: Vec<_> = decisions
             .iter()
             .map(|of| (&*of.cluster_name, of.selected, &*of.reason))

@@ -20,7 +20,7 @@ pub const LONGEST_TEXT: usize = 256 * 1024;
 const LONGEST_PAGE: usize = 4 * LONGEST_TEXT;
 
 #[derive(Debug, PartialEq, Eq)]
-pub struct Version {
+pub struct VersionRow {
     pub index: u64,
     pub created: Option<Timestamp>,
     /// The number of clusters that have this version.
@@ -30,11 +30,11 @@ pub struct Version {
 }
 
 /// Lists a placement's versions, newest first.
-pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<Version> {
+pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<VersionRow> {
     let mut previous = None;
     let complete = groups.iter().filter(|(_, group)| group.is_complete());
-    let mut all: Vec<Version> = complete
-        .map(|(index, group)| Version {
+    let mut all: Vec<VersionRow> = complete
+        .map(|(index, group)| VersionRow {
             index: *index,
             created: group
                 .master
@@ -53,14 +53,14 @@ pub fn history(groups: &Groups, overview: &Overview<'_>) -> Vec<Version> {
 }
 
 /// An object that differs between two versions.
-pub struct Change {
+pub struct VersionObjectDiff {
     pub id: ManifestId,
     pub what: &'static str,
     /// The object's diff. `None` if the page has reached its size limit.
     pub diff: Option<String>,
 }
 
-pub fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<Change> {
+pub fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<VersionObjectDiff> {
     let mut pairs: BTreeMap<ManifestId, [Option<&Manifest>; 2]> = BTreeMap::new();
     for (side, manifests) in [before, after].into_iter().enumerate() {
         for manifest in manifests {
@@ -81,10 +81,10 @@ pub fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<Change>
         let diff = (size < LONGEST_PAGE).then(|| {
             let ([before, _], [_, after]) =
                 (versions(old.0, old.1, new.1), versions(new.0, old.1, new.1));
-            unified(&before, &after)
+            format_unified_diff(&before, &after)
         });
         size += diff.as_ref().map_or(0, String::len);
-        Some(Change {
+        Some(VersionObjectDiff {
             id: id.clone(),
             what,
             diff,
@@ -94,7 +94,7 @@ pub fn changes(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<Change>
 }
 
 /// A unified diff without file names.
-pub fn unified(before: &str, after: &str) -> String {
+pub fn format_unified_diff(before: &str, after: &str) -> String {
     // After this timeout, the diff is still correct, but longer than necessary.
     let diff = TextDiff::configure()
         .timeout(Duration::from_millis(200))

@@ -7,15 +7,15 @@ use super::*;
 use crate::model::testing::cluster;
 use crate::testing::Account;
 
-fn reader(account: &Arc<Account>, feeds: &Arc<Feeds>) -> Reader {
-    Reader::new(Arc::clone(feeds), account.viewer())
+fn reader(account: &Arc<Account>, feeds: &Arc<Feeds>) -> FeedReader {
+    FeedReader::new(Arc::clone(feeds), account.viewer())
 }
 
 /// Adds a cluster as a watch would, and waits until the reader learns of it.
-async fn change(reader: &mut Reader, cache: &Cache<MemberCluster>, name: &str) {
-    reader.begin().await;
+async fn change(reader: &mut FeedReader, cache: &Cache<MemberCluster>, name: &str) {
+    reader.begin_reads().await;
     cache.observe(Arc::unwrap_or_clone(cluster(name, &json!({}), "")));
-    reader.changed().await;
+    reader.wait_for_change().await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -23,23 +23,23 @@ async fn a_revoked_permission_ends_updates_within_a_minute() {
     for (code, is_signed_out) in [(403, false), (401, true)] {
         let account = Arc::new(Account::default());
         let mut reader = reader(&account, &Feeds::new());
-        let cache = reader.all::<MemberCluster>().await.unwrap();
+        let cache = reader.read_all::<MemberCluster>().await.unwrap();
         change(&mut reader, &cache, "a").await;
         clock::sleep(TICKS).await;
-        assert_eq!(reader.all::<MemberCluster>().await.unwrap().len(), 1);
+        assert_eq!(reader.read_all::<MemberCluster>().await.unwrap().len(), 1);
 
         account.refuse("", code);
         let before = account.requests();
         clock::sleep(CONFIRMED_FOR).await;
-        reader.begin().await;
+        reader.begin_reads().await;
         assert!(
-            reader.all::<MemberCluster>().await.is_ok(),
+            reader.read_all::<MemberCluster>().await.is_ok(),
             "nothing new is shown"
         );
         assert_eq!(account.requests(), before, "an idle page sends nothing");
 
         change(&mut reader, &cache, "b").await;
-        assert!(reader.all::<MemberCluster>().await.is_err());
+        assert!(reader.read_all::<MemberCluster>().await.is_err());
         assert_eq!(reader.is_signed_out(), is_signed_out);
     }
 }
@@ -53,7 +53,7 @@ async fn viewers_share_a_watch_until_the_last_one_leaves() {
     let requests_of_a_new_user = async || {
         let account = Arc::new(Account::default());
         reader(&account, &feeds)
-            .all::<MemberCluster>()
+            .read_all::<MemberCluster>()
             .await
             .unwrap();
         account.requests()
@@ -67,7 +67,7 @@ async fn viewers_share_a_watch_until_the_last_one_leaves() {
 
     let stranger = Arc::new(Account::default());
     stranger.refuse("", 403);
-    let refused = reader(&stranger, &feeds).all::<MemberCluster>().await;
+    let refused = reader(&stranger, &feeds).read_all::<MemberCluster>().await;
     assert!(matches!(refused, Err(Problem::Forbidden { .. })));
 
     clock::sleep(Duration::from_secs(121)).await;
@@ -75,13 +75,13 @@ async fn viewers_share_a_watch_until_the_last_one_leaves() {
 }
 
 /// Reads as an open page does, until it shows clusters or this much time has passed.
-async fn follow(reader: &mut Reader, limit: Duration) -> Option<Cache<MemberCluster>> {
+async fn follow(reader: &mut FeedReader, limit: Duration) -> Option<Cache<MemberCluster>> {
     let page = async {
         loop {
-            reader.begin().await;
-            match reader.all::<MemberCluster>().await {
+            reader.begin_reads().await;
+            match reader.read_all::<MemberCluster>().await {
                 Ok(cache) => return cache,
-                Err(_) => reader.changed().await,
+                Err(_) => reader.wait_for_change().await,
             }
         }
     };
@@ -122,13 +122,13 @@ async fn page_waits_only_briefly_for_optional_lists() {
     let mut account = Account::default();
     account.latency = Duration::from_millis(500);
     let mut reader = reader(&Arc::new(account), &Feeds::new());
-    let early = reader.scoped_or_loading::<Placement>("").await;
+    let early = reader.read_scoped_or_loading::<Placement>("").await;
     assert!(matches!(early, Err(Problem::Loading(_))));
     assert!(
-        reader.all::<MemberCluster>().await.is_ok(),
+        reader.read_all::<MemberCluster>().await.is_ok(),
         "the page still waits for other kinds"
     );
-    assert!(reader.scoped_or_loading::<Placement>("").await.is_ok());
+    assert!(reader.read_scoped_or_loading::<Placement>("").await.is_ok());
 }
 
 #[tokio::test(start_paused = true)]
@@ -142,7 +142,7 @@ async fn every_unreadable_object_is_named_and_the_rest_is_listed() {
     let objects = objects.map(|object| ("memberclusters", object));
     let account = Arc::new(Account::with(objects.collect()));
     let mut reader = reader(&account, &Feeds::new());
-    assert_eq!(reader.all::<MemberCluster>().await.unwrap().len(), 1);
+    assert_eq!(reader.read_all::<MemberCluster>().await.unwrap().len(), 1);
     let notices = format!("{:?}", reader.notices());
     assert!(names.iter().all(|name| notices.contains(name)), "{notices}");
 }

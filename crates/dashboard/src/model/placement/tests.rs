@@ -79,7 +79,7 @@ fn cluster_state_follows_conditions_index_and_health() {
             (Waiting, Some(2)),
         ),
     ] {
-        let placed = Placed::new(
+        let placed = PlacementWithEntries::new(
             placement("web", "3", "", &[entry("east", index, words)]),
             &[],
             &[],
@@ -122,12 +122,12 @@ fn placement_state_follows_conditions_generation_and_deletion() {
         changed.metadata.deletion_timestamp =
             is_deleted.then_some(windlass_api::Time(jiff::Timestamp::UNIX_EPOCH));
         let (placed, context) = (
-            Placed::new(Arc::new(changed), &[], &[]),
+            PlacementWithEntries::new(Arc::new(changed), &[], &[]),
             ClusterContext::default(),
         );
         let overview = placed.overview(&context);
         assert_eq!(overview.state.1, expected, "{words} {generation}");
-        assert_eq!(overview.total(), usize::from(!is_deleted));
+        assert_eq!(overview.cluster_count(), usize::from(!is_deleted));
     }
 }
 
@@ -154,7 +154,7 @@ fn deselected_cluster_is_listed_until_its_objects_are_removed() {
             Arc::unwrap_or_clone(placement("web", "2", "", &[entry("a", "2", "Available")]));
         web.metadata.deletion_timestamp = deleted.map(windlass_api::Time);
         let (placed, context) = (
-            Placed::new(Arc::new(web), &bindings, &[]),
+            PlacementWithEntries::new(Arc::new(web), &bindings, &[]),
             ClusterContext::default(),
         );
         let clusters = placed.overview(&context).clusters;
@@ -188,7 +188,7 @@ fn state_counts_include_omitted_clusters() {
         let scheduled = &mut large.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
         scheduled.message += "; 2 clusters omitted to limit the size of the status";
         let (placed, context) = (
-            Placed::new(Arc::new(large), bindings, &[]),
+            PlacementWithEntries::new(Arc::new(large), bindings, &[]),
             ClusterContext::default(),
         );
         assert_eq!(Vec::from_iter(placed.overview(&context).states), expected);
@@ -202,7 +202,7 @@ fn cluster_with_outdated_overrides_is_shown_as_behind() {
     let mut web = Arc::unwrap_or_clone(placement("web", "2", SCHEDULED, &entries));
     let scheduled = &mut web.status.as_mut().unwrap().conditions.as_mut().unwrap()[0];
     scheduled.message += "; 1 cluster omitted to limit the size of the status";
-    let placed = Placed::new(Arc::new(web), &[binding("c", "Bound", 1)], &[]);
+    let placed = PlacementWithEntries::new(Arc::new(web), &[binding("c", "Bound", 1)], &[]);
     let context = ClusterContext::default();
     let clusters = placed.overview(&context).clusters;
     assert_eq!(
