@@ -14,26 +14,26 @@ use windlass_api::class::{self, CheckLimits, OnWarnings, Prometheus};
 use windlass_status::digest::Digest;
 use windlass_status::duration;
 
-pub use self::answer::{Gaps, QueryResult, values_of};
+pub use self::answer::{NanSeriesCount, QueryResult, values_of};
 pub use self::measure::{Answer, Reading, skipped};
-pub use self::question::Question;
-use self::server::Server;
+pub use self::question::MetricQueryRequest;
+use self::server::MetricsEndpoint;
 pub use self::server::is_reserved_header;
 pub use self::standing::{STUCK_AFTER, Standing};
 use crate::query::Query;
-pub use crate::variables::Values;
+pub use crate::variables::CheckVariableValues;
 
 /// Which clusters of a stage a check measures.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Coverage {
+pub enum StageCoverage {
     /// Those that have finished so far. The first one did at this time.
     Early(Timestamp),
     /// All. The last one finished at this time.
     Complete(Timestamp),
 }
 
-impl Coverage {
+impl StageCoverage {
     #[must_use]
     pub const fn since(self) -> Timestamp {
         match self {
@@ -48,7 +48,7 @@ pub struct Check {
     spec: class::Check,
     query: Query,
     required_query: Option<Query>,
-    server: Server,
+    server: MetricsEndpoint,
     min: Option<f64>,
     max: Option<f64>,
     initial_delay: SignedDuration,
@@ -62,8 +62,8 @@ impl Check {
     /// # Errors
     /// The first mistake, with the name of its field.
     pub fn new(spec: &class::Check) -> Result<Self, String> {
-        let min = bound("min", spec.min.as_deref())?;
-        let max = bound("max", spec.max.as_deref())?;
+        let min = parse_limit("min", spec.min.as_deref())?;
+        let max = parse_limit("max", spec.max.as_deref())?;
         match (min, max) {
             (None, None) => return Err("set min, max or both".to_owned()),
             (Some(min), Some(max)) if min > max => return Err("min is above max".to_owned()),
@@ -95,11 +95,12 @@ impl Check {
             required_query: required_query
                 .transpose()
                 .map_err(|why| format!("requiredQuery {why}"))?,
-            server: Server::new(&spec.prometheus).map_err(|why| format!("prometheus.{why}"))?,
+            server: MetricsEndpoint::new(&spec.prometheus)
+                .map_err(|why| format!("prometheus.{why}"))?,
             min,
             max,
-            initial_delay: length("initialDelay", initial_delay, 0, 168)?,
-            interval: length("interval", interval, 1, 24)?,
+            initial_delay: parse_bounded_duration("initialDelay", initial_delay, 0, 168)?,
+            interval: parse_bounded_duration("interval", interval, 1, 24)?,
             digest,
             spec: spec.clone(),
         })
@@ -166,7 +167,7 @@ impl Check {
     }
 }
 
-fn bound(field: &str, text: Option<&str>) -> Result<Option<f64>, String> {
+fn parse_limit(field: &str, text: Option<&str>) -> Result<Option<f64>, String> {
     let number = |text: &str| {
         let number = text.parse().ok().filter(|number: &f64| number.is_finite());
         number.ok_or_else(|| format!("{field} {text:?} is not a number such as \"0.01\""))
@@ -175,7 +176,7 @@ fn bound(field: &str, text: Option<&str>) -> Result<Option<f64>, String> {
 }
 
 /// Reads a duration from `seconds` to `hours`, rounded up to whole seconds like the times in a status.
-pub(crate) fn length(
+pub(crate) fn parse_bounded_duration(
     field: &str,
     text: &str,
     seconds: i64,

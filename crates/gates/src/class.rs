@@ -7,7 +7,7 @@ use windlass_api::class::{ClassSpec, GateReason, PlacementClass};
 use windlass_api::{IntOrString, ObjectKey};
 use windlass_scheduler::division::Rules;
 
-use crate::check::{Check, length};
+use crate::check::{Check, parse_bounded_duration};
 use crate::failover::Failover;
 use crate::problem::Problem;
 use crate::windows::Windows;
@@ -58,7 +58,8 @@ impl Class {
         }
         let failover = spec.failover.as_ref().map(Failover::new).transpose();
         let settle_time = auto_run.and_then(|it| it.settle_time.as_deref());
-        let settle_time = settle_time.map(|text| length("spec.autoRun.settleTime", text, 0, 24));
+        let settle_time =
+            settle_time.map(|text| parse_bounded_duration("spec.autoRun.settleTime", text, 0, 24));
         Ok(Self {
             settle_time: settle_time.unwrap_or(Ok(SETTLE_TIME)).map_err(invalid)?,
             failover: failover.map_err(invalid)?,

@@ -40,9 +40,9 @@ pub fn resolve(
         let message = format!("the annotation {DEPENDS_ON} may have at most {MOST} names");
         return Err(Problem::new(GateReason::DependencyNotAllowed, message));
     }
-    let direct = dependencies_of(placement).map(|name| find(&key, name, all));
+    let direct = dependencies_of(placement).map(|name| find_dependency(&key, name, all));
     let direct = direct.collect::<Result<Vec<_>, _>>()?;
-    match cycle(&key, &direct, all) {
+    match find_cycle(&key, &direct, all) {
         Some(path) => Err(cycle_problem(&key, &path)),
         None => Ok(direct),
     }
@@ -54,11 +54,15 @@ pub fn depends_on(placement: &Placement, dependency: &ObjectKey, all: &dyn Place
     let key = ObjectKey::of(placement);
     let mut found = dependencies_of(placement)
         .take(MOST)
-        .filter_map(|name| find(&key, name, all).ok());
+        .filter_map(|name| find_dependency(&key, name, all).ok());
     key != *dependency && found.any(|it| ObjectKey::of(&*it) == *dependency)
 }
 
-fn find(of: &ObjectKey, name: &str, all: &dyn Placements) -> Result<Arc<Placement>, Problem> {
+fn find_dependency(
+    of: &ObjectKey,
+    name: &str,
+    all: &dyn Placements,
+) -> Result<Arc<Placement>, Problem> {
     let not_allowed = |why: &str| {
         let name = text::cut_chars(name, 256);
         let message = format!("dependency {name:?} {why}; correct the annotation {DEPENDS_ON}");
@@ -90,7 +94,7 @@ fn find(of: &ObjectKey, name: &str, all: &dyn Placements) -> Result<Arc<Placemen
 }
 
 /// The shortest path from a placement's dependencies back to it.
-fn cycle(
+fn find_cycle(
     start: &ObjectKey,
     direct: &[Arc<Placement>],
     all: &dyn Placements,
@@ -113,7 +117,7 @@ fn cycle(
             continue;
         }
         let next = dependencies_of(&*placement).take(MOST);
-        let next = next.filter_map(|name| find(&key, name, all).ok());
+        let next = next.filter_map(|name| find_dependency(&key, name, all).ok());
         queue.extend(next.map(|to| (key.clone(), to)));
         reached_from.insert(key, from);
     }

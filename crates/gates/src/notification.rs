@@ -17,7 +17,7 @@ use windlass_api::{ObjectKey, text};
 use windlass_status::digest::Digest;
 
 pub use self::body::Body;
-pub use self::runs::{of_checked_run, of_run};
+pub use self::runs::{notices_for_run_with_checks, of_run};
 use crate::Class;
 
 /// Maximum length of a message or a summary, in bytes. Chat services cut long texts, and a CloudEvent must stay under
@@ -30,13 +30,13 @@ pub struct Notice {
     event: NotificationEvent,
     id: String,
     time: Timestamp,
-    data: Data,
+    data: CloudEventData,
 }
 
 /// The `data` of a CloudEvent. Receivers depend on the names of its fields.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Data {
+struct CloudEventData {
     #[serde(skip_serializing_if = "String::is_empty")]
     placement: String,
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -85,20 +85,20 @@ impl Notice {
     #[must_use]
     pub fn blocked(placement: &Placement, summary: &str, now: Timestamp) -> Self {
         let (key, event) = (ObjectKey::of(placement), NotificationEvent::RolloutBlocked);
-        let (name, flags) = (&key.name, flags(&key));
+        let (name, flags) = (&key.name, cli_flags_for(&key));
         let version = placement.metadata.resource_version.as_deref();
         let episode = format!("{}/{summary}", version.unwrap_or_default());
         Self {
             event,
-            id: id(placement.metadata.uid.as_deref(), event, &episode),
+            id: event_id(placement.metadata.uid.as_deref(), event, &episode),
             time: now,
-            data: Data {
+            data: CloudEventData {
                 title: format!("The rollout of placement {key} is blocked"),
-                summary: bounded(summary),
+                summary: truncate_message(summary),
                 command: format!("windlass status {name}{flags}"),
                 placement: key.name,
                 namespace: key.namespace,
-                ..Data::default()
+                ..CloudEventData::default()
             },
         }
     }
@@ -106,17 +106,17 @@ impl Notice {
     /// The notice that tests all receivers of a class. `nonce` tells two tests apart.
     #[doc(hidden)]
     #[must_use]
-    pub fn test(class: &str, nonce: u64, now: Timestamp) -> Self {
+    pub fn test_notice(class: &str, nonce: u64, now: Timestamp) -> Self {
         let event = NotificationEvent::RolloutBlocked;
         Self {
             event,
-            id: id(None, event, &format!("test/{nonce}")),
+            id: event_id(None, event, &format!("test/{nonce}")),
             time: now,
-            data: Data {
+            data: CloudEventData {
                 title: format!("This is a test of the notifications of PlacementClass {class}"),
                 command: format!("kubectl describe pclass {class}"),
                 is_test: true,
-                ..Data::default()
+                ..CloudEventData::default()
             },
         }
     }
@@ -145,7 +145,10 @@ impl Notice {
         };
         let mut requests = Vec::new();
         for entry in class.spec().notifications.iter().filter(subscribes) {
-            let request = (&*entry.secret_ref.name, body::of(self, class.name(), entry));
+            let request = (
+                &*entry.secret_ref.name,
+                body::build_body(self, class.name(), entry),
+            );
             if !requests.contains(&request) {
                 requests.push(request);
             }
@@ -155,19 +158,19 @@ impl Notice {
 }
 
 /// The ID of an event. `episode` distinguishes events of the same kind about one object.
-fn id(uid: Option<&str>, event: NotificationEvent, episode: &str) -> String {
+fn event_id(uid: Option<&str>, event: NotificationEvent, episode: &str) -> String {
     let digest = Digest::of_json(&json!([uid, event, episode])).to_string();
     text::start(&digest, 32).to_owned()
 }
 
 /// The flags that a command needs to find an object.
-fn flags(key: &ObjectKey) -> String {
+fn cli_flags_for(key: &ObjectKey) -> String {
     match key.namespace.as_str() {
         "" => String::new(),
         namespace => format!(" -n {namespace}"),
     }
 }
 
-fn bounded(message: &str) -> Option<String> {
+fn truncate_message(message: &str) -> Option<String> {
     (!message.is_empty()).then(|| text::shortened(message, LONGEST))
 }

@@ -7,33 +7,33 @@ use std::collections::BTreeMap;
 
 use windlass_api::ObjectKey;
 
-use crate::variables::{Values, Variable};
+use crate::variables::{CheckVariable, CheckVariableValues};
 
 /// A query with variables.
 #[derive(Debug)]
 pub struct Query {
-    parts: Vec<Part>,
+    parts: Vec<QuerySegment>,
 }
 
 /// A cluster's name and labels.
 pub type Cluster<'a> = (&'a str, &'a BTreeMap<String, String>);
 
 #[derive(Debug)]
-enum Part {
+enum QuerySegment {
     Text(String),
-    Variable(Variable, Literal),
+    Variable(CheckVariable, PromQlStringLiteral),
 }
 
 /// The quoted string around a variable.
 #[derive(Clone, Copy, Debug)]
-struct Literal {
+struct PromQlStringLiteral {
     quote: char,
     is_regex: bool,
 }
 
 /// Where a scan of PromQL is.
 #[derive(Clone, Copy)]
-enum Place {
+enum PromQlScanState {
     /// Outside strings and comments. `after_tilde`: the last token ended with `~`.
     Code {
         after_tilde: bool,
@@ -41,15 +41,15 @@ enum Place {
     Comment {
         after_tilde: bool,
     },
-    Quoted(Literal),
+    Quoted(PromQlStringLiteral),
     /// After a backslash in a string.
-    Escape(Literal),
+    Escape(PromQlStringLiteral),
 }
 
-impl Place {
-    const fn after(self, letter: char) -> Self {
+impl PromQlScanState {
+    const fn next_state(self, letter: char) -> Self {
         match (self, letter) {
-            (Self::Code { after_tilde }, '"' | '\'' | '`') => Self::Quoted(Literal {
+            (Self::Code { after_tilde }, '"' | '\'' | '`') => Self::Quoted(PromQlStringLiteral {
                 quote: letter,
                 is_regex: after_tilde,
             }),
@@ -82,40 +82,43 @@ impl Query {
         if text.trim().is_empty() {
             return Err("is empty".to_owned());
         }
-        let mut place = Place::Code { after_tilde: false };
+        let mut place = PromQlScanState::Code { after_tilde: false };
         let (mut parts, mut plain, mut rest) = (Vec::new(), String::new(), text);
         while let Some(letter) = rest.chars().next() {
             if let Some(after) = rest.strip_prefix("$${") {
                 plain.push_str("${");
                 rest = after;
-            } else if rest.starts_with("${") && !matches!(place, Place::Comment { .. }) {
+            } else if rest.starts_with("${") && !matches!(place, PromQlScanState::Comment { .. }) {
                 let (name, after) = rest[2..]
                     .split_once('}')
                     .ok_or("has a variable without a closing brace")?;
-                if matches!(place, Place::Escape(_)) {
+                if matches!(place, PromQlScanState::Escape(_)) {
                     return Err(format!(
                         "has ${{{name}}} after a backslash; remove the backslash"
                     ));
                 }
-                let Place::Quoted(literal) = place else {
+                let PromQlScanState::Quoted(literal) = place else {
                     return Err(format!(
                         "has ${{{name}}} outside a quoted string; write \"${{{name}}}\""
                     ));
                 };
-                parts.push(Part::Text(std::mem::take(&mut plain)));
-                parts.push(Part::Variable(Variable::new(name)?, literal));
+                parts.push(QuerySegment::Text(std::mem::take(&mut plain)));
+                parts.push(QuerySegment::Variable(CheckVariable::new(name)?, literal));
                 rest = after;
                 continue;
             } else {
                 plain.push(letter);
                 rest = &rest[letter.len_utf8()..];
             }
-            place = place.after(letter);
+            place = place.next_state(letter);
         }
-        if matches!(place, Place::Quoted(_) | Place::Escape(_)) {
+        if matches!(
+            place,
+            PromQlScanState::Quoted(_) | PromQlScanState::Escape(_)
+        ) {
             return Err("has a string without a closing quote".to_owned());
         }
-        parts.push(Part::Text(plain));
+        parts.push(QuerySegment::Text(plain));
         Ok(Self { parts })
     }
 
@@ -123,7 +126,7 @@ impl Query {
     #[must_use]
     pub fn is_per_cluster(&self) -> bool {
         let mut parts = self.parts.iter();
-        parts.any(|part| matches!(part, Part::Variable(it, _) if it.is_of_cluster()))
+        parts.any(|part| matches!(part, QuerySegment::Variable(it, _) if it.is_per_cluster()))
     }
 
     /// The query for one cluster of a stage, for a placement without labels.
@@ -136,7 +139,7 @@ impl Query {
         stage: &str,
         cluster: Cluster<'_>,
     ) -> Result<String, String> {
-        self.expand_with(&Values {
+        self.expand_variables(&CheckVariableValues {
             placement,
             placement_labels: &BTreeMap::new(),
             stage,
@@ -145,13 +148,16 @@ impl Query {
         })
     }
 
-    pub(crate) fn expand_with(&self, values: &Values<'_>) -> Result<String, String> {
+    pub(crate) fn expand_variables(
+        &self,
+        values: &CheckVariableValues<'_>,
+    ) -> Result<String, String> {
         let mut text = String::new();
         for part in &self.parts {
             match part {
-                Part::Text(plain) => text.push_str(plain),
-                Part::Variable(variable, literal) => {
-                    text.push_str(&literal.escape(values.of(variable)?)?);
+                QuerySegment::Text(plain) => text.push_str(plain),
+                QuerySegment::Variable(variable, literal) => {
+                    text.push_str(&literal.escape(values.value_of(variable)?)?);
                 }
             }
         }
@@ -159,7 +165,7 @@ impl Query {
     }
 }
 
-impl Literal {
+impl PromQlStringLiteral {
     fn escape(self, value: &str) -> Result<String, String> {
         let mut content = String::new();
         for letter in value.chars() {

@@ -8,7 +8,7 @@ pub(crate) const LABEL: &str = "MEMBER-CLUSTER-LABEL-KEY-";
 const PLACEMENT_LABEL: &str = "PLACEMENT-LABEL-KEY-";
 
 #[derive(Debug)]
-pub(crate) enum Variable {
+pub(crate) enum CheckVariable {
     ClusterName,
     ClusterLabel(String),
     PlacementName,
@@ -19,7 +19,7 @@ pub(crate) enum Variable {
 
 /// The values of the variables, for one cluster of a stage.
 #[doc(hidden)]
-pub struct Values<'a> {
+pub struct CheckVariableValues<'a> {
     pub placement: &'a ObjectKey,
     pub placement_labels: &'a BTreeMap<String, String>,
     pub stage: &'a str,
@@ -27,7 +27,7 @@ pub struct Values<'a> {
     pub cluster_labels: &'a BTreeMap<String, String>,
 }
 
-impl Variable {
+impl CheckVariable {
     /// An error continues a sentence that begins with the name of the field.
     pub(crate) fn new(name: &str) -> Result<Self, String> {
         let key = |prefix| {
@@ -50,27 +50,27 @@ impl Variable {
         })
     }
 
-    pub(crate) const fn is_of_cluster(&self) -> bool {
+    pub(crate) const fn is_per_cluster(&self) -> bool {
         matches!(self, Self::ClusterName | Self::ClusterLabel(_))
     }
 }
 
-impl Values<'_> {
-    pub(crate) fn of(&self, variable: &Variable) -> Result<&str, String> {
+impl CheckVariableValues<'_> {
+    pub(crate) fn value_of(&self, variable: &CheckVariable) -> Result<&str, String> {
         let missing = |owner, key| format!("the {owner} has no label {key}");
         Ok(match variable {
-            Variable::ClusterName => self.cluster,
-            Variable::ClusterLabel(key) => self
+            CheckVariable::ClusterName => self.cluster,
+            CheckVariable::ClusterLabel(key) => self
                 .cluster_labels
                 .get(key)
                 .ok_or_else(|| missing("cluster", key))?,
-            Variable::PlacementName => &self.placement.name,
-            Variable::PlacementNamespace => &self.placement.namespace,
-            Variable::PlacementLabel(key) => self
+            CheckVariable::PlacementName => &self.placement.name,
+            CheckVariable::PlacementNamespace => &self.placement.namespace,
+            CheckVariable::PlacementLabel(key) => self
                 .placement_labels
                 .get(key)
                 .ok_or_else(|| missing("placement", key))?,
-            Variable::StageName => self.stage,
+            CheckVariable::StageName => self.stage,
         })
     }
 }
@@ -79,7 +79,7 @@ impl Values<'_> {
 #[derive(Debug)]
 pub(crate) struct Template {
     /// Each variable, after the text that comes before it.
-    pub parts: Vec<(String, Variable)>,
+    pub parts: Vec<(String, CheckVariable)>,
     pub end: String,
 }
 
@@ -97,7 +97,7 @@ impl Template {
             let (name, after) = after
                 .split_once('}')
                 .ok_or("has a variable without a closing brace")?;
-            parts.push((std::mem::take(&mut plain), Variable::new(name)?));
+            parts.push((std::mem::take(&mut plain), CheckVariable::new(name)?));
             rest = after;
         }
         Ok(Self {
@@ -107,13 +107,13 @@ impl Template {
     }
 
     pub fn is_per_cluster(&self) -> bool {
-        self.parts.iter().any(|(_, it)| it.is_of_cluster())
+        self.parts.iter().any(|(_, it)| it.is_per_cluster())
     }
 
     /// Replaces each variable with what `value` returns for it and its position.
     pub fn expand(
         &self,
-        value: impl Fn(usize, &Variable) -> Result<String, String>,
+        value: impl Fn(usize, &CheckVariable) -> Result<String, String>,
     ) -> Result<String, String> {
         let mut text = String::new();
         for (at, (before, variable)) in self.parts.iter().enumerate() {

@@ -21,8 +21,8 @@ use jiff::{SignedDuration, Span, Timestamp};
 use windlass_api::class::{Day, Window, WindowKind};
 use windlass_status::duration;
 
-use self::scope::Scope;
-pub use self::scope::{Applying, Subject};
+use self::scope::WindowScope;
+pub use self::scope::{ApplicableWindows, ClusterStageAndLabels};
 
 /// Maximum length of a repeating window.
 const LONGEST: SignedDuration = SignedDuration::from_hours(168);
@@ -34,22 +34,22 @@ const STEPS: usize = 100;
 /// The windows of a class.
 #[derive(Debug, Default)]
 pub struct Windows {
-    all: Vec<Entry>,
+    all: Vec<ParsedWindow>,
 }
 
 #[derive(Debug)]
-struct Entry {
+struct ParsedWindow {
     spec: Window,
-    scope: Scope,
+    scope: WindowScope,
     /// In UTC if each cluster has its own time zone.
-    period: Period,
+    period: WindowPeriod,
 }
 
 /// The windows that apply to a cluster, in its time zones.
 #[derive(Default)]
-struct Calendar {
-    allow: Vec<Period>,
-    deny: Vec<Period>,
+struct WindowCalendar {
+    allow: Vec<WindowPeriod>,
+    deny: Vec<WindowPeriod>,
 }
 
 /// The windows allow no update now.
@@ -74,7 +74,7 @@ impl Closed {
 }
 
 #[derive(Clone, Debug)]
-enum Period {
+enum WindowPeriod {
     Once(Range<Timestamp>),
     Repeating {
         /// Empty means every day.
@@ -92,13 +92,13 @@ impl Windows {
     /// The first mistake, with the path of its field.
     pub fn new(windows: &[Window]) -> Result<Self, String> {
         let entry = |window: &Window| {
-            let scope = Scope::new(window)?;
+            let scope = WindowScope::new(window)?;
             let fixed = window
                 .time_zone
                 .as_deref()
                 .filter(|_| !scope.has_zone_label());
-            Ok(Entry {
-                period: Period::new(window, zone(fixed)?)?,
+            Ok(ParsedWindow {
+                period: WindowPeriod::new(window, load_time_zone(fixed)?)?,
                 spec: window.clone(),
                 scope,
             })
@@ -121,14 +121,16 @@ impl Windows {
     #[must_use]
     pub fn closed(&self, now: Timestamp) -> Option<Closed> {
         let all = (0..self.all.len()).map(|at| (at, None));
-        self.closed_for(&Applying(all.collect()), now)
+        self.closed_state_for(&ApplicableWindows(all.collect()), now)
     }
 
     /// Whether all clusters have the same windows.
     #[doc(hidden)]
     #[must_use]
-    pub fn are_common(&self) -> bool {
-        self.all.iter().all(|it| it.scope.is_common())
+    pub fn are_same_for_all_clusters(&self) -> bool {
+        self.all
+            .iter()
+            .all(|it| it.scope.is_same_for_all_clusters())
     }
 
     /// The stages that windows name.
@@ -144,36 +146,40 @@ impl Windows {
     /// # Errors
     /// A window takes its time zone from a label that names none.
     #[doc(hidden)]
-    pub fn applying(&self, subject: Subject<'_>) -> Result<Applying, String> {
+    pub fn applicable_to(
+        &self,
+        subject: ClusterStageAndLabels<'_>,
+    ) -> Result<ApplicableWindows, String> {
         let all = self.all.iter().enumerate();
         let own = all.filter(|(_, entry)| entry.scope.includes(subject));
-        let own = own.map(|(at, entry)| Ok((at, entry.scope.zone_of(subject)?)));
-        Ok(Applying(own.collect::<Result<_, String>>()?))
+        let own = own.map(|(at, entry)| Ok((at, entry.scope.time_zone_of(subject)?)));
+        Ok(ApplicableWindows(own.collect::<Result<_, String>>()?))
     }
 
     /// When these windows open; none if updates may start now.
     #[doc(hidden)]
     #[must_use]
-    pub fn closed_for(&self, applying: &Applying, now: Timestamp) -> Option<Closed> {
-        let mut calendar = Calendar::default();
+    pub fn closed_state_for(&self, applying: &ApplicableWindows, now: Timestamp) -> Option<Closed> {
+        let mut calendar = WindowCalendar::default();
         for &(at, own_zone) in &applying.0 {
             let Some(entry) = self.all.get(at) else {
                 continue;
             };
-            let local =
-                own_zone.and_then(|name| Period::new(&entry.spec, zone(Some(name)).ok()?).ok());
+            let local = own_zone.and_then(|name| {
+                WindowPeriod::new(&entry.spec, load_time_zone(Some(name)).ok()?).ok()
+            });
             let period = local.unwrap_or_else(|| entry.period.clone());
             match entry.spec.kind {
                 WindowKind::Allow => calendar.allow.push(period),
                 _ => calendar.deny.push(period),
             }
         }
-        calendar.closed(now)
+        calendar.closed_state(now)
     }
 }
 
-impl Calendar {
-    fn closed(&self, now: Timestamp) -> Option<Closed> {
+impl WindowCalendar {
+    fn closed_state(&self, now: Timestamp) -> Option<Closed> {
         let mut at = self.closed_until(now)?;
         for _ in 0..STEPS {
             if at == Timestamp::MAX {
@@ -197,9 +203,15 @@ impl Calendar {
 
     /// A time before which no update may start; none if one may start at `at`.
     fn closed_until(&self, at: Timestamp) -> Option<Timestamp> {
-        let frozen = self.deny.iter().flat_map(|period| period.around(at));
+        let frozen = self
+            .deny
+            .iter()
+            .flat_map(|period| period.occurrences_around(at));
         let frozen = frozen.filter(|range| range.contains(&at));
-        let allowed = self.allow.iter().flat_map(|period| period.around(at));
+        let allowed = self
+            .allow
+            .iter()
+            .flat_map(|period| period.occurrences_around(at));
         let next = allowed.filter(|range| range.end > at);
         let next = next.map(|range| range.start).min();
         let next = next.unwrap_or(Timestamp::MAX);
@@ -208,11 +220,11 @@ impl Calendar {
     }
 }
 
-impl Period {
+impl WindowPeriod {
     fn new(window: &Window, zone: TimeZone) -> Result<Self, String> {
         let is_once = window.start.is_some() || window.end.is_some();
         match (&window.from, &window.duration) {
-            (None, None) if is_once && window.days.is_none() => Self::once(window, &zone),
+            (None, None) if is_once && window.days.is_none() => Self::parse_one_time(window, &zone),
             (Some(from), Some(length)) if !is_once => Ok(Self::Repeating {
                 days: window
                     .days
@@ -233,10 +245,10 @@ impl Period {
         }
     }
 
-    fn once(window: &Window, zone: &TimeZone) -> Result<Self, String> {
+    fn parse_one_time(window: &Window, zone: &TimeZone) -> Result<Self, String> {
         let read = |field: &str, text: Option<&str>, default| {
             let Some(text) = text else { return Ok(default) };
-            instant(text, zone).ok_or_else(|| {
+            parse_timestamp(text, zone).ok_or_else(|| {
                 format!("{field} {text:?} is not a time such as 2027-12-20T00:00:00Z")
             })
         };
@@ -249,7 +261,7 @@ impl Period {
     }
 
     /// The occurrences that are active at `at` or come next, and some others.
-    fn around(&self, at: Timestamp) -> Vec<Range<Timestamp>> {
+    fn occurrences_around(&self, at: Timestamp) -> Vec<Range<Timestamp>> {
         match self {
             Self::Once(range) => vec![range.clone()],
             Self::Repeating {
@@ -272,7 +284,7 @@ impl Period {
 }
 
 /// The zone comes from the binary, because the hub's image has no zone files.
-fn zone(name: Option<&str>) -> Result<TimeZone, String> {
+fn load_time_zone(name: Option<&str>) -> Result<TimeZone, String> {
     let Some(name) = name else {
         return Ok(TimeZone::UTC);
     };
@@ -281,7 +293,7 @@ fn zone(name: Option<&str>) -> Result<TimeZone, String> {
 }
 
 /// Reads a time with an offset, or a local time or date. The hub's times have whole seconds.
-fn instant(text: &str, zone: &TimeZone) -> Option<Timestamp> {
+fn parse_timestamp(text: &str, zone: &TimeZone) -> Option<Timestamp> {
     // The parser of local times would ignore a zone in brackets.
     let local = || {
         let time: DateTime = text.parse().ok().filter(|_| !text.contains('['))?;

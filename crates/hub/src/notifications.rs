@@ -23,7 +23,7 @@ use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::{Writer, clock};
 use windlass_gates::Class;
-use windlass_gates::notification::{Body, Notice, of_checked_run, retry};
+use windlass_gates::notification::{Body, Notice, notices_for_run_with_checks, retry};
 use windlass_plan::move_plan::{Phase, Step};
 use windlass_plan::owner::placement_of_run;
 use windlass_status::transitions::{blocked_moves, troubled_gates};
@@ -74,7 +74,7 @@ impl Notifier {
         let class = placement.and_then(|placement| self.class_with_receivers(&placement));
         if let Some((class, new)) = class.zip(new) {
             let checks = self.world.classes.checks_of(run);
-            for notice in of_checked_run(run, new, &checks, clock::now()) {
+            for notice in notices_for_run_with_checks(run, new, &checks, clock::now()) {
                 self.enqueue(&class, &notice);
             }
         }
@@ -180,7 +180,7 @@ impl Notifier {
                 }
                 Err(failure) => {
                     self.give_up(&receiver, &pending, Fate::Failed, &failure.why);
-                    clock::sleep(retry::pause(
+                    clock::sleep(retry::receiver_cooldown(
                         failure.retry_after.filter(|_| failure.is_temporary),
                     ))
                     .await;

@@ -9,9 +9,9 @@ pub(super) const WARNINGS: &str = "the result has warnings, so it may be incompl
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Body {
+struct PrometheusResponse {
     status: String,
-    data: Option<Data>,
+    data: Option<PrometheusData>,
     warnings: Option<Vec<String>>,
     /// VictoriaMetrics sets this instead of a warning.
     is_partial: Option<bool>,
@@ -19,15 +19,15 @@ struct Body {
 
 #[derive(Deserialize)]
 #[serde(tag = "resultType", content = "result", rename_all = "lowercase")]
-enum Data {
-    Vector(Option<Vec<Series>>),
+enum PrometheusData {
+    Vector(Option<Vec<PrometheusSeries>>),
     Scalar(Sample),
     Matrix(IgnoredAny),
     String(IgnoredAny),
 }
 
 #[derive(Deserialize)]
-struct Series {
+struct PrometheusSeries {
     value: Option<Sample>,
     histogram: Option<IgnoredAny>,
 }
@@ -49,7 +49,7 @@ pub fn values_of(body: &[u8]) -> Result<Vec<f64>, &'static str> {
 /// How many series of a result are NaN.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Gaps {
+pub struct NanSeriesCount {
     pub not_numbers: usize,
     pub series: usize,
 }
@@ -60,14 +60,14 @@ pub struct Gaps {
 pub struct QueryResult {
     /// The lowest value, the highest, and NaN if a series has it.
     pub values: Vec<f64>,
-    pub gaps: Gaps,
+    pub gaps: NanSeriesCount,
     pub has_warnings: bool,
 }
 
 impl QueryResult {
     /// Reads an answer. An error never quotes it.
     pub fn read(body: &[u8]) -> Result<Self, &'static str> {
-        let body: Body = serde_json::from_slice(body).map_err(|_| UNREADABLE)?;
+        let body: PrometheusResponse = serde_json::from_slice(body).map_err(|_| UNREADABLE)?;
         if body.status != "success" {
             return Err("the query has failed; try it on the server");
         }
@@ -76,8 +76,8 @@ impl QueryResult {
         let has_warnings = warnings.any(|text| !text.starts_with("PromQL info:"));
         let values = all_values(body.data.ok_or(UNREADABLE)?)?;
         Ok(Self {
-            values: extremes(&values),
-            gaps: Gaps {
+            values: extreme_values(&values),
+            gaps: NanSeriesCount {
                 not_numbers: values.iter().filter(|value| value.is_nan()).count(),
                 series: values.len(),
             },
@@ -91,37 +91,39 @@ impl QueryResult {
     }
 }
 
-fn all_values(data: Data) -> Result<Vec<f64>, &'static str> {
+fn all_values(data: PrometheusData) -> Result<Vec<f64>, &'static str> {
     let values = match data {
-        Data::Scalar((_, value)) => vec![number(&value)?],
-        Data::Vector(series) => {
-            let values = series.iter().flatten().map(Series::number);
+        PrometheusData::Scalar((_, value)) => vec![parse_sample_value(&value)?],
+        PrometheusData::Vector(series) => {
+            let values = series.iter().flatten().map(PrometheusSeries::sample_value);
             values.collect::<Result<_, _>>()?
         }
-        Data::Matrix(_) => {
+        PrometheusData::Matrix(_) => {
             return Err("the result is a range vector; use a function such as max_over_time");
         }
-        Data::String(_) => return Err("the result is a string; the query must return numbers"),
+        PrometheusData::String(_) => {
+            return Err("the result is a string; the query must return numbers");
+        }
     };
     Ok(values)
 }
 
-impl Series {
-    fn number(&self) -> Result<f64, &'static str> {
+impl PrometheusSeries {
+    fn sample_value(&self) -> Result<f64, &'static str> {
         if self.histogram.is_some() {
             return Err("the result is a histogram; use a function such as histogram_quantile");
         }
         let (_, value) = self.value.as_ref().ok_or(UNREADABLE)?;
-        number(value)
+        parse_sample_value(value)
     }
 }
 
-fn number(value: &str) -> Result<f64, &'static str> {
+fn parse_sample_value(value: &str) -> Result<f64, &'static str> {
     value.parse().map_err(|_| UNREADABLE)
 }
 
 /// A measurement keeps the answers of all its clusters, so it can't keep every series.
-fn extremes(values: &[f64]) -> Vec<f64> {
+fn extreme_values(values: &[f64]) -> Vec<f64> {
     let numbers = || values.iter().copied().filter(|value| !value.is_nan());
     let nan = values.iter().copied().find(|value| value.is_nan());
     let found = [numbers().reduce(f64::min), numbers().reduce(f64::max), nan];

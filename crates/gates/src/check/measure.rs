@@ -15,7 +15,7 @@ use windlass_api::class::{CheckPhase, Measurement, MetricCheckStatus, OnNoData, 
 use windlass_api::text;
 use windlass_status::conditions::time;
 
-use super::{Check, Coverage, Gaps};
+use super::{Check, NanSeriesCount, StageCoverage};
 
 /// How many measurements a status keeps.
 const KEPT: usize = 60;
@@ -37,7 +37,7 @@ pub type Answer = Result<Vec<f64>, String>;
 pub type Reading = (Option<String>, Answer);
 
 /// What one value, or the lack of one, means.
-struct Finding<'a> {
+struct ReadingAssessment<'a> {
     outcome: Outcome,
     cluster: Option<&'a str>,
     value: Option<f64>,
@@ -53,16 +53,16 @@ impl Check {
         stored: Option<&MetricCheckStatus>,
         available: Timestamp,
     ) -> MetricCheckStatus {
-        self.prepared_for(stored, Coverage::Complete(available))
+        self.prepare_status_for_coverage(stored, StageCoverage::Complete(available))
     }
 
     /// As [`Self::prepared`]. Passes count only for the coverage that they were measured with, and failures for both.
     #[doc(hidden)]
     #[must_use]
-    pub fn prepared_for(
+    pub fn prepare_status_for_coverage(
         &self,
         stored: Option<&MetricCheckStatus>,
-        coverage: Coverage,
+        coverage: StageCoverage,
     ) -> MetricCheckStatus {
         let mut status = stored.cloned().unwrap_or_default();
         if status.phase == CheckPhase::Failed {
@@ -72,16 +72,18 @@ impl Check {
             status = MetricCheckStatus::default();
         }
         let digest = match coverage {
-            Coverage::Early(_) => format!("{}{EARLY}", self.digest),
-            Coverage::Complete(_) => self.digest.clone(),
+            StageCoverage::Early(_) => format!("{}{EARLY}", self.digest),
+            StageCoverage::Complete(_) => self.digest.clone(),
         };
         if status.check_digest != digest {
             (status.check_digest, status.passes) = (digest, 0);
         }
         status.limits = self.limits();
-        let first = after(coverage.since(), self.initial_delay);
+        let first = saturating_add_duration(coverage.since(), self.initial_delay);
         let next = match status.measurements.last() {
-            Some(last) if last.outcome == Outcome::Fail => self.next_after(last).max(first),
+            Some(last) if last.outcome == Outcome::Fail => {
+                self.next_measurement_time(last).max(first)
+            }
             // Early passes have just been dropped, so the interval need not delay the next one.
             Some(last)
                 if status.passes == 0 && (last.time.0 < first || last.outcome == Outcome::Pass) =>
@@ -89,7 +91,7 @@ impl Check {
                 status.message = format!("the next measurement is due at {first}");
                 first
             }
-            Some(last) => self.next_after(last),
+            Some(last) => self.next_measurement_time(last),
             None => {
                 status.message = format!("the first measurement is due at {first}");
                 first
@@ -99,7 +101,7 @@ impl Check {
         let was_skipped = status.phase == CheckPhase::Skipped;
         status.phase = phase(&status);
         if status.phase == CheckPhase::Failed {
-            status.message = failures(&status);
+            status.message = failure_count_message(&status);
         } else if was_skipped {
             "the check is no longer skipped".clone_into(&mut status.message);
         }
@@ -123,7 +125,7 @@ impl Check {
             }
             (Some(_), _) => second,
         };
-        after(due, lost)
+        saturating_add_duration(due, lost)
     }
 
     /// Adds a measurement to a status from [`Self::prepared`].
@@ -131,7 +133,7 @@ impl Check {
         if status.phase == CheckPhase::Failed {
             return;
         }
-        let worst = self.worst(readings);
+        let worst = self.worst_reading(readings);
         match worst.outcome {
             Outcome::Pass => status.passes = status.passes.saturating_add(1),
             Outcome::Fail => (status.passes, status.failures) = (0, status.failures + 1),
@@ -142,9 +144,9 @@ impl Check {
         let is_conclusive = matches!(worst.outcome, Outcome::Pass | Outcome::Fail);
         status.inconclusive_since = (!is_conclusive).then_some(since);
         let mut measurement = Measurement::new(time(now), worst.outcome);
-        measurement.value = worst.value.map(number);
+        measurement.value = worst.value.map(format_number);
         measurement.cluster = worst.cluster.map(str::to_owned);
-        status.next_measurement_time = Some(time(self.next_after(&measurement)));
+        status.next_measurement_time = Some(time(self.next_measurement_time(&measurement)));
         status.measurements.push(measurement);
         let surplus = status.measurements.len().saturating_sub(KEPT);
         status.measurements.drain(..surplus);
@@ -152,19 +154,19 @@ impl Check {
         status.message = self.message(status, &worst);
     }
 
-    fn next_after(&self, last: &Measurement) -> Timestamp {
+    fn next_measurement_time(&self, last: &Measurement) -> Timestamp {
         match last.outcome {
-            Outcome::Error => after(last.time.0, self.interval.min(RETRY)),
-            _ => after(last.time.0, self.interval),
+            Outcome::Error => saturating_add_duration(last.time.0, self.interval.min(RETRY)),
+            _ => saturating_add_duration(last.time.0, self.interval),
         }
     }
 
     /// The finding that decides a measurement. Among values, it is the one that is furthest outside the limits, or
     /// closest to one.
-    fn worst<'a>(&self, readings: &'a [Reading]) -> Finding<'a> {
+    fn worst_reading<'a>(&self, readings: &'a [Reading]) -> ReadingAssessment<'a> {
         let mut findings = Vec::new();
         for (cluster, answer) in readings {
-            let finding = |outcome, value, error| Finding {
+            let finding = |outcome, value, error| ReadingAssessment {
                 outcome,
                 cluster: cluster.as_deref(),
                 value,
@@ -173,17 +175,19 @@ impl Check {
             match answer {
                 Err(why) => findings.push(finding(Outcome::Error, None, Some(why.as_str()))),
                 Ok(values) if values.iter().all(|value| value.is_nan()) => {
-                    findings.push(finding(self.without_data(), None, None));
+                    findings.push(finding(self.no_data_outcome(), None, None));
                 }
                 Ok(values) => findings.extend(values.iter().filter(|it| !it.is_nan()).map(
                     |&value| match value {
-                        _ if self.excess(value) > 0.0 => finding(Outcome::Fail, Some(value), None),
+                        _ if self.distance_outside_limits(value) > 0.0 => {
+                            finding(Outcome::Fail, Some(value), None)
+                        }
                         _ => finding(Outcome::Pass, Some(value), None),
                     },
                 )),
             }
         }
-        let rank = |finding: &Finding<'_>| {
+        let rank = |finding: &ReadingAssessment<'_>| {
             let order = [
                 Outcome::Pass,
                 Outcome::NoData,
@@ -191,11 +195,16 @@ impl Check {
                 Outcome::Fail,
             ];
             let outcome = order.iter().position(|known| *known == finding.outcome);
-            (outcome, finding.value.map(|value| self.excess(value)))
+            (
+                outcome,
+                finding
+                    .value
+                    .map(|value| self.distance_outside_limits(value)),
+            )
         };
         let mut findings = findings.into_iter();
         // Without clusters nothing was measured, whatever `onNoData` says.
-        let first = findings.next().unwrap_or(Finding {
+        let first = findings.next().unwrap_or(ReadingAssessment {
             outcome: Outcome::Error,
             cluster: None,
             value: None,
@@ -207,7 +216,7 @@ impl Check {
         })
     }
 
-    fn without_data(&self) -> Outcome {
+    fn no_data_outcome(&self) -> Outcome {
         match self.spec.on_no_data.unwrap_or_default() {
             OnNoData::Pass => Outcome::Pass,
             OnNoData::Fail => Outcome::Fail,
@@ -216,13 +225,13 @@ impl Check {
     }
 
     /// How far a value is outside the limits; 0 or less if it is within them.
-    fn excess(&self, value: f64) -> f64 {
+    fn distance_outside_limits(&self, value: f64) -> f64 {
         let above = self.max.map_or(f64::NEG_INFINITY, |max| value - max);
         let below = self.min.map_or(f64::NEG_INFINITY, |min| min - value);
         above.max(below)
     }
 
-    fn message(&self, status: &MetricCheckStatus, worst: &Finding<'_>) -> String {
+    fn message(&self, status: &MetricCheckStatus, worst: &ReadingAssessment<'_>) -> String {
         let limits = &status.limits;
         let place = worst.cluster.map(|name| format!(" on cluster {name}"));
         let place = place.unwrap_or_default();
@@ -230,7 +239,7 @@ impl Check {
             (Some(why), _) => return format!("can't measure{place}: {why}"),
             (None, None) => format!("the query returns no data{place}"),
             (None, Some(value)) => {
-                let shown = |bound: Option<f64>| bound.map(number).unwrap_or_default();
+                let shown = |bound: Option<f64>| bound.map(format_number).unwrap_or_default();
                 let verdict = match worst.outcome {
                     Outcome::Pass => "within the limits".to_owned(),
                     _ if self.max.is_some_and(|max| value > max) => {
@@ -238,7 +247,7 @@ impl Check {
                     }
                     _ => format!("below min {}", shown(self.min)),
                 };
-                format!("{}{place} is {verdict}", number(value))
+                format!("{}{place} is {verdict}", format_number(value))
             }
         };
         match worst.outcome {
@@ -246,15 +255,15 @@ impl Check {
                 let passes = status.passes.min(limits.passes);
                 format!("{found}; {passes} of {} passed", limits.passes)
             }
-            Outcome::Fail => format!("{found}; {}", failures(status)),
+            Outcome::Fail => format!("{found}; {}", failure_count_message(status)),
             _ => found,
         }
     }
 }
 
-impl Gaps {
+impl NanSeriesCount {
     /// Adds the series that are NaN to the message of the measurement that this result has decided.
-    pub fn explain(self, status: &mut MetricCheckStatus) {
+    pub fn append_to_message(self, status: &mut MetricCheckStatus) {
         let (part, all) = (self.not_numbers, self.series);
         if part > 0 {
             let is = text::agree(part, "is", "are");
@@ -276,7 +285,7 @@ pub fn skipped(stored: Option<&MetricCheckStatus>, user: &str) -> MetricCheckSta
     status
 }
 
-fn failures(status: &MetricCheckStatus) -> String {
+fn failure_count_message(status: &MetricCheckStatus) -> String {
     let failed = text::count(status.failures, "measurement");
     let allowed = status.limits.max_failures;
     format!("{failed} failed, and at most {allowed} may fail")
@@ -293,12 +302,12 @@ fn phase(status: &MetricCheckStatus) -> CheckPhase {
     }
 }
 
-pub(super) fn after(start: Timestamp, length: SignedDuration) -> Timestamp {
+pub(super) fn saturating_add_duration(start: Timestamp, length: SignedDuration) -> Timestamp {
     start.checked_add(length).unwrap_or(Timestamp::MAX)
 }
 
 /// Writes a number as Prometheus does.
-fn number(value: f64) -> String {
+fn format_number(value: f64) -> String {
     match value {
         f64::INFINITY => "+Inf".to_owned(),
         f64::NEG_INFINITY => "-Inf".to_owned(),

@@ -12,7 +12,7 @@ use windlass_api::class::OnWarnings;
 
 use super::answer::{QueryResult, WARNINGS};
 use super::{Answer, Check};
-use crate::variables::Values;
+use crate::variables::CheckVariableValues;
 
 const NO_METRICS: &str =
     "requiredQuery returns no value other than 0, so the server may lack current metrics";
@@ -20,7 +20,7 @@ const NO_METRICS: &str =
 /// The requests for one cluster. It has no `Debug`, because a URL may have a credential.
 #[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Question {
+pub struct MetricQueryRequest {
     /// The server, without the path of the query API.
     pub url: Url,
     pub headers: Vec<(String, String)>,
@@ -38,44 +38,50 @@ impl Check {
     }
 
     /// Replaces the variables.
-    pub fn question(&self, values: &Values<'_>) -> Result<Question, String> {
+    pub fn build_request(
+        &self,
+        values: &CheckVariableValues<'_>,
+    ) -> Result<MetricQueryRequest, String> {
         let required_query = self
             .required_query
             .as_ref()
-            .map(|it| it.expand_with(values));
-        Ok(Question {
+            .map(|it| it.expand_variables(values));
+        Ok(MetricQueryRequest {
             url: self.server.url(values)?,
             headers: self.server.headers(values)?,
-            query: self.query.expand_with(values)?,
+            query: self.query.expand_variables(values)?,
             required_query: required_query.transpose()?,
         })
     }
 
     /// Why the result of the required query keeps a measurement from passing, if it does.
     #[must_use]
-    pub fn doubt(&self, required: Result<QueryResult, String>) -> Option<String> {
+    pub fn required_query_problem(&self, required: Result<QueryResult, String>) -> Option<String> {
         match required {
             Err(why) => Some(format!("requiredQuery has failed: {why}")),
             // A target that is down has the series `up`, with the value 0.
             Ok(result) if !result.values.iter().any(|it| it.abs() > 0.0) => {
                 Some(NO_METRICS.to_owned())
             }
-            Ok(result) if self.is_blocked(&result) => {
+            Ok(result) if self.is_blocked_by_warnings(&result) => {
                 Some(format!("for requiredQuery, {WARNINGS}"))
             }
             Ok(_) => None,
         }
     }
 
-    /// The answers for one cluster. `doubt` is from [`Self::doubt`].
+    /// The answers for one cluster. `doubt` is from [`Self::required_query_problem`].
     #[must_use]
-    pub fn answers(&self, result: QueryResult, doubt: Option<String>) -> Vec<Answer> {
-        let doubt = doubt.or_else(|| self.is_blocked(&result).then(|| WARNINGS.to_owned()));
+    pub fn answers_from_result(&self, result: QueryResult, doubt: Option<String>) -> Vec<Answer> {
+        let doubt = doubt.or_else(|| {
+            self.is_blocked_by_warnings(&result)
+                .then(|| WARNINGS.to_owned())
+        });
         let values = (doubt.is_none() || result.has_number()).then_some(Ok(result.values));
         values.into_iter().chain(doubt.map(Err)).collect()
     }
 
-    fn is_blocked(&self, result: &QueryResult) -> bool {
+    fn is_blocked_by_warnings(&self, result: &QueryResult) -> bool {
         result.has_warnings && self.spec.on_warnings != Some(OnWarnings::Ignore)
     }
 }
@@ -129,9 +135,9 @@ mod tests {
                               "onWarnings": on_warnings, "onNoData": on_no_data.trim()});
             let check = Check::new(&serde_json::from_value(spec).unwrap()).unwrap();
             let doubt = Some(cells[2]).filter(|it| !it.is_empty());
-            let answers = check.answers(
+            let answers = check.answers_from_result(
                 result(cells[1]).unwrap(),
-                doubt.and_then(|it| check.doubt(result(it))),
+                doubt.and_then(|it| check.required_query_problem(result(it))),
             );
             let readings: Vec<_> = answers.into_iter().map(|answer| (None, answer)).collect();
             let mut status = check.prepared(None, Timestamp::UNIX_EPOCH);

@@ -13,7 +13,7 @@ use url::{Url, form_urlencoded};
 use windlass_api::class::Prometheus;
 use windlass_api::hosts::{self, AllowedHosts};
 
-use crate::variables::{Template, Values};
+use crate::variables::{CheckVariableValues, Template};
 
 /// Headers that choose the server or frame the request.
 const RESERVED_HEADERS: [&str; 7] = [
@@ -38,7 +38,7 @@ pub fn is_reserved_header(name: &str) -> bool {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Place {
+enum UrlComponent {
     Host,
     PartOfHost,
     Port,
@@ -48,22 +48,23 @@ enum Place {
 
 /// The valid URL and headers of a check.
 #[derive(Debug)]
-pub(super) struct Server {
+pub(super) struct MetricsEndpoint {
     url: Template,
     /// The place of each variable in the URL.
-    places: Vec<Place>,
+    places: Vec<UrlComponent>,
     headers: Vec<(String, Template)>,
     hosts: Option<AllowedHosts>,
 }
 
-impl Server {
+impl MetricsEndpoint {
     /// An error continues the text `prometheus.`.
     pub fn new(spec: &Prometheus) -> Result<Self, String> {
         let url = Template::new(&spec.url).map_err(|why| format!("url {why}"))?;
-        let places = places(&url);
+        let places = variable_url_components(&url);
         let hosts = spec.allowed_hosts.as_deref().map(AllowedHosts::new);
-        let varies = |place: &Place| matches!(place, Place::PartOfHost | Place::Port);
-        if hosts.is_none() && places.contains(&Place::Host) {
+        let varies =
+            |place: &UrlComponent| matches!(place, UrlComponent::PartOfHost | UrlComponent::Port);
+        if hosts.is_none() && places.contains(&UrlComponent::Host) {
             return Err(
                 "allowedHosts is required, because a variable is the whole host of the URL"
                     .to_owned(),
@@ -75,9 +76,12 @@ impl Server {
         }
         // Earlier releases have accepted all other URLs, and report a mistake in one when they measure.
         if !places.is_empty() || spec.url.contains('?') {
-            check_form(&url, &places)?;
+            validate_url_template(&url, &places)?;
         }
-        let headers = spec.headers.iter().map(|it| header(&it.key, &it.value));
+        let headers = spec
+            .headers
+            .iter()
+            .map(|it| parse_header(&it.key, &it.value));
         Ok(Self {
             headers: headers.collect::<Result<_, _>>()?,
             hosts: hosts.transpose()?,
@@ -91,12 +95,12 @@ impl Server {
     }
 
     /// An error quotes neither the URL nor a value: users who can't read the class can read it.
-    pub fn url(&self, values: &Values<'_>) -> Result<Url, String> {
+    pub fn url(&self, values: &CheckVariableValues<'_>) -> Result<Url, String> {
         let text = self
             .url
-            .expand(|at, variable| self.places[at].write(values.of(variable)?))?;
+            .expand(|at, variable| self.places[at].encode_value(values.value_of(variable)?))?;
         let url = Url::parse(&text).map_err(|_| "the URL is not valid".to_owned())?;
-        check_parameters(&url).map_err(|why| format!("the URL {why}"))?;
+        reject_reserved_parameters(&url).map_err(|why| format!("the URL {why}"))?;
         let (host, port) = (url.host_str(), url.port_or_known_default());
         match &self.hosts {
             Some(hosts) if !hosts.allows(host.unwrap_or_default(), port.unwrap_or_default()) => {
@@ -109,16 +113,20 @@ impl Server {
         }
     }
 
-    pub fn headers(&self, values: &Values<'_>) -> Result<Vec<(String, String)>, String> {
+    pub fn headers(
+        &self,
+        values: &CheckVariableValues<'_>,
+    ) -> Result<Vec<(String, String)>, String> {
         let expanded = self.headers.iter().map(|(name, template)| {
-            let value = template.expand(|_, variable| values.of(variable).map(str::to_owned))?;
+            let value =
+                template.expand(|_, variable| values.value_of(variable).map(str::to_owned))?;
             Ok((name.clone(), value))
         });
         expanded.collect()
     }
 }
 
-fn places(url: &Template) -> Vec<Place> {
+fn variable_url_components(url: &Template) -> Vec<UrlComponent> {
     let mut before = String::new();
     let texts = url.parts.iter().map(|(text, _)| text);
     let place = |(at, text): (usize, &String)| {
@@ -128,11 +136,11 @@ fn places(url: &Template) -> Vec<Place> {
         let ends_host = next.unwrap_or(&url.end).starts_with([':', '/', '?'])
             || next.is_none() && url.end.is_empty();
         let place = match start {
-            _ if start.contains('?') => Place::Parameter,
-            _ if start.contains(['/', '\\']) => Place::Path,
-            _ if start.contains(':') => Place::Port,
-            "" if ends_host => Place::Host,
-            _ => Place::PartOfHost,
+            _ if start.contains('?') => UrlComponent::Parameter,
+            _ if start.contains(['/', '\\']) => UrlComponent::Path,
+            _ if start.contains(':') => UrlComponent::Port,
+            "" if ends_host => UrlComponent::Host,
+            _ => UrlComponent::PartOfHost,
         };
         before.push('0');
         place
@@ -141,10 +149,10 @@ fn places(url: &Template) -> Vec<Place> {
 }
 
 /// Checks a URL with a value of each kind. A part of a name can be a letter, and a part of an address a digit.
-fn check_form(url: &Template, places: &[Place]) -> Result<(), String> {
+fn validate_url_template(url: &Template, places: &[UrlComponent]) -> Result<(), String> {
     let with = |letter: &str| {
         let sample = |at: usize, _: &_| {
-            Ok(if places[at] == Place::Port {
+            Ok(if places[at] == UrlComponent::Port {
                 "1"
             } else {
                 letter
@@ -157,10 +165,10 @@ fn check_form(url: &Template, places: &[Place]) -> Result<(), String> {
     let sample =
         sample.filter(|it| it.username().is_empty() && it.password().is_none() && it.has_host());
     let sample = sample.ok_or("url is not a valid URL without a user name")?;
-    check_parameters(&sample).map_err(|why| format!("url {why}"))
+    reject_reserved_parameters(&sample).map_err(|why| format!("url {why}"))
 }
 
-fn check_parameters(url: &Url) -> Result<(), String> {
+fn reject_reserved_parameters(url: &Url) -> Result<(), String> {
     match url
         .query_pairs()
         .find(|(name, _)| RESERVED_PARAMETERS.contains(&&**name))
@@ -172,7 +180,7 @@ fn check_parameters(url: &Url) -> Result<(), String> {
     }
 }
 
-fn header(name: &str, value: &str) -> Result<(String, Template), String> {
+fn parse_header(name: &str, value: &str) -> Result<(String, Template), String> {
     let mistake = if is_reserved_header(name) {
         "can't be set; remove it"
     } else if name.eq_ignore_ascii_case("authorization") {
@@ -186,8 +194,8 @@ fn header(name: &str, value: &str) -> Result<(String, Template), String> {
     Err(format!("headers: {name} {mistake}"))
 }
 
-impl Place {
-    fn write(self, value: &str) -> Result<String, String> {
+impl UrlComponent {
+    fn encode_value(self, value: &str) -> Result<String, String> {
         let (is_valid, needs) = match self {
             Self::Host => (hosts::is_name(value), "host must be a host name"),
             Self::PartOfHost => (
@@ -230,14 +238,14 @@ mod tests {
             .replace('X', "${MEMBER-CLUSTER-LABEL-KEY-a.b/c}")
             .into();
         let labels = BTreeMap::from([("a.b/c".to_owned(), value.to_owned())]);
-        let values = Values {
+        let values = CheckVariableValues {
             placement: &ObjectKey::cluster("web"),
             placement_labels: &labels,
             stage: "canary",
             cluster: "east",
             cluster_labels: &labels,
         };
-        let server = Server::new(&serde_json::from_value(spec).unwrap());
+        let server = MetricsEndpoint::new(&serde_json::from_value(spec).unwrap());
         server
             .and_then(|it| it.url(&values))
             .map_or_else(|why| why, String::from)

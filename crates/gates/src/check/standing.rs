@@ -4,8 +4,8 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_api::class::CheckPhase;
 use windlass_api::scoped::MetricCheck;
 
-use super::measure::after;
-use super::{Check, Coverage};
+use super::measure::saturating_add_duration;
+use super::{Check, StageCoverage};
 
 /// A pass still counts this long after the next measurement is due, because that measurement takes time.
 const GRACE: SignedDuration = SignedDuration::from_secs(5);
@@ -38,33 +38,35 @@ impl Check {
         available: Timestamp,
         now: Timestamp,
     ) -> Standing {
-        self.standing_for(object, Coverage::Complete(available), now)
+        self.gate_state_for_coverage(object, StageCoverage::Complete(available), now)
     }
 
     /// As [`Self::standing`], also for a stage that has unfinished clusters.
     #[doc(hidden)]
     #[must_use]
-    pub fn standing_for(
+    pub fn gate_state_for_coverage(
         &self,
         object: Option<&MetricCheck>,
-        coverage: Coverage,
+        coverage: StageCoverage,
         now: Timestamp,
     ) -> Standing {
         let available = coverage.since();
         let stored = object.and_then(|object| object.status.as_ref());
         let is_skipped = object.is_some_and(|object| object.spec.skipped_by.is_some());
-        let status = self.prepared_for(stored, coverage);
+        let status = self.prepare_status_for_coverage(stored, coverage);
         let due = status.next_measurement_time.map_or(available, |due| due.0);
         let since = status.inconclusive_since.map(|since| since.0);
         match status.phase {
             CheckPhase::Failed => Standing::Failed(status.message),
             _ if is_skipped => Standing::Released,
-            CheckPhase::Passed if now <= after(due, GRACE) => Standing::Released,
+            CheckPhase::Passed if now <= saturating_add_duration(due, GRACE) => Standing::Released,
             _ => {
                 // A measurement is also overdue after an outage of the hub or a change of the class. It follows at
                 // once, so a newer version must not replace the run.
-                let stuck_at = since.map_or(Timestamp::MAX, |since| after(since, STUCK_AFTER));
-                let is_overdue = after(due, STUCK_AFTER) <= now;
+                let stuck_at = since.map_or(Timestamp::MAX, |since| {
+                    saturating_add_duration(since, STUCK_AFTER)
+                });
+                let is_overdue = saturating_add_duration(due, STUCK_AFTER) <= now;
                 let overdue = is_overdue.then(|| format!("no measurement since {due}"));
                 let why = since.map(|_| status.message).or(overdue);
                 Standing::Waits { why, stuck_at }

@@ -5,7 +5,7 @@ use windlass_api::class::CheckPhase::{self, Failed, Measuring, Passed};
 use windlass_api::class::{MetricCheckSpec, MetricCheckStatus, Outcome};
 use windlass_api::scoped::MetricCheck;
 
-use super::{Answer, Check, Coverage, Reading, Standing, skipped, values_of};
+use super::{Answer, Check, Reading, StageCoverage, Standing, skipped, values_of};
 
 /// A check with `max: 0.01`, `passes: 3` and `maxFailures: 1`, unless `changes` has other values.
 fn try_check(changes: &Value) -> Result<Check, String> {
@@ -270,20 +270,24 @@ fn only_a_fresh_pass_or_a_skip_releases_a_stage() {
 #[test]
 fn passes_on_the_first_clusters_do_not_count_for_the_whole_stage_but_failures_do() {
     let check = check(&json!({}));
-    let (early, complete) = (Coverage::Early(at(0)), Coverage::Complete(at(181)));
+    let (early, complete) = (
+        StageCoverage::Early(at(0)),
+        StageCoverage::Complete(at(181)),
+    );
     let mut status = MetricCheckStatus::default();
     for (minute, sample) in (0..).zip(["1", "0", "0", "0"]) {
-        status = check.prepared_for(Some(&status), early);
+        status = check.prepare_status_for_coverage(Some(&status), early);
         check.record(&mut status, &[(None, answer(sample))], at(minute * 60));
     }
-    let whole = check.prepared_for(Some(&status), complete);
+    let whole = check.prepare_status_for_coverage(Some(&status), complete);
     assert_eq!(
         (whole.phase, whole.passes, whole.failures),
         (Measuring, 0, 1)
     );
     let object = object(status, None);
-    let released = [early, complete]
-        .map(|coverage| check.standing_for(Some(&object), coverage, at(182)) == Standing::Released);
+    let released = [early, complete].map(|coverage| {
+        check.gate_state_for_coverage(Some(&object), coverage, at(182)) == Standing::Released
+    });
     assert_eq!(released, [true, false]);
 }
 

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use windlass_api::PLACEMENT_GROUP;
 use windlass_api::class::{GROUP, Notification, NotificationFormat, VERSION};
 
-use super::{Data, Notice, chat};
+use super::{CloudEventData, Notice, chat};
 
 /// The body of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,13 +18,13 @@ pub struct Body {
     pub format: NotificationFormat,
 }
 
-pub(super) fn of(notice: &Notice, class: &str, entry: &Notification) -> Body {
+pub(super) fn build_body(notice: &Notice, class: &str, entry: &Notification) -> Body {
     const JSON: &str = "application/json";
     let format = entry.format.unwrap_or_default();
     let (content_type, json) = match format {
-        NotificationFormat::Slack => (JSON, chat::slack(notice, entry.channel.as_deref())),
-        NotificationFormat::Teams => (JSON, chat::teams(notice)),
-        NotificationFormat::Discord => (JSON, chat::discord(notice)),
+        NotificationFormat::Slack => (JSON, chat::slack_payload(notice, entry.channel.as_deref())),
+        NotificationFormat::Teams => (JSON, chat::teams_payload(notice)),
+        NotificationFormat::Discord => (JSON, chat::discord_payload(notice)),
         _ => ("application/cloudevents+json", cloud_event(notice, class)),
     };
     let json = json.to_string();
@@ -41,7 +41,7 @@ fn cloud_event(notice: &Notice, class: &str) -> Value {
     let mut event = json!({
         "specversion": "1.0",
         "id": notice.id,
-        "source": source(data),
+        "source": cloud_event_source(data),
         "type": format!("dev.windlass.{}", notice.event()),
         "subject": data.run.as_ref().unwrap_or(&data.placement),
         "time": notice.time.to_string(),
@@ -57,7 +57,7 @@ fn cloud_event(notice: &Notice, class: &str) -> Value {
 }
 
 /// The path of the placement in the hub's API.
-fn source(data: &Data) -> String {
+fn cloud_event_source(data: &CloudEventData) -> String {
     let collection = match data.namespace.as_str() {
         "" => "clusterresourceplacements".to_owned(),
         namespace => format!("namespaces/{namespace}/resourceplacements"),

@@ -14,28 +14,28 @@ const LONGEST_LINE: usize = 750;
 /// The flag of a Discord message that keeps links from getting previews.
 const SUPPRESS_EMBEDS: u32 = 1 << 2;
 
-pub(super) fn slack(notice: &Notice, channel: Option<&str>) -> Value {
-    let mut message = json!({ "text": lines(notice, slack_text).join("\n") });
+pub(super) fn slack_payload(notice: &Notice, channel: Option<&str>) -> Value {
+    let mut message = json!({ "text": message_lines(notice, escape_for_slack).join("\n") });
     if let Some(channel) = channel {
         message["channel"] = channel.into();
     }
     message
 }
 
-pub(super) fn discord(notice: &Notice) -> Value {
-    let content = lines(notice, discord_text).join("\n");
+pub(super) fn discord_payload(notice: &Notice) -> Value {
+    let content = message_lines(notice, escape_for_discord).join("\n");
     json!({ "content": content, "allowed_mentions": { "parse": [] }, "flags": SUPPRESS_EMBEDS })
 }
 
 /// A TextBlock would read Markdown, and a TextRun does not.
-pub(super) fn teams(notice: &Notice) -> Value {
+pub(super) fn teams_payload(notice: &Notice) -> Value {
     let block = |run: Value| json!({ "type": "RichTextBlock", "inlines": [run] });
     let title =
         json!({ "type": "TextRun", "text": one_line(&notice.data.title), "weight": "Bolder" });
     let details = details(notice).map(|it| json!({ "type": "TextRun", "text": one_line(it) }));
     let mut body: Vec<Value> = [title].into_iter().chain(details).map(block).collect();
     body.push(json!({ "type": "RichTextBlock", "inlines": [
-        { "type": "TextRun", "text": format!("{}: ", purpose(notice)) },
+        { "type": "TextRun", "text": format!("{}: ", command_caption(notice)) },
         { "type": "TextRun", "text": one_line(&notice.data.command), "fontType": "Monospace" },
     ] }));
     let card = json!({
@@ -46,7 +46,7 @@ pub(super) fn teams(notice: &Notice) -> Value {
     json!({ "type": "message", "attachments": [attachment] })
 }
 
-const fn purpose(notice: &Notice) -> &'static str {
+const fn command_caption(notice: &Notice) -> &'static str {
     match notice.event {
         NotificationEvent::ApprovalNeeded => "To approve it",
         NotificationEvent::RunStarted | NotificationEvent::RollbackStarted => "To follow it",
@@ -67,11 +67,11 @@ fn details(notice: &Notice) -> impl Iterator<Item = &String> {
 }
 
 /// The title, the details and the command, within [`LONGEST`]. The details share what room is left.
-fn lines(notice: &Notice, escape: fn(&str) -> String) -> Vec<String> {
-    let title = fitted(&notice.data.title, LONGEST_LINE, escape);
+fn message_lines(notice: &Notice, escape: fn(&str) -> String) -> Vec<String> {
+    let title = truncate_and_escape(&notice.data.title, LONGEST_LINE, escape);
     // A command has only names of objects and flags, and its backticks keep the markup of Discord away.
-    let command = fitted(&notice.data.command, LONGEST_LINE, slack_text);
-    let next = format!("{}: `{command}`", purpose(notice));
+    let command = truncate_and_escape(&notice.data.command, LONGEST_LINE, escape_for_slack);
+    let next = format!("{}: `{command}`", command_caption(notice));
     let mut room = LONGEST - title.len() - next.len() - 1;
     let details: Vec<&String> = details(notice).collect();
     let mut lines = vec![title];
@@ -81,7 +81,7 @@ fn lines(notice: &Notice, escape: fn(&str) -> String) -> Vec<String> {
             .iter()
             .map(|it| share.min(escape(it).len() + 1))
             .sum();
-        let line = fitted(detail, room - later - 1, escape);
+        let line = truncate_and_escape(detail, room - later - 1, escape);
         room -= line.len() + 1;
         lines.push(line);
     }
@@ -90,7 +90,7 @@ fn lines(notice: &Notice, escape: fn(&str) -> String) -> Vec<String> {
 }
 
 /// Shortens a text before it is escaped, so that no escape is cut in two.
-fn fitted(text: &str, bytes: usize, escape: fn(&str) -> String) -> String {
+fn truncate_and_escape(text: &str, bytes: usize, escape: fn(&str) -> String) -> String {
     let mut length = text.len();
     loop {
         let escaped = escape(&text::shortened(text, length));
@@ -105,7 +105,7 @@ fn one_line(text: &str) -> String {
     text.replace(char::is_control, " ")
 }
 
-fn slack_text(text: &str) -> String {
+fn escape_for_slack(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut previous = ' ';
     for letter in one_line(text).chars() {
@@ -122,7 +122,7 @@ fn slack_text(text: &str) -> String {
     out
 }
 
-fn discord_text(text: &str) -> String {
+fn escape_for_discord(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in one_line(text).chars() {
         if r"\*_~`|[]<>#".contains(letter) {
@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     fn notice(details: [Option<String>; 4]) -> Notice {
-        let mut notice = Notice::test("web", 0, Timestamp::UNIX_EPOCH);
+        let mut notice = Notice::test_notice("web", 0, Timestamp::UNIX_EPOCH);
         let data = &mut notice.data;
         [data.message, data.summary, data.changes, data.newer_version] = details;
         notice
@@ -154,7 +154,7 @@ mod tests {
         ) {
             let count = details.iter().flatten().count();
             let notice = notice(details);
-            for text in [&slack(&notice, None)["text"], &discord(&notice)["content"]] {
+            for text in [&slack_payload(&notice, None)["text"], &discord_payload(&notice)["content"]] {
                 let text = text.as_str().unwrap();
                 prop_assert!(text.len() <= LONGEST, "{}", text.len());
                 prop_assert!(text.starts_with(notice.title()) && text.ends_with("`kubectl describe pclass web`"));
@@ -171,11 +171,11 @@ mod tests {
             None,
             None,
         ]);
-        let discord = discord(&notice);
+        let discord = discord_payload(&notice);
         let line = discord["content"].as_str().unwrap().lines().nth(1);
         assert_eq!(line, Some(r"\[a\](https://b) \<@1\> \*c\* \# d"));
         assert_eq!(discord["allowed_mentions"], json!({ "parse": [] }));
-        let card = &teams(&notice)["attachments"][0]["content"];
+        let card = &teams_payload(&notice)["attachments"][0]["content"];
         assert_eq!(card["type"], "AdaptiveCard");
         let run = json!({ "type": "TextRun", "text": "[a](https://b) <@1> *c* # d" });
         assert_eq!(card["body"][1]["inlines"], json!([run]));

@@ -6,7 +6,7 @@ use windlass_api::moves::MoveReason;
 use windlass_api::scoped::Placement;
 use windlass_api::{Condition, ObjectKey};
 
-use super::{Data, Notice, bounded, flags, id};
+use super::{CloudEventData, Notice, cli_flags_for, event_id, truncate_message};
 
 impl Notice {
     /// The notice that a move has started, finished or was cancelled. Without `to`, the other clusters share the
@@ -26,13 +26,13 @@ impl Notice {
         };
         let (key, noun) = (ObjectKey::of(placement), reason.as_str().to_lowercase());
         let target = to.map(|to| format!(" to {to}")).unwrap_or_default();
-        let data = Data {
+        let data = CloudEventData {
             title: format!("The {noun} of placement {key} from cluster {from}{target} {verb}"),
-            message: bounded(message),
+            message: truncate_message(message),
             reason: Some(reason.as_str().to_owned()),
             from: Some(from.to_owned()),
             to: to.map(str::to_owned),
-            ..Data::default()
+            ..CloudEventData::default()
         };
         Self::of_move(placement, event, data, now)
     }
@@ -42,11 +42,11 @@ impl Notice {
     #[must_use]
     pub fn move_blocked(placement: &Placement, condition: &Condition, now: Timestamp) -> Self {
         let (key, noun) = (ObjectKey::of(placement), condition.type_.to_lowercase());
-        let data = Data {
+        let data = CloudEventData {
             title: format!("The {noun} of placement {key} is blocked"),
-            message: bounded(&condition.message),
+            message: truncate_message(&condition.message),
             reason: Some(condition.reason.clone()),
-            ..Data::default()
+            ..CloudEventData::default()
         };
         Self::of_move(placement, NotificationEvent::MoveBlocked, data, now)
     }
@@ -54,7 +54,7 @@ impl Notice {
     fn of_move(
         placement: &Placement,
         event: NotificationEvent,
-        data: Data,
+        data: CloudEventData,
         now: Timestamp,
     ) -> Self {
         let key = ObjectKey::of(placement);
@@ -62,10 +62,10 @@ impl Notice {
         let episode = format!("{}/{now}/{}", version.unwrap_or_default(), data.title);
         Self {
             event,
-            id: id(placement.metadata.uid.as_deref(), event, &episode),
+            id: event_id(placement.metadata.uid.as_deref(), event, &episode),
             time: now,
-            data: Data {
-                command: format!("windlass status {}{}", key.name, flags(&key)),
+            data: CloudEventData {
+                command: format!("windlass status {}{}", key.name, cli_flags_for(&key)),
                 placement: key.name,
                 namespace: key.namespace,
                 ..data

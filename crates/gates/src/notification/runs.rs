@@ -26,14 +26,14 @@ use windlass_api::{Condition, ObjectKey, text};
 use windlass_status::conditions::status;
 use windlass_status::runs::{clusters_in, find, is, note, stages, tasks};
 
-use super::{Data, Notice, bounded, flags, id};
+use super::{CloudEventData, Notice, cli_flags_for, event_id, truncate_message};
 use crate::legacy;
 
 /// How the summary of what blocks a rollout begins, at the end of a run's message.
 const BLOCKED: &str = "Blocked on ";
 
 /// Something that is true of a run.
-struct Fact<'a> {
+struct RunEvent<'a> {
     event: Event,
     stage: Option<&'a str>,
     /// The name of the approval request or of the check.
@@ -41,7 +41,7 @@ struct Fact<'a> {
     message: String,
 }
 
-impl<'a> Fact<'a> {
+impl<'a> RunEvent<'a> {
     fn new(event: Event, message: &str) -> Self {
         Self {
             event,
@@ -59,13 +59,13 @@ impl<'a> Fact<'a> {
 /// The notices after the hub has replaced the status of `run` with `new`.
 #[must_use]
 pub fn of_run(run: &UpdateRun, new: &UpdateRunStatus, now: Timestamp) -> Vec<Notice> {
-    notices(run, new, None, now)
+    notices_for_new_events(run, new, None, now)
 }
 
 /// As [`of_run`], with the metric checks of all runs that have this run's name.
 #[doc(hidden)]
 #[must_use]
-pub fn of_checked_run(
+pub fn notices_for_run_with_checks(
     run: &UpdateRun,
     new: &UpdateRunStatus,
     checks: &[Arc<MetricCheck>],
@@ -73,28 +73,35 @@ pub fn of_checked_run(
 ) -> Vec<Notice> {
     let is_own = |check: &&MetricCheck| run.metadata.uid.as_ref() == Some(&check.spec.run_uid);
     let own = Vec::from_iter(checks.iter().map(Arc::as_ref).filter(is_own));
-    notices(run, new, Some(&own), now)
+    notices_for_new_events(run, new, Some(&own), now)
 }
 
-fn notices(
+fn notices_for_new_events(
     run: &UpdateRun,
     new: &UpdateRunStatus,
     checks: Option<&[&MetricCheck]>,
     now: Timestamp,
 ) -> Vec<Notice> {
-    let known = run.status.as_ref().map(|old| facts(old, checks));
-    let (known, mut facts) = (known.unwrap_or_default(), facts(new, checks));
+    let known = run.status.as_ref().map(|old| events_in_status(old, checks));
+    let (known, mut facts) = (known.unwrap_or_default(), events_in_status(new, checks));
     facts.retain(|fact| known.iter().all(|known| known.key() != fact.key()));
-    let notice = |fact: &Fact<'_>| Notice {
+    let notice = |fact: &RunEvent<'_>| Notice {
         event: fact.event,
-        id: id(run.metadata.uid.as_deref(), fact.event, &episode(run, fact)),
+        id: event_id(
+            run.metadata.uid.as_deref(),
+            fact.event,
+            &occurrence_key(run, fact),
+        ),
         time: now,
-        data: data(run, new, fact),
+        data: cloud_event_data(run, new, fact),
     };
     facts.iter().map(notice).collect()
 }
 
-fn facts<'a>(run: &'a UpdateRunStatus, checks: Option<&[&'a MetricCheck]>) -> Vec<Fact<'a>> {
+fn events_in_status<'a>(
+    run: &'a UpdateRunStatus,
+    checks: Option<&[&'a MetricCheck]>,
+) -> Vec<RunEvent<'a>> {
     let condition = |type_| find(&run.conditions, type_);
     let with = |type_, wanted| condition(type_).filter(|it| status(it) == wanted);
     let is_stuck = |it: &&Condition| it.reason == RunReason::UpdateRunStuck.as_str();
@@ -112,7 +119,7 @@ fn facts<'a>(run: &'a UpdateRunStatus, checks: Option<&[&'a MetricCheck]>) -> Ve
 
     let mut facts = Vec::new();
     if succeeded.is_some() || stages(run).any(has_begun) {
-        facts.push(Fact::new(Event::RunStarted, &outline(run)));
+        facts.push(RunEvent::new(Event::RunStarted, &describe_run_plan(run)));
     }
     if condition(RunCondition::Succeeded).is_none() && run.rollback_status.is_none() {
         facts.extend(stages(run).flat_map(open_approvals));
@@ -125,7 +132,7 @@ fn facts<'a>(run: &'a UpdateRunStatus, checks: Option<&[&'a MetricCheck]>) -> Ve
         (Event::RunFailed, failed),
         (Event::RunSucceeded, succeeded),
     ] {
-        facts.extend(condition.map(|condition| Fact::new(event, &condition.message)));
+        facts.extend(condition.map(|condition| RunEvent::new(event, &condition.message)));
     }
     facts
 }
@@ -136,7 +143,7 @@ fn has_begun(stage: &StageStatus) -> bool {
 }
 
 /// What a run is going to do.
-fn outline(run: &UpdateRunStatus) -> String {
+fn describe_run_plan(run: &UpdateRunStatus) -> String {
     let stages = run.stages_status.iter().flatten();
     let used = stages.filter(|stage| !stage.clusters.is_empty()).count();
     format!(
@@ -147,7 +154,7 @@ fn outline(run: &UpdateRunStatus) -> String {
     )
 }
 
-fn open_approvals(stage: &StageStatus) -> impl Iterator<Item = Fact<'_>> {
+fn open_approvals(stage: &StageStatus) -> impl Iterator<Item = RunEvent<'_>> {
     let open = tasks(stage).filter(|task| {
         is(&task.conditions, RunCondition::ApprovalRequestCreated)
             && !is(&task.conditions, RunCondition::ApprovalRequestApproved)
@@ -162,10 +169,10 @@ fn open_approvals(stage: &StageStatus) -> impl Iterator<Item = Fact<'_>> {
                 format!("Stage {name} is updated, and the run continues only after an approval")
             }
         };
-        Fact {
+        RunEvent {
             stage: Some(name),
             name: task.approval_request_name.as_deref(),
-            ..Fact::new(Event::ApprovalNeeded, &message)
+            ..RunEvent::new(Event::ApprovalNeeded, &message)
         }
     })
 }
@@ -174,7 +181,7 @@ fn open_approvals(stage: &StageStatus) -> impl Iterator<Item = Fact<'_>> {
 fn failed_check<'a>(
     stage: &'a StageStatus,
     checks: Option<&[&'a MetricCheck]>,
-) -> Option<Fact<'a>> {
+) -> Option<RunEvent<'a>> {
     find(&stage.conditions, RunCondition::Succeeded).filter(|it| status(it) == Status::False)?;
     let failure = |check: &&'a MetricCheck| {
         let failed = check
@@ -188,34 +195,34 @@ fn failed_check<'a>(
         Some(checks) => checks.iter().filter_map(failure).min(),
         None => legacy::failed_check(stage),
     }?;
-    Some(Fact {
+    Some(RunEvent {
         stage: Some(&stage.stage_name),
         name: Some(check),
-        ..Fact::new(Event::CheckFailed, why)
+        ..RunEvent::new(Event::CheckFailed, why)
     })
 }
 
 /// Only RunStuck can recur with the same stage and name. No two writes replace the same version of a run.
-fn episode(run: &UpdateRun, fact: &Fact<'_>) -> String {
+fn occurrence_key(run: &UpdateRun, fact: &RunEvent<'_>) -> String {
     let version = run.metadata.resource_version.as_deref();
     let version = version.filter(|_| fact.event == Event::RunStuck);
     let parts = [fact.stage, fact.name, version];
     parts.map(Option::unwrap_or_default).join("/")
 }
 
-fn data(run: &UpdateRun, new: &UpdateRunStatus, fact: &Fact<'_>) -> Data {
+fn cloud_event_data(run: &UpdateRun, new: &UpdateRunStatus, fact: &RunEvent<'_>) -> CloudEventData {
     let key = ObjectKey::of(run);
     let placement = ObjectKey::namespaced(&key.namespace, &run.spec.placement_name);
     let (message, blocked) = split_summary(&fact.message);
     let summary = match fact.event {
-        Event::RollbackStarted | Event::RolledBack | Event::RunFailed => cause(run, new),
+        Event::RollbackStarted | Event::RolledBack | Event::RunFailed => failure_cause(run, new),
         _ => blocked.map(str::to_owned),
     };
     let name_if = |event| fact.name.filter(|_| fact.event == event).map(str::to_owned);
     let labels = run.metadata.labels.as_ref();
-    let noted = |type_| bounded(&note(new, type_)?.message);
+    let noted = |type_| truncate_message(&note(new, type_)?.message);
     let subject = format!("{key} of placement {placement}");
-    Data {
+    CloudEventData {
         title: match note(new, condition_types::ABORTED).filter(|_| fact.event == Event::RunFailed)
         {
             Some(_) => format!("Update run {subject} was aborted"),
@@ -223,9 +230,9 @@ fn data(run: &UpdateRun, new: &UpdateRunStatus, fact: &Fact<'_>) -> Data {
         },
         changes: noted(condition_types::CHANGES),
         newer_version: noted(condition_types::NEWER_VERSION),
-        message: bounded(message),
-        summary: summary.as_deref().and_then(bounded),
-        command: command(&key, fact),
+        message: truncate_message(message),
+        summary: summary.as_deref().and_then(truncate_message),
+        command: suggested_command(&key, fact),
         automatic: Some(labels.is_some_and(|labels| labels.contains_key(AUTO_RUN))),
         resource_index: new.resource_snapshot_index_used.clone(),
         stage: fact.stage.map(str::to_owned),
@@ -234,7 +241,7 @@ fn data(run: &UpdateRun, new: &UpdateRunStatus, fact: &Fact<'_>) -> Data {
         run: Some(key.name),
         placement: placement.name,
         namespace: placement.namespace,
-        ..Data::default()
+        ..CloudEventData::default()
     }
 }
 
@@ -248,7 +255,7 @@ fn split_summary(message: &str) -> (&str, Option<&str>) {
 }
 
 /// What has made a run fail: the summary in its previous message, or else the problem of the first failed cluster.
-fn cause(run: &UpdateRun, new: &UpdateRunStatus) -> Option<String> {
+fn failure_cause(run: &UpdateRun, new: &UpdateRunStatus) -> Option<String> {
     let old = run.status.as_ref();
     let before = old.and_then(|old| find(&old.conditions, RunCondition::Progressing));
     // After a rollback, that summary is no longer true.
@@ -263,7 +270,7 @@ fn cause(run: &UpdateRun, new: &UpdateRunStatus) -> Option<String> {
     })
 }
 
-fn title(run: &str, fact: &Fact<'_>) -> String {
+fn title(run: &str, fact: &RunEvent<'_>) -> String {
     let what = match fact.event {
         Event::RunStarted => "has started",
         Event::ApprovalNeeded => "needs an approval",
@@ -283,8 +290,8 @@ fn title(run: &str, fact: &Fact<'_>) -> String {
     format!("Update run {run} {what}")
 }
 
-fn command(run: &ObjectKey, fact: &Fact<'_>) -> String {
-    let (name, flags) = (&run.name, flags(run));
+fn suggested_command(run: &ObjectKey, fact: &RunEvent<'_>) -> String {
+    let (name, flags) = (&run.name, cli_flags_for(run));
     match (fact.event, fact.stage) {
         (Event::ApprovalNeeded, Some(stage)) => {
             format!("windlass run approve {name} {stage}{flags}")

@@ -178,7 +178,7 @@ fn only_a_failed_metric_check_of_the_run_and_stage_causes_check_failed() {
                            "status": {"phase": phase, "message": "slow"}});
         let checks = [Arc::new(serde_json::from_value(check).unwrap())];
         let new = serde_json::from_value(status(&format!("moving {then}"))).unwrap();
-        let found = of_checked_run(&run, &new, &checks, NOW.parse().unwrap()).pop();
+        let found = notices_for_run_with_checks(&run, &new, &checks, NOW.parse().unwrap()).pop();
         let found = found.map(|it| [it.data.check.unwrap(), it.data.message.unwrap()].join(": "));
         assert_eq!(found.as_deref(), expected, "{uid} {stage} {phase} {then}");
     }

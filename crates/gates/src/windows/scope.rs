@@ -11,7 +11,7 @@ use crate::variables::LABEL;
 /// A cluster, as far as windows depend on it.
 #[doc(hidden)]
 #[derive(Clone, Copy)]
-pub struct Subject<'a> {
+pub struct ClusterStageAndLabels<'a> {
     /// Its stage. If it has none, the windows of all stages apply.
     pub stage: Option<&'a str>,
     pub labels: &'a BTreeMap<String, String>,
@@ -20,16 +20,16 @@ pub struct Subject<'a> {
 /// The positions of a cluster's windows, each with the time zone from the cluster's label. Many clusters share it.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Applying(pub(super) Vec<(usize, Option<&'static str>)>);
+pub struct ApplicableWindows(pub(super) Vec<(usize, Option<&'static str>)>);
 
 #[derive(Debug)]
-pub(super) struct Scope {
+pub(super) struct WindowScope {
     stages: Option<Vec<String>>,
     selector: Option<LabelSelector>,
     zone_label: Option<String>,
 }
 
-impl Scope {
+impl WindowScope {
     pub fn new(window: &Window) -> Result<Self, String> {
         if let Some(selector) = &window.cluster_selector {
             Selector::new(selector).map_err(|why| format!("clusterSelector: {why}"))?;
@@ -51,11 +51,11 @@ impl Scope {
         self.zone_label.is_some()
     }
 
-    pub const fn is_common(&self) -> bool {
+    pub const fn is_same_for_all_clusters(&self) -> bool {
         self.stages.is_none() && self.selector.is_none() && self.zone_label.is_none()
     }
 
-    pub fn includes(&self, subject: Subject<'_>) -> bool {
+    pub fn includes(&self, subject: ClusterStageAndLabels<'_>) -> bool {
         let stages = self.stages.as_ref().zip(subject.stage);
         let matches = |selector| Selector::new(selector).is_ok_and(|it| it.matches(subject.labels));
         stages.is_none_or(|(named, stage)| named.iter().any(|it| it == stage))
@@ -63,18 +63,24 @@ impl Scope {
     }
 
     /// The name of the time zone in the cluster's label; none if the window has a fixed one.
-    pub fn zone_of(&self, subject: Subject<'_>) -> Result<Option<&'static str>, String> {
+    pub fn time_zone_of(
+        &self,
+        subject: ClusterStageAndLabels<'_>,
+    ) -> Result<Option<&'static str>, String> {
         let Some(key) = &self.zone_label else {
             return Ok(None);
         };
-        let zone = subject.labels.get(key).and_then(|value| zone_named(value));
+        let zone = subject
+            .labels
+            .get(key)
+            .and_then(|value| time_zone_from_label(value));
         zone.map(Some)
             .ok_or_else(|| format!("label {key} to name a time zone such as Europe.London"))
     }
 }
 
 /// A label's value can't contain a slash. People write a dot, an underscore or a hyphen instead.
-fn zone_named(value: &str) -> Option<&'static str> {
+fn time_zone_from_label(value: &str) -> Option<&'static str> {
     let is_alike = |name: &&str| {
         let is_same = |(ours, theirs): (u8, u8)| {
             ours.eq_ignore_ascii_case(&theirs) || ours == b'/' && b"._-".contains(&theirs)

@@ -31,7 +31,7 @@ use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::providers::Providers;
 use windlass_cluster::{ApiError, Writer};
-use windlass_gates::check::{Check, Coverage, Reading, Values, skipped};
+use windlass_gates::check::{Check, CheckVariableValues, Reading, StageCoverage, skipped};
 use windlass_status::conditions::time;
 
 use self::prometheus::{Asking, Reply, Servers};
@@ -71,7 +71,7 @@ struct Round {
     uid: Option<String>,
     /// The digest of the check's definition.
     digest: String,
-    coverage: Coverage,
+    coverage: StageCoverage,
     ended: Timestamp,
     /// The readings and their series, until the status is known to have them.
     unwritten: Option<(Arc<Measured>, CheckSeries)>,
@@ -104,7 +104,7 @@ impl Measured {
         let reply = replies.find(|it| cluster.is_none() || it.cluster.as_ref() == cluster);
         status.query = reply.map(|it| it.query.clone());
         if let Some(gaps) = reply.and_then(|it| it.gaps) {
-            gaps.explain(status);
+            gaps.append_to_message(status);
         }
     }
 }
@@ -211,7 +211,8 @@ impl CheckActor {
     ) -> Result<Next, ApiError> {
         let (key, check) = (ObjectKey::of(object), subject.check);
         let series = self.metrics.of(subject.class.name(), check.name());
-        let prepared = |coverage| check.prepared_for(object.status.as_ref(), coverage);
+        let prepared =
+            |coverage| check.prepare_status_for_coverage(object.status.as_ref(), coverage);
         // The stage may have finished during the queries. A failure of its first clusters still counts.
         let unwritten = self.rounds.get(&key).map(|round| round.clone());
         let unwritten = unwritten.filter(|round| {
@@ -265,7 +266,7 @@ impl CheckActor {
             let Some(member) = self.world.cluster(name) else {
                 continue;
             };
-            let values = Values {
+            let values = CheckVariableValues {
                 placement: &subject.placement,
                 placement_labels: &labels,
                 stage: &subject.stage.stage_name,
@@ -273,7 +274,7 @@ impl CheckActor {
                 cluster_labels: member.labels(),
             };
             let cluster = is_per_cluster.then(|| name.to_owned());
-            match subject.check.question(&values) {
+            match subject.check.build_request(&values) {
                 Ok(question) if known.insert(question.clone()) => {
                     questions.push(Asking { cluster, question });
                 }

@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use url::form_urlencoded;
 use windlass_cluster::clock;
 use windlass_cluster::providers::Providers;
-use windlass_gates::check::{Answer, Check, Gaps, QueryResult, Question};
+use windlass_gates::check::{Answer, Check, MetricQueryRequest, NanSeriesCount, QueryResult};
 
 use super::login::Login;
 use crate::endpoint::{Access, EndpointError, Expected, Request, Secrets};
@@ -36,7 +36,7 @@ const MAX_IN_URL: usize = 4000;
 #[derive(Clone)]
 pub(super) struct Asking {
     pub cluster: Option<String>,
-    pub question: Question,
+    pub question: MetricQueryRequest,
 }
 
 /// What a question has found.
@@ -46,7 +46,7 @@ pub(super) struct Reply {
     pub query: String,
     pub answers: Vec<Answer>,
     /// `None` if the query has failed.
-    pub gaps: Option<Gaps>,
+    pub gaps: Option<NanSeriesCount>,
 }
 
 /// The connections to all servers. Clones share their state.
@@ -155,7 +155,7 @@ impl Measurement<'_> {
         let (answers, gaps) = match self.results(&asking).await {
             Ok((result, doubt)) => {
                 let gaps = result.gaps;
-                (self.check.answers(result, doubt), Some(gaps))
+                (self.check.answers_from_result(result, doubt), Some(gaps))
             }
             Err(why) => (vec![Err(why)], None),
         };
@@ -174,13 +174,19 @@ impl Measurement<'_> {
         let Some(required) = &asking.question.required_query else {
             return Ok((result, None));
         };
-        let doubt = self.check.doubt(self.query(asking, required).await);
+        let doubt = self
+            .check
+            .required_query_problem(self.query(asking, required).await);
         if doubt.is_some() || result.has_number() {
             return Ok((result, doubt));
         }
         // An outage may have ended between the two queries, or may begin now.
         let result = self.query(asking, query).await?;
-        Ok((result, self.check.doubt(self.query(asking, required).await)))
+        Ok((
+            result,
+            self.check
+                .required_query_problem(self.query(asking, required).await),
+        ))
     }
 
     async fn query(&self, asking: &Asking, query: &str) -> Result<QueryResult, String> {
@@ -224,7 +230,7 @@ fn explain(error: EndpointError) -> String {
 }
 
 /// The URL's own parameters stay in it, where a proxy that authorizes them looks.
-fn request(question: &Question, query: &str) -> Result<Request, String> {
+fn request(question: &MetricQueryRequest, query: &str) -> Result<Request, String> {
     let mut url = question.url.clone();
     let path = format!("{}/api/v1/query", url.path().trim_end_matches('/'));
     url.set_path(&path);

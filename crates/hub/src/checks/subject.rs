@@ -14,7 +14,7 @@ use windlass_api::run::{ClusterStatus, StageStatus};
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
 use windlass_cluster::clock;
 use windlass_gates::Class;
-use windlass_gates::check::{Check, Coverage, STUCK_AFTER};
+use windlass_gates::check::{Check, STUCK_AFTER, StageCoverage};
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
@@ -47,7 +47,7 @@ pub(super) struct Subject<'a> {
     pub class: &'a Class,
     pub check: &'a Check,
     pub stage: &'a StageStatus,
-    pub coverage: Coverage,
+    pub coverage: StageCoverage,
     /// The bindings of the stage's clusters that can be measured, and when each became available.
     clusters: Vec<(Arc<Binding>, Timestamp)>,
 }
@@ -100,9 +100,9 @@ impl<'a> Subject<'a> {
         if !applies(world, members, run, check, stage) {
             return Err(Idle::ForNow);
         }
-        let early = || updated.first_change(stage).map(Coverage::Early);
+        let early = || updated.first_change(stage).map(StageCoverage::Early);
         let coverage = available_since(stage)
-            .map(Coverage::Complete)
+            .map(StageCoverage::Complete)
             .or_else(early);
         Ok(Self {
             placement,
@@ -120,8 +120,8 @@ impl<'a> Subject<'a> {
         let delay = self.check.initial_delay();
         let delay = delay + delay.min(SignedDuration::from_secs(1));
         let is_due = move |since: Timestamp| match self.coverage {
-            Coverage::Early(first) => since <= first || since.duration_until(now) >= delay,
-            Coverage::Complete(_) => true,
+            StageCoverage::Early(first) => since <= first || since.duration_until(now) >= delay,
+            StageCoverage::Complete(_) => true,
         };
         self.clusters
             .iter()

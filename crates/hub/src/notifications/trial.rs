@@ -38,7 +38,7 @@ pub async fn test_receivers(hub: &Writer, mut class: PlacementClass) -> Result<V
             class.name()
         ));
     }
-    let notice = Notice::test(class.name(), clock::random(), clock::now());
+    let notice = Notice::test_notice(class.name(), clock::random(), clock::now());
     let trials = notice
         .requests(class)
         .into_iter()

@@ -13,7 +13,7 @@ use crate::observe::checks::CheckMetrics;
 fn asking(url: &str, query: usize) -> Asking {
     Asking {
         cluster: Some(query.to_string()),
-        question: Question {
+        question: MetricQueryRequest {
             url: url.parse().unwrap(),
             headers: Vec::new(),
             query: query.to_string(),

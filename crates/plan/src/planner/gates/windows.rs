@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use jiff::Timestamp;
 use windlass_api::run::RunState;
 use windlass_gates::Class;
-use windlass_gates::windows::{Applying, Closed, Subject, Windows};
+use windlass_gates::windows::{ApplicableWindows, Closed, ClusterStageAndLabels, Windows};
 use windlass_scheduler::selector::Selector;
 
 use super::Gates;
@@ -21,7 +21,7 @@ pub struct WindowStates<'a> {
     in_runs: HashMap<&'a str, &'a str>,
     /// The stages of the class's strategy. They come first, because a tenant may write the strategy of a run.
     stages: Vec<(&'a str, Selector<'a>)>,
-    known: RefCell<BTreeMap<Applying, Option<Closed>>>,
+    known: RefCell<BTreeMap<ApplicableWindows, Option<Closed>>>,
 }
 
 impl<'a> WindowStates<'a> {
@@ -72,13 +72,13 @@ impl<'a> WindowStates<'a> {
     }
 
     fn hold_in(&self, windows: &Windows, stage: Option<&str>, labels: &Labels) -> Option<Hold> {
-        match windows.applying(Subject { stage, labels }) {
+        match windows.applicable_to(ClusterStageAndLabels { stage, labels }) {
             Err(what) => Some(Hold::TimeZone(what)),
             Ok(applying) => {
                 let mut known = self.known.borrow_mut();
                 let state = known
                     .entry(applying)
-                    .or_insert_with_key(|it| windows.closed_for(it, self.now));
+                    .or_insert_with_key(|it| windows.closed_state_for(it, self.now));
                 state.map(Hold::Window)
             }
         }
@@ -86,7 +86,7 @@ impl<'a> WindowStates<'a> {
 
     /// The state of the windows, if they are closed, and none of them depends on the cluster.
     pub fn common(&self) -> Option<Closed> {
-        self.windows.filter(|it| it.are_common())?;
+        self.windows.filter(|it| it.are_same_for_all_clusters())?;
         match self.hold("", &Labels::new())? {
             Hold::Window(closed) => Some(closed),
             _ => None,

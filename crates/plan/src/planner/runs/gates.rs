@@ -14,7 +14,7 @@ use windlass_api::labels;
 use windlass_api::run::{DELETION_STAGE, StageStatus, UpdateRunStatus};
 use windlass_api::scoped::{MetricCheck, Scope, UpdateRun};
 use windlass_gates::Class;
-use windlass_gates::check::{Check, Coverage, STUCK_AFTER, Standing};
+use windlass_gates::check::{Check, STUCK_AFTER, StageCoverage, Standing};
 use windlass_gates::windows::Closed;
 use windlass_rollout::run::{RunGates, Wait, available_since, first_change, measured_stages};
 use windlass_status::runs;
@@ -174,10 +174,10 @@ impl<'a> GatedRun<'a> {
                     continue;
                 }
                 let available = available_since(stage);
-                let early = Coverage::Early(first_change(stage).unwrap_or(now));
+                let early = StageCoverage::Early(first_change(stage).unwrap_or(now));
                 let early =
                     Some(early).filter(|_| effect == Effect::Changed && available.is_none());
-                let complete = Coverage::Complete(available.unwrap_or(now));
+                let complete = StageCoverage::Complete(available.unwrap_or(now));
                 for (coverage, waits) in [
                     (early, &mut gates.early_checks),
                     (Some(complete), &mut gates.checks),
@@ -251,10 +251,15 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The wait for a check, and from when it is stuck; none if the check releases the stage.
-    fn wait_for(&self, name: &str, check: &Check, coverage: Coverage) -> Option<(Wait, Timestamp)> {
+    fn wait_for(
+        &self,
+        name: &str,
+        check: &Check,
+        coverage: StageCoverage,
+    ) -> Option<(Wait, Timestamp)> {
         let (now, available) = (self.context.picture.now, coverage.since());
         let object = self.object(name, check);
-        let (why, mut stuck_at) = match check.standing_for(object, coverage, now) {
+        let (why, mut stuck_at) = match check.gate_state_for_coverage(object, coverage, now) {
             Standing::Released => return None,
             Standing::Waits { why, stuck_at } => (why, stuck_at),
             _ => (None, Timestamp::MAX),
@@ -323,7 +328,7 @@ impl<'a> GatedRun<'a> {
         let (stages, mut names) = (self.stages(status), Vec::new());
         for (at, &(stage, _)) in stages.all.iter().enumerate() {
             let all =
-                Coverage::Complete(available_since(stage).unwrap_or(self.context.picture.now));
+                StageCoverage::Complete(available_since(stage).unwrap_or(self.context.picture.now));
             let mut checks = self.checks_of(&stages, at).filter(|it| !it.is_dry_run());
             if !runs::is(&stage.conditions, RunCondition::Succeeded)
                 && checks.any(|check| self.wait_for(&stage.stage_name, check, all).is_some())
