@@ -11,7 +11,7 @@ pub(crate) const BYTES_PER_STEP: usize = 16;
 
 /// Why an expression has no value. It contains only text from the expression, because the object may be a Secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Fault {
+pub(crate) enum EvalError {
     /// The object lacks this field.
     Missing(String),
     /// This operator or function can't handle its arguments.
@@ -22,7 +22,7 @@ pub(crate) enum Fault {
     TooExpensive,
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for EvalError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Missing(field) => write!(f, "the object has no field {field}"),
@@ -40,38 +40,38 @@ impl fmt::Display for Fault {
 }
 
 /// The steps that are left.
-pub(crate) struct Budget(usize);
+pub(crate) struct CostBudget(usize);
 
-impl Budget {
+impl CostBudget {
     pub const fn new() -> Self {
         Self(STEPS)
     }
 
     /// Pays for steps. After one failure, all later calls fail.
-    pub fn spend(&mut self, steps: usize) -> Result<(), Fault> {
+    pub fn spend(&mut self, steps: usize) -> Result<(), EvalError> {
         let left = self.0.checked_sub(steps.max(1));
         self.0 = left.unwrap_or(0);
-        left.map(drop).ok_or(Fault::TooExpensive)
+        left.map(drop).ok_or(EvalError::TooExpensive)
     }
 
     /// Pays for reading or copying a whole value, and returns the price.
-    pub fn read(&mut self, value: &Value) -> Result<usize, Fault> {
+    pub fn charge_for_value(&mut self, value: &Value) -> Result<usize, EvalError> {
         let before = self.0;
-        self.spend(1 + value.length() / BYTES_PER_STEP)?;
+        self.spend(1 + value.byte_len() / BYTES_PER_STEP)?;
         match value {
             Value::List(items) => {
                 for item in items.iter() {
-                    self.read(item)?;
+                    self.charge_for_value(item)?;
                 }
             }
             Value::Map(map) => {
                 for (key, item) in map.entries() {
-                    self.read(key)?;
-                    self.read(item)?;
+                    self.charge_for_value(key)?;
+                    self.charge_for_value(item)?;
                 }
             }
             Value::Optional(Some(inner)) => {
-                self.read(inner)?;
+                self.charge_for_value(inner)?;
             }
             _ => {}
         }

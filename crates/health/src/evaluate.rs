@@ -8,12 +8,12 @@ use serde_json::Value as Json;
 use windlass_api::text;
 use windlass_render::manifest::ManifestId;
 
-use crate::cost::{Budget, Fault};
+use crate::cost::{CostBudget, EvalError};
 use crate::functions;
-use crate::tree::{Access, Loop, Node};
-use crate::value::{Map, Value};
+use crate::tree::{ComprehensionKind, FieldAccessMode, Node};
+use crate::value::{CelMap, Value};
 
-type Evaluated<T = Value> = Result<T, Fault>;
+type EvalResult<T = Value> = Result<T, EvalError>;
 
 /// The evaluation of a rule for one object.
 pub(crate) struct Evaluation<'a> {
@@ -22,7 +22,7 @@ pub(crate) struct Evaluation<'a> {
     /// The top-level fields that have been read. The others are never converted.
     roots: HashMap<&'a str, Value>,
     variables: Vec<Value>,
-    budget: Budget,
+    budget: CostBudget,
 }
 
 impl<'a> Evaluation<'a> {
@@ -32,51 +32,51 @@ impl<'a> Evaluation<'a> {
             object,
             roots: HashMap::new(),
             variables: Vec::new(),
-            budget: Budget::new(),
+            budget: CostBudget::new(),
         }
     }
 
-    pub fn is_true(&mut self, node: &'a Node) -> Evaluated<bool> {
-        match self.value(node)? {
+    pub fn eval_bool(&mut self, node: &'a Node) -> EvalResult<bool> {
+        match self.eval(node)? {
             Value::Bool(value) => Ok(value),
-            _ => Err(Fault::NotBoolean),
+            _ => Err(EvalError::NotBoolean),
         }
     }
 
-    fn value(&mut self, node: &'a Node) -> Evaluated {
+    fn eval(&mut self, node: &'a Node) -> EvalResult {
         self.budget.spend(1)?;
         match node {
             Node::Literal(value) => Ok(value.clone()),
             Node::Root(name, fallback) => self
-                .root(name)
+                .eval_root_field(name)
                 .or_else(|missing| fallback.clone().ok_or(missing)),
             Node::Variable(index) => Ok(self.variables[*index].clone()),
-            Node::Get(parts, access) => self.get(node, parts, *access),
+            Node::Get(parts, access) => self.eval_access(node, parts, *access),
             Node::Logic(sides, decisive) => {
-                decide(*decisive, sides.iter().map(|side| self.is_true(side)))
+                combine_logical_operands(*decisive, sides.iter().map(|side| self.eval_bool(side)))
             }
             Node::If(parts) => {
                 let [condition, yes, no] = &**parts;
-                let branch = if self.is_true(condition)? { yes } else { no };
-                self.value(branch)
+                let branch = if self.eval_bool(condition)? { yes } else { no };
+                self.eval(branch)
             }
-            Node::Fallback(parts, unwraps) => self.fallback(parts, *unwraps),
-            Node::List(items) => self.list(items),
-            Node::Map(entries) => self.map(entries),
-            Node::Loop(parts, kind) => self.run_loop(parts, *kind),
-            Node::Matches(text, pattern) => match self.value(text)? {
-                Value::String(text) => pattern.is_in(&text, &mut self.budget).map(Value::Bool),
-                _ => Err(Fault::Arguments("matches")),
+            Node::Fallback(parts, unwraps) => self.eval_optional_or(parts, *unwraps),
+            Node::List(items) => self.eval_list(items),
+            Node::Map(entries) => self.eval_map(entries),
+            Node::Loop(parts, kind) => self.eval_loop(parts, *kind),
+            Node::Matches(text, pattern) => match self.eval(text)? {
+                Value::String(text) => pattern.is_match(&text, &mut self.budget).map(Value::Bool),
+                _ => Err(EvalError::Arguments("matches")),
             },
             Node::Call(name, args) => {
-                let args = args.iter().map(|arg| self.value(arg));
-                let args = args.collect::<Evaluated<Vec<_>>>()?;
+                let args = args.iter().map(|arg| self.eval(arg));
+                let args = args.collect::<EvalResult<Vec<_>>>()?;
                 functions::call(name, &args, &mut self.budget)
             }
         }
     }
 
-    fn root(&mut self, name: &'a str) -> Evaluated {
+    fn eval_root_field(&mut self, name: &'a str) -> EvalResult {
         if let Some(known) = self.roots.get(name) {
             return Ok(known.clone());
         }
@@ -90,96 +90,110 @@ impl<'a> Evaluation<'a> {
                 .map(from_json),
             _ => self.object.data.get(name).map(from_json),
         };
-        let value = value.ok_or_else(|| Fault::Missing(text::shortened(name, LONGEST_PATH)))?;
+        let value = value.ok_or_else(|| EvalError::Missing(text::shortened(name, LONGEST_PATH)))?;
         self.roots.insert(name, value.clone());
         Ok(value)
     }
 
-    fn get(&mut self, node: &Node, [container, key]: &'a [Node; 2], access: Access) -> Evaluated {
-        let (container, key) = (self.value(container)?, self.value(key)?);
-        self.budget.read(&key)?;
+    fn eval_access(
+        &mut self,
+        node: &Node,
+        [container, key]: &'a [Node; 2],
+        access: FieldAccessMode,
+    ) -> EvalResult {
+        let (container, key) = (self.eval(container)?, self.eval(key)?);
+        self.budget.charge_for_value(&key)?;
         // After one optional step, the rest of a path is optional, too.
         let inner = container.as_optional();
-        let is_required = access == Access::Required && inner.is_none();
+        let is_required = access == FieldAccessMode::Required && inner.is_none();
         let found = match (inner.unwrap_or(Some(&container)), &key) {
-            (Some(_), _) if !is_required && !key.can_select() => {
-                return Err(Fault::Arguments("an index"));
+            (Some(_), _) if !is_required && !key.is_lookup_key() => {
+                return Err(EvalError::Arguments("an index"));
             }
             (Some(Value::Map(map)), _) => map.get(&key),
             (Some(Value::List(items)), _) => {
-                let index = key.as_whole().and_then(|it| i64::try_from(it).ok());
-                let index = index.ok_or(Fault::Arguments("an index"))?;
+                let index = key.as_integer().and_then(|it| i64::try_from(it).ok());
+                let index = index.ok_or(EvalError::Arguments("an index"))?;
                 let item = usize::try_from(index).ok().and_then(|it| items.get(it));
                 if item.is_none() && is_required {
-                    return Err(Fault::Arguments("an index"));
+                    return Err(EvalError::Arguments("an index"));
                 }
                 item
             }
             // A null is present, so only `.?` and `has` get past it.
-            (Some(Value::Null), _) if access == Access::Required => return Err(missing(node)),
+            (Some(Value::Null), _) if access == FieldAccessMode::Required => {
+                return Err(missing_field_error(node));
+            }
             (None | Some(Value::Null), _) => None,
-            _ => return Err(Fault::Arguments("a field access")),
+            _ => return Err(EvalError::Arguments("a field access")),
         };
         match (access, found) {
-            (Access::Test, _) => Ok(found.is_some().into()),
+            (FieldAccessMode::Test, _) => Ok(found.is_some().into()),
             _ if !is_required => Ok(Value::optional(found.cloned())),
             (_, Some(found)) => Ok(found.clone()),
-            (_, None) => Err(missing(node)),
+            (_, None) => Err(missing_field_error(node)),
         }
     }
 
-    fn fallback(&mut self, [first, second]: &'a [Node; 2], unwraps: bool) -> Evaluated {
-        let first = self.value(first)?;
+    fn eval_optional_or(&mut self, [first, second]: &'a [Node; 2], unwraps: bool) -> EvalResult {
+        let first = self.eval(first)?;
         match first.as_optional() {
             Some(Some(value)) if unwraps => Ok(value.clone()),
             Some(Some(_)) => Ok(first),
-            Some(None) => self.value(second),
-            None => Err(Fault::Arguments(if unwraps { "orValue" } else { "or" })),
+            Some(None) => self.eval(second),
+            None => Err(EvalError::Arguments(if unwraps { "orValue" } else { "or" })),
         }
     }
 
     /// The value of an item of a list or a map; none if it is optional and absent.
-    fn item(&mut self, node: &'a Node, is_optional: bool) -> Evaluated<Option<Value>> {
-        let value = self.value(node)?;
+    fn eval_item(&mut self, node: &'a Node, is_optional: bool) -> EvalResult<Option<Value>> {
+        let value = self.eval(node)?;
         match is_optional {
-            true => Ok(value.as_optional().ok_or(Fault::Arguments("?"))?.cloned()),
+            true => Ok(value
+                .as_optional()
+                .ok_or(EvalError::Arguments("?"))?
+                .cloned()),
             false => Ok(Some(value)),
         }
     }
 
-    fn list(&mut self, items: &'a [(Node, bool)]) -> Evaluated {
+    fn eval_list(&mut self, items: &'a [(Node, bool)]) -> EvalResult {
         let mut list = Vec::new();
         for (item, is_optional) in items {
-            list.extend(self.item(item, *is_optional)?);
+            list.extend(self.eval_item(item, *is_optional)?);
         }
         Ok(Value::List(list.into()))
     }
 
-    fn map(&mut self, entries: &'a [(Node, Node, bool)]) -> Evaluated {
-        let mut map = Map::default();
+    fn eval_map(&mut self, entries: &'a [(Node, Node, bool)]) -> EvalResult {
+        let mut map = CelMap::default();
         for (key, value, is_optional) in entries {
-            let key = self.value(key)?;
-            self.budget.read(&key)?;
-            if let Some(value) = self.item(value, *is_optional)?
+            let key = self.eval(key)?;
+            self.budget.charge_for_value(&key)?;
+            if let Some(value) = self.eval_item(value, *is_optional)?
                 && !map.insert(key, value)
             {
-                return Err(Fault::Key);
+                return Err(EvalError::Key);
             }
         }
         Ok(Value::Map(map.into()))
     }
 
     /// The items that a macro visits. Keys are sorted, so that the same object always has the same result.
-    fn range(&mut self, node: &'a Node, kind: Loop) -> Evaluated<Arc<[Value]>> {
-        let wrong = Err(Fault::Arguments("a macro"));
-        match (self.value(node)?, kind) {
-            (range, Loop::OptMap | Loop::OptFlatMap) => range
+    fn eval_loop_range(
+        &mut self,
+        node: &'a Node,
+        kind: ComprehensionKind,
+    ) -> EvalResult<Arc<[Value]>> {
+        let wrong = Err(EvalError::Arguments("a macro"));
+        match (self.eval(node)?, kind) {
+            (range, ComprehensionKind::OptMap | ComprehensionKind::OptFlatMap) => range
                 .as_optional()
                 .map_or(wrong, |inner| Ok(inner.into_iter().cloned().collect())),
             (Value::List(items), _) => Ok(items),
             (Value::Map(map), _) => {
                 for (key, _) in map.entries() {
-                    self.budget.read(key)?;
+                    self.budget.charge_for_value(key)?;
                 }
                 Ok(map.sorted_keys().cloned().collect())
             }
@@ -187,25 +201,27 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    fn run_loop(&mut self, [range, body]: &'a [Node; 2], kind: Loop) -> Evaluated {
-        let items = self.range(range, kind)?;
+    fn eval_loop(&mut self, [range, body]: &'a [Node; 2], kind: ComprehensionKind) -> EvalResult {
+        let items = self.eval_loop_range(range, kind)?;
         let mut results = items.iter().map(|item| {
             self.variables.push(item.clone());
-            let result = self.value(body);
+            let result = self.eval(body);
             self.variables.pop();
             result
         });
-        let boolean = |result: Evaluated| match result? {
+        let boolean = |result: EvalResult| match result? {
             Value::Bool(value) => Ok(value),
-            _ => Err(Fault::NotBoolean),
+            _ => Err(EvalError::NotBoolean),
         };
         match kind {
-            Loop::All | Loop::Exists => decide(kind == Loop::Exists, results.map(boolean)),
-            Loop::ExistsOne => {
-                let ones = results.map(|result| boolean(result).map(i64::from));
-                ones.sum::<Evaluated<i64>>().map(|sum| (sum == 1).into())
+            ComprehensionKind::All | ComprehensionKind::Exists => {
+                combine_logical_operands(kind == ComprehensionKind::Exists, results.map(boolean))
             }
-            Loop::Concat => {
+            ComprehensionKind::ExistsOne => {
+                let ones = results.map(|result| boolean(result).map(i64::from));
+                ones.sum::<EvalResult<i64>>().map(|sum| (sum == 1).into())
+            }
+            ComprehensionKind::Concat => {
                 let mut all = Vec::new();
                 for result in results {
                     if let Value::List(items) = result? {
@@ -214,22 +230,27 @@ impl<'a> Evaluation<'a> {
                 }
                 Ok(Value::List(all.into()))
             }
-            Loop::OptMap => results.next().transpose().map(Value::optional),
-            Loop::OptFlatMap => results.next().unwrap_or_else(|| Ok(Value::optional(None))),
+            ComprehensionKind::OptMap => results.next().transpose().map(Value::optional),
+            ComprehensionKind::OptFlatMap => {
+                results.next().unwrap_or_else(|| Ok(Value::optional(None)))
+            }
         }
     }
 }
 
 /// Combines the operands of `||` (`decisive` is true) or `&&`. In CEL, a decisive operand hides the errors of the
 /// others. Among errors, a missing field counts least, because a rule may go on after it.
-fn decide(decisive: bool, operands: impl Iterator<Item = Evaluated<bool>>) -> Evaluated {
+fn combine_logical_operands(
+    decisive: bool,
+    operands: impl Iterator<Item = EvalResult<bool>>,
+) -> EvalResult {
     let mut fault = None;
     for operand in operands {
         match (operand, &fault) {
             (Ok(value), _) if value == decisive => return Ok(value.into()),
-            (Err(Fault::TooExpensive), _) => return Err(Fault::TooExpensive),
-            (Err(Fault::Missing(_)), Some(_)) | (Ok(_), _) => {}
-            (Err(new), None | Some(Fault::Missing(_))) => fault = Some(new),
+            (Err(EvalError::TooExpensive), _) => return Err(EvalError::TooExpensive),
+            (Err(EvalError::Missing(_)), Some(_)) | (Ok(_), _) => {}
+            (Err(new), None | Some(EvalError::Missing(_))) => fault = Some(new),
             (Err(_), Some(_)) => {}
         }
     }
@@ -239,15 +260,15 @@ fn decide(decisive: bool, operands: impl Iterator<Item = Evaluated<bool>>) -> Ev
 /// Maximum length of a field's path in a message, in bytes.
 const LONGEST_PATH: usize = 120;
 
-fn missing(field: &Node) -> Fault {
-    Fault::Missing(text::shortened(&path(field), LONGEST_PATH))
+fn missing_field_error(field: &Node) -> EvalError {
+    EvalError::Missing(text::shortened(&field_path(field), LONGEST_PATH))
 }
 
 /// The path of a field as the expression spells it. A computed key is left out, because it comes from the object.
-fn path(node: &Node) -> String {
+fn field_path(node: &Node) -> String {
     match node {
         Node::Root(name, _) => name.clone(),
-        Node::Get(parts, _) => match (path(&parts[0]), &parts[1]) {
+        Node::Get(parts, _) => match (field_path(&parts[0]), &parts[1]) {
             (start, Node::Literal(Value::String(field))) if start.is_empty() => field.to_string(),
             (start, Node::Literal(Value::String(field))) => format!("{start}.{field}"),
             (start, _) => format!("{start}[...]"),
@@ -268,7 +289,7 @@ fn from_json(json: &Json) -> Value {
         Json::String(text) => text.as_str().into(),
         Json::Array(items) => Value::List(items.iter().map(from_json).collect()),
         Json::Object(fields) => {
-            let mut map = Map::default();
+            let mut map = CelMap::default();
             for (name, field) in fields {
                 map.insert(name.as_str().into(), from_json(field));
             }

@@ -13,7 +13,7 @@ mod strings;
 
 use std::ops::RangeInclusive;
 
-use crate::cost::{BYTES_PER_STEP, Budget, Fault};
+use crate::cost::{BYTES_PER_STEP, CostBudget, EvalError};
 use crate::pattern;
 use crate::value::Value;
 
@@ -50,18 +50,18 @@ pub(crate) fn find(name: &str) -> Option<(&'static str, RangeInclusive<usize>)> 
 pub(crate) fn call(
     name: &'static str,
     args: &[Value],
-    budget: &mut Budget,
-) -> Result<Value, Fault> {
-    if let Some(value) = in_constant_time(name, args) {
+    budget: &mut CostBudget,
+) -> Result<Value, EvalError> {
+    if let Some(value) = call_constant_time(name, args) {
         return Ok(value);
     }
     if let ("in", [key, Value::Map(map)]) = (name, args) {
-        budget.read(key)?;
+        budget.charge_for_value(key)?;
         return Ok(map.get(key).is_some().into());
     }
-    let sizes = args.iter().map(|arg| budget.read(arg));
+    let sizes = args.iter().map(|arg| budget.charge_for_value(arg));
     let sizes = sizes.collect::<Result<Vec<_>, _>>()?;
-    budget.spend(surcharge(name, args, &sizes))?;
+    budget.spend(extra_cost(name, args, &sizes))?;
     let value = match (name, args) {
         _ if name == "-" || operators::NAMES.contains(&name) => operators::call(name, args),
         _ if conversions::NAMES.contains(&name) => conversions::call(name, args),
@@ -69,25 +69,25 @@ pub(crate) fn call(
         ("in", [item, Value::List(items)]) => Some(items.iter().any(|it| it == item).into()),
         ("format", _) => format::call(args),
         ("matches", [Value::String(text), Value::String(pattern)]) => {
-            let pattern = pattern::compile(pattern).or(Err(Fault::Arguments(name)))?;
-            Some(pattern.is_in(text, budget)?.into())
+            let pattern = pattern::compile(pattern).or(Err(EvalError::Arguments(name)))?;
+            Some(pattern.is_match(text, budget)?.into())
         }
         (_, [Value::String(text), rest @ ..]) => strings::call(name, text, rest),
         (_, [Value::List(items), rest @ ..]) => lists::call(name, items, rest),
         _ => None,
     };
-    value.ok_or(Fault::Arguments(name))
+    value.ok_or(EvalError::Arguments(name))
 }
 
-fn in_constant_time(name: &str, args: &[Value]) -> Option<Value> {
+fn call_constant_time(name: &str, args: &[Value]) -> Option<Value> {
     Some(match (name, args) {
         ("!", [Value::Bool(value)]) => Value::Bool(!value),
         ("-", [Value::Int(value)]) => Value::Int(value.checked_neg()?),
         ("-", [Value::Double(value)]) => Value::Double(-value),
         ("-", [Value::Duration(nanos)]) => Value::Duration(nanos.checked_neg()?),
-        ("size", [Value::List(items)]) => Value::count(items.len()),
-        ("size", [Value::Map(map)]) => Value::count(map.len()),
-        ("size", [Value::Bytes(bytes)]) => Value::count(bytes.len()),
+        ("size", [Value::List(items)]) => Value::from_usize(items.len()),
+        ("size", [Value::Map(map)]) => Value::from_usize(map.len()),
+        ("size", [Value::Bytes(bytes)]) => Value::from_usize(bytes.len()),
         ("first", [Value::List(items)]) => Value::optional(items.first().cloned()),
         ("last", [Value::List(items)]) => Value::optional(items.last().cloned()),
         ("dyn", [value]) | ("bool", [value @ Value::Bool(_)]) => value.clone(),
@@ -104,12 +104,12 @@ fn in_constant_time(name: &str, args: &[Value]) -> Option<Value> {
 }
 
 /// The steps that a function can take beyond reading its arguments. `sizes` are the prices of that.
-fn surcharge(name: &str, args: &[Value], sizes: &[usize]) -> usize {
-    let bytes = |index: usize| args.get(index).map_or(0, Value::length);
+fn extra_cost(name: &str, args: &[Value], sizes: &[usize]) -> usize {
+    let bytes = |index: usize| args.get(index).map_or(0, Value::byte_len);
     let size = |index: usize| sizes.get(index).copied().unwrap_or(0);
     let finds = |text: &str, part: &str, rest: &[Value]| {
         text.matches(part)
-            .take(strings::limit(rest).unwrap_or(0))
+            .take(strings::limit_argument(rest).unwrap_or(0))
             .count()
     };
     match (name, args) {
@@ -123,8 +123,8 @@ fn surcharge(name: &str, args: &[Value], sizes: &[usize]) -> usize {
         ("sets.contains" | "sets.equivalent" | "sets.intersects", _) => {
             size(0).saturating_mul(size(1))
         }
-        ("format", [Value::String(template), _]) => format::price(template, size(1)),
-        ("matches", [Value::String(_), Value::String(text)]) => pattern::price(text),
+        ("format", [Value::String(template), _]) => format::max_cost(template, size(1)),
+        ("matches", [Value::String(_), Value::String(text)]) => pattern::compile_cost(text),
         (_, [Value::Timestamp(_), Value::String(_)]) if GETTERS.contains(&name) => {
             getters::ZONE_STEPS
         }

@@ -22,7 +22,7 @@ const COSTLY_STEPS: usize = 40_000;
 const STEPS_PER_BYTE: usize = 32;
 
 /// The price of compiling a pattern during an evaluation.
-pub(crate) fn price(text: &str) -> usize {
+pub(crate) fn compile_cost(text: &str) -> usize {
     let may_be_costly = [r"\p", r"\P", "(?", "{"].iter().any(|it| text.contains(it));
     match may_be_costly {
         true => COSTLY_STEPS,

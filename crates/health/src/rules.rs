@@ -6,7 +6,7 @@ use windlass_api::text;
 use windlass_render::availability::{Availability, HealthRules, UNOBSERVED, has_earlier_status};
 use windlass_render::manifest::ManifestId;
 
-use crate::cost::Fault;
+use crate::cost::EvalError;
 use crate::evaluate::Evaluation;
 use crate::syntax;
 use crate::tree::Node;
@@ -33,19 +33,19 @@ struct Rule {
 
 #[derive(Debug)]
 struct Expression {
-    field: Field,
+    field: HealthRuleField,
     quote: String,
     tree: Node,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Field {
+enum HealthRuleField {
     InProgress,
     Failed,
     Current,
 }
 
-impl Field {
+impl HealthRuleField {
     const fn name(self) -> &'static str {
         match self {
             Self::InProgress => "inProgress",
@@ -116,9 +116,9 @@ impl HealthRules for Rules {
 impl Rule {
     fn compile(rule: &HealthRule, patterns: &mut usize) -> Result<Self, String> {
         let given = [
-            (Field::InProgress, rule.in_progress.as_ref()),
-            (Field::Failed, rule.failed.as_ref()),
-            (Field::Current, Some(&rule.current)),
+            (HealthRuleField::InProgress, rule.in_progress.as_ref()),
+            (HealthRuleField::Failed, rule.failed.as_ref()),
+            (HealthRuleField::Current, Some(&rule.current)),
         ];
         let given = given
             .into_iter()
@@ -150,13 +150,17 @@ impl Rule {
         let mut why = String::new();
         for Expression { field, quote, tree } in &self.expressions {
             let says = |what: &str| format!("its health rule reports {what}: `{quote}` is true");
-            why = match (evaluation.is_true(tree), field) {
-                (Ok(true), Field::Current) => return Availability::Available,
-                (Ok(true), Field::Failed) => return Availability::Failed(says("a failure")),
-                (Ok(true), Field::InProgress) => return Availability::NotYet(says("progress")),
+            why = match (evaluation.eval_bool(tree), field) {
+                (Ok(true), HealthRuleField::Current) => return Availability::Available,
+                (Ok(true), HealthRuleField::Failed) => {
+                    return Availability::Failed(says("a failure"));
+                }
+                (Ok(true), HealthRuleField::InProgress) => {
+                    return Availability::NotYet(says("progress"));
+                }
                 (Ok(false), _) => format!("its health rule waits for `{quote}`"),
                 // Kubernetes omits a count that is zero, so a Job that has succeeded has no `status.failed`.
-                (Err(missing @ Fault::Missing(_)), _) => {
+                (Err(missing @ EvalError::Missing(_)), _) => {
                     format!("its health rule waits for `{quote}`, but {missing}")
                 }
                 (Err(fault), _) => {

@@ -3,8 +3,8 @@
 use crate::functions::{self, GETTERS};
 use crate::pattern::{self, Pattern};
 use crate::time;
-use crate::tokens::{self, Token};
-use crate::tree::{Access, Loop, Node};
+use crate::tokens::{self, CelToken};
+use crate::tree::{ComprehensionKind, FieldAccessMode, Node};
 use crate::value::Value;
 
 /// Maximum length of an expression, in characters. The CRD has the same limit.
@@ -24,33 +24,35 @@ const MACROS: [&str; 8] = ["all", "exists", "exists_one", "existsOne", "map", "f
 #[rustfmt::skip]
 const LEVELS: [&[&str]; 5] = [&["||"], &["&&"], &["==", "!=", "<", "<=", ">", ">=", "in"], &["+", "-"], &["*", "/", "%"]];
 
-type Parsed<T = Node> = Result<T, String>;
+type ParseResult<T = Node> = Result<T, String>;
 
 /// Parses an expression. `patterns` counts the regular expressions of its class.
-pub(crate) fn parse(source: &str, patterns: &mut usize) -> Parsed {
+pub(crate) fn parse(source: &str, patterns: &mut usize) -> ParseResult {
     if source.chars().count() > LENGTH {
         return Err(format!("it has more than {LENGTH} characters; shorten it"));
     }
-    let tokens = tokens::split(source)?;
+    let tokens = tokens::tokenize(source)?;
     let mut parser = Parser {
         rest: &tokens,
         nesting: 0,
         variables: Vec::new(),
         patterns,
     };
-    let parsed = parser.expression().and_then(|node| match parser.rest {
-        [] => Ok(node),
-        _ => Err("expected an operator, or the end".to_owned()),
-    });
+    let parsed = parser
+        .parse_expression()
+        .and_then(|node| match parser.rest {
+            [] => Ok(node),
+            _ => Err("expected an operator, or the end".to_owned()),
+        });
     let offset = parser
         .rest
         .first()
         .map_or(source.len(), |(_, offset)| *offset);
-    parsed.map_err(|why| tokens::located(source, offset, &why))
+    parsed.map_err(|why| tokens::message_with_position(source, offset, &why))
 }
 
 struct Parser<'a> {
-    rest: &'a [(Token<'a>, usize)],
+    rest: &'a [(CelToken<'a>, usize)],
     nesting: usize,
     /// The variables of the enclosing macros.
     variables: Vec<&'a str>,
@@ -60,7 +62,7 @@ struct Parser<'a> {
 impl<'a> Parser<'a> {
     /// Takes the next token if it is one of these symbols.
     fn take_any(&mut self, symbols: &[&str]) -> Option<&'static str> {
-        let [(Token::Symbol(symbol), _), rest @ ..] = self.rest else {
+        let [(CelToken::Symbol(symbol), _), rest @ ..] = self.rest else {
             return None;
         };
         symbols.contains(symbol).then(|| {
@@ -73,14 +75,14 @@ impl<'a> Parser<'a> {
         self.take_any(&[symbol]).is_some()
     }
 
-    fn require(&mut self, symbol: &str) -> Parsed<()> {
+    fn require(&mut self, symbol: &str) -> ParseResult<()> {
         self.take(symbol)
             .then_some(())
             .ok_or_else(|| format!("expected {symbol}"))
     }
 
-    fn name(&mut self) -> Parsed<&'a str> {
-        let [(Token::Name(name), _), rest @ ..] = self.rest else {
+    fn parse_identifier(&mut self) -> ParseResult<&'a str> {
+        let [(CelToken::Name(name), _), rest @ ..] = self.rest else {
             return Err("expected a name".to_owned());
         };
         self.rest = rest;
@@ -88,7 +90,11 @@ impl<'a> Parser<'a> {
     }
 
     /// Items that commas separate, and the closing bracket.
-    fn items<T>(&mut self, closer: &str, item: impl Fn(&mut Self) -> Parsed<T>) -> Parsed<Vec<T>> {
+    fn parse_comma_separated<T>(
+        &mut self,
+        closer: &str,
+        item: impl Fn(&mut Self) -> ParseResult<T>,
+    ) -> ParseResult<Vec<T>> {
         let mut items = Vec::new();
         while !self.take(closer) {
             items.push(item(self)?);
@@ -100,56 +106,60 @@ impl<'a> Parser<'a> {
         Ok(items)
     }
 
-    fn expression(&mut self) -> Parsed {
+    fn parse_expression(&mut self) -> ParseResult {
         if self.nesting == NESTING {
             return Err(TOO_DEEP.to_owned());
         }
         self.nesting += 1;
-        let mut node = self.binary(0)?;
+        let mut node = self.parse_binary(0)?;
         if self.take("?") {
-            let yes = self.binary(0)?;
+            let yes = self.parse_binary(0)?;
             self.require(":")?;
-            node = Node::If([node, yes, self.expression()?].into());
+            node = Node::If([node, yes, self.parse_expression()?].into());
         }
         self.nesting -= 1;
-        limited(node)
+        check_height(node)
     }
 
-    fn binary(&mut self, level: usize) -> Parsed {
+    fn parse_binary(&mut self, level: usize) -> ParseResult {
         let Some(operators) = LEVELS.get(level) else {
-            return self.unary();
+            return self.parse_unary();
         };
-        let mut node = self.binary(level + 1)?;
+        let mut node = self.parse_binary(level + 1)?;
         while let Some(operator) = self.take_any(operators) {
-            node = limited(joined(node, operator, self.binary(level + 1)?))?;
+            node = check_height(binary_node(node, operator, self.parse_binary(level + 1)?))?;
         }
         Ok(node)
     }
 
-    fn unary(&mut self) -> Parsed {
+    fn parse_unary(&mut self) -> ParseResult {
         let mut operators: Vec<_> = std::iter::from_fn(|| self.take_any(&["!", "-"])).collect();
-        let is_negative = matches!(self.rest, [(Token::Int(_), _), ..])
+        let is_negative = matches!(self.rest, [(CelToken::Int(_), _), ..])
             && operators.pop_if(|it| *it == "-").is_some();
-        let start = self.primary(is_negative)?;
-        let operand = self.members(start)?;
-        let apply = |node, operator| limited(Node::Call(operator, vec![node]));
+        let start = self.parse_primary(is_negative)?;
+        let operand = self.parse_postfix(start)?;
+        let apply = |node, operator| check_height(Node::Call(operator, vec![node]));
         operators.into_iter().rev().try_fold(operand, apply)
     }
 
-    fn primary(&mut self, is_negative: bool) -> Parsed {
+    fn parse_primary(&mut self, is_negative: bool) -> ParseResult {
         let all = self.rest;
         let [(token, _), rest @ ..] = all else {
             return Err("expected a value".to_owned());
         };
         self.rest = rest;
         match token {
-            Token::Literal(value) => Ok(Node::Literal(value.clone())),
-            Token::Int(number) => int(*number, is_negative),
-            Token::Name(name) => self.named(name),
-            Token::Symbol("(") => self.closed(")"),
-            Token::Symbol("[") => self.items("]", Self::list_item).map(Node::List),
-            Token::Symbol("{") => self.items("}", Self::map_entry).map(Node::Map),
-            Token::Symbol(_) | Token::Quoted(_) => {
+            CelToken::Literal(value) => Ok(Node::Literal(value.clone())),
+            CelToken::Int(number) => int_literal(*number, is_negative),
+            CelToken::Name(name) => self.parse_name_or_call(name),
+            CelToken::Symbol("(") => self.parse_bracketed(")"),
+            CelToken::Symbol("[") => self
+                .parse_comma_separated("]", Self::parse_list_item)
+                .map(Node::List),
+            CelToken::Symbol("{") => self
+                .parse_comma_separated("}", Self::parse_map_entry)
+                .map(Node::Map),
+            CelToken::Symbol(_) | CelToken::Quoted(_) => {
                 self.rest = all;
                 Err("expected a value".to_owned())
             }
@@ -157,51 +167,53 @@ impl<'a> Parser<'a> {
     }
 
     /// An expression, and the closing bracket.
-    fn closed(&mut self, closer: &str) -> Parsed {
-        let node = self.expression()?;
+    fn parse_bracketed(&mut self, closer: &str) -> ParseResult {
+        let node = self.parse_expression()?;
         self.require(closer).map(|()| node)
     }
 
-    fn list_item(&mut self) -> Parsed<(Node, bool)> {
+    fn parse_list_item(&mut self) -> ParseResult<(Node, bool)> {
         let is_optional = self.take("?");
-        Ok((self.expression()?, is_optional))
+        Ok((self.parse_expression()?, is_optional))
     }
 
-    fn map_entry(&mut self) -> Parsed<(Node, Node, bool)> {
-        let (key, is_optional) = self.list_item()?;
+    fn parse_map_entry(&mut self) -> ParseResult<(Node, Node, bool)> {
+        let (key, is_optional) = self.parse_list_item()?;
         self.require(":")?;
-        Ok((key, self.expression()?, is_optional))
+        Ok((key, self.parse_expression()?, is_optional))
     }
 
     /// A variable, a type or a call of a function, such as `size` or `sets.contains`.
-    fn named(&mut self, name: &str) -> Parsed {
+    fn parse_name_or_call(&mut self, name: &str) -> ParseResult {
         if self.take("(") {
-            return self.call(name, None);
+            return self.parse_call(name, None);
         }
         if let [
-            (Token::Symbol("."), _),
-            (Token::Name(last), _),
-            (Token::Symbol("("), _),
+            (CelToken::Symbol("."), _),
+            (CelToken::Name(last), _),
+            (CelToken::Symbol("("), _),
             rest @ ..,
         ] = self.rest
             && let Some((function, _)) = functions::find(&format!("{name}.{last}"))
         {
             self.rest = rest;
-            return self.call(function, None);
+            return self.parse_call(function, None);
         }
         if let Some(index) = self.variables.iter().rposition(|known| *known == name) {
             return Ok(Node::Variable(index));
         }
-        Ok(self.qualified_type(name).unwrap_or_else(|| self.root(name)))
+        Ok(self
+            .parse_qualified_type(name)
+            .unwrap_or_else(|| self.resolve_root_name(name)))
     }
 
     /// A type such as `google.protobuf.Duration`, after the first part of its name.
-    fn qualified_type(&mut self, first: &str) -> Option<Node> {
+    fn parse_qualified_type(&mut self, first: &str) -> Option<Node> {
         let [
-            (Token::Symbol("."), _),
-            (Token::Name(second), _),
-            (Token::Symbol("."), _),
-            (Token::Name(third), _),
+            (CelToken::Symbol("."), _),
+            (CelToken::Name(second), _),
+            (CelToken::Symbol("."), _),
+            (CelToken::Name(third), _),
             rest @ ..,
         ] = self.rest
         else {
@@ -214,8 +226,8 @@ impl<'a> Parser<'a> {
 
     /// A field hides a type, because Secrets and Events have the field `type`. A type has no members, so a name
     /// with members is a field, even if it is missing.
-    fn root(&self, name: &str) -> Node {
-        let has_members = matches!(self.rest, [(Token::Symbol("." | "["), _), ..]);
+    fn resolve_root_name(&self, name: &str) -> Node {
+        let has_members = matches!(self.rest, [(CelToken::Symbol("." | "["), _), ..]);
         Node::Root(
             name.to_owned(),
             Value::type_named(name).filter(|_| !has_members),
@@ -223,75 +235,78 @@ impl<'a> Parser<'a> {
     }
 
     /// The fields, indexes and calls after a value.
-    fn members(&mut self, mut node: Node) -> Parsed {
+    fn parse_postfix(&mut self, mut node: Node) -> ParseResult {
         while let Some(symbol) = self.take_any(&[".", "["]) {
             let access = match self.take("?") {
-                true => Access::Optional,
-                false => Access::Required,
+                true => FieldAccessMode::Optional,
+                false => FieldAccessMode::Required,
             };
-            node = limited(match symbol {
-                "[" => Node::Get([node, self.closed("]")?].into(), access),
-                _ => self.after_dot(node, access)?,
+            node = check_height(match symbol {
+                "[" => Node::Get([node, self.parse_bracketed("]")?].into(), access),
+                _ => self.parse_field_or_method(node, access)?,
             })?;
         }
         Ok(node)
     }
 
-    fn after_dot(&mut self, node: Node, access: Access) -> Parsed {
+    fn parse_field_or_method(&mut self, node: Node, access: FieldAccessMode) -> ParseResult {
         let field = |node, name: &str| Node::Get([node, Node::Literal(name.into())].into(), access);
-        if let [(Token::Quoted(name), _), rest @ ..] = self.rest {
+        if let [(CelToken::Quoted(name), _), rest @ ..] = self.rest {
             self.rest = rest;
             return Ok(field(node, name));
         }
-        let name = self.name()?;
-        if access == Access::Optional || !self.take("(") {
+        let name = self.parse_identifier()?;
+        if access == FieldAccessMode::Optional || !self.take("(") {
             Ok(field(node, name))
         } else if MACROS.contains(&name) {
-            let (variable, item) = (self.name()?, Node::Variable(self.variables.len()));
+            let (variable, item) = (
+                self.parse_identifier()?,
+                Node::Variable(self.variables.len()),
+            );
             self.require(",")?;
             self.variables.push(variable);
-            let bodies = self.items(")", Self::expression)?;
+            let bodies = self.parse_comma_separated(")", Self::parse_expression)?;
             self.variables.pop();
-            expanded(name, node, item, bodies)
+            expand_macro(name, node, item, bodies)
         } else {
-            self.call(name, Some(node))
+            self.parse_call(name, Some(node))
         }
     }
 
     /// The arguments of a function. The value before the dot becomes the first one.
-    fn call(&mut self, name: &str, target: Option<Node>) -> Parsed {
-        let args = self.items(")", Self::expression)?;
+    fn parse_call(&mut self, name: &str, target: Option<Node>) -> ParseResult {
+        let args = self.parse_comma_separated(")", Self::parse_expression)?;
         let mut args: Vec<Node> = target.into_iter().chain(args).collect();
         if let ("matches", [_, Node::Literal(pattern)]) = (name, &args[..]) {
-            let pattern = compiled(pattern, self.patterns)?;
+            let pattern = compile_pattern(pattern, self.patterns)?;
             return Ok(Node::Matches(args.swap_remove(0).into(), pattern));
         }
         if let [_, Node::Literal(Value::String(zone))] = &args[..]
             && GETTERS.contains(&name)
-            && time::zone(zone).is_none()
+            && time::parse_time_zone(zone).is_none()
         {
             return Err(format!(
                 "{name} got an unknown time zone; use one such as 'Europe/London' or '-05:00'"
             ));
         }
-        called(name, args)
+        call_node(name, args)
     }
 }
 
-fn limited(node: Node) -> Parsed {
+fn check_height(node: Node) -> ParseResult {
     (node.height() <= HEIGHT)
         .then_some(node)
         .ok_or_else(|| TOO_DEEP.to_owned())
 }
 
-fn int(number: u64, is_negative: bool) -> Parsed {
+fn int_literal(number: u64, is_negative: bool) -> ParseResult {
     let value = i128::from(number) * if is_negative { -1 } else { 1 };
     let value = i64::try_from(value).map_err(|_| "a number is too large".to_owned())?;
     Ok(Node::Literal(Value::Int(value)))
 }
 
 /// A chain of `&&` or of `||` is one node, so its length does not count as height.
-fn joined(left: Node, operator: &'static str, right: Node) -> Node {
+fn binary_node(left: Node, operator: &'static str, right: Node) -> Node {
     let is_or = operator == "||";
     match left {
         _ if !is_or && operator != "&&" => Node::Call(operator, vec![left, right]),
@@ -303,7 +318,7 @@ fn joined(left: Node, operator: &'static str, right: Node) -> Node {
     }
 }
 
-fn compiled(pattern: &Value, count: &mut usize) -> Parsed<Pattern> {
+fn compile_pattern(pattern: &Value, count: &mut usize) -> ParseResult<Pattern> {
     *count += 1;
     if *count > PATTERNS {
         return Err(format!(
@@ -319,43 +334,45 @@ fn compiled(pattern: &Value, count: &mut usize) -> Parsed<Pattern> {
     })
 }
 
-fn wrong_count(name: &str) -> String {
+fn argument_count_error(name: &str) -> String {
     format!("{name} has the wrong number of arguments; {SEE_FUNCTIONS}")
 }
 
-fn called(name: &str, mut args: Vec<Node>) -> Parsed {
+fn call_node(name: &str, mut args: Vec<Node>) -> ParseResult {
     match (name, functions::find(name)) {
         ("has", _) => match args.pop() {
-            Some(Node::Get(parts, Access::Required)) if args.is_empty() => {
-                Ok(Node::Get(parts, Access::Test))
+            Some(Node::Get(parts, FieldAccessMode::Required)) if args.is_empty() => {
+                Ok(Node::Get(parts, FieldAccessMode::Test))
             }
             _ => Err("has() needs one field, as in has(status.ready)".to_owned()),
         },
         ("or" | "orValue", _) => {
-            let parts = args.try_into().map_err(|_| wrong_count(name))?;
+            let parts = args.try_into().map_err(|_| argument_count_error(name))?;
             Ok(Node::Fallback(parts, name == "orValue"))
         }
         (_, Some((name, counts))) if counts.contains(&args.len()) => Ok(Node::Call(name, args)),
-        (_, Some(_)) => Err(wrong_count(name)),
+        (_, Some(_)) => Err(argument_count_error(name)),
         (_, None) => Err(format!("function {name} is unknown; {SEE_FUNCTIONS}")),
     }
 }
 
 /// The loop of a macro. `item` is its variable, and `bodies` are its other arguments.
-fn expanded(name: &str, range: Node, item: Node, bodies: Vec<Node>) -> Parsed {
+fn expand_macro(name: &str, range: Node, item: Node, bodies: Vec<Node>) -> ParseResult {
     let one = |item| Node::List(vec![(item, false)]);
     let one_if = |test, item| Node::If([test, one(item), Node::List(Vec::new())].into());
     let mut bodies = bodies.into_iter();
     let (body, kind) = match (name, bodies.next(), bodies.next(), bodies.next()) {
-        ("all", Some(test), None, None) => (test, Loop::All),
-        ("exists", Some(test), None, None) => (test, Loop::Exists),
-        ("exists_one" | "existsOne", Some(test), None, None) => (test, Loop::ExistsOne),
-        ("filter", Some(test), None, None) => (one_if(test, item), Loop::Concat),
-        ("map", Some(value), None, None) => (one(value), Loop::Concat),
-        ("map", Some(test), Some(value), None) => (one_if(test, value), Loop::Concat),
-        ("optMap", Some(value), None, None) => (value, Loop::OptMap),
-        ("optFlatMap", Some(value), None, None) => (value, Loop::OptFlatMap),
-        _ => return Err(wrong_count(name)),
+        ("all", Some(test), None, None) => (test, ComprehensionKind::All),
+        ("exists", Some(test), None, None) => (test, ComprehensionKind::Exists),
+        ("exists_one" | "existsOne", Some(test), None, None) => {
+            (test, ComprehensionKind::ExistsOne)
+        }
+        ("filter", Some(test), None, None) => (one_if(test, item), ComprehensionKind::Concat),
+        ("map", Some(value), None, None) => (one(value), ComprehensionKind::Concat),
+        ("map", Some(test), Some(value), None) => (one_if(test, value), ComprehensionKind::Concat),
+        ("optMap", Some(value), None, None) => (value, ComprehensionKind::OptMap),
+        ("optFlatMap", Some(value), None, None) => (value, ComprehensionKind::OptFlatMap),
+        _ => return Err(argument_count_error(name)),
     };
     Ok(Node::Loop([range, body].into(), kind))
 }

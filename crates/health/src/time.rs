@@ -28,7 +28,7 @@ pub(crate) struct Timestamp {
 }
 
 /// What a calendar and a clock show at an instant.
-pub(crate) struct Local {
+pub(crate) struct LocalDateTime {
     pub year: i64,
     /// All but the year.
     pub rest: DateTime,
@@ -47,7 +47,8 @@ impl Timestamp {
     pub fn parse(text: &str) -> Option<Self> {
         let (start, rest) = text.split_at_checked(19)?;
         // jiff would turn a leap second into the second before it.
-        let is_valid = has_shape(start, "0000-00-00T00:00:00") && !start.ends_with("60");
+        let is_valid =
+            matches_digit_template(start, "0000-00-00T00:00:00") && !start.ends_with("60");
         let local: DateTime = start.parse().ok().filter(|_| is_valid)?;
         let (digits, zone) = match rest.strip_prefix('.') {
             Some(rest) => Some(split_digits(rest)).filter(|(digits, _)| !digits.is_empty())?,
@@ -55,7 +56,11 @@ impl Timestamp {
         };
         let offset = match zone {
             "Z" => 0,
-            _ if has_shape(zone, "+00:00") || has_shape(zone, "-00:00") => offset_of(zone)?,
+            _ if matches_digit_template(zone, "+00:00")
+                || matches_digit_template(zone, "-00:00") =>
+            {
+                parse_offset(zone)?
+            }
             _ => return None,
         };
         let whole = Self::from_seconds(local.duration_since(EPOCH).as_secs() - i64::from(offset))?;
@@ -75,7 +80,7 @@ impl Timestamp {
         i128::from(self.seconds) * i128::from(SECOND) + i128::from(self.fraction)
     }
 
-    pub const fn is_first(self) -> bool {
+    pub const fn is_min(self) -> bool {
         self.seconds == *SECONDS.start() && self.fraction == 0
     }
 
@@ -83,7 +88,7 @@ impl Timestamp {
         Self { offset: 0, ..self }
     }
 
-    pub fn plus(self, nanos: i128) -> Option<Self> {
+    pub fn checked_add_nanos(self, nanos: i128) -> Option<Self> {
         let sum = self.nanos() + nanos;
         let whole = Self::from_seconds(sum.div_euclid(SECOND.into()).try_into().ok()?)?;
         Some(Self {
@@ -93,19 +98,19 @@ impl Timestamp {
         })
     }
 
-    pub fn in_zone(self, zone: &TimeZone) -> Option<Local> {
+    pub fn in_zone(self, zone: &TimeZone) -> Option<LocalDateTime> {
         // jiff's instants end a day before CEL's, so late ones move back by a cycle.
         let cycles = i64::from(self.seconds > SECONDS.end() - CYCLE);
         let since_epoch = SignedDuration::new(self.seconds - cycles * CYCLE, self.fraction);
         let rest = zone.to_datetime(jiff::Timestamp::from_duration(since_epoch).ok()?);
         let year = i64::from(rest.year()) + 400 * cycles;
-        Some(Local { year, rest })
+        Some(LocalDateTime { year, rest })
     }
 
     /// RFC 3339, without zeros at the end of the fraction.
-    pub fn text(self) -> Option<String> {
+    pub fn to_rfc3339(self) -> Option<String> {
         let zone = TimeZone::fixed(Offset::from_seconds(self.offset).ok()?);
-        let Local { year, rest } = self.in_zone(&zone)?;
+        let LocalDateTime { year, rest } = self.in_zone(&zone)?;
         let minutes = self.offset.abs() / 60;
         let sign = if self.offset < 0 { '-' } else { '+' };
         let offset = match minutes {
@@ -131,7 +136,7 @@ impl fmt::Display for Fraction {
 }
 
 /// Whether a text equals a shape, in which `0` stands for any digit.
-fn has_shape(text: &str, shape: &str) -> bool {
+fn matches_digit_template(text: &str, shape: &str) -> bool {
     let fits = |(it, wanted): (u8, u8)| it == wanted || wanted == b'0' && it.is_ascii_digit();
     text.len() == shape.len() && text.bytes().zip(shape.bytes()).all(fits)
 }
@@ -148,7 +153,7 @@ fn split_sign(text: &str) -> (i32, &str) {
 }
 
 /// An offset such as `-02:30`, in seconds.
-fn offset_of(text: &str) -> Option<i32> {
+fn parse_offset(text: &str) -> Option<i32> {
     let (sign, text) = split_sign(text);
     let (hours, minutes) = text.split_once(':')?;
     let below = |limit: u8, digits: &str| {
@@ -159,11 +164,11 @@ fn offset_of(text: &str) -> Option<i32> {
 }
 
 /// The zone with an IANA name or an offset. Zones come from the binary, because the image has no zone files.
-pub(crate) fn zone(name: &str) -> Option<TimeZone> {
+pub(crate) fn parse_time_zone(name: &str) -> Option<TimeZone> {
     if name.is_empty() {
         return Some(TimeZone::UTC);
     }
-    if let Some(offset) = offset_of(name) {
+    if let Some(offset) = parse_offset(name) {
         return Offset::from_seconds(offset).ok().map(TimeZone::fixed);
     }
     // The library ignores case, and CEL does not.
@@ -183,7 +188,7 @@ pub(crate) fn parse_duration(text: &str) -> Option<i64> {
         let (fraction, after) = after.strip_prefix('.').map_or(("", after), split_digits);
         let end = after.find(|it: char| it == '.' || it.is_ascii_digit());
         let (unit, after) = after.split_at(end.unwrap_or(after.len()));
-        sum = sum.checked_add(term(whole, fraction, unit)?)?;
+        sum = sum.checked_add(duration_term_nanos(whole, fraction, unit)?)?;
         if after.is_empty() {
             return (sum * i128::from(sign)).try_into().ok();
         }
@@ -192,7 +197,7 @@ pub(crate) fn parse_duration(text: &str) -> Option<i64> {
 }
 
 /// The nanoseconds in a number of units. One of the two sides of its point may be empty.
-fn term(whole: &str, fraction: &str, unit: &str) -> Option<i128> {
+fn duration_term_nanos(whole: &str, fraction: &str, unit: &str) -> Option<i128> {
     let unit = i128::from(match unit {
         "ns" => 1,
         // The micro sign, and the Greek letter.
@@ -212,7 +217,7 @@ fn term(whole: &str, fraction: &str, unit: &str) -> Option<i128> {
 }
 
 /// A duration in seconds, such as `90.5s`.
-pub(crate) fn duration_text(nanos: i64) -> String {
+pub(crate) fn format_duration(nanos: i64) -> String {
     let sign = if nanos < 0 { "-" } else { "" };
     let fraction = Fraction((nanos % SECOND).abs());
     format!("{sign}{}{fraction}s", (nanos / SECOND).abs())

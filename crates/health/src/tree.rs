@@ -12,7 +12,7 @@ pub(crate) enum Node {
     /// The variable of a loop, by the number of loops around that loop.
     Variable(usize),
     /// A field or an item: the container, the key, and what the result is.
-    Get(Box<[Node; 2]>, Access),
+    Get(Box<[Node; 2]>, FieldAccessMode),
     /// `||` if the flag is true, or else `&&`.
     Logic(Vec<Node>, bool),
     If(Box<[Node; 3]>),
@@ -23,14 +23,14 @@ pub(crate) enum Node {
     /// Keys and values, and whether each value is optional.
     Map(Vec<(Node, Node, bool)>),
     /// A macro: its range, and the expression for each item.
-    Loop(Box<[Node; 2]>, Loop),
+    Loop(Box<[Node; 2]>, ComprehensionKind),
     Matches(Box<Node>, Pattern),
     Call(&'static str, Vec<Node>),
 }
 
 /// How a field or an item is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Access {
+pub(crate) enum FieldAccessMode {
     Required,
     Optional,
     Test,
@@ -38,7 +38,7 @@ pub(crate) enum Access {
 
 /// How a macro combines the results for its items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Loop {
+pub(crate) enum ComprehensionKind {
     All,
     Exists,
     ExistsOne,

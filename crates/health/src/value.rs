@@ -25,7 +25,7 @@ pub(crate) enum Value {
     String(Arc<str>),
     Bytes(Arc<[u8]>),
     List(Arc<[Value]>),
-    Map(Arc<Map>),
+    Map(Arc<CelMap>),
     Timestamp(Timestamp),
     /// In nanoseconds. CEL's range is that of an int.
     Duration(i64),
@@ -38,7 +38,7 @@ impl Value {
         Self::Optional(value.map(Arc::new))
     }
 
-    pub fn count(number: usize) -> Self {
+    pub fn from_usize(number: usize) -> Self {
         Self::Int(i64::try_from(number).unwrap_or(i64::MAX))
     }
 
@@ -73,7 +73,7 @@ impl Value {
     }
 
     /// A number of any type that has no fraction. CEL accepts each of them as an index or a key.
-    pub fn as_whole(&self) -> Option<i128> {
+    pub fn as_integer(&self) -> Option<i128> {
         match *self {
             Self::Int(number) => Some(number.into()),
             Self::Uint(number) => Some(number.into()),
@@ -93,12 +93,12 @@ impl Value {
     }
 
     /// Whether a value of this type can find an entry of a map.
-    pub const fn can_select(&self) -> bool {
+    pub const fn is_lookup_key(&self) -> bool {
         matches!(self, Self::Bool(_) | Self::String(_)) || self.as_double().is_some()
     }
 
     /// The number of bytes in a string or in bytes; 0 for other values.
-    pub fn length(&self) -> usize {
+    pub fn byte_len(&self) -> usize {
         match self {
             Self::String(text) => text.len(),
             Self::Bytes(bytes) => bytes.len(),
@@ -109,16 +109,16 @@ impl Value {
     pub fn is_zero(&self) -> bool {
         match self {
             Self::Null | Self::Bool(false) | Self::Duration(0) => true,
-            Self::String(_) | Self::Bytes(_) => self.length() == 0,
+            Self::String(_) | Self::Bytes(_) => self.byte_len() == 0,
             Self::List(items) => items.is_empty(),
             Self::Map(map) => map.len() == 0,
-            Self::Timestamp(time) => time.is_first(),
+            Self::Timestamp(time) => time.is_min(),
             _ => self.as_double() == Some(0.0),
         }
     }
 
     /// The order of two values; none if CEL defines none for them.
-    pub fn order(&self, other: &Self) -> Option<Ordering> {
+    pub fn compare(&self, other: &Self) -> Option<Ordering> {
         match (self, other) {
             (Self::Bool(a), Self::Bool(b)) => Some(a.cmp(b)),
             (Self::String(a), Self::String(b)) => Some(a.cmp(b)),
@@ -128,7 +128,7 @@ impl Value {
             (Self::Double(_), _) | (_, Self::Double(_)) => {
                 self.as_double()?.partial_cmp(&other.as_double()?)
             }
-            _ => Some(self.as_whole()?.cmp(&other.as_whole()?)),
+            _ => Some(self.as_integer()?.cmp(&other.as_integer()?)),
         }
     }
 }
@@ -146,7 +146,7 @@ impl PartialEq for Value {
             }
             (Self::Optional(a), Self::Optional(b)) => a == b,
             (Self::Type(a), Self::Type(b)) => a == b,
-            _ => self.order(other) == Some(Ordering::Equal),
+            _ => self.compare(other) == Some(Ordering::Equal),
         }
     }
 }
@@ -171,35 +171,35 @@ impl From<String> for Value {
 
 /// What identifies an entry of a map. Equal numbers are the same key, whatever their types.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-enum Identity {
+enum CelMapKey {
     Number(i128),
     Bool(bool),
     String(Arc<str>),
 }
 
-impl Identity {
+impl CelMapKey {
     fn of(key: &Value) -> Option<Self> {
         match key {
             Value::Bool(value) => Some(Self::Bool(*value)),
             Value::String(text) => Some(Self::String(text.clone())),
-            _ => key.as_whole().map(Self::Number),
+            _ => key.as_integer().map(Self::Number),
         }
     }
 }
 
 /// A map. Each entry keeps its key as it was written.
 #[derive(Debug, Default)]
-pub(crate) struct Map(HashMap<Identity, (Value, Value)>);
+pub(crate) struct CelMap(HashMap<CelMapKey, (Value, Value)>);
 
-impl Map {
+impl CelMap {
     /// Adds an entry. False if the map has that key already, or if its type can't be a key.
     pub fn insert(&mut self, key: Value, value: Value) -> bool {
-        let identity = Identity::of(&key).filter(|_| !matches!(key, Value::Double(_)));
+        let identity = CelMapKey::of(&key).filter(|_| !matches!(key, Value::Double(_)));
         identity.is_some_and(|it| self.0.insert(it, (key, value)).is_none())
     }
 
     pub fn get(&self, key: &Value) -> Option<&Value> {
-        self.0.get(&Identity::of(key)?).map(|(_, value)| value)
+        self.0.get(&CelMapKey::of(key)?).map(|(_, value)| value)
     }
 
     pub fn len(&self) -> usize {

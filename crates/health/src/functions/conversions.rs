@@ -28,11 +28,11 @@ pub(super) fn call(name: &str, args: &[Value]) -> Option<Value> {
         | ("bytes", Value::Bytes(_))
         | ("duration", Value::Duration(_))
         | ("timestamp", Value::Timestamp(_)) => Some(value.clone()),
-        (_, Value::String(text)) => parsed(name, text),
-        ("int", _) => int(value).map(Value::Int),
-        ("uint", _) => uint(value).map(Value::Uint),
+        (_, Value::String(text)) => convert_from_string(name, text),
+        ("int", _) => convert_to_int(value).map(Value::Int),
+        ("uint", _) => convert_to_uint(value).map(Value::Uint),
         ("double", _) => value.as_double().map(Value::Double),
-        ("string", _) => string(value).map(Value::from),
+        ("string", _) => convert_to_string(value).map(Value::from),
         ("timestamp", Value::Int(seconds)) => {
             Timestamp::from_seconds(*seconds).map(Value::Timestamp)
         }
@@ -41,13 +41,13 @@ pub(super) fn call(name: &str, args: &[Value]) -> Option<Value> {
     }
 }
 
-fn parsed(name: &str, text: &str) -> Option<Value> {
+fn convert_from_string(name: &str, text: &str) -> Option<Value> {
     match (name, text) {
         ("bool", "1" | "t" | "T" | "true" | "True" | "TRUE") => Some(true.into()),
         ("bool", "0" | "f" | "F" | "false" | "False" | "FALSE") => Some(false.into()),
         ("int", _) => text.parse().ok().map(Value::Int),
         ("uint", _) if !text.starts_with('+') => text.parse().ok().map(Value::Uint),
-        ("double", _) => parsed_double(text).map(Value::Double),
+        ("double", _) => parse_double(text).map(Value::Double),
         ("bytes", _) => Some(Value::Bytes(text.as_bytes().into())),
         ("duration", _) => time::parse_duration(text).map(Value::Duration),
         ("timestamp", _) => Timestamp::parse(text).map(Value::Timestamp),
@@ -61,7 +61,7 @@ fn parsed(name: &str, text: &str) -> Option<Value> {
 }
 
 /// Rust's parser also accepts a sign before NaN, and rounds a number that is too large to infinity.
-fn parsed_double(text: &str) -> Option<f64> {
+fn parse_double(text: &str) -> Option<f64> {
     let number: f64 = text.parse().ok()?;
     let is_invalid = match number.is_nan() {
         true => text.starts_with(['+', '-']),
@@ -70,41 +70,41 @@ fn parsed_double(text: &str) -> Option<f64> {
     (!is_invalid).then_some(number)
 }
 
-fn int(value: &Value) -> Option<i64> {
+fn convert_to_int(value: &Value) -> Option<i64> {
     match *value {
         // CEL excludes both ends of the range.
         Value::Double(number) => (number.abs() < i64::MAX as f64).then_some(number as i64),
         Value::Timestamp(at) => Some(at.seconds()),
         Value::Duration(nanos) => Some(nanos),
-        _ => value.as_whole()?.try_into().ok(),
+        _ => value.as_integer()?.try_into().ok(),
     }
 }
 
-fn uint(value: &Value) -> Option<u64> {
+fn convert_to_uint(value: &Value) -> Option<u64> {
     match *value {
         Value::Double(number) => (0.0..u64::MAX as f64)
             .contains(&number)
             .then_some(number as u64),
-        _ => value.as_whole()?.try_into().ok(),
+        _ => value.as_integer()?.try_into().ok(),
     }
 }
 
-fn string(value: &Value) -> Option<String> {
+fn convert_to_string(value: &Value) -> Option<String> {
     match value {
         Value::Bool(value) => Some(value.to_string()),
-        Value::Double(number) => Some(double_text(*number)),
+        Value::Double(number) => Some(format_double(*number)),
         Value::Bytes(bytes) => str::from_utf8(bytes).ok().map(str::to_owned),
-        Value::Timestamp(at) => at.text(),
-        Value::Duration(nanos) => Some(time::duration_text(*nanos)),
-        _ => value.as_whole().map(|number| number.to_string()),
+        Value::Timestamp(at) => at.to_rfc3339(),
+        Value::Duration(nanos) => Some(time::format_duration(*nanos)),
+        _ => value.as_integer().map(|number| number.to_string()),
     }
 }
 
-fn double_text(number: f64) -> String {
+fn format_double(number: f64) -> String {
     match number {
         f64::INFINITY => "+Inf".to_owned(),
         f64::NEG_INFINITY => "-Inf".to_owned(),
         _ if number == 0.0 || (1e-4..1e6).contains(&number.abs()) => number.to_string(),
-        _ => format::with_long_exponent(&format!("{number:e}")),
+        _ => format::pad_exponent(&format!("{number:e}")),
     }
 }

@@ -4,7 +4,7 @@ use windlass_api::collections::StableSort;
 
 use crate::cost::BYTES_PER_STEP;
 use crate::time;
-use crate::value::{Map, Value};
+use crate::value::{CelMap, Value};
 
 /// The length of the longest double without an exponent.
 const LONGEST_NUMBER: usize = 330;
@@ -26,14 +26,14 @@ pub(super) fn call(args: &[Value]) -> Option<Value> {
         }
         let (precision, clause) = split_precision(clause)?;
         let (verb, after) = clause.split_at_checked(1)?;
-        result.push_str(&converted(verb, precision, values.next()?)?);
+        result.push_str(&format_clause(verb, precision, values.next()?)?);
         rest = after;
     }
     Some((result + rest).into())
 }
 
 /// The steps for the longest result. `size` is the price of reading the values.
-pub(super) fn price(template: &str, size: usize) -> usize {
+pub(super) fn max_cost(template: &str, size: usize) -> usize {
     let numbers = size.saturating_mul(LONGEST_NUMBER) / BYTES_PER_STEP;
     let clauses = template.split('%').skip(1).filter(|it| it.starts_with('.'));
     let precisions = clauses.filter_map(|it| Some(split_precision(it)?.0));
@@ -49,27 +49,27 @@ fn split_precision(clause: &str) -> Option<(usize, &str)> {
     Some((digits.parse().ok()?, rest))
 }
 
-fn converted(verb: &str, precision: usize, value: &Value) -> Option<String> {
+fn format_clause(verb: &str, precision: usize, value: &Value) -> Option<String> {
     match (verb, value) {
         ("s", _) | ("d", Value::Int(_) | Value::Uint(_) | Value::Double(_)) => text_of(value),
         ("f" | "e", Value::Double(number)) if !number.is_finite() => text_of(value),
         ("f" | "e", _) if precision > MAX_PRECISION => None,
         ("f", _) => Some(format!("{:.precision$}", value.as_double()?)),
-        ("e", _) => Some(with_long_exponent(&format!(
+        ("e", _) => Some(pad_exponent(&format!(
             "{:.precision$e}",
             value.as_double()?
         ))),
         ("b", Value::Bool(value)) => Some(u8::from(*value).to_string()),
-        ("X", _) => converted("x", precision, value).map(|it| it.to_ascii_uppercase()),
+        ("X", _) => format_clause("x", precision, value).map(|it| it.to_ascii_uppercase()),
         ("x", Value::String(text)) => Some(hex(text.as_bytes())),
         ("x", Value::Bytes(bytes)) => Some(hex(bytes)),
-        (_, Value::Int(_) | Value::Uint(_)) => in_radix(verb, value.as_whole()?),
+        (_, Value::Int(_) | Value::Uint(_)) => format_in_radix(verb, value.as_integer()?),
         _ => None,
     }
 }
 
 /// Rust would write a negative number as its two's complement.
-fn in_radix(verb: &str, number: i128) -> Option<String> {
+fn format_in_radix(verb: &str, number: i128) -> Option<String> {
     let (sign, amount) = (if number < 0 { "-" } else { "" }, number.unsigned_abs());
     match verb {
         "b" => Some(format!("{sign}{amount:b}")),
@@ -87,7 +87,7 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 /// Gives the exponent of a number a sign and at least two digits.
-pub(super) fn with_long_exponent(number: &str) -> String {
+pub(super) fn pad_exponent(number: &str) -> String {
     let Some((start, exponent)) = number.split_once('e') else {
         return number.to_owned();
     };
@@ -107,14 +107,14 @@ fn write(value: &Value, out: &mut String) -> Option<()> {
     match value {
         Value::Null => out.push_str("null"),
         Value::Bool(value) => out.push_str(&value.to_string()),
-        Value::Int(_) | Value::Uint(_) => out.push_str(&value.as_whole()?.to_string()),
+        Value::Int(_) | Value::Uint(_) => out.push_str(&value.as_integer()?.to_string()),
         Value::Double(f64::INFINITY) => out.push_str("Infinity"),
         Value::Double(f64::NEG_INFINITY) => out.push_str("-Infinity"),
         Value::Double(number) => out.push_str(&number.to_string()),
         Value::String(text) => out.push_str(text),
         Value::Bytes(bytes) => write_bytes(bytes, out),
-        Value::Timestamp(at) => out.push_str(&at.in_utc().text()?),
-        Value::Duration(nanos) => out.push_str(&time::duration_text(*nanos)),
+        Value::Timestamp(at) => out.push_str(&at.in_utc().to_rfc3339()?),
+        Value::Duration(nanos) => out.push_str(&time::format_duration(*nanos)),
         Value::Type(name) => out.push_str(name),
         Value::List(items) => {
             out.push('[');
@@ -141,7 +141,7 @@ fn write_bytes(bytes: &[u8], out: &mut String) {
 }
 
 /// The entries are sorted by the texts of their keys.
-fn write_map(map: &Map, out: &mut String) -> Option<()> {
+fn write_map(map: &CelMap, out: &mut String) -> Option<()> {
     let entries = map
         .sorted_keys()
         .map(|key| Some((text_of(key)?, map.get(key)?)));

@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 
-use crate::time::{self, HOUR, Local, MILLISECOND, MINUTE, SECOND};
+use crate::time::{self, HOUR, LocalDateTime, MILLISECOND, MINUTE, SECOND};
 use crate::value::Value;
 
 #[rustfmt::skip]
@@ -16,18 +16,18 @@ pub(super) const ZONE_STEPS: usize = 500;
 
 pub(super) fn call(name: &str, args: &[Value]) -> Option<Value> {
     let part = match args {
-        [Value::Timestamp(at)] => of_local(name, &at.in_zone(&TimeZone::UTC)?),
+        [Value::Timestamp(at)] => date_time_part(name, &at.in_zone(&TimeZone::UTC)?),
         [Value::Timestamp(at), Value::String(zone)] => {
-            of_local(name, &at.in_zone(&time::zone(zone)?)?)
+            date_time_part(name, &at.in_zone(&time::parse_time_zone(zone)?)?)
         }
-        [Value::Duration(nanos)] => unit(name).map(|unit| nanos / unit),
+        [Value::Duration(nanos)] => unit_in_nanos(name).map(|unit| nanos / unit),
         _ => None,
     };
     part.map(Value::Int)
 }
 
 /// Only years and `getDate` count from 1.
-fn of_local(name: &str, Local { year, rest }: &Local) -> Option<i64> {
+fn date_time_part(name: &str, LocalDateTime { year, rest }: &LocalDateTime) -> Option<i64> {
     Some(match name {
         "getFullYear" => *year,
         "getMonth" => i64::from(rest.month()) - 1,
@@ -43,7 +43,7 @@ fn of_local(name: &str, Local { year, rest }: &Local) -> Option<i64> {
     })
 }
 
-fn unit(name: &str) -> Option<i64> {
+fn unit_in_nanos(name: &str) -> Option<i64> {
     match name {
         "getHours" => Some(HOUR),
         "getMinutes" => Some(MINUTE),

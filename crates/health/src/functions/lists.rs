@@ -4,10 +4,10 @@ use crate::value::Value;
 
 /// Calls a function whose first argument is a list. `args` are the others.
 pub(super) fn call(name: &str, items: &[Value], args: &[Value]) -> Option<Value> {
-    let position = |found: Option<usize>| found.map_or(Value::Int(-1), Value::count);
+    let position = |found: Option<usize>| found.map_or(Value::Int(-1), Value::from_usize);
     Some(match (name, args) {
-        ("join", []) => joined(items, "")?,
-        ("join", [Value::String(separator)]) => joined(items, separator)?,
+        ("join", []) => join_strings(items, "")?,
+        ("join", [Value::String(separator)]) => join_strings(items, separator)?,
         ("reverse", []) => Value::List(items.iter().rev().cloned().collect()),
         ("indexOf", [item]) => position(items.iter().position(|it| it == item)),
         ("lastIndexOf", [item]) => position(items.iter().rposition(|it| it == item)),
@@ -31,7 +31,7 @@ fn has_all(items: &[Value], others: &[Value]) -> bool {
     others.iter().all(|it| items.contains(it))
 }
 
-fn joined(items: &[Value], separator: &str) -> Option<Value> {
+fn join_strings(items: &[Value], separator: &str) -> Option<Value> {
     let texts = items.iter().map(|item| match item {
         Value::String(text) => Some(&**text),
         _ => None,

@@ -19,7 +19,7 @@ pub(super) fn call(name: &str, args: &[Value]) -> Option<Value> {
 }
 
 fn compare(operator: &str, a: &Value, b: &Value) -> Option<bool> {
-    match a.order(b) {
+    match a.compare(b) {
         Some(Ordering::Less) => Some(operator.starts_with('<')),
         Some(Ordering::Equal) => Some(operator.ends_with('=')),
         Some(Ordering::Greater) => Some(operator.starts_with('>')),
@@ -33,8 +33,8 @@ fn calculate(operator: &str, a: &Value, b: &Value) -> Option<Value> {
     Some(match (a, operator, b) {
         // The quotient overflows, so CEL has no remainder either.
         (Int(i64::MIN), "%", Int(-1)) => return None,
-        (Int(a), _, Int(b)) => Int(whole(operator, *a, *b)?),
-        (Uint(a), _, Uint(b)) => Uint(whole(operator, *a, *b)?),
+        (Int(a), _, Int(b)) => Int(calculate_integer(operator, *a, *b)?),
+        (Uint(a), _, Uint(b)) => Uint(calculate_integer(operator, *a, *b)?),
         (Double(a), "+", Double(b)) => Double(a + b),
         (Double(a), "-", Double(b)) => Double(a - b),
         (Double(a), "*", Double(b)) => Double(a * b),
@@ -42,17 +42,19 @@ fn calculate(operator: &str, a: &Value, b: &Value) -> Option<Value> {
         (String(a), "+", String(b)) => [&**a, &**b].concat().into(),
         (Bytes(a), "+", Bytes(b)) => Bytes([&**a, &**b].concat().into()),
         (List(a), "+", List(b)) => List([&**a, &**b].concat().into()),
-        (Duration(a), "+" | "-", Duration(b)) => Duration(whole(operator, *a, *b)?),
+        (Duration(a), "+" | "-", Duration(b)) => Duration(calculate_integer(operator, *a, *b)?),
         (Timestamp(at), "+", Duration(nanos)) | (Duration(nanos), "+", Timestamp(at)) => {
-            Timestamp(at.plus((*nanos).into())?)
+            Timestamp(at.checked_add_nanos((*nanos).into())?)
         }
-        (Timestamp(at), "-", Duration(nanos)) => Timestamp(at.plus(-i128::from(*nanos))?),
+        (Timestamp(at), "-", Duration(nanos)) => {
+            Timestamp(at.checked_add_nanos(-i128::from(*nanos))?)
+        }
         (Timestamp(a), "-", Timestamp(b)) => Duration((a.nanos() - b.nanos()).try_into().ok()?),
         _ => return None,
     })
 }
 
-fn whole<T: Into<i128> + TryFrom<i128>>(operator: &str, a: T, b: T) -> Option<T> {
+fn calculate_integer<T: Into<i128> + TryFrom<i128>>(operator: &str, a: T, b: T) -> Option<T> {
     let (a, b): (i128, i128) = (a.into(), b.into());
     let result = match operator {
         "+" => a.checked_add(b),

@@ -6,47 +6,47 @@ use crate::value::Value;
 pub(super) fn call(name: &str, text: &str, args: &[Value]) -> Option<Value> {
     use Value::{Int, String};
     Some(match (name, args) {
-        ("size", []) => Value::count(text.chars().count()),
+        ("size", []) => Value::from_usize(text.chars().count()),
         ("lowerAscii", []) => text.to_ascii_lowercase().into(),
         ("upperAscii", []) => text.to_ascii_uppercase().into(),
         ("trim", []) => text.trim().into(),
-        ("reverse", []) => reversed(text).into(),
-        ("strings.quote", []) => quoted(text).into(),
+        ("reverse", []) => reverse_string(text).into(),
+        ("strings.quote", []) => quote_string(text).into(),
         ("contains", [String(part)]) => text.contains(&**part).into(),
         ("startsWith", [String(part)]) => text.starts_with(&**part).into(),
         ("endsWith", [String(part)]) => text.ends_with(&**part).into(),
-        ("charAt", [Int(index)]) => characters(&text[byte_of(text, *index)?..])
+        ("charAt", [Int(index)]) => characters(&text[byte_offset(text, *index)?..])
             .next()
             .unwrap_or("")
             .into(),
-        ("substring", [Int(start)]) => text[byte_of(text, *start)?..].into(),
+        ("substring", [Int(start)]) => text[byte_offset(text, *start)?..].into(),
         ("substring", [Int(start), Int(end)]) => text
-            .get(byte_of(text, *start)?..byte_of(text, *end)?)?
+            .get(byte_offset(text, *start)?..byte_offset(text, *end)?)?
             .into(),
-        ("indexOf", [String(part)]) => position(text, text.find(&**part)),
+        ("indexOf", [String(part)]) => char_position(text, text.find(&**part)),
         ("indexOf", [String(part), Int(start)]) => {
-            let start = byte_of(text, *start)?;
-            position(text, text[start..].find(&**part).map(|it| start + it))
+            let start = byte_offset(text, *start)?;
+            char_position(text, text[start..].find(&**part).map(|it| start + it))
         }
-        ("lastIndexOf", [String(part)]) => position(text, text.rfind(&**part)),
+        ("lastIndexOf", [String(part)]) => char_position(text, text.rfind(&**part)),
         ("lastIndexOf", [String(part), Int(start)]) => {
             // The part may start at that position, and so end after it.
-            let mut end = text.len().min(byte_of(text, *start)? + part.len());
+            let mut end = text.len().min(byte_offset(text, *start)? + part.len());
             while !text.is_char_boundary(end) {
                 end -= 1;
             }
-            position(text, text[..end].rfind(&**part))
+            char_position(text, text[..end].rfind(&**part))
         }
         ("replace", [String(old), String(new), rest @ ..]) => {
-            text.replacen(&**old, new, limit(rest)?).into()
+            text.replacen(&**old, new, limit_argument(rest)?).into()
         }
-        ("split", [String(separator), rest @ ..]) => split(text, separator, limit(rest)?),
+        ("split", [String(separator), rest @ ..]) => split(text, separator, limit_argument(rest)?),
         _ => return None,
     })
 }
 
 /// The optional last argument that limits a count. A negative one is no limit.
-pub(super) fn limit(rest: &[Value]) -> Option<usize> {
+pub(super) fn limit_argument(rest: &[Value]) -> Option<usize> {
     match rest {
         [] => Some(usize::MAX),
         [Value::Int(limit)] => Some(usize::try_from(*limit).unwrap_or(usize::MAX)),
@@ -59,14 +59,14 @@ fn characters(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Where a character starts. The end of the text is a position, too.
-fn byte_of(text: &str, index: i64) -> Option<usize> {
+fn byte_offset(text: &str, index: i64) -> Option<usize> {
     let starts = text.char_indices().map(|(start, _)| start);
     starts.chain([text.len()]).nth(index.try_into().ok()?)
 }
 
-fn position(text: &str, byte: Option<usize>) -> Value {
+fn char_position(text: &str, byte: Option<usize>) -> Value {
     byte.map_or(Value::Int(-1), |it| {
-        Value::count(text[..it].chars().count())
+        Value::from_usize(text[..it].chars().count())
     })
 }
 
@@ -84,11 +84,11 @@ fn split(text: &str, separator: &str, limit: usize) -> Value {
     Value::List(parts.into())
 }
 
-fn reversed(text: &str) -> String {
+fn reverse_string(text: &str) -> String {
     text.chars().rev().collect()
 }
 
-fn quoted(text: &str) -> String {
+fn quote_string(text: &str) -> String {
     let mut result = String::from('"');
     for letter in text.chars() {
         match "\x07\x08\x0c\n\r\t\x0b\\\"".find(letter) {

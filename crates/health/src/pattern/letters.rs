@@ -5,28 +5,28 @@ use std::sync::LazyLock;
 use regex_syntax::hir::{Class, ClassUnicode, ClassUnicodeRange, HirKind};
 
 /// A result, or what is wrong with the pattern.
-pub(super) type Read<T> = Result<T, &'static str>;
+pub(super) type PatternResult<T> = Result<T, &'static str>;
 
 const UNKNOWN_ESCAPE: &str = "has an escape that RE2 lacks";
 const UNKNOWN_CLASS: &str = "names an unknown class";
 
 /// The few thousand letters that have a case.
 static CASED: LazyLock<ClassUnicode> =
-    LazyLock::new(|| from_library(r"\p{Cased}").unwrap_or_else(ClassUnicode::empty));
+    LazyLock::new(|| parse_with_regex_syntax(r"\p{Cased}").unwrap_or_else(ClassUnicode::empty));
 
 /// The rest of a pattern.
-pub(super) struct Reader<'a> {
+pub(super) struct PatternReader<'a> {
     pub rest: &'a str,
     pub ignores_case: bool,
 }
 
-impl<'a> Reader<'a> {
-    pub fn take(&mut self, start: &str) -> bool {
+impl<'a> PatternReader<'a> {
+    pub fn take_prefix(&mut self, start: &str) -> bool {
         let rest = self.rest.strip_prefix(start);
         rest.map(|rest| self.rest = rest).is_some()
     }
 
-    pub fn take_letter(&mut self) -> Option<char> {
+    pub fn take_char(&mut self) -> Option<char> {
         let letter = self.rest.chars().next()?;
         self.rest = &self.rest[letter.len_utf8()..];
         Some(letter)
@@ -40,23 +40,25 @@ impl<'a> Reader<'a> {
     }
 
     /// Takes a letter, an escape or a class in brackets.
-    pub fn class(&mut self) -> Read<ClassUnicode> {
-        if self.take("[") {
-            return self.bracketed();
+    pub fn parse_class(&mut self) -> PatternResult<ClassUnicode> {
+        if self.take_prefix("[") {
+            return self.parse_bracketed_class();
         }
-        match self.escaped_class()? {
+        match self.parse_escaped_class()? {
             Some(class) => Ok(class),
-            None => self.letter().map(|letter| self.range(letter, letter)),
+            None => self
+                .parse_char()
+                .map(|letter| self.range_class(letter, letter)),
         }
     }
 
-    pub fn range(&self, first: char, last: char) -> ClassUnicode {
+    pub fn range_class(&self, first: char, last: char) -> ClassUnicode {
         let class = ClassUnicode::new([ClassUnicodeRange::new(first, last)]);
-        self.finished(class, false)
+        self.fold_case_and_negate(class, false)
     }
 
     /// The other cases join a class before it is negated: `(?i)\W` must not match `k` because of the Kelvin sign.
-    fn finished(&self, mut class: ClassUnicode, is_negated: bool) -> ClassUnicode {
+    fn fold_case_and_negate(&self, mut class: ClassUnicode, is_negated: bool) -> ClassUnicode {
         if self.ignores_case {
             // The library visits each member of a class, and a class can have a million.
             let mut cased = class.clone();
@@ -70,12 +72,12 @@ impl<'a> Reader<'a> {
         class
     }
 
-    fn bracketed(&mut self) -> Read<ClassUnicode> {
-        let is_negated = self.take("^");
+    fn parse_bracketed_class(&mut self) -> PatternResult<ClassUnicode> {
+        let is_negated = self.take_prefix("^");
         // The first item may be `]`.
-        let mut class = self.item()?;
-        while !self.take("]") {
-            class.union(&self.item()?);
+        let mut class = self.parse_class_item()?;
+        while !self.take_prefix("]") {
+            class.union(&self.parse_class_item()?);
         }
         if !is_negated {
             return Ok(class);
@@ -87,27 +89,27 @@ impl<'a> Reader<'a> {
         Ok(others)
     }
 
-    fn item(&mut self) -> Read<ClassUnicode> {
+    fn parse_class_item(&mut self) -> PatternResult<ClassUnicode> {
         let posix = self.rest.strip_prefix("[:");
         if let Some((name, rest)) = posix.and_then(|it| it.split_once(":]")) {
             self.rest = rest;
-            let (name, is_negated) = without_caret(name);
+            let (name, is_negated) = strip_negation(name);
             let class = posix_class(name).ok_or(UNKNOWN_CLASS)?;
-            return Ok(self.finished(class, is_negated));
+            return Ok(self.fold_case_and_negate(class, is_negated));
         }
-        if let Some(class) = self.escaped_class()? {
+        if let Some(class) = self.parse_escaped_class()? {
             return Ok(class);
         }
-        let first = self.letter()?;
-        let is_range = !self.rest.starts_with("-]") && self.take("-");
-        let last = if is_range { self.letter()? } else { first };
+        let first = self.parse_char()?;
+        let is_range = !self.rest.starts_with("-]") && self.take_prefix("-");
+        let last = if is_range { self.parse_char()? } else { first };
         (first <= last)
-            .then(|| self.range(first, last))
+            .then(|| self.range_class(first, last))
             .ok_or("has a range that ends before it starts")
     }
 
     /// Takes a class such as `\d` or `\p{Greek}`, if one is next. The short ones contain only ASCII.
-    fn escaped_class(&mut self) -> Read<Option<ClassUnicode>> {
+    fn parse_escaped_class(&mut self) -> PatternResult<Option<ClassUnicode>> {
         let [b'\\', kind, ..] = *self.rest.as_bytes() else {
             return Ok(None);
         };
@@ -119,37 +121,40 @@ impl<'a> Reader<'a> {
         let class = match kind.to_ascii_lowercase() {
             b'd' => posix_class("digit"),
             b'w' => posix_class("word"),
-            b's' => from_library(r"[\t\n\f\r ]"),
+            b's' => parse_with_regex_syntax(r"[\t\n\f\r ]"),
             _ => {
-                let name = match self.take("{") {
+                let name = match self.take_prefix("{") {
                     true => self.take_until("}").map(str::to_owned),
-                    false => self.take_letter().map(String::from),
+                    false => self.take_char().map(String::from),
                 };
-                let (name, has_caret) = without_caret(name.as_deref().unwrap_or_default());
+                let (name, has_caret) = strip_negation(name.as_deref().unwrap_or_default());
                 is_negated ^= has_caret;
                 unicode_class(name)
             }
         };
-        Ok(Some(self.finished(class.ok_or(UNKNOWN_CLASS)?, is_negated)))
+        Ok(Some(self.fold_case_and_negate(
+            class.ok_or(UNKNOWN_CLASS)?,
+            is_negated,
+        )))
     }
 
-    fn letter(&mut self) -> Read<char> {
-        match self.take_letter().ok_or("has a [ without a ]")? {
-            '\\' => self.escaped_letter().ok_or(UNKNOWN_ESCAPE),
+    fn parse_char(&mut self) -> PatternResult<char> {
+        match self.take_char().ok_or("has a [ without a ]")? {
+            '\\' => self.parse_escaped_char().ok_or(UNKNOWN_ESCAPE),
             letter => Ok(letter),
         }
     }
 
-    fn escaped_letter(&mut self) -> Option<char> {
+    fn parse_escaped_char(&mut self) -> Option<char> {
         let octal = self.rest.chars().take(3).take_while(|it| it.is_digit(8));
         let digits = octal.count();
         // One digit other than 0 would refer to a group.
         if digits > 1 || self.rest.starts_with('0') {
-            return self.code(digits, 8);
+            return self.parse_code_point(digits, 8);
         }
-        Some(match self.take_letter()? {
-            'x' if self.take("{") => letter_of(self.take_until("}")?, 16)?,
-            'x' => self.code(2, 16)?,
+        Some(match self.take_char()? {
+            'x' if self.take_prefix("{") => char_from_digits(self.take_until("}")?, 16)?,
+            'x' => self.parse_code_point(2, 16)?,
             'a' => '\x07',
             'f' => '\x0c',
             'n' => '\n',
@@ -161,19 +166,19 @@ impl<'a> Reader<'a> {
         })
     }
 
-    fn code(&mut self, length: usize, radix: u32) -> Option<char> {
+    fn parse_code_point(&mut self, length: usize, radix: u32) -> Option<char> {
         let (digits, rest) = self.rest.split_at_checked(length)?;
         self.rest = rest;
-        letter_of(digits, radix)
+        char_from_digits(digits, radix)
     }
 }
 
-fn letter_of(digits: &str, radix: u32) -> Option<char> {
+fn char_from_digits(digits: &str, radix: u32) -> Option<char> {
     let code = u32::from_str_radix(digits, radix).ok()?;
     char::from_u32(code).filter(|_| !digits.starts_with('+'))
 }
 
-fn without_caret(name: &str) -> (&str, bool) {
+fn strip_negation(name: &str) -> (&str, bool) {
     let bare = name.strip_prefix('^');
     (bare.unwrap_or(name), bare.is_some())
 }
@@ -181,19 +186,19 @@ fn without_caret(name: &str) -> (&str, bool) {
 fn posix_class(name: &str) -> Option<ClassUnicode> {
     // The library would read an unknown name as a list of letters.
     regex_syntax::ast::ClassAsciiKind::from_name(name)?;
-    from_library(&format!("[[:{name}:]]"))
+    parse_with_regex_syntax(&format!("[[:{name}:]]"))
 }
 
 /// A general category or a script. RE2 has no other properties.
 fn unicode_class(name: &str) -> Option<ClassUnicode> {
     let is_plain = |it: char| it.is_ascii_alphabetic() || "_- ".contains(it);
-    let of = |property| from_library(&format!(r"\p{{{property}={name}}}"));
+    let of = |property| parse_with_regex_syntax(&format!(r"\p{{{property}={name}}}"));
     name.chars()
         .all(is_plain)
         .then(|| of("gc").or_else(|| of("sc")))?
 }
 
-fn from_library(class: &str) -> Option<ClassUnicode> {
+fn parse_with_regex_syntax(class: &str) -> Option<ClassUnicode> {
     match regex_syntax::parse(class).ok()?.into_kind() {
         HirKind::Class(Class::Unicode(class)) => Some(class),
         // A class with one member.

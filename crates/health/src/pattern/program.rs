@@ -2,14 +2,14 @@
 
 use regex_syntax::hir::ClassUnicode;
 
-use crate::cost::{Budget, Fault};
+use crate::cost::{CostBudget, EvalError};
 
 /// How many visits of a state count as one step.
 const VISITS_PER_STEP: usize = 64;
 
 /// A state goes on to the next one, unless it says otherwise. Distances are relative, so a part can be copied.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum State {
+pub(super) enum NfaState {
     /// Takes a character of the class with this index.
     Take(u16),
     Check(Boundary),
@@ -47,13 +47,13 @@ impl Boundary {
 /// A compiled pattern. It has matched when a path leaves the last state.
 #[derive(Debug)]
 pub(crate) struct Pattern {
-    pub(super) states: Vec<State>,
+    pub(super) states: Vec<NfaState>,
     pub(super) classes: Vec<ClassUnicode>,
 }
 
 impl Pattern {
     /// Whether a part of the text matches.
-    pub fn is_in(&self, text: &str, budget: &mut Budget) -> Result<bool, Fault> {
+    pub fn is_match(&self, text: &str, budget: &mut CostBudget) -> Result<bool, EvalError> {
         budget.spend(self.states.len() / VISITS_PER_STEP)?;
         let mut visited_at = vec![usize::MAX; self.states.len()];
         let (mut pending, mut later) = (Vec::new(), Vec::new());
@@ -74,11 +74,15 @@ impl Pattern {
                 visits += 1;
                 let at = |distance: i16| index.saturating_add_signed(distance.into());
                 match *state {
-                    State::Take(class) if self.has(class, letter) => later.push(at(1)),
-                    State::Check(place) if place.is_between(before, letter) => pending.push(at(1)),
-                    State::Fork(distance) => pending.extend([at(1), at(distance)]),
-                    State::Jump(distance) => pending.push(at(distance)),
-                    State::Take(_) | State::Check(_) => {}
+                    NfaState::Take(class) if self.class_contains(class, letter) => {
+                        later.push(at(1))
+                    }
+                    NfaState::Check(place) if place.is_between(before, letter) => {
+                        pending.push(at(1))
+                    }
+                    NfaState::Fork(distance) => pending.extend([at(1), at(distance)]),
+                    NfaState::Jump(distance) => pending.push(at(distance)),
+                    NfaState::Take(_) | NfaState::Check(_) => {}
                 }
             }
             std::mem::swap(&mut pending, &mut later);
@@ -87,7 +91,7 @@ impl Pattern {
         Ok(false)
     }
 
-    fn has(&self, class: u16, letter: Option<char>) -> bool {
+    fn class_contains(&self, class: u16, letter: Option<char>) -> bool {
         let ranges = self.classes[usize::from(class)].ranges();
         letter.is_some_and(|letter| {
             let index = ranges.partition_point(|range| range.end() < letter);
