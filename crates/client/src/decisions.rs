@@ -17,7 +17,7 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::{ApprovalRequest, Placement, PolicySnapshot, Scope, UpdateRun};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_cluster::{ApiError, Writer, clock};
-use windlass_hub::caches::addons::name_of;
+use windlass_hub::caches::addons::addon_placement_name;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::snapshots::policy_index;
 use windlass_status::decisions::reported_pause;
@@ -38,7 +38,7 @@ pub async fn user_name_or_default(hub: &Writer) -> String {
 /// The placement of an Addon, if the Addon exists.
 pub async fn placement_of_addon(hub: &Writer, name: &str) -> Result<Option<ObjectKey>, Failure> {
     match objects::get(&Api::<Addon>::all(hub.client().clone()), name).await {
-        Ok(addon) => Ok(addon.map(|it| ObjectKey::cluster(name_of(&it)))),
+        Ok(addon) => Ok(addon.map(|it| ObjectKey::cluster(addon_placement_name(&it)))),
         Err(ApiError::NotFound(_)) => Ok(None),
         Err(error) => Err(api_failure("reading the Addon", &error)),
     }

@@ -170,8 +170,9 @@ impl View {
             let is_held = forecast.as_ref().is_some_and(|it| it.holds_back);
             let shown = Gates::of(forecast, gates.hides_run() && live.picture.is_external());
             let decided = preview.decided.as_ref().filter(|_| !is_held);
-            let warning = decided
-                .and_then(|decided| preview::depends_on_timing(&live, &gates, &decided.rollout));
+            let warning = decided.and_then(|decided| {
+                preview::timing_warning_with_gates(&live, &gates, &decided.rollout)
+            });
             (preview, shown, moves, warning, live)
         };
         let (preview, gates, moves, warning, live) =
@@ -180,7 +181,7 @@ impl View {
             Some(_) => switch::read(client, &live, own).await?,
             None => Vec::new(),
         };
-        let hooks = preview::hooks::of(&live);
+        let hooks = preview::hooks::preview_hooks(&live);
         let mut view = Self::with_deletions(client, live, others, preview).await?;
         view.hooks = hooks;
         view.warnings.splice(..0, warning);

@@ -89,7 +89,8 @@ pub async fn routes(
     let routes = preview::moves::rebalance(client, &mut live, &gates, allow_volumes).await;
     let (routes, mut warnings) = (routes.map_err(failed)??, gates.warnings().to_vec());
     if !routes.is_empty() {
-        let kept = preview::dependents::warnings(client, &live.picture.key(), &routes).await;
+        let kept =
+            preview::dependents::rebalance_warnings(client, &live.picture.key(), &routes).await;
         warnings.extend(kept.map_err(failed)?);
     }
     Ok((routes, warnings))

@@ -36,7 +36,7 @@ const PROBES: u32 = 8;
 const SPREADING: Duration = Duration::from_secs(5);
 const RETRY: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(300));
 
-pub(crate) struct AuthorCheck {
+pub(crate) struct AuthorPolicyMonitor {
     writer: Writer,
     resources: Resources,
     /// The privileges that need a check, separated by commas.
@@ -44,24 +44,24 @@ pub(crate) struct AuthorCheck {
     changed: Arc<Notify>,
 }
 
-fn resource(group: &str, version: &str, kind: &str) -> ApiResource {
+fn api_resource(group: &str, version: &str, kind: &str) -> ApiResource {
     ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind))
 }
 
-fn admission(kind: &str) -> ApiResource {
-    resource("admissionregistration.k8s.io", "v1", kind)
+fn admission_resource(kind: &str) -> ApiResource {
+    api_resource("admissionregistration.k8s.io", "v1", kind)
 }
 
-fn config_maps() -> ApiResource {
-    resource("", "v1", "ConfigMap")
+fn config_map_resource() -> ApiResource {
+    api_resource("", "v1", "ConfigMap")
 }
 
-fn envelopes() -> ApiResource {
-    resource(PLACEMENT_GROUP, STORAGE_VERSION, "ResourceEnvelope")
+fn envelope_resource() -> ApiResource {
+    api_resource(PLACEMENT_GROUP, STORAGE_VERSION, "ResourceEnvelope")
 }
 
-impl AuthorCheck {
-    /// Until [`Self::work`] knows more, placements wait with the envelopes that need a check.
+impl AuthorPolicyMonitor {
+    /// Until [`Self::run`] knows more, placements wait with the envelopes that need a check.
     pub fn new(writer: Writer, resources: Resources, confinement: &Confinement) -> Self {
         resources.set_authors(Authors::Unknown);
         let needed = [Privilege::Rbac, Privilege::Quota]
@@ -76,26 +76,26 @@ impl AuthorCheck {
     }
 
     /// Runs while this process leads.
-    pub async fn work(self: Arc<Self>) {
+    pub async fn run(self: Arc<Self>) {
         let client = self.writer.client();
         let policy = self.watch(Api::all_with(
             client.clone(),
-            &admission("ValidatingAdmissionPolicy"),
+            &admission_resource("ValidatingAdmissionPolicy"),
         ));
         let (mut others, mut failures) = (Vec::new(), 0);
         loop {
             if others.is_empty() && !policy.is_empty() {
                 others.push(self.watch(Api::all_with(
                     client.clone(),
-                    &admission("ValidatingAdmissionPolicyBinding"),
+                    &admission_resource("ValidatingAdmissionPolicyBinding"),
                 )));
                 others.push(self.watch(Api::namespaced_with(
                     client.clone(),
                     HUB_NAMESPACE,
-                    &config_maps(),
+                    &config_map_resource(),
                 )));
             }
-            let found = self.establish().await;
+            let found = self.sync_record().await;
             let pause = match &found {
                 Err(ApiError::Conflict(_) | ApiError::AlreadyExists(_)) => Some(RETRY.0),
                 Err(error) => {
@@ -128,17 +128,17 @@ impl AuthorCheck {
     }
 
     /// Brings the record up to date, and returns what it says.
-    async fn establish(&self) -> Result<Authors, ApiError> {
-        let policy = self.policy().await?;
+    async fn sync_record(&self) -> Result<Authors, ApiError> {
+        let policy = self.read_policy_identity().await?;
         let stored = self
             .writer
-            .find_dyn(&config_maps(), Some(HUB_NAMESPACE), NAME)
+            .find_dyn(&config_map_resource(), Some(HUB_NAMESPACE), NAME)
             .await?;
         let Some(policy) = policy else {
             // Commands go by the record.
             if let Some(stored) = stored.filter(|it| !it.data["data"][CODE].is_null()) {
                 self.resources.set_authors(Authors::Unchecked);
-                self.store(Some(stored), json!({CHECKED: self.checked}))
+                self.write_record(Some(stored), json!({CHECKED: self.checked}))
                     .await?;
             }
             return Ok(Authors::Unchecked);
@@ -153,32 +153,38 @@ impl AuthorCheck {
             return Ok(Authors::of(&current.data["data"]));
         }
         self.resources.set_authors(Authors::Unknown);
-        let stored = self.store(stored, json!({CHECKED: self.checked})).await?;
+        let stored = self
+            .write_record(stored, json!({CHECKED: self.checked}))
+            .await?;
         if !self.is_enforced().await? {
             return Err(ApiError::Rejected(format!(
                 "the API server does not enforce the admission policy {NAME}"
             )));
         }
-        let mut earlier = self.envelopes().await?;
+        let mut earlier = self.list_envelope_generations().await?;
         if !earlier.is_empty() {
             clock::sleep(SPREADING).await;
-            earlier = self.envelopes().await?;
+            earlier = self.list_envelope_generations().await?;
         }
         let mut code =
             Digest::of_json(&json!([basis(&stored), stored.resource_version()])).to_string();
         code.truncate(16);
         let data = json!({CHECKED: self.checked, BASIS: basis(&stored), CODE: code, EARLIER: earlier.join(" ")});
         Ok(Authors::of(
-            &self.store(Some(stored), data).await?.data["data"],
+            &self.write_record(Some(stored), data).await?.data["data"],
         ))
     }
 
     /// What identifies the policy and its binding; none unless they deny in all namespaces.
-    async fn policy(&self) -> Result<Option<Value>, ApiError> {
+    async fn read_policy_identity(&self) -> Result<Option<Value>, ApiError> {
         // An installation without the guard rails may lack the right to read them.
         let get = async |kind| {
-            none_if_refused(self.writer.find_dyn(&admission(kind), None, NAME).await)
-                .map(Option::flatten)
+            none_if_refused(
+                self.writer
+                    .find_dyn(&admission_resource(kind), None, NAME)
+                    .await,
+            )
+            .map(Option::flatten)
         };
         let Some(policy) = get("ValidatingAdmissionPolicy").await? else {
             return Ok(None);
@@ -194,12 +200,12 @@ impl AuthorCheck {
             .map(|binding| json!([policy, binding].map(|it| (it.uid(), it.metadata.generation)))))
     }
 
-    async fn store(
+    async fn write_record(
         &self,
         stored: Option<DynamicObject>,
         data: Value,
     ) -> Result<DynamicObject, ApiError> {
-        let kind = config_maps();
+        let kind = config_map_resource();
         match stored {
             Some(stored) if stored.data["data"] == data => Ok(stored),
             Some(stored) => {
@@ -217,11 +223,15 @@ impl AuthorCheck {
     }
 
     async fn is_enforced(&self) -> Result<bool, ApiError> {
-        let probe = DynamicObject::new(NAME, &envelopes()).within(HUB_NAMESPACE);
+        let probe = DynamicObject::new(NAME, &envelope_resource()).within(HUB_NAMESPACE);
         let probe = probe.data(json!({"data": {"probe": {}}}));
         let expected = format!("the policy checks [{}]", self.checked);
         for attempt in 0..PROBES {
-            match self.writer.check_create_dyn(&envelopes(), &probe).await {
+            match self
+                .writer
+                .check_create_dyn(&envelope_resource(), &probe)
+                .await
+            {
                 Err(ApiError::Rejected(why)) if why.contains(&expected) => return Ok(true),
                 Err(error) if error.is_outage() => return Err(error),
                 _ => clock::sleep(backoff::delay(RETRY.0, attempt, Duration::from_secs(2))).await,
@@ -230,8 +240,9 @@ impl AuthorCheck {
         Ok(false)
     }
 
-    async fn envelopes(&self) -> Result<Vec<String>, ApiError> {
-        let api: Api<DynamicObject> = Api::all_with(self.writer.client().clone(), &envelopes());
+    async fn list_envelope_generations(&self) -> Result<Vec<String>, ApiError> {
+        let api: Api<DynamicObject> =
+            Api::all_with(self.writer.client().clone(), &envelope_resource());
         let all = api
             .list_metadata(&ListParams::default())
             .await

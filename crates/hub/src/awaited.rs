@@ -13,7 +13,7 @@ use windlass_api::scoped::Binding;
 
 /// The UID and the unwritten status of each binding. Clones share their state.
 #[derive(Clone, Default)]
-pub(crate) struct Awaited(Arc<DashMap<ObjectKey, AwaitedStatus>>);
+pub(crate) struct UnwrittenStatuses(Arc<DashMap<ObjectKey, AwaitedStatus>>);
 
 #[derive(Clone, PartialEq)]
 struct AwaitedStatus {
@@ -21,7 +21,7 @@ struct AwaitedStatus {
     status: Extended<BindingStatus>,
 }
 
-impl Awaited {
+impl UnwrittenStatuses {
     /// Records the unwritten status of a binding. Returns whether it has changed.
     pub(crate) fn set(&self, binding: &Binding, status: &Extended<BindingStatus>) -> bool {
         let new = AwaitedStatus {
@@ -37,7 +37,7 @@ impl Awaited {
     }
 
     /// A copy of the binding with its unwritten status, or `None` if there is no such status.
-    pub(crate) fn of(&self, binding: &Binding) -> Option<Extended<Binding>> {
+    pub(crate) fn with_unwritten_status(&self, binding: &Binding) -> Option<Extended<Binding>> {
         let known = self.0.get(&ObjectKey::of(binding))?;
         let with_status = |status| Binding {
             status: Some(status),
@@ -47,12 +47,12 @@ impl Awaited {
     }
 
     /// Replaces the stored statuses of these bindings with their unwritten ones, if any.
-    pub(crate) fn complete(&self, bindings: &mut [Extended<Arc<Binding>>]) {
+    pub(crate) fn overlay_statuses(&self, bindings: &mut [Extended<Arc<Binding>>]) {
         if self.0.is_empty() {
             return;
         }
         for binding in bindings {
-            if let Some(awaited) = self.of(&binding.released) {
+            if let Some(awaited) = self.with_unwritten_status(&binding.released) {
                 *binding = awaited.map(Arc::new);
             }
         }

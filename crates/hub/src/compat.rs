@@ -21,7 +21,10 @@ impl Overrides {
     /// The versions that a binding refers to, in order. A missing one is reported in its place.
     #[must_use]
     pub fn versions_of(&self, spec: &BindingSpec) -> Vec<Result<Version, Missing>> {
-        let version = |key: ObjectKey| self.version(&key).ok_or_else(|| self.missing(key));
+        let version = |key: ObjectKey| {
+            self.version(&key)
+                .ok_or_else(|| self.explain_missing_snapshot(key))
+        };
         named_by(spec).into_iter().map(version).collect()
     }
 
@@ -63,7 +66,7 @@ impl Pull {
         desired: &DesiredWorks,
         report_diff: bool,
     ) -> Result<Delivered, ApiError> {
-        self.write(key, cluster, desired, report_diff).await
+        self.write_works(key, cluster, desired, report_diff).await
     }
 
     /// Deletes the Works of a placement for a cluster. If their objects are removed, too, it omits Works that were
@@ -81,17 +84,17 @@ impl Pull {
         what: Removing,
     ) -> Result<BTreeSet<String>, ApiError> {
         self.forget(key);
-        let works = self.ending(cluster, placement, uid, what);
+        let works = self.works_to_delete(cluster, placement, uid, what);
         for work in works {
             match what {
                 Removing::Content if work.metadata.deletion_timestamp.is_none() => {
-                    self.delete(&work).await?;
+                    self.delete_work(&work).await?;
                 }
                 Removing::Content => {}
                 Removing::WorkOnly => self.abandon_all(&[work]).await?,
             }
         }
-        let left = self.ending(cluster, placement, uid, what);
+        let left = self.works_to_delete(cluster, placement, uid, what);
         Ok(left.iter().map(|work| work.name_any()).collect())
     }
 }
@@ -129,7 +132,7 @@ pub(crate) mod preview {
     use windlass_plan::planner::forecast::Forecast;
 
     use crate::preview::gates::GateState;
-    use crate::preview::{HubState, Preview, Rollout, depends_on_timing, preview_moves};
+    use crate::preview::{HubState, Preview, Rollout, preview_moves, timing_warning_with_gates};
 
     fn without_gates(live: &HubState) -> HubState {
         let mut picture = live.picture.clone();
@@ -165,7 +168,7 @@ pub(crate) mod preview {
     /// A warning if the hub may change other clusters than the simulated rollout does.
     #[must_use]
     pub fn timing_warning(live: &HubState, rollout: &Rollout) -> Option<String> {
-        depends_on_timing(&without_gates(live), &GateState::default(), rollout)
+        timing_warning_with_gates(&without_gates(live), &GateState::default(), rollout)
     }
 }
 
@@ -202,13 +205,13 @@ pub(crate) mod simulate {
     use windlass_plan::planner::gates::Gates;
     use windlass_plan::planner::picture::Picture;
 
-    use crate::preview::simulate::{Broken, gated_rollout};
+    use crate::preview::simulate::{Broken, simulate_gated_rollout};
     use crate::preview::{HubState, Rollout};
 
     /// Simulates the rollout. Also returns the picture at its end.
     #[must_use]
     pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Picture) {
-        let ended = gated_rollout(live, broken, &Gates::default());
+        let ended = simulate_gated_rollout(live, broken, &Gates::default());
         (ended.rollout, ended.picture)
     }
 }

@@ -16,17 +16,17 @@ use windlass_plan::owner::placement_of;
 
 /// Tracks which binding statuses are confirmed, and which placements wait for that. Clones share their state.
 #[derive(Clone, Default)]
-pub struct Confirmed {
+pub struct ConfirmedStatuses {
     /// A hash of the last confirmed status of each binding.
     statuses: Arc<DashMap<ObjectKey, u64>>,
     /// Placements that wait for clusters to answer.
     waiting: Arc<DashSet<ObjectKey>>,
 }
 
-impl Confirmed {
+impl ConfirmedStatuses {
     /// Records that a binding's status matches its cluster. Returns the placement if it waits for confirmations.
     #[must_use]
-    pub fn note(&self, binding: &Binding) -> Option<ObjectKey> {
+    pub fn mark_confirmed(&self, binding: &Binding) -> Option<ObjectKey> {
         let hash = hash(binding.status.as_ref());
         let before = self.statuses.insert(ObjectKey::of(binding), hash);
         let placement = placement_of(binding).filter(|_| before != Some(hash));
@@ -40,18 +40,18 @@ impl Confirmed {
 
     /// The clusters of these bindings that have not answered yet. A binding without a snapshot needs nothing from its
     /// cluster.
-    pub fn missing(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
+    pub fn unconfirmed_clusters(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
         bindings
             .iter()
             .filter(|binding| binding.metadata.deletion_timestamp.is_none())
             .filter(|binding| !binding.spec.resource_snapshot_name.is_empty())
-            .filter(|binding| !self.has(binding))
+            .filter(|binding| !self.is_confirmed(binding))
             .map(|binding| binding.spec.target_cluster.clone())
             .collect()
     }
 
     /// Lets each answer of its clusters wake a placement, until [`Self::stop_waiting`].
-    pub fn wait(&self, placement: &ObjectKey) {
+    pub fn start_waiting(&self, placement: &ObjectKey) {
         self.waiting.insert(placement.clone());
     }
 
@@ -61,7 +61,7 @@ impl Confirmed {
     }
 
     /// Whether the cluster has confirmed the status of this binding.
-    pub(crate) fn has(&self, binding: &Binding) -> bool {
+    pub(crate) fn is_confirmed(&self, binding: &Binding) -> bool {
         let known = self.statuses.get(&ObjectKey::of(binding));
         known.is_some_and(|known| *known == hash(binding.status.as_ref()))
     }
@@ -96,19 +96,23 @@ mod tests {
 
     #[test]
     fn status_is_confirmed_once_the_cluster_answers() {
-        let (confirmed, web) = (Confirmed::default(), ObjectKey::cluster("web"));
+        let (confirmed, web) = (ConfirmedStatuses::default(), ObjectKey::cluster("web"));
         let (a, b) = (binding("a", "new"), binding("b", "new"));
         let all = [Arc::clone(&a), Arc::clone(&b)];
-        let missing = || -> Vec<String> { confirmed.missing(&all).into_iter().collect() };
+        let missing =
+            || -> Vec<String> { confirmed.unconfirmed_clusters(&all).into_iter().collect() };
         assert_eq!(missing(), ["a", "b"]);
-        assert_eq!(confirmed.note(&a), None, "it does not wait");
+        assert_eq!(confirmed.mark_confirmed(&a), None, "it does not wait");
         assert_eq!(missing(), ["b"]);
-        confirmed.wait(&web);
-        assert_eq!(confirmed.note(&b), Some(web.clone()));
-        assert_eq!(confirmed.note(&b), None, "nothing new");
+        confirmed.start_waiting(&web);
+        assert_eq!(confirmed.mark_confirmed(&b), Some(web.clone()));
+        assert_eq!(confirmed.mark_confirmed(&b), None, "nothing new");
         assert!(missing().is_empty());
         // After the hub is restored from a backup, the stored status is outdated.
         let restored = [a, binding("b", "old")];
-        assert_eq!(Vec::from_iter(confirmed.missing(&restored)), ["b"]);
+        assert_eq!(
+            Vec::from_iter(confirmed.unconfirmed_clusters(&restored)),
+            ["b"]
+        );
     }
 }

@@ -26,8 +26,8 @@ use windlass_plan::snapshots::Group;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::caches::scoped::api_in;
-use crate::decisions::Decision;
-use crate::history::Version;
+use crate::decisions::ReconcileDecision;
+use crate::history::StoredObjectVersion;
 use crate::world::World;
 
 /// How many contents stay in memory for a placement whose clusters run many versions.
@@ -45,20 +45,20 @@ pub struct Contents {
     /// The contents that each placement has used or written last, newest use first.
     kept: Arc<Mutex<HashMap<ObjectKey, Vec<Arc<Content>>>>>,
     /// Current fetches by UID, because all clusters of a placement need the same content at the same time.
-    flights: Arc<Mutex<HashMap<String, Flight>>>,
+    flights: Arc<Mutex<HashMap<String, FetchLock>>>,
     /// For each placement, the size of the newest snapshot that was loaded.
-    sizes: Arc<Mutex<HashMap<ObjectKey, Size>>>,
+    sizes: Arc<Mutex<HashMap<ObjectKey, SnapshotSize>>>,
 }
 
 /// The bytes of the objects in a snapshot. A later snapshot compares as greater.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Size {
+struct SnapshotSize {
     index: u64,
     bytes: usize,
 }
 
 /// Locked while a content is being fetched.
-type Flight = Arc<tokio::sync::Mutex<()>>;
+type FetchLock = Arc<tokio::sync::Mutex<()>>;
 
 impl Contents {
     /// Creates an empty store.
@@ -80,12 +80,14 @@ impl Contents {
     /// # Errors
     /// The hub's API server did not answer.
     pub async fn get(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
-        let content = self.peek(master).await?;
-        content.iter().for_each(|content| self.hold(content));
+        let content = self.get_without_caching(master).await?;
+        content
+            .iter()
+            .for_each(|content| self.add_to_cache(content));
         Ok(content)
     }
 
-    fn hold(&self, content: &Arc<Content>) {
+    fn add_to_cache(&self, content: &Arc<Content>) {
         let mut kept = self.kept.lock();
         let own = kept.entry(content.placement.clone()).or_default();
         own.retain(|it| it.name != content.name);
@@ -94,29 +96,35 @@ impl Contents {
     }
 
     /// Frees the contents of a placement, except for those of the snapshots that are still in use.
-    pub(crate) fn keep_only(&self, placement: &ObjectKey, is_used: impl Fn(&str) -> bool) {
+    pub(crate) fn retain_used(&self, placement: &ObjectKey, is_used: impl Fn(&str) -> bool) {
         if let Some(own) = self.kept.lock().get_mut(placement) {
             own.retain(|content| is_used(&content.name));
         }
     }
 
     /// Like [`Self::get`], for content that is probably not needed again.
-    pub(crate) async fn peek(&self, master: &ObjectKey) -> Result<Option<Arc<Content>>, ApiError> {
-        self.read(master, Vec::new()).await
+    pub(crate) async fn get_without_caching(
+        &self,
+        master: &ObjectKey,
+    ) -> Result<Option<Arc<Content>>, ApiError> {
+        self.get_or_load(master, Vec::new()).await
     }
 
     /// Keeps the content of a group that the hub has just created, so that delivery doesn't fetch it. `created` are
     /// the API server's answers, with the master last.
-    pub(crate) async fn keep(&self, created: Vec<Snapshot>) -> Result<(), ApiError> {
+    pub(crate) async fn cache_created_snapshots(
+        &self,
+        created: Vec<Snapshot>,
+    ) -> Result<(), ApiError> {
         if let Some(master) = created.last().map(ObjectKey::of)
-            && let Some(content) = self.read(&master, created).await?
+            && let Some(content) = self.get_or_load(&master, created).await?
         {
-            self.hold(&content);
+            self.add_to_cache(&content);
         }
         Ok(())
     }
 
-    async fn read(
+    async fn get_or_load(
         &self,
         master: &ObjectKey,
         created: Vec<Snapshot>,
@@ -125,12 +133,12 @@ impl Contents {
             return Ok(None);
         };
         let uid = meta.uid().unwrap_or_default();
-        if let Some(content) = self.shared(&uid) {
+        if let Some(content) = self.find_shared(&uid) {
             return Ok(Some(content));
         }
         let flight = Arc::clone(self.flights.lock().entry(uid.clone()).or_default());
         let landed = flight.lock().await;
-        let content = match self.shared(&uid) {
+        let content = match self.find_shared(&uid) {
             Some(content) => Ok(Some(content)),
             None => self.load(master, &meta, &uid, created).await,
         };
@@ -139,7 +147,7 @@ impl Contents {
         content
     }
 
-    fn shared(&self, uid: &str) -> Option<Arc<Content>> {
+    fn find_shared(&self, uid: &str) -> Option<Arc<Content>> {
         self.shared.lock().get(uid).and_then(Weak::upgrade)
     }
 
@@ -177,14 +185,14 @@ impl Contents {
             objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
         }
         let (hashes, bytes) = (hashes_of(&objects), stored_size(&objects));
-        self.note_size(&placement, Size { index, bytes });
+        self.record_size(&placement, SnapshotSize { index, bytes });
         let mut opened = render::open_stored(group, objects, &origins, &self.filter);
         // Sort the objects, because the parts of a snapshot don't keep the order of the selection.
         opened
             .selected
             .stable_sort_by_key(|object| order::key(&id_of(object)));
         let content = Arc::new(opened.into_content(placement, (index, group), hashes));
-        self.share(uid, &content);
+        self.register_shared(uid, &content);
         Ok(Some(content))
     }
 
@@ -219,10 +227,10 @@ impl Contents {
     }
 
     /// The objects that a placement selects according to a decision; none if that is unknown.
-    pub(crate) fn selected(
+    pub(crate) fn selected_objects(
         &self,
         placement: &ObjectKey,
-        decision: &Decision,
+        decision: &ReconcileDecision,
     ) -> Option<Arc<Catalog>> {
         let manifests = &decision.selection.as_ref()?.manifests;
         let make = || Arc::new(Catalog::of(placement, manifests, &self.filter));
@@ -230,7 +238,7 @@ impl Contents {
     }
 
     /// Whether `placement` would select an object of `owner` if the hub's flags didn't exclude it.
-    pub(crate) async fn is_excluded(
+    pub(crate) async fn is_excluded_by_flags(
         &self,
         id: &ManifestId,
         placement: &ObjectKey,
@@ -269,7 +277,7 @@ impl Contents {
             return Ok(Arc::clone(known));
         }
         let Some(content) = self
-            .peek(&master)
+            .get_without_caching(&master)
             .await?
             .filter(|content| content.placement == *placement)
         else {
@@ -292,7 +300,7 @@ impl Contents {
         placement: &ObjectKey,
         id: &ManifestId,
         matches: impl Fn(u64, &Listed) -> bool,
-    ) -> Result<Option<Version>, ApiError> {
+    ) -> Result<Option<StoredObjectVersion>, ApiError> {
         let groups = self.world.groups_of(placement);
         let names: Vec<(u64, String)> = groups
             .iter()
@@ -302,7 +310,7 @@ impl Contents {
             let catalog = self.catalog(placement, &name).await?;
             if let Some(listed) = catalog.get(id).filter(|listed| matches(index, listed)) {
                 let snapshot = ObjectKey::namespaced(&placement.namespace, name);
-                return Ok(Some(Version {
+                return Ok(Some(StoredObjectVersion {
                     snapshot,
                     listed: listed.clone(),
                 }));
@@ -325,13 +333,13 @@ impl Contents {
             .collect()
     }
 
-    fn note_size(&self, placement: &ObjectKey, size: Size) {
+    fn record_size(&self, placement: &ObjectKey, size: SnapshotSize) {
         let mut all = self.sizes.lock();
         let known = all.entry(placement.clone()).or_insert(size);
         *known = size.max(*known);
     }
 
-    fn share(&self, uid: &str, content: &Arc<Content>) {
+    fn register_shared(&self, uid: &str, content: &Arc<Content>) {
         let mut shared = self.shared.lock();
         shared.retain(|_, weak| weak.strong_count() > 0);
         shared.insert(uid.to_owned(), Arc::downgrade(content));

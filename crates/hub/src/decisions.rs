@@ -18,10 +18,10 @@ use windlass_plan::selection::outcome::Selection;
 
 /// Orders events in this process. Timestamps can't do that, because two may be equal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Tick(u64);
+pub(crate) struct LogicalTime(u64);
 
 /// The result of a reconcile, as far as deletions depend on it.
-pub(crate) struct Decision {
+pub(crate) struct ReconcileDecision {
     /// UID and generation of the placement.
     pub of: (Option<String>, Option<i64>),
     pub selected: Selected,
@@ -40,42 +40,43 @@ pub(crate) struct Decision {
 }
 
 #[derive(Default)]
-struct Slot {
-    state: Mutex<State>,
+struct DecisionEntry {
+    state: Mutex<DecisionEntryState>,
     changed: Notify,
 }
 
 #[derive(Default)]
-struct State {
+struct DecisionEntryState {
     /// When the current reconcile began, if it has not decided yet.
-    running: Option<Tick>,
+    running: Option<LogicalTime>,
     /// The last decision, and when its reconcile began.
-    last: Option<(Tick, Arc<Decision>)>,
+    last: Option<(LogicalTime, Arc<ReconcileDecision>)>,
 }
 
 /// The last decision of each placement, and a way to wait for the next one. Clones share their state.
 #[derive(Clone, Default)]
-pub(crate) struct Decisions {
-    slots: Arc<DashMap<ObjectKey, Arc<Slot>>>,
+pub(crate) struct DecisionStore {
+    slots: Arc<DashMap<ObjectKey, Arc<DecisionEntry>>>,
     ticks: Arc<AtomicU64>,
 }
 
-impl Decisions {
-    pub fn tick(&self) -> Tick {
-        Tick(self.ticks.fetch_add(1, Ordering::Relaxed) + 1)
+impl DecisionStore {
+    pub fn tick(&self) -> LogicalTime {
+        LogicalTime(self.ticks.fetch_add(1, Ordering::Relaxed) + 1)
     }
 
     /// Records that a reconcile begins.
-    pub fn begin(&self, placement: &ObjectKey) {
-        self.slot(placement).state.lock().running = Some(self.tick());
+    pub fn begin_reconcile(&self, placement: &ObjectKey) {
+        self.entry(placement).state.lock().running = Some(self.tick());
     }
 
     /// Publishes a decision. Call it after the reconcile has written its bindings, or has failed to.
-    pub fn decide(&self, placement: &ObjectKey, mut decision: Decision) {
-        let slot = self.slot(placement);
+    pub fn publish(&self, placement: &ObjectKey, mut decision: ReconcileDecision) {
+        let slot = self.entry(placement);
         let mut state = slot.state.lock();
-        let hash =
-            |decision: &Decision| decision.selection.as_ref().map(|selection| selection.hash);
+        let hash = |decision: &ReconcileDecision| {
+            decision.selection.as_ref().map(|selection| selection.hash)
+        };
         if let Some((_, last)) = state
             .last
             .as_ref()
@@ -102,7 +103,7 @@ impl Decisions {
     }
 
     /// The last decision, however old it is.
-    pub fn last(&self, placement: &ObjectKey) -> Option<Arc<Decision>> {
+    pub fn last(&self, placement: &ObjectKey) -> Option<Arc<ReconcileDecision>> {
         let slot = self.slots.get(placement)?;
         let state = slot.state.lock();
         state
@@ -113,17 +114,17 @@ impl Decisions {
 
     /// Waits for a decision that reflects all events before `asked`. Returns `None` if the deadline passes first, or if
     /// `is_there` reports that the placement is deleted.
-    pub async fn current(
+    pub async fn wait_for_current(
         &self,
         placement: &Placement,
         queue: &Queue<ObjectKey>,
-        asked: Tick,
+        asked: LogicalTime,
         deadline: Instant,
         is_there: impl Fn() -> bool,
-    ) -> Option<Arc<Decision>> {
+    ) -> Option<Arc<ReconcileDecision>> {
         let (key, metadata) = (ObjectKey::of(placement), &placement.metadata);
         while is_there() {
-            let slot = self.slot(&key);
+            let slot = self.entry(&key);
             let changed = slot.changed.notified();
             // Check the queue first, because a key moves from the queue to a running reconcile.
             let is_due = queue.is_due(&key);
@@ -147,7 +148,7 @@ impl Decisions {
         None
     }
 
-    fn slot(&self, placement: &ObjectKey) -> Arc<Slot> {
+    fn entry(&self, placement: &ObjectKey) -> Arc<DecisionEntry> {
         Arc::clone(&self.slots.entry(placement.clone()).or_default())
     }
 }

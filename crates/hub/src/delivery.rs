@@ -51,20 +51,20 @@ use windlass_render::revision::Counts;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
-use self::budget::{Budget, Share};
-use self::demand::Watched;
-use self::dependents::Waiting;
-use self::health_rules::Chosen;
+use self::budget::{ByteReservation, DeliveryByteBudget};
+use self::demand::LastPlacementCacheCheck;
+use self::dependents::RemovalWaiters;
+use self::health_rules::BindingHealthRules;
 use self::sizes::ManifestSizes;
 use crate::caches::BY_CLUSTER;
 use crate::contents::Contents;
-use crate::lanes::Lanes;
+use crate::lanes::PerClusterLimiter;
 use crate::members::{DeliveryKind, Members};
 use crate::mirror::ReportBack;
 use crate::observe::log_binding;
 use crate::pull::deliver::Pull;
-use crate::pull::packs::{COMPRESSION, Packs};
-use crate::worker::{Next, work};
+use crate::pull::packs::{COMPRESSION, PackCache};
+use crate::worker::{Next, run_worker};
 use crate::world::World;
 
 /// Delivers bindings. Clones share their state.
@@ -75,14 +75,14 @@ pub struct Delivery {
     members: Members,
     writer: Writer,
     report_back: ReportBack,
-    lanes: Lanes,
-    budget: Arc<Budget>,
+    lanes: PerClusterLimiter,
+    budget: Arc<DeliveryByteBudget>,
     sizes: ManifestSizes,
-    packs: Packs,
+    packs: PackCache,
     confinement: Confinement,
     pull: Pull,
-    watched: Watched,
-    waiting: Waiting,
+    watched: LastPlacementCacheCheck,
+    waiting: RemovalWaiters,
     discovery: Discovery,
     /// How long a cluster retains data, unless a person has deleted it on purpose.
     retention: Duration,
@@ -109,19 +109,19 @@ impl Delivery {
             members,
             writer,
             report_back,
-            lanes: Lanes::new(resume.clone()),
-            budget: Budget::new(resume),
+            lanes: PerClusterLimiter::new(resume.clone()),
+            budget: DeliveryByteBudget::new(resume),
             sizes: ManifestSizes::default(),
-            packs: Packs::default(),
+            packs: PackCache::default(),
             confinement,
-            watched: Watched::default(),
-            waiting: Waiting::default(),
+            watched: LastPlacementCacheCheck::default(),
+            waiting: RemovalWaiters::default(),
             retention: DEFAULT_RETENTION,
         }
     }
 
     /// Sets how long data stays, and shares the hub's knowledge of its own kinds.
-    pub(crate) fn retaining(self, retention: Duration, discovery: Discovery) -> Self {
+    pub(crate) fn with_retention(self, retention: Duration, discovery: Discovery) -> Self {
         Self {
             discovery,
             retention,
@@ -133,7 +133,7 @@ impl Delivery {
     pub async fn work(self: Arc<Self>) {
         let queue = self.world.queues.bindings.clone();
         let this = &self;
-        work(
+        run_worker(
             queue,
             "binding",
             |key| async move { this.process(&key).await },
@@ -142,11 +142,11 @@ impl Delivery {
     }
 
     async fn process(self: &Arc<Self>, key: &ObjectKey) -> Result<Next, ApiError> {
-        let share = self.budget.share(key);
+        let share = self.budget.take_reservation(key);
         let Some(cluster) = self.world.bindings.index_value(key, BY_CLUSTER) else {
             return Ok(self.forget(key));
         };
-        let Some(_place) = self.lanes.enter(&cluster, key) else {
+        let Some(_place) = self.lanes.try_acquire(&cluster, key) else {
             return Ok(Next::Event);
         };
         // Unpack the cached binding only after it has a place in its cluster's lane.
@@ -155,8 +155,8 @@ impl Delivery {
         };
         log_binding(&binding);
         let traces = &self.world.observer.traces;
-        let step = traces.step(&parent(&binding), "deliver", precise_now());
-        let step = step.on(&binding.spec.target_cluster);
+        let step = traces.start_span(&placement_key_of(&binding), "deliver", precise_now());
+        let step = step.with_cluster(&binding.spec.target_cluster);
         // The future is large, and many calls end before it is needed.
         step.finish(Box::pin(self.reconcile(binding, share)).await)
     }
@@ -167,7 +167,7 @@ impl Delivery {
         self.world.confirmed.forget(key);
         self.world.awaited.forget(key);
         self.pull.forget(key);
-        self.lanes.skip(key);
+        self.lanes.cancel_wait(key);
         self.wake_dependencies(key);
         Next::Event
     }
@@ -175,7 +175,7 @@ impl Delivery {
     async fn reconcile(
         self: &Arc<Self>,
         binding: Arc<Binding>,
-        share: Share,
+        share: ByteReservation,
     ) -> Result<Next, ApiError> {
         if binding.metadata.deletion_timestamp.is_some() {
             drop(share);
@@ -183,20 +183,23 @@ impl Delivery {
         }
         self.wake_predecessors(&binding);
         if binding.spec.resource_snapshot_name.is_empty() {
-            return self.name_running(&binding).await.map(|()| Next::Event);
+            return self
+                .report_running_version(&binding)
+                .await
+                .map(|()| Next::Event);
         }
-        let Some(kind) = self.delivery_of(&binding) else {
+        let Some(kind) = self.delivery_kind_of(&binding) else {
             return Ok(Next::Event);
         };
         // Without the placement, the hub can't tell whether the objects are still wanted, so it changes nothing.
-        let Some(placement) = self.world.placements.get(&parent(&binding)) else {
+        let Some(placement) = self.world.placements.get(&placement_key_of(&binding)) else {
             return Ok(Next::Event);
         };
         let sending = match self.prepare(&binding, &placement).await? {
             ControlFlow::Continue(sending) => sending,
             ControlFlow::Break(next) => return Ok(next),
         };
-        if let Some(next) = self.withhold_hooks(&sending, kind).await? {
+        if let Some(next) = self.withhold_if_hooks_unsupported(&sending, kind).await? {
             return Ok(next);
         }
         let delivery = Box::pin(async {
@@ -206,28 +209,31 @@ impl Delivery {
                 DeliveryKind::KubeFleetAgent => Box::pin(self.deliver_pull(&sending)).await,
             }
         });
-        let (key, bytes) = (ObjectKey::of(&*binding), self.load_of(&sending, kind));
-        let delivered = share.spend(&key, bytes, delivery).await;
+        let (key, bytes) = (
+            ObjectKey::of(&*binding),
+            self.estimate_bytes(&sending, kind),
+        );
+        let delivered = share.run_within_budget(&key, bytes, delivery).await;
         delivered.unwrap_or(Ok(Next::Event))
     }
 
     /// About how many bytes of JSON a delivery handles.
-    fn load_of(&self, sending: &Sending<'_>, kind: DeliveryKind) -> usize {
+    fn estimate_bytes(&self, sending: &PreparedDelivery<'_>, kind: DeliveryKind) -> usize {
         let (cluster, all) = (
             &sending.binding.spec.target_cluster,
             sending.manifests.iter(),
         );
-        let size = |manifest: &Arc<Manifest>| self.sizes.of(manifest);
+        let size = |manifest: &Arc<Manifest>| self.sizes.json_size(manifest);
         match kind {
             DeliveryKind::Push => {
                 let member = self.members.get(cluster);
                 let is_there = |it: &Manifest| {
                     member.as_ref().is_some_and(|on| on.has_definition(it))
-                        && !sending.reads_whole(it)
+                        && !sending.needs_full_object(it)
                 };
                 all.filter(|it| !is_there(it)).map(size).sum()
             }
-            DeliveryKind::WindlassAgent if self.members.reads_packs(cluster) => {
+            DeliveryKind::WindlassAgent if self.members.can_read_packs(cluster) => {
                 all.map(size).sum::<usize>() / COMPRESSION
             }
             DeliveryKind::WindlassAgent | DeliveryKind::KubeFleetAgent => all.map(size).sum(),
@@ -238,7 +244,7 @@ impl Delivery {
     fn wake_predecessors(&self, binding: &Binding) {
         for other in self
             .world
-            .bindings_to(&parent(binding), &binding.spec.target_cluster)
+            .bindings_to(&placement_key_of(binding), &binding.spec.target_cluster)
         {
             if other.metadata.deletion_timestamp.is_some() {
                 self.world.queues.bindings.add(ObjectKey::of(&*other));
@@ -247,7 +253,7 @@ impl Delivery {
     }
 
     /// How a binding's objects reach its cluster; none while they can't.
-    fn delivery_of(&self, binding: &Binding) -> Option<DeliveryKind> {
+    fn delivery_kind_of(&self, binding: &Binding) -> Option<DeliveryKind> {
         // Nothing may be placed before the binding has the finalizer that removes it later. The placement's actor
         // sets it.
         if !finalizers::has(binding, labels::WORK_FINALIZER) {
@@ -298,12 +304,12 @@ impl Delivery {
 }
 
 /// The placement of a binding. A binding without a label has none, and matches no snapshot.
-fn parent(binding: &Binding) -> ObjectKey {
+fn placement_key_of(binding: &Binding) -> ObjectKey {
     placement_of(binding).unwrap_or_else(|| ObjectKey::cluster(""))
 }
 
 /// A version for one cluster.
-struct Sending<'a> {
+struct PreparedDelivery<'a> {
     binding: &'a Arc<Binding>,
     placement: &'a Placement,
     content: Arc<Content>,
@@ -311,19 +317,19 @@ struct Sending<'a> {
     manifests: Arc<[Arc<Manifest>]>,
     effect: Effect,
     digest: Digest,
-    rules: Chosen<'a>,
+    rules: BindingHealthRules<'a>,
 }
 
-impl Sending<'_> {
+impl PreparedDelivery<'_> {
     /// Whether a delivery needs all of an object from the cluster, even if it is up to date.
-    fn reads_whole(&self, manifest: &Manifest) -> bool {
-        let rules = self.rules.for_engine();
+    fn needs_full_object(&self, manifest: &Manifest) -> bool {
+        let rules = self.rules.engine_rules();
         EffectiveApply::of(self.binding.spec.apply_strategy.as_ref()).reports_diff()
             || rules.is_some_and(|rules| rules.cover(&manifest.id))
     }
 
     /// What the cluster records about its divided replicas.
-    fn counts(&self) -> Option<Counts> {
+    fn replica_counts(&self) -> Option<Counts> {
         shares::recorded(self.binding, &self.manifests)
     }
 }

@@ -23,14 +23,14 @@ pub(crate) struct Dependents(Arc<Mutex<Subscriptions>>);
 
 impl Dependents {
     /// Subscribes a placement to the bindings of a dependency, or of a dependent that may keep one of its copies.
-    pub fn follow_bindings(&self, dependent: &ObjectKey, dependency: &ObjectKey) {
+    pub fn subscribe_to_bindings(&self, dependent: &ObjectKey, dependency: &ObjectKey) {
         let mut all = self.0.lock();
         let followers = all.bindings.entry(dependency.clone()).or_default();
         followers.insert(dependent.clone());
     }
 
     /// Subscribes a placement to which placements and Addons exist, and what they depend on.
-    pub fn follow_graph(&self, dependent: &ObjectKey) {
+    pub fn subscribe_to_graph(&self, dependent: &ObjectKey) {
         self.0.lock().graph.insert(dependent.clone());
     }
 
@@ -55,7 +55,7 @@ impl Dependents {
     }
 
     /// Records the result of a dependency's plan. Returns the placements to reconcile.
-    pub fn publish(&self, dependency: &ObjectKey, lag: &Lag) -> BTreeSet<ObjectKey> {
+    pub fn publish_lag(&self, dependency: &ObjectKey, lag: &Lag) -> BTreeSet<ObjectKey> {
         let mut all = self.0.lock();
         let Some(known) = all
             .lags
@@ -74,7 +74,7 @@ impl Dependents {
     }
 
     /// The placements to reconcile after a binding has changed. `placement` is called only if there are any.
-    pub fn binding_changed(
+    pub fn take_binding_subscribers(
         &self,
         placement: impl FnOnce() -> Option<ObjectKey>,
     ) -> BTreeSet<ObjectKey> {
@@ -86,7 +86,7 @@ impl Dependents {
     }
 
     /// The placements to reconcile after a placement or an Addon has appeared, disappeared or changed its dependencies.
-    pub fn graph_changed(&self) -> BTreeSet<ObjectKey> {
+    pub fn take_graph_subscribers(&self) -> BTreeSet<ObjectKey> {
         let mut all = self.0.lock();
         all.bindings.clear();
         std::mem::take(&mut all.graph)

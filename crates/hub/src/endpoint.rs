@@ -24,9 +24,11 @@ use windlass_cluster::clock;
 use windlass_cluster::proxy::Proxies;
 use windlass_cluster::simulated::{self, Wire};
 
-pub(crate) use self::headers::sensitive;
-use self::oauth::OAuth;
-pub(crate) use self::secret::{SecretError, Secrets, access_of, refusal};
+pub(crate) use self::headers::sensitive_header_value;
+use self::oauth::OAuthTokenCache;
+pub(crate) use self::secret::{
+    EndpointSecrets, SecretError, client_from_secret, unusable_secret_reason,
+};
 
 /// Connecting may take half of this time, unless the request has a shorter limit.
 const LONGEST_REQUEST: Duration = Duration::from_secs(20);
@@ -34,19 +36,19 @@ const LONGEST_REQUEST: Duration = Duration::from_secs(20);
 const START_OF_BODY: Duration = Duration::from_secs(2);
 
 /// A request. It has no `Debug`, because the URL of a webhook is a secret.
-pub(crate) struct Request {
+pub(crate) struct EndpointRequest {
     pub method: Method,
     pub url: Url,
     pub headers: HeaderMap,
     pub body: Vec<u8>,
     /// The limit for the whole exchange, including the answer's body.
     pub timeout: Duration,
-    pub answer: Expected,
+    pub answer: ExpectedBody,
 }
 
 /// What a request needs of the answer's body.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Expected {
+pub(crate) enum ExpectedBody {
     /// All of it, up to this many bytes. Only the status 200 promises that.
     Whole(usize),
     /// Whatever arrives at once, up to about this many bytes. The status alone says that the request has arrived.
@@ -73,14 +75,14 @@ pub(crate) enum EndpointError {
     #[error("the server answered HTTP 200 with more than {0} bytes")]
     TooLarge(usize),
     /// The status is not 2xx, or a body is needed and the status is not 200.
-    #[error("the server answered HTTP {}{}", .code.as_u16(), hint(*.code))]
+    #[error("the server answered HTTP {}{}", .code.as_u16(), status_code_hint(*.code))]
     Status {
         code: StatusCode,
         retry_after: Option<Duration>,
     },
 }
 
-fn hint(code: StatusCode) -> &'static str {
+fn status_code_hint(code: StatusCode) -> &'static str {
     match code.as_u16() {
         300..=399 => "; the hub follows no redirect, so use the final URL",
         401 | 403 => "; check the credentials",
@@ -91,21 +93,21 @@ fn hint(code: StatusCode) -> &'static str {
 
 /// The credentials and TLS settings for a server, and the connections that use them. The default has none of them.
 #[derive(Default)]
-pub(crate) struct Access {
+pub(crate) struct EndpointClient {
     data: SecretData,
     headers: HeaderMap,
-    oauth: OAuth,
+    oauth: OAuthTokenCache,
     tls: Tls,
     client: OnceLock<Option<(reqwest::Client, Proxies)>>,
 }
 
-impl Access {
+impl EndpointClient {
     /// Reads `headers`, `ca.crt`, `tls.crt` and `tls.key`. All are optional.
     pub fn new(data: SecretData) -> Result<Self, String> {
         let words = |failure: windlass_addons::Failure| failure.to_string();
         Ok(Self {
             headers: headers::parse(data.get("headers").map_or(&[], Vec::as_slice))?,
-            oauth: OAuth::default(),
+            oauth: OAuthTokenCache::default(),
             tls: source::optional_tls(&data).map_err(words)?,
             data,
             client: OnceLock::new(),
@@ -113,15 +115,15 @@ impl Access {
     }
 
     /// The value of a key of the Secret, without the trailing newline that `echo` adds. An empty value is absent.
-    pub fn value(&self, key: &str) -> Option<&[u8]> {
+    pub fn secret_value(&self, key: &str) -> Option<&[u8]> {
         let value = self.data.get(key)?;
         let last = value.iter().rposition(|byte| !b"\r\n".contains(byte))?;
         value.get(..=last)
     }
 
     /// The value of a key as text, without white space around it.
-    pub fn text(&self, key: &str) -> Option<&str> {
-        let text = std::str::from_utf8(self.value(key)?).ok()?;
+    pub fn secret_text(&self, key: &str) -> Option<&str> {
+        let text = std::str::from_utf8(self.secret_value(key)?).ok()?;
         Some(text.trim_start_matches('\u{feff}').trim()).filter(|it| !it.is_empty())
     }
 
@@ -143,18 +145,21 @@ impl Access {
 
     /// Sends a request once, with the Secret's headers, which replace those of the request. Returns the body of an
     /// answer whose status is 2xx.
-    pub async fn send(&self, mut request: Request) -> Result<Vec<u8>, EndpointError> {
+    pub async fn send(&self, mut request: EndpointRequest) -> Result<Vec<u8>, EndpointError> {
         request.headers.extend(self.headers.clone());
-        self.exchange(request).await
+        self.send_without_secret_headers(request).await
     }
 
     /// Like [`Self::send`], but uses only the TLS settings of the Secret.
-    async fn exchange(&self, request: Request) -> Result<Vec<u8>, EndpointError> {
+    async fn send_without_secret_headers(
+        &self,
+        request: EndpointRequest,
+    ) -> Result<Vec<u8>, EndpointError> {
         check_url(&request.url)?;
         let timeout = request.timeout;
         let exchange = async {
             match simulated::wire_to(&request.url.origin().ascii_serialization()) {
-                Some(wire) => send_on_wire(&wire, request).await,
+                Some(wire) => send_simulated(&wire, request).await,
                 None => self.send_on_network(request).await,
             }
         };
@@ -165,7 +170,7 @@ impl Access {
         }
     }
 
-    async fn send_on_network(&self, request: Request) -> Result<Vec<u8>, EndpointError> {
+    async fn send_on_network(&self, request: EndpointRequest) -> Result<Vec<u8>, EndpointError> {
         let client = self.client.get_or_init(|| {
             let proxies = Proxies::from_env();
             let client = transport::client(&self.tls, &proxies, LONGEST_REQUEST);
@@ -176,7 +181,7 @@ impl Access {
         let sent = client.request(request.method, request.url);
         let sent = sent.headers(request.headers).body(request.body);
         let response = sent.send().await.map_err(|error| classify(&error))?;
-        read(Response::from(response), request.answer).await
+        read_response_body(Response::from(response), request.answer).await
     }
 }
 
@@ -203,7 +208,7 @@ fn classify(error: &reqwest::Error) -> EndpointError {
     }
 }
 
-async fn send_on_wire(wire: &Wire, request: Request) -> Result<Vec<u8>, EndpointError> {
+async fn send_simulated(wire: &Wire, request: EndpointRequest) -> Result<Vec<u8>, EndpointError> {
     let mut sent = http::Request::new(request.body.into());
     *sent.method_mut() = request.method;
     *sent.uri_mut() = request
@@ -213,19 +218,22 @@ async fn send_on_wire(wire: &Wire, request: Request) -> Result<Vec<u8>, Endpoint
         .map_err(|_| EndpointError::InvalidUrl)?;
     *sent.headers_mut() = request.headers;
     let response = wire(sent).await.map_err(|_| EndpointError::Unreachable)?;
-    read(response, request.answer).await
+    read_response_body(response, request.answer).await
 }
 
-async fn read<B>(response: Response<B>, expected: Expected) -> Result<Vec<u8>, EndpointError>
+async fn read_response_body<B>(
+    response: Response<B>,
+    expected: ExpectedBody,
+) -> Result<Vec<u8>, EndpointError>
 where
     B: BodyExt<Data: AsRef<[u8]>> + Unpin,
 {
     let code = response.status();
-    if !code.is_success() || matches!(expected, Expected::Whole(_)) && code != StatusCode::OK {
+    if !code.is_success() || matches!(expected, ExpectedBody::Whole(_)) && code != StatusCode::OK {
         let retry_after = transport::retry_after(response.headers(), clock::now());
         return Err(EndpointError::Status { code, retry_after });
     }
-    let (Expected::Whole(max) | Expected::Start(max)) = expected;
+    let (ExpectedBody::Whole(max) | ExpectedBody::Start(max)) = expected;
     let (mut frames, mut body) = (response.into_body(), Vec::new());
     let whole = async {
         while let Some(frame) = frames.frame().await {
@@ -239,8 +247,8 @@ where
         Ok(())
     };
     match expected {
-        Expected::Whole(_) => whole.await?,
-        Expected::Start(_) => drop(tokio::time::timeout(START_OF_BODY, whole).await),
+        ExpectedBody::Whole(_) => whole.await?,
+        ExpectedBody::Start(_) => drop(tokio::time::timeout(START_OF_BODY, whole).await),
     }
     Ok(body)
 }

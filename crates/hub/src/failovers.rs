@@ -17,7 +17,7 @@ pub(crate) const INTERVAL: Duration = Duration::from_secs(10);
 
 /// The answer to a cluster that asks for permission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Turn {
+pub(crate) enum FailoverAdmission {
     /// The cluster may fail over, and has left the line.
     Now,
     /// The cluster is first in line, and must ask again after this time.
@@ -29,7 +29,7 @@ pub(crate) enum Turn {
 }
 
 #[derive(Default)]
-struct State {
+struct FailoverCoordinatorState {
     brake: Brake,
     /// The unhealthy clusters that plans have named.
     requested: BTreeSet<String>,
@@ -47,31 +47,31 @@ struct State {
 
 /// The fleet-wide state of failovers. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct Failovers(Arc<Mutex<State>>);
+pub(crate) struct FailoverCoordinator(Arc<Mutex<FailoverCoordinatorState>>);
 
-impl Failovers {
-    pub fn brake(&self) -> Brake {
+impl FailoverCoordinator {
+    pub fn failover_limit(&self) -> Brake {
         self.0.lock().brake
     }
 
     /// Records that this process has begun to lead. Earlier permissions wait until it confirms them.
-    pub fn lead(&self, now: Timestamp) {
+    pub fn on_started_leading(&self, now: Timestamp) {
         let mut state = self.0.lock();
         state.brake.since = Some(now);
         state.confirmed.clear();
     }
 
     /// Lets a cluster's permission from an earlier leader count. Returns whether that is new.
-    pub fn confirm(&self, cluster: &str) -> bool {
+    pub fn confirm_permission(&self, cluster: &str) -> bool {
         self.0.lock().confirmed.insert(cluster.to_owned())
     }
 
-    pub fn confirmed(&self) -> BTreeSet<String> {
+    pub fn confirmed_clusters(&self) -> BTreeSet<String> {
         self.0.lock().confirmed.clone()
     }
 
     /// Call this before reading the cluster's bindings, so that no change of them is missed.
-    pub fn note_nodes(&self, cluster: &str, lacks_nodes: bool) {
+    pub fn set_lacks_nodes(&self, cluster: &str, lacks_nodes: bool) {
         let all = &mut self.0.lock().without_nodes;
         match lacks_nodes {
             true => all.insert(cluster.to_owned()),
@@ -84,7 +84,7 @@ impl Failovers {
     }
 
     /// Counts a change of a cluster. Returns the brake if that engages or releases it while this process leads.
-    pub fn count(
+    pub fn record_cluster_change(
         &self,
         old: Option<&MemberCluster>,
         new: Option<&MemberCluster>,
@@ -103,7 +103,7 @@ impl Failovers {
     }
 
     /// Records that a plan needs permission for a cluster. Returns whether that is new.
-    pub fn request(&self, cluster: &str) -> bool {
+    pub fn request_permission(&self, cluster: &str) -> bool {
         self.0.lock().requested.insert(cluster.to_owned())
     }
 
@@ -111,74 +111,74 @@ impl Failovers {
         self.0.lock().requested.contains(cluster)
     }
 
-    pub fn requested(&self) -> BTreeSet<String> {
+    pub fn requested_clusters(&self) -> BTreeSet<String> {
         self.0.lock().requested.clone()
     }
 
     /// Puts a cluster in line unless it is there, and gives it permission if it is its turn.
-    pub fn ask(&self, cluster: &str, now: Instant) -> Turn {
+    pub fn try_acquire_permission(&self, cluster: &str, now: Instant) -> FailoverAdmission {
         let mut state = self.0.lock();
         if !state.line.iter().any(|waiting| waiting == cluster) {
             state.line.push_back(cluster.to_owned());
         }
         if state.brake.is_engaged() {
-            return Turn::Braked;
+            return FailoverAdmission::Braked;
         }
         if state.line.front().is_some_and(|first| first != cluster) {
-            return Turn::Behind;
+            return FailoverAdmission::Behind;
         }
         let passed = state
             .last_permission
             .map(|at| now.saturating_duration_since(at));
         let left = INTERVAL.saturating_sub(passed.unwrap_or(INTERVAL));
         if !left.is_zero() {
-            return Turn::After(left);
+            return FailoverAdmission::After(left);
         }
         state.line.pop_front();
         state.last_permission = Some(now);
-        Turn::Now
+        FailoverAdmission::Now
     }
 
     /// The cluster that is first in line.
-    pub fn first(&self) -> Option<String> {
+    pub fn first_in_queue(&self) -> Option<String> {
         self.0.lock().line.front().cloned()
     }
 
-    pub fn leave_line(&self, cluster: &str) {
+    pub fn remove_from_queue(&self, cluster: &str) {
         self.0.lock().line.retain(|waiting| waiting != cluster);
     }
 
     /// Drops the request for a cluster that is healthy or gone.
-    pub fn withdraw(&self, cluster: &str) {
+    pub fn withdraw_request(&self, cluster: &str) {
         self.0.lock().confirmed.remove(cluster);
         if self.0.lock().requested.remove(cluster) {
-            self.leave_line(cluster);
+            self.remove_from_queue(cluster);
         }
     }
 
     /// Subscribes a placement to the brake, to the health of all clusters, and to its disruption budget.
-    pub fn follow(&self, placement: &ObjectKey) {
+    pub fn subscribe(&self, placement: &ObjectKey) {
         self.0.lock().followers.insert(placement.clone());
     }
 
-    pub fn is_following(&self, placement: &ObjectKey) -> bool {
+    pub fn is_subscribed(&self, placement: &ObjectKey) -> bool {
         self.0.lock().followers.contains(placement)
     }
 
     /// Ends all subscriptions, and returns the placements to reconcile.
-    pub fn take_followers(&self) -> BTreeSet<ObjectKey> {
+    pub fn take_subscribers(&self) -> BTreeSet<ObjectKey> {
         std::mem::take(&mut self.0.lock().followers)
     }
 
     /// Subscribes a placement to the next contact with a cluster.
-    pub fn await_contact(&self, placement: &ObjectKey, cluster: &str) {
+    pub fn subscribe_to_contact(&self, placement: &ObjectKey, cluster: &str) {
         let mut state = self.0.lock();
         let waiting = state.awaiting_contact.entry(cluster.to_owned());
         waiting.or_default().insert(placement.clone());
     }
 
     /// The placements to reconcile after a contact with a cluster.
-    pub fn contacted(&self, cluster: &str) -> BTreeSet<ObjectKey> {
+    pub fn take_contact_subscribers(&self, cluster: &str) -> BTreeSet<ObjectKey> {
         let waiting = self.0.lock().awaiting_contact.remove(cluster);
         waiting.unwrap_or_default()
     }
@@ -205,55 +205,75 @@ mod tests {
 
     #[test]
     fn clusters_get_permission_in_order_and_one_per_interval() {
-        let (all, start) = (Failovers::default(), clock::monotonic());
-        let after = |seconds| Turn::After(Duration::from_secs(seconds));
+        let (all, start) = (FailoverCoordinator::default(), clock::monotonic());
+        let after = |seconds| FailoverAdmission::After(Duration::from_secs(seconds));
         let rows = [
-            (0, "a", Turn::Now),
+            (0, "a", FailoverAdmission::Now),
             (1, "b", after(9)),
-            (2, "c", Turn::Behind),
+            (2, "c", FailoverAdmission::Behind),
             (9, "b", after(1)),
-            (30, "c", Turn::Behind),
-            (30, "b", Turn::Now),
+            (30, "c", FailoverAdmission::Behind),
+            (30, "b", FailoverAdmission::Now),
             (30, "c", after(10)),
-            (40, "c", Turn::Now),
+            (40, "c", FailoverAdmission::Now),
         ];
         for (second, cluster, expected) in rows {
-            let turn = all.ask(cluster, start + Duration::from_secs(second));
+            let turn = all.try_acquire_permission(cluster, start + Duration::from_secs(second));
             assert_eq!(turn, expected, "{cluster} at {second}");
         }
     }
 
     #[test]
     fn a_cluster_that_recovers_makes_room() {
-        let (all, now) = (Failovers::default(), clock::monotonic());
+        let (all, now) = (FailoverCoordinator::default(), clock::monotonic());
         for cluster in ["a", "b", "c"] {
-            all.request(cluster);
-            all.ask(cluster, now);
+            all.request_permission(cluster);
+            all.try_acquire_permission(cluster, now);
         }
-        all.withdraw("b");
-        assert_eq!(all.ask("c", now + INTERVAL), Turn::Now);
+        all.withdraw_request("b");
+        assert_eq!(
+            all.try_acquire_permission("c", now + INTERVAL),
+            FailoverAdmission::Now
+        );
         assert!(!all.is_requested("b"));
     }
 
     #[test]
     fn timers_restart_when_the_hub_leads_and_when_the_brake_is_released() {
-        let (all, now) = (Failovers::default(), clock::monotonic());
+        let (all, now) = (FailoverCoordinator::default(), clock::monotonic());
         let (up, down) = (cluster("True"), cluster("False"));
-        assert_eq!(all.count(None, Some(&down), at(1)), None, "on standby");
-        assert_eq!(all.count(None, Some(&up), at(1)), None);
-        all.lead(at(2));
+        assert_eq!(
+            all.record_cluster_change(None, Some(&down), at(1)),
+            None,
+            "on standby"
+        );
+        assert_eq!(all.record_cluster_change(None, Some(&up), at(1)), None);
+        all.on_started_leading(at(2));
 
-        let engaged = all.count(Some(&up), Some(&down), at(3)).unwrap();
+        let engaged = all
+            .record_cluster_change(Some(&up), Some(&down), at(3))
+            .unwrap();
         assert_eq!((engaged.is_engaged(), engaged.since), (true, Some(at(2))));
-        assert_eq!(all.count(Some(&down), Some(&down), at(4)), None);
-        assert_eq!(all.ask("a", now), Turn::Braked);
+        assert_eq!(
+            all.record_cluster_change(Some(&down), Some(&down), at(4)),
+            None
+        );
+        assert_eq!(
+            all.try_acquire_permission("a", now),
+            FailoverAdmission::Braked
+        );
 
-        let released = all.count(Some(&down), Some(&up), at(5)).unwrap();
+        let released = all
+            .record_cluster_change(Some(&down), Some(&up), at(5))
+            .unwrap();
         assert_eq!(
             (released.is_engaged(), released.since),
             (false, Some(at(5)))
         );
-        assert_eq!(all.ask("b", now), Turn::Behind);
-        assert_eq!(all.ask("a", now), Turn::Now);
+        assert_eq!(
+            all.try_acquire_permission("b", now),
+            FailoverAdmission::Behind
+        );
+        assert_eq!(all.try_acquire_permission("a", now), FailoverAdmission::Now);
     }
 }

@@ -8,11 +8,11 @@ use windlass_plan::cluster_change::ClusterChange;
 
 /// Counts the changes of member clusters. Clones share the counts.
 #[derive(Clone, Default)]
-pub(crate) struct FleetChanges(Arc<Mutex<Counts>>);
+pub(crate) struct FleetChanges(Arc<Mutex<FleetChangeCounts>>);
 
 /// The number of changes so far, by the placements that they affect.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Counts {
+pub(crate) struct FleetChangeCounts {
     to_all: u64,
     to_properties: u64,
     to_namespaced: u64,
@@ -20,7 +20,7 @@ pub(crate) struct Counts {
 
 impl FleetChanges {
     /// Counts a cluster change. Call this after the change is visible, and before placements are enqueued.
-    pub(crate) fn note(&self, change: ClusterChange) {
+    pub(crate) fn record(&self, change: ClusterChange) {
         let mut counts = self.0.lock();
         counts.to_all += u64::from(change.to_all);
         counts.to_properties += u64::from(change.to_properties);
@@ -28,14 +28,14 @@ impl FleetChanges {
     }
 
     /// The current counts. Call this before reading the clusters.
-    pub(crate) fn counts(&self) -> Counts {
+    pub(crate) fn counts(&self) -> FleetChangeCounts {
         *self.0.lock()
     }
 }
 
-impl Counts {
+impl FleetChangeCounts {
     /// The kind of cluster change that happened since the `earlier` counts.
-    pub(crate) const fn since(self, earlier: Self) -> ClusterChange {
+    pub(crate) const fn change_since(self, earlier: Self) -> ClusterChange {
         ClusterChange {
             to_all: self.to_all != earlier.to_all,
             to_properties: self.to_properties != earlier.to_properties,

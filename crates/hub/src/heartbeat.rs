@@ -46,11 +46,11 @@ pub enum Verdict {
 /// condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Heartbeat<T> {
-    seen: Option<Seen<T>>,
+    seen: Option<ObservedHeartbeat<T>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Seen<T> {
+struct ObservedHeartbeat<T> {
     value: T,
     first: Moment,
     changed: Option<Moment>,
@@ -68,7 +68,7 @@ impl<T: PartialEq> Heartbeat<T> {
     pub fn observe(&mut self, value: T, now: Moment) -> bool {
         match &mut self.seen {
             None => {
-                self.seen = Some(Seen {
+                self.seen = Some(ObservedHeartbeat {
                     value,
                     first: now,
                     changed: None,
@@ -86,7 +86,7 @@ impl<T: PartialEq> Heartbeat<T> {
 
     /// Starts counting silence at `since`, even if the value was never seen.
     pub fn expect(&mut self, value: T, since: Moment) {
-        self.seen.get_or_insert(Seen {
+        self.seen.get_or_insert(ObservedHeartbeat {
             value,
             first: since,
             changed: None,
@@ -187,7 +187,7 @@ impl KnownSince {
 
 /// Shortens a long wait for a probe so that it ends when the uptime is a multiple of two seconds. Waking the process
 /// costs more than a probe, so the probes of a large fleet are sent in batches.
-pub(crate) fn batched(wait: Duration, uptime: Duration) -> Duration {
+pub(crate) fn align_probe_delay(wait: Duration, uptime: Duration) -> Duration {
     const BATCH: u64 = 2;
     if wait.as_secs() < 5 * BATCH {
         return wait;
@@ -426,7 +426,10 @@ mod tests {
             (18_100, 1_950, 18_050),
             (900, 500, 900),
         ] {
-            assert_eq!(batched(millis(wait), millis(uptime)), millis(expected));
+            assert_eq!(
+                align_probe_delay(millis(wait), millis(uptime)),
+                millis(expected)
+            );
         }
     }
 }

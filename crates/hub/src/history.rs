@@ -14,11 +14,11 @@ use windlass_render::deletion::keeps;
 use windlass_render::manifest::ManifestId;
 
 /// The names of objects.
-pub(crate) type Names = HashSet<String>;
+pub(crate) type ObjectNames = HashSet<String>;
 
 /// The cached lookups of one placement.
 #[derive(Default)]
-pub(crate) struct Remembered {
+pub(crate) struct HistoryCacheEntry {
     /// The objects of each snapshot, by the snapshot's UID.
     pub catalogs: HashMap<String, Arc<Catalog>>,
     /// After the placement's deletion: whether each object on the hub has an annotation that keeps it.
@@ -26,17 +26,22 @@ pub(crate) struct Remembered {
     /// The state of the placement for which the cache of placements was last checked against the API server.
     pub checked: String,
     /// The name of a snapshot, and the hub's objects as they were listed after it, by kind and namespace.
-    pub existing: (String, HashMap<ManifestId, Option<Names>>),
+    pub existing: (String, HashMap<ManifestId, Option<ObjectNames>>),
 }
 
 /// Caches the lookups of each placement. Clones share their state.
 #[derive(Clone, Default)]
-pub(crate) struct History(Arc<DashMap<ObjectKey, Arc<tokio::sync::Mutex<Remembered>>>>);
+pub(crate) struct ObjectHistory(
+    Arc<DashMap<ObjectKey, Arc<tokio::sync::Mutex<HistoryCacheEntry>>>>,
+);
 
-impl History {
+impl ObjectHistory {
     /// Locks the placement's entry. All its clusters need the same data at the same time, so the first one reads it
     /// while the others wait.
-    pub async fn lock(&self, placement: &ObjectKey) -> tokio::sync::OwnedMutexGuard<Remembered> {
+    pub async fn lock(
+        &self,
+        placement: &ObjectKey,
+    ) -> tokio::sync::OwnedMutexGuard<HistoryCacheEntry> {
         let remembered = Arc::clone(&self.0.entry(placement.clone()).or_default());
         remembered.lock_owned().await
     }
@@ -68,7 +73,7 @@ impl History {
 }
 
 /// An object in a stored version.
-pub(crate) struct Version {
+pub(crate) struct StoredObjectVersion {
     pub snapshot: ObjectKey,
     pub listed: Listed,
 }

@@ -90,7 +90,8 @@ pub(crate) async fn missing_field(
         "CustomResourceDefinition",
     ));
     let installed = hub.get_dyn(&kind, None, name).await?;
-    let field = installed.and_then(|installed| missing(fields, version, &installed.data["spec"]));
+    let field = installed
+        .and_then(|installed| first_missing_field(fields, version, &installed.data["spec"]));
     Ok(field.map(|field| InstalledError::Missing {
         crd: name.to_owned(),
         field,
@@ -136,7 +137,7 @@ async fn admission_kinds(hub: &Client) -> kube::Result<Vec<String>> {
 
 /// The first of the hub's fields that an installed CRD lacks in a version. For the format of the fields, see
 /// [`crd::HUB_FIELDS`].
-fn missing(fields: &[&str], version: &str, installed: &Value) -> Option<String> {
+fn first_missing_field(fields: &[&str], version: &str, installed: &Value) -> Option<String> {
     let Some(schema) = schema(installed, version) else {
         return Some(format!("(version {version})"));
     };
@@ -158,14 +159,14 @@ fn missing(fields: &[&str], version: &str, installed: &Value) -> Option<String> 
         let is_kept = ["[]", "*"].contains(&name)
             || parent.is_none_or(|parent| parent["x-kubernetes-preserve-unknown-fields"] == true);
         if found.is_none() && !is_kept {
-            return Some(written(&path));
+            return Some(format_field_path(&path));
         }
         parents.push(found);
     }
     None
 }
 
-fn written(path: &[&str]) -> String {
+fn format_field_path(path: &[&str]) -> String {
     let steps = path.iter().map(|step| match *step {
         "[]" => "[]".to_owned(),
         name => format!(".{name}"),
@@ -240,10 +241,10 @@ mod tests {
             (&in_object, json!({ "o": keeps }), Some(".status.z")),
         ];
         for (ours, installed, expected) in rows {
-            let found = missing(ours, "v1beta1", &spec(&installed));
+            let found = first_missing_field(ours, "v1beta1", &spec(&installed));
             assert_eq!(found.as_deref(), expected, "{ours:?} in {installed}");
         }
-        let none = missing(&a, "v1beta1", &json!({ "versions": [] }));
+        let none = first_missing_field(&a, "v1beta1", &json!({ "versions": [] }));
         assert_eq!(none.as_deref(), Some("(version v1beta1)"));
     }
 }

@@ -15,27 +15,27 @@ const CROWDED: usize = 256;
 
 /// One lane per cluster, with a queue of the bindings that wait for a place. Clones share their state.
 #[derive(Clone)]
-pub struct Lanes {
-    inner: Arc<Inner>,
+pub struct PerClusterLimiter {
+    inner: Arc<PerClusterLimiterInner>,
 }
 
-struct Inner {
-    state: Mutex<State>,
+struct PerClusterLimiterInner {
+    state: Mutex<PerClusterLimiterState>,
     /// Called with a waiting key when its lane has room.
     resume: Box<dyn Fn(ObjectKey) + Send + Sync>,
 }
 
 #[derive(Default)]
-struct State {
-    lanes: HashMap<String, Lane>,
+struct PerClusterLimiterState {
+    lanes: HashMap<String, ClusterLane>,
     running: usize,
     /// The cluster of each key that was resumed but has not entered its lane yet.
     resumed: HashMap<ObjectKey, String>,
 }
 
-impl State {
+impl PerClusterLimiterState {
     /// Takes the next waiting key from a cluster's lane.
-    fn next(&mut self, cluster: &str) -> Option<ObjectKey> {
+    fn pop_waiter(&mut self, cluster: &str) -> Option<ObjectKey> {
         let lane = self.lanes.get_mut(cluster)?;
         let next = lane.waiting.pop_front();
         if lane.running == 0 && lane.waiting.is_empty() {
@@ -46,22 +46,22 @@ impl State {
 }
 
 #[derive(Default)]
-struct Lane {
+struct ClusterLane {
     running: usize,
     waiting: VecDeque<ObjectKey>,
 }
 
 /// A permit to process a binding in its cluster's lane. Dropping it admits the next key.
-pub struct Place {
-    inner: Arc<Inner>,
+pub struct DeliveryPermit {
+    inner: Arc<PerClusterLimiterInner>,
     cluster: String,
 }
 
-impl Lanes {
+impl PerClusterLimiter {
     /// Creates empty lanes. `resume` is called with a waiting key when it is its turn.
     #[must_use]
     pub fn new(resume: impl Fn(ObjectKey) + Send + Sync + 'static) -> Self {
-        let inner = Inner {
+        let inner = PerClusterLimiterInner {
             state: Mutex::default(),
             resume: Box::new(resume),
         };
@@ -72,7 +72,7 @@ impl Lanes {
 
     /// Takes a permit for a key. If the lane is full, returns `None` and calls `resume` with the key later.
     #[must_use]
-    pub fn enter(&self, cluster: &str, key: &ObjectKey) -> Option<Place> {
+    pub fn try_acquire(&self, cluster: &str, key: &ObjectKey) -> Option<DeliveryPermit> {
         let state = &mut *self.inner.state.lock();
         state.resumed.remove(key);
         let width = if state.running < CROWDED { WIDTH } else { 1 };
@@ -85,29 +85,32 @@ impl Lanes {
         }
         lane.running += 1;
         state.running += 1;
-        Some(Place {
+        Some(DeliveryPermit {
             inner: Arc::clone(&self.inner),
             cluster: cluster.to_owned(),
         })
     }
 
     /// Withdraws a key that no longer needs a place. If it was its turn, the turn passes to the next key.
-    pub fn skip(&self, key: &ObjectKey) {
+    pub fn cancel_wait(&self, key: &ObjectKey) {
         let mut state = self.inner.state.lock();
-        let next = state.resumed.remove(key).and_then(|lane| state.next(&lane));
+        let next = state
+            .resumed
+            .remove(key)
+            .and_then(|lane| state.pop_waiter(&lane));
         drop(state);
         next.into_iter().for_each(&self.inner.resume);
     }
 }
 
-impl Drop for Place {
+impl Drop for DeliveryPermit {
     fn drop(&mut self) {
         let mut state = self.inner.state.lock();
         state.running -= 1;
         if let Some(lane) = state.lanes.get_mut(&self.cluster) {
             lane.running -= 1;
         }
-        let next = state.next(&self.cluster);
+        let next = state.pop_waiter(&self.cluster);
         drop(state);
         next.into_iter().for_each(&self.inner.resume);
     }
@@ -121,8 +124,8 @@ mod tests {
     fn busy_hub_admits_one_binding_per_cluster_and_skips_deleted_ones() {
         let resumed: Arc<Mutex<Vec<String>>> = Arc::default();
         let reported = Arc::clone(&resumed);
-        let lanes = Lanes::new(move |key| reported.lock().push(key.name));
-        let enter = |cluster: &str, key: &str| lanes.enter(cluster, &ObjectKey::cluster(key));
+        let lanes = PerClusterLimiter::new(move |key| reported.lock().push(key.name));
+        let enter = |cluster: &str, key: &str| lanes.try_acquire(cluster, &ObjectKey::cluster(key));
         let crowd: Vec<_> = (0..CROWDED).map(|n| enter(&n.to_string(), "a")).collect();
         assert!(crowd.iter().all(Option::is_some));
         let first = enter("slow", "first");
@@ -130,7 +133,7 @@ mod tests {
         assert!(enter("slow", "deleted").is_none() && enter("slow", "last").is_none());
         drop(first);
         assert_eq!(*resumed.lock(), ["deleted"]);
-        lanes.skip(&ObjectKey::cluster("deleted"));
+        lanes.cancel_wait(&ObjectKey::cluster("deleted"));
         assert_eq!(*resumed.lock(), ["deleted", "last"]);
     }
 
@@ -139,18 +142,18 @@ mod tests {
         let key = |name: &str| ObjectKey::cluster(name);
         let resumed: Arc<Mutex<Vec<ObjectKey>>> = Arc::default();
         let reported = Arc::clone(&resumed);
-        let lanes = Lanes::new(move |key| reported.lock().push(key));
+        let lanes = PerClusterLimiter::new(move |key| reported.lock().push(key));
         let mut places: Vec<_> = (0..WIDTH)
-            .map(|n| lanes.enter("slow", &key(&n.to_string())).unwrap())
+            .map(|n| lanes.try_acquire("slow", &key(&n.to_string())).unwrap())
             .collect();
         for name in ["x", "y", "x"] {
-            assert!(lanes.enter("slow", &key(name)).is_none());
+            assert!(lanes.try_acquire("slow", &key(name)).is_none());
         }
-        assert!(lanes.enter("other", &key("z")).is_some());
+        assert!(lanes.try_acquire("other", &key("z")).is_some());
         assert!(resumed.lock().is_empty());
         places.truncate(WIDTH - 2);
         assert_eq!(*resumed.lock(), ["x", "y"].map(key), "each once, in order");
-        assert!(lanes.enter("slow", &key("x")).is_some());
+        assert!(lanes.try_acquire("slow", &key("x")).is_some());
         drop(places);
         assert!(
             lanes.inner.state.lock().lanes.is_empty(),

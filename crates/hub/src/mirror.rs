@@ -1,7 +1,7 @@
 //! Copies statuses from clusters to the hub's objects.
 //!
 //! A generation is valid only for its own object. So the generations in a member's status are replaced by those of
-//! the hub's object ([`in_hubs_generations`]). The latter change whenever somebody edits the hub's object, even if
+//! the hub's object ([`translate_generations`]). The latter change whenever somebody edits the hub's object, even if
 //! the cluster is not affected.
 
 use std::collections::HashMap;
@@ -45,12 +45,12 @@ pub struct ReportBack {
     writer: Writer,
     discovery: Discovery,
     resources: Resources,
-    copied: Arc<Mutex<HashMap<ObjectKey, Copied>>>,
+    copied: Arc<Mutex<HashMap<ObjectKey, MirroredStatuses>>>,
 }
 
 /// The copied statuses of a binding.
 #[derive(Default)]
-struct Copied {
+struct MirroredStatuses {
     /// For each object, a digest of the member's status and its context.
     of: HashMap<ManifestId, Digest>,
     /// When the next round can start.
@@ -59,7 +59,7 @@ struct Copied {
 
 /// The version of the hub's object that the cluster received.
 #[derive(Clone, Copy, Debug)]
-enum Given {
+enum DeliveredGeneration {
     /// The cluster received the version with this generation.
     Generation(i64),
     /// The cluster received an earlier version than the hub's current one.
@@ -103,22 +103,22 @@ impl ReportBack {
         let own = &placement.namespace;
         let mine = |reported: &Reported| {
             let id = &reported.id;
-            !controls_hub(id) && (own.is_empty() || id.namespace.as_ref() == Some(own))
+            !status_controls_hub(id) && (own.is_empty() || id.namespace.as_ref() == Some(own))
         };
         let statuses: Vec<Reported> = statuses.into_iter().filter(mine).collect();
         let count = statuses.len();
         let mut changed = self.with_generations(placement, placed, statuses);
         changed.retain(|(reported, _, digest)| !self.is_copied(binding, &reported.id, *digest));
         if !changed.is_empty()
-            && let Some(wait) = self.pause(binding)
+            && let Some(wait) = self.throttle_copy(binding)
         {
             return Ok((None, Some(wait)));
         }
         let mut refused = Vec::new();
         for (reported, given, digest) in changed {
             let id = &reported.id;
-            match self.put(&reported, given).await {
-                Ok(()) => self.note(binding, id, digest),
+            match self.write_status(&reported, given).await {
+                Ok(()) => self.record_copied(binding, id, digest),
                 Err(ApiError::Rejected(why)) => refused.push(format!("{id}: {why}")),
                 Err(error) => return Err(error),
             }
@@ -129,7 +129,7 @@ impl ReportBack {
                 let stated = ReportBackStatus {
                     status: Status::True,
                     reason: COPIED,
-                    message: message(count),
+                    message: copied_statuses_message(count),
                 };
                 (Some(stated), None)
             }
@@ -142,7 +142,7 @@ impl ReportBack {
                     "the hub's API server rejected a status; check that the hub has the rights in \
                      deploy/report-back: {first}{more}"
                 );
-                self.rest(binding, REFUSED);
+                self.delay_next_copy(binding, REFUSED);
                 (Some(ReportBackStatus::no(FAILED, message)), Some(REFUSED))
             }
         })
@@ -154,7 +154,7 @@ impl ReportBack {
         placement: &ObjectKey,
         placed: &[Arc<Manifest>],
         statuses: Vec<Reported>,
-    ) -> Vec<(Reported, Given, Digest)> {
+    ) -> Vec<(Reported, DeliveredGeneration, Digest)> {
         let objects = self.resources.hub_objects(placement);
         let placed: HashMap<&ManifestId, &Manifest> = placed
             .iter()
@@ -165,11 +165,12 @@ impl ReportBack {
             let of_hub = objects.get(&reported.id);
             let manifest = placed.get(&reported.id);
             let given = match of_hub.zip(manifest) {
-                _ if objects.is_empty() => Given::Unknown,
-                Some((object, manifest)) if object.is(manifest) => {
-                    object.generation.map_or(Given::Earlier, Given::Generation)
-                }
-                _ => Given::Earlier,
+                _ if objects.is_empty() => DeliveredGeneration::Unknown,
+                Some((object, manifest)) if object.is(manifest) => object.generation.map_or(
+                    DeliveredGeneration::Earlier,
+                    DeliveredGeneration::Generation,
+                ),
+                _ => DeliveredGeneration::Earlier,
             };
             let digest = Digest::of_json(&json!([
                 reported.status,
@@ -182,7 +183,11 @@ impl ReportBack {
     }
 
     /// Writes a status to the hub's object, if the object exists and has another status.
-    async fn put(&self, reported: &Reported, given: Given) -> Result<(), ApiError> {
+    async fn write_status(
+        &self,
+        reported: &Reported,
+        given: DeliveredGeneration,
+    ) -> Result<(), ApiError> {
         let id = &reported.id;
         let kind = id.gvk();
         let Some(known) = self.discovery.kind(&kind).await? else {
@@ -197,11 +202,13 @@ impl ReportBack {
         let mut status = reported.status.clone();
         if let Some(generation) = live.metadata.generation {
             let is_current = match given {
-                Given::Generation(given) => given == generation,
-                Given::Earlier => false,
-                Given::Unknown => live.data["status"]["observedGeneration"] == generation,
+                DeliveredGeneration::Generation(given) => given == generation,
+                DeliveredGeneration::Earlier => false,
+                DeliveredGeneration::Unknown => {
+                    live.data["status"]["observedGeneration"] == generation
+                }
             };
-            in_hubs_generations(&mut status, reported.generation, generation, is_current);
+            translate_generations(&mut status, reported.generation, generation, is_current);
         }
         if live.metadata.deletion_timestamp.is_some() || live.data.get("status") == Some(&status) {
             return Ok(());
@@ -221,14 +228,14 @@ impl ReportBack {
             .is_some_and(|copied| copied.of.get(id) == Some(&status))
     }
 
-    fn note(&self, binding: &ObjectKey, id: &ManifestId, status: Digest) {
+    fn record_copied(&self, binding: &ObjectKey, id: &ManifestId, status: Digest) {
         let mut all = self.copied.lock();
         let copied = all.entry(binding.clone()).or_default();
         copied.of.insert(id.clone(), status);
     }
 
     /// How long a binding's next round of copying must wait. If it can start now, records that and returns `None`.
-    fn pause(&self, binding: &ObjectKey) -> Option<Duration> {
+    fn throttle_copy(&self, binding: &ObjectKey) -> Option<Duration> {
         let now = clock::monotonic();
         let mut all = self.copied.lock();
         let copied = all.entry(binding.clone()).or_default();
@@ -239,7 +246,7 @@ impl ReportBack {
         None
     }
 
-    fn rest(&self, binding: &ObjectKey, time: Duration) {
+    fn delay_next_copy(&self, binding: &ObjectKey, time: Duration) {
         let mut all = self.copied.lock();
         let copied = all.entry(binding.clone()).or_default();
         copied.next = Some(clock::monotonic() + time);
@@ -248,12 +255,12 @@ impl ReportBack {
 
 /// Changes the generations in a status from that of the member's object, `member`, to that of the hub's object,
 /// `hub`. `is_current`: the member's object was made from that generation.
-fn in_hubs_generations(status: &mut Value, member: Option<i64>, hub: i64, is_current: bool) {
+fn translate_generations(status: &mut Value, member: Option<i64>, hub: i64, is_current: bool) {
     match status {
         Value::Object(fields) => {
             for (name, value) in fields {
                 let Some(observed) = value.as_i64().filter(|_| name == "observedGeneration") else {
-                    in_hubs_generations(value, member, hub, is_current);
+                    translate_generations(value, member, hub, is_current);
                     continue;
                 };
                 let has_seen = is_current && member.is_none_or(|member| observed >= member);
@@ -262,12 +269,12 @@ fn in_hubs_generations(status: &mut Value, member: Option<i64>, hub: i64, is_cur
         }
         Value::Array(items) => items
             .iter_mut()
-            .for_each(|item| in_hubs_generations(item, member, hub, is_current)),
+            .for_each(|item| translate_generations(item, member, hub, is_current)),
         _ => {}
     }
 }
 
-fn message(count: usize) -> String {
+fn copied_statuses_message(count: usize) -> String {
     match count {
         1 => "The status of 1 object on the cluster is copied to the hub's object".to_owned(),
         _ => format!(
@@ -277,7 +284,7 @@ fn message(count: usize) -> String {
 }
 
 /// Kinds whose status controls something on the hub itself: its content, what can be created there, or the fleet.
-fn controls_hub(id: &ManifestId) -> bool {
+fn status_controls_hub(id: &ManifestId) -> bool {
     matches!(
         (id.group.as_str(), id.kind.as_str()),
         (CLUSTER_GROUP | PLACEMENT_GROUP, _)
@@ -317,7 +324,7 @@ mod tests {
                 kind: kind.to_owned(),
                 ..ManifestId::default()
             };
-            assert_eq!(controls_hub(&id), expected, "{group} {kind}");
+            assert_eq!(status_controls_hub(&id), expected, "{group} {kind}");
         }
     }
 
@@ -348,7 +355,7 @@ mod tests {
             ),
         ] {
             let mut found = status(seen.0, seen.1);
-            in_hubs_generations(&mut found, member, 7, current);
+            translate_generations(&mut found, member, 7, current);
             assert_eq!(found, status(expected.0, expected.1), "{what}");
         }
     }

@@ -28,10 +28,10 @@ use windlass_plan::move_plan::{Phase, Step};
 use windlass_plan::owner::placement_of_run;
 use windlass_status::transitions::{blocked_moves, troubled_gates};
 
-use self::queues::{Added, Queues};
-use self::webhook::Failure;
-use crate::endpoint::Secrets;
-use crate::observe::notifications::Fate;
+use self::queues::{EnqueueOutcome, Queues};
+use self::webhook::WebhookFailure;
+use crate::endpoint::EndpointSecrets;
+use crate::observe::notifications::NotificationOutcome;
 use crate::world::World;
 
 /// Maximum number of requests that wait for one receiver.
@@ -40,7 +40,7 @@ const CAPACITY: usize = 1000;
 const LAST_CHANCE: Duration = Duration::from_secs(2);
 
 /// A request that waits to be sent.
-struct Pending {
+struct PendingNotification {
     class: Arc<Class>,
     event: String,
     title: String,
@@ -52,8 +52,8 @@ struct Pending {
 #[derive(Clone)]
 pub(crate) struct Notifier {
     world: Arc<World>,
-    secrets: Secrets,
-    queues: Arc<Mutex<Queues<Pending>>>,
+    secrets: EndpointSecrets,
+    queues: Arc<Mutex<Queues<PendingNotification>>>,
     tasks: Arc<Mutex<Vec<JoinHandle<()>>>>,
 }
 
@@ -61,7 +61,7 @@ impl Notifier {
     /// Creates the notifier. It starts a task only when there is something to send.
     pub fn new(world: World, writer: Writer) -> Self {
         Self {
-            secrets: Secrets::new(world.addons.secrets.clone(), writer),
+            secrets: EndpointSecrets::new(world.addons.secrets.clone(), writer),
             world: Arc::new(world),
             queues: Arc::new(Mutex::new(Queues::new(CAPACITY))),
             tasks: Arc::default(),
@@ -69,7 +69,7 @@ impl Notifier {
     }
 
     /// Reports that the hub has replaced the status of `run` with `new`.
-    pub fn run_status(&self, run: &UpdateRun, new: Option<&UpdateRunStatus>) {
+    pub fn notify_run_status(&self, run: &UpdateRun, new: Option<&UpdateRunStatus>) {
         let placement = self.world.placements.get(&placement_of_run(run));
         let class = placement.and_then(|placement| self.class_with_receivers(&placement));
         if let Some((class, new)) = class.zip(new) {
@@ -81,14 +81,14 @@ impl Notifier {
     }
 
     /// Reports that a new cause blocks the rollout of a placement.
-    pub fn blocked(&self, placement: &Placement, summary: &str) {
+    pub fn notify_rollout_blocked(&self, placement: &Placement, summary: &str) {
         if let Some(class) = self.class_with_receivers(placement) {
             self.enqueue(&class, &Notice::blocked(placement, summary, clock::now()));
         }
     }
 
     /// Reports a step of a move, after its binding was written.
-    pub fn moved(&self, placement: &Placement, step: &Step) {
+    pub fn notify_move_step(&self, placement: &Placement, step: &Step) {
         let Some(class) = self.class_with_receivers(placement) else {
             return;
         };
@@ -103,12 +103,12 @@ impl Notifier {
     }
 
     /// Reports that the hub has replaced the status of `placement` with `new`.
-    pub fn placement_status(&self, placement: &Placement, new: Option<&PlacementStatus>) {
+    pub fn notify_placement_status(&self, placement: &Placement, new: Option<&PlacementStatus>) {
         let old = placement.status.as_ref();
         for gate in new.into_iter().flat_map(|new| troubled_gates(old, new)) {
             // A class that applies only in part blocks nothing.
             if gate.type_ != GateCondition::ClassApplied.as_str() {
-                self.blocked(placement, &gate.message);
+                self.notify_rollout_blocked(placement, &gate.message);
             }
         }
         for condition in new.into_iter().flat_map(|new| blocked_moves(old, new)) {
@@ -120,7 +120,7 @@ impl Notifier {
     }
 
     /// Gives pending requests a moment, and then ends all tasks. Call this before the process ends.
-    pub async fn finish(&self) {
+    pub async fn shut_down(&self) {
         let mut tasks = std::mem::take(&mut *self.tasks.lock());
         tokio::select! {
             biased;
@@ -128,7 +128,7 @@ impl Notifier {
             () = clock::sleep(LAST_CHANCE) => {}
         }
         tasks.iter().for_each(JoinHandle::abort);
-        for (receiver, unsent) in self.queues.lock().unfinished() {
+        for (receiver, unsent) in self.queues.lock().pending_counts() {
             let unsent = text::count(unsent, "notification");
             tracing::warn!(receiver, "the hub ends, and drops {unsent}");
         }
@@ -136,14 +136,14 @@ impl Notifier {
 
     /// The placement's condition ClassReady reports a class that it can't use.
     fn class_with_receivers(&self, placement: &Placement) -> Option<Arc<Class>> {
-        let class = self.world.classes.usable(class_of(placement)?)?;
+        let class = self.world.classes.last_valid_class(class_of(placement)?)?;
         class.admits(&ObjectKey::of(placement)).ok()?;
         (!class.spec().notifications.is_empty()).then_some(class)
     }
 
     fn enqueue(&self, class: &Arc<Class>, notice: &Notice) {
         for (receiver, body) in notice.requests(class) {
-            let pending = Pending {
+            let pending = PendingNotification {
                 class: Arc::clone(class),
                 event: notice.event(),
                 title: notice.title().to_owned(),
@@ -152,34 +152,44 @@ impl Notifier {
             };
             let added = self.queues.lock().add(receiver, pending);
             match added {
-                Added::First => self.start(receiver),
-                Added::Behind => {}
-                Added::Displaced(oldest) => {
+                EnqueueOutcome::First => self.spawn_worker(receiver),
+                EnqueueOutcome::Behind => {}
+                EnqueueOutcome::Displaced(oldest) => {
                     let why = format!("{CAPACITY} newer ones wait; check the receiver");
-                    self.give_up(receiver, &oldest, Fate::Dropped, &why);
+                    self.report_undelivered(receiver, &oldest, NotificationOutcome::Dropped, &why);
                 }
             }
         }
     }
 
-    fn start(&self, receiver: &str) {
-        let task = clock::spawn("notifications", self.clone().work(receiver.to_owned()));
+    fn spawn_worker(&self, receiver: &str) {
+        let task = clock::spawn(
+            "notifications",
+            self.clone().run_worker(receiver.to_owned()),
+        );
         let mut tasks = self.tasks.lock();
         tasks.retain(|task| !task.is_finished());
         tasks.push(task);
     }
 
-    async fn work(self, receiver: String) {
+    async fn run_worker(self, receiver: String) {
         let next = || self.queues.lock().next(&receiver);
         while let Some(pending) = next() {
-            match self.send(&receiver, &pending).await {
+            match self.send_with_retries(&receiver, &pending).await {
                 Ok(()) => {
                     let (observer, class) = (&self.world.observer, pending.class.name());
-                    observer.notifications.count(class, &receiver, Fate::Sent);
+                    observer
+                        .notifications
+                        .increment(class, &receiver, NotificationOutcome::Sent);
                     tracing::debug!(receiver, event = pending.event, "a notification was sent");
                 }
                 Err(failure) => {
-                    self.give_up(&receiver, &pending, Fate::Failed, &failure.why);
+                    self.report_undelivered(
+                        &receiver,
+                        &pending,
+                        NotificationOutcome::Failed,
+                        &failure.why,
+                    );
                     clock::sleep(retry::receiver_cooldown(
                         failure.retry_after.filter(|_| failure.is_temporary),
                     ))
@@ -190,12 +200,20 @@ impl Notifier {
     }
 
     /// Sends a request until it succeeds, or until its failure is final.
-    async fn send(&self, receiver: &str, pending: &Pending) -> Result<(), Failure> {
+    async fn send_with_retries(
+        &self,
+        receiver: &str,
+        pending: &PendingNotification,
+    ) -> Result<(), WebhookFailure> {
         let mut retries = 0;
         loop {
             // Each attempt uses the Secret's current content.
             let attempt = async {
-                webhook::post(&*self.secrets.access(receiver).await?, &pending.body).await
+                webhook::post(
+                    &*self.secrets.endpoint_client(receiver).await?,
+                    &pending.body,
+                )
+                .await
             };
             let Err(failure) = attempt.await else {
                 return Ok(());
@@ -215,12 +233,18 @@ impl Notifier {
         }
     }
 
-    fn give_up(&self, receiver: &str, pending: &Pending, fate: Fate, why: &str) {
-        let Pending { event, title, .. } = pending;
+    fn report_undelivered(
+        &self,
+        receiver: &str,
+        pending: &PendingNotification,
+        fate: NotificationOutcome,
+        why: &str,
+    ) {
+        let PendingNotification { event, title, .. } = pending;
         let note = format!(
             "The webhook in Secret {receiver} did not get the event {event} ({title}): {why}"
         );
         let (observer, class) = (&self.world.observer, pending.class.object());
-        observer.notification_lost(class, receiver, fate, note);
+        observer.report_lost_notification(class, receiver, fate, note);
     }
 }

@@ -10,11 +10,11 @@ use windlass_cluster::{ApiError, Writer};
 use windlass_plan::overrides::plan::{Facts, Fate, plan};
 
 use crate::caches::BY_OVERRIDE;
-use crate::caches::overrides::cached::Cached;
-use crate::caches::overrides::without_effect::Due;
+use crate::caches::overrides::cached::CachedOverrideKind;
+use crate::caches::overrides::without_effect::EffectCheckSchedule;
 use crate::caches::overrides::{BY_PARENT, newest, without_effect};
 use crate::owner::owner_reference;
-use crate::worker::{Next, work};
+use crate::worker::{Next, run_worker};
 use crate::world::World;
 
 /// Reconciles overrides. Clones share their state.
@@ -22,7 +22,7 @@ use crate::world::World;
 pub struct OverrideActor {
     world: World,
     writer: Writer,
-    due: Due,
+    due: EffectCheckSchedule,
 }
 
 impl OverrideActor {
@@ -32,14 +32,14 @@ impl OverrideActor {
         Self {
             world,
             writer,
-            due: Due::default(),
+            due: EffectCheckSchedule::default(),
         }
     }
 
     /// Reconciles overrides until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.overrides.clone();
-        work(queue, "override", |key| {
+        run_worker(queue, "override", |key| {
             let this = self.clone();
             async move {
                 if key.namespace.is_empty() {
@@ -52,7 +52,7 @@ impl OverrideActor {
         .await;
     }
 
-    async fn process<K: Cached>(&self, key: &ObjectKey) -> Result<Next, ApiError> {
+    async fn process<K: CachedOverrideKind>(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         let overrides = &self.world.overrides;
         let of = K::caches(overrides).0.get(key);
         let result = self.reconcile::<K>(key).await;
@@ -69,7 +69,7 @@ impl OverrideActor {
         result
     }
 
-    async fn reconcile<K: Cached>(&self, key: &ObjectKey) -> Result<Next, ApiError> {
+    async fn reconcile<K: CachedOverrideKind>(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         let (overrides, _) = K::caches(&self.world.overrides);
         let found = overrides.get(key);
         // The override exists, but this version of the hub can't decode it. Keep its snapshots.
@@ -79,15 +79,15 @@ impl OverrideActor {
         let Some(found) = found.filter(|found| found.meta().deletion_timestamp.is_none()) else {
             self.due.forget(key);
             let going = overrides.get(key);
-            self.snapshots::<K>(key, None).await?;
+            self.sync_snapshots::<K>(key, None).await?;
             if let Some(going) = going {
-                self.let_go(&*going).await?;
+                self.remove_finalizer(&*going).await?;
             }
             return Ok(Next::Event);
         };
         let found = self.ensure_finalizer(found).await?;
-        self.snapshots::<K>(key, Some(&found)).await?;
-        Ok(match self.due.take(key) {
+        self.sync_snapshots::<K>(key, Some(&found)).await?;
+        Ok(match self.due.poll_check_delay(key) {
             None => Next::Event,
             Some(Duration::ZERO) => {
                 self.report_no_effect(&*found);
@@ -98,7 +98,7 @@ impl OverrideActor {
     }
 
     /// Reports an override that changes nothing on any cluster.
-    fn report_no_effect<K: Cached>(&self, of: &K) {
+    fn report_no_effect<K: CachedOverrideKind>(&self, of: &K) {
         let clusters = self.world.clusters.list();
         let labels = clusters
             .iter()
@@ -119,7 +119,11 @@ impl OverrideActor {
     }
 
     /// Updates the snapshots as decided by [`plan`].
-    async fn snapshots<K: Cached>(&self, key: &ObjectKey, of: Option<&K>) -> Result<(), ApiError> {
+    async fn sync_snapshots<K: CachedOverrideKind>(
+        &self,
+        key: &ObjectKey,
+        of: Option<&K>,
+    ) -> Result<(), ApiError> {
         let (_, cache) = K::caches(&self.world.overrides);
         let existing = cache.by_index(BY_PARENT, &key.to_string());
         let fate = if of.is_some() {
@@ -129,23 +133,23 @@ impl OverrideActor {
         };
         let facts: Vec<Facts> = existing
             .iter()
-            .map(|snapshot| self.facts(of, &**snapshot))
+            .map(|snapshot| self.snapshot_facts(of, &**snapshot))
             .collect();
         let plan = plan(fate, &facts);
         if let (Some(index), Some(of)) = (plan.create, of) {
-            let named = self.world.bindings.all_related(BY_OVERRIDE);
-            let index = index.max(newest::beyond(key, named));
-            let mut index = newest::free(of, cache, index);
+            let named = self.world.bindings.index_values_as_keys(BY_OVERRIDE);
+            let index = index.max(newest::index_after_referenced(key, named));
+            let mut index = newest::first_free_index(of, cache, index);
             // Skip names that a run refers to. A rollback would mistake the new snapshot for the lost one.
             let snapshot = |index| {
                 ObjectKey::namespaced(&key.namespace, names::override_snapshot(&key.name, index))
             };
             while self.world.runs.name_override(&snapshot(index)) {
-                index = newest::free(of, cache, index + 1);
+                index = newest::first_free_index(of, cache, index + 1);
             }
-            let new = newest::snapshot(of, index);
+            let new = newest::build_snapshot(of, index);
             cache.observe(self.writer.create(&new).await?);
-            self.due.note(key);
+            self.due.schedule_check(key);
         }
         for (at, latest, owned) in &plan.mark {
             let mut changed = (*existing[*at]).clone();
@@ -163,17 +167,24 @@ impl OverrideActor {
         Ok(())
     }
 
-    fn facts<K: Cached>(&self, of: Option<&K>, snapshot: &K::Snapshot) -> Facts {
+    fn snapshot_facts<K: CachedOverrideKind>(
+        &self,
+        of: Option<&K>,
+        snapshot: &K::Snapshot,
+    ) -> Facts {
         let key = ObjectKey::of(snapshot);
         let bindings = self
             .world
             .bindings
             .keys_by_index(BY_OVERRIDE, &key.to_string());
         let in_use = !bindings.is_empty() || self.world.runs.name_override(&key);
-        newest::facts(of, snapshot, in_use)
+        newest::snapshot_facts(of, snapshot, in_use)
     }
 
-    async fn ensure_finalizer<K: Cached>(&self, found: Arc<K>) -> Result<Arc<K>, ApiError> {
+    async fn ensure_finalizer<K: CachedOverrideKind>(
+        &self,
+        found: Arc<K>,
+    ) -> Result<Arc<K>, ApiError> {
         let finalizer = labels::OVERRIDE_FINALIZER;
         let Some(live) = self.writer.add_finalizer(&*found, finalizer).await? else {
             return Ok(found);
@@ -182,7 +193,7 @@ impl OverrideActor {
         Ok(Arc::new(live))
     }
 
-    async fn let_go<K: Cached>(&self, going: &K) -> Result<(), ApiError> {
+    async fn remove_finalizer<K: CachedOverrideKind>(&self, going: &K) -> Result<(), ApiError> {
         let ours = [labels::OVERRIDE_FINALIZER];
         if !going.finalizers().iter().any(|f| ours.contains(&&**f)) {
             return Ok(());

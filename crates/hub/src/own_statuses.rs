@@ -9,28 +9,28 @@ use windlass_api::ObjectKey;
 use windlass_cluster::Change;
 
 /// The kind of an object, and its key.
-type Id = (TypeId, ObjectKey);
+type KindAndKey = (TypeId, ObjectKey);
 
 /// The statuses that this process is writing at the moment. Clones share them.
 #[derive(Clone, Default)]
-pub(crate) struct OwnStatuses(Arc<DashMap<Id, Box<dyn Any + Send + Sync>>>);
+pub(crate) struct OwnStatusWrites(Arc<DashMap<KindAndKey, Box<dyn Any + Send + Sync>>>);
 
-impl OwnStatuses {
+impl OwnStatusWrites {
     /// Records a status write. Call this before the request, because the watch event may precede the response. Drop the
     /// guard once the response is in the cache.
     #[must_use]
-    pub(crate) fn write<K, S>(&self, object: &K, status: &S) -> Writing
+    pub(crate) fn begin_write<K, S>(&self, object: &K, status: &S) -> StatusWriteGuard
     where
         K: Resource + 'static,
         S: Clone + Send + Sync + 'static,
     {
         let id = (TypeId::of::<K>(), ObjectKey::of(object));
         self.0.insert(id.clone(), Box::new(status.clone()));
-        Writing(self.clone(), id)
+        StatusWriteGuard(self.clone(), id)
     }
 
     /// Whether the new state has a status that this process is writing.
-    pub(crate) fn has<K: 'static, S: PartialEq + 'static>(
+    pub(crate) fn has_own_status<K: 'static, S: PartialEq + 'static>(
         &self,
         change: &Change<K>,
         status: fn(&K) -> Option<&S>,
@@ -42,7 +42,11 @@ impl OwnStatuses {
     }
 
     /// Whether a change consists only of this process's status write. After a relist, it can contain several writes.
-    pub(crate) fn caused<K, S>(&self, change: &Change<K>, status: fn(&K) -> Option<&S>) -> bool
+    pub(crate) fn is_only_own_write<K, S>(
+        &self,
+        change: &Change<K>,
+        status: fn(&K) -> Option<&S>,
+    ) -> bool
     where
         K: Resource + 'static,
         S: PartialEq + 'static,
@@ -51,7 +55,7 @@ impl OwnStatuses {
             return false;
         };
         let (old, new) = (old.meta(), new.meta());
-        self.has(change, status)
+        self.has_own_status(change, status)
             && old.uid == new.uid
             && old.generation == new.generation
             && old.deletion_timestamp == new.deletion_timestamp
@@ -63,9 +67,9 @@ impl OwnStatuses {
 }
 
 /// Guard for a status write in progress.
-pub(crate) struct Writing(OwnStatuses, Id);
+pub(crate) struct StatusWriteGuard(OwnStatusWrites, KindAndKey);
 
-impl Drop for Writing {
+impl Drop for StatusWriteGuard {
     fn drop(&mut self) {
         self.0.0.remove(&self.1);
     }

@@ -8,11 +8,11 @@ use windlass_cluster::Queue;
 use windlass_cluster::queue::Depth;
 
 use crate::dependents::Dependents;
-use crate::failovers::Failovers;
+use crate::failovers::FailoverCoordinator;
 use crate::fleet_changes::FleetChanges;
-use crate::own_statuses::OwnStatuses;
+use crate::own_statuses::OwnStatusWrites;
 use crate::rate_limit::RateLimit;
-use crate::retainers::Retainers;
+use crate::retainers::BindingsWithLeftovers;
 
 /// The objects to reconcile.
 #[derive(Clone, Default)]
@@ -30,7 +30,7 @@ pub struct Queues {
     /// Names of Addons.
     pub addons: Queue<String>,
     /// Metric checks.
-    pub(crate) checks: Queue<Checks>,
+    pub(crate) checks: Queue<CheckQueueKey>,
     /// Limits how often placements are reconciled.
     pub(crate) rate_limit: RateLimit,
     /// Changes of clusters that placements have been enqueued for.
@@ -38,32 +38,32 @@ pub struct Queues {
     /// Placements that have read their dependencies.
     pub(crate) dependents: Dependents,
     /// Bindings that another binding may have to wake.
-    pub(crate) retainers: Retainers,
+    pub(crate) retainers: BindingsWithLeftovers,
     /// The brake on failovers, and what waits for it.
-    pub(crate) failovers: Failovers,
+    pub(crate) failovers: FailoverCoordinator,
     /// Statuses that this process is writing.
-    pub(crate) own: OwnStatuses,
+    pub(crate) own: OwnStatusWrites,
 }
 
 impl Queues {
     /// Enqueues a placement, with a rate limit, after only the status of a binding has changed.
-    pub(crate) fn after_binding_status(&self, placement: ObjectKey) {
+    pub(crate) fn enqueue_for_binding_status(&self, placement: ObjectKey) {
         let Depth { live, working, .. } = self.bindings.depth();
         self.rate_limit
-            .add(&self.placements, placement, live + working);
+            .enqueue(&self.placements, placement, live + working);
     }
 }
 
 /// A key in the queue of metric checks.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Checks {
+pub(crate) enum CheckQueueKey {
     /// The check with this key.
     One(ObjectKey),
     /// All checks of the placements that name this class.
     OfClass(String),
 }
 
-impl fmt::Display for Checks {
+impl fmt::Display for CheckQueueKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::One(key) => key.fmt(f),

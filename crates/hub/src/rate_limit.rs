@@ -31,24 +31,24 @@ const BACKLOG_FACTOR: usize = 20;
 /// When each placement can be reconciled again. Clones share their state.
 #[derive(Clone, Default)]
 pub struct RateLimit {
-    latest: Arc<DashMap<ObjectKey, Reconcile>>,
+    latest: Arc<DashMap<ObjectKey, LastReconcile>>,
 }
 
 #[derive(Clone, Copy)]
-struct Reconcile {
+struct LastReconcile {
     began: Instant,
     bindings: usize,
 }
 
 impl RateLimit {
     /// Records that a reconcile starts for a placement with that many bindings.
-    pub fn begins(&self, placement: &ObjectKey, bindings: usize) {
+    pub fn record_reconcile_start(&self, placement: &ObjectKey, bindings: usize) {
         if bindings <= SMALL {
             return self.forget(placement);
         }
         let began = clock::monotonic();
         self.latest
-            .insert(placement.clone(), Reconcile { began, bindings });
+            .insert(placement.clone(), LastReconcile { began, bindings });
     }
 
     /// Forgets a deleted placement.
@@ -58,7 +58,7 @@ impl RateLimit {
 
     /// Enqueues a placement because only the status of one of its bindings has changed, while that many deliveries are
     /// due or in progress.
-    pub fn add(&self, queue: &Queue<ObjectKey>, placement: ObjectKey, deliveries: usize) {
+    pub fn enqueue(&self, queue: &Queue<ObjectKey>, placement: ObjectKey, deliveries: usize) {
         let factor = if deliveries > BACKLOG {
             BACKLOG_FACTOR
         } else {
@@ -67,7 +67,7 @@ impl RateLimit {
         let from = self
             .latest
             .get(&placement)
-            .map(|it| it.began + pause(it.bindings * factor));
+            .map(|it| it.began + min_reconcile_interval(it.bindings * factor));
         let wait = from.map(|from| from.saturating_duration_since(clock::monotonic()));
         match wait.filter(|wait| !wait.is_zero()) {
             None => queue.add(placement),
@@ -76,7 +76,7 @@ impl RateLimit {
     }
 }
 
-fn pause(bindings: usize) -> Duration {
+fn min_reconcile_interval(bindings: usize) -> Duration {
     if bindings <= SMALL {
         return Duration::ZERO;
     }
@@ -104,7 +104,7 @@ mod tests {
             let (looks, dirty) = (Arc::clone(&looks), Arc::clone(&dirty));
             clock::spawn("worker", async move {
                 while let Some(key) = queue.next().await {
-                    rate_limit.begins(&key, bindings);
+                    rate_limit.record_reconcile_start(&key, bindings);
                     looks.fetch_add(1, Ordering::SeqCst);
                     dirty.store(false, Ordering::SeqCst);
                     clock::sleep(Duration::from_micros(5) * bindings as u32).await;
@@ -114,7 +114,7 @@ mod tests {
         };
         for left in (0..2 * bindings).rev() {
             dirty.store(true, Ordering::SeqCst);
-            rate_limit.add(&queue, key.clone(), backlog.min(left));
+            rate_limit.enqueue(&queue, key.clone(), backlog.min(left));
             clock::sleep(every).await;
         }
         let end = clock::monotonic();
@@ -135,7 +135,10 @@ mod tests {
             let (looks, late) = rollout(bindings, every, 0).await;
             assert!(looks <= bound, "{bindings} bindings: {looks} looks");
             assert!(looks >= 10, "{bindings} bindings: {looks} looks");
-            assert!(late <= pause(bindings), "{bindings} bindings: {late:?}");
+            assert!(
+                late <= min_reconcile_interval(bindings),
+                "{bindings} bindings: {late:?}"
+            );
         }
     }
 
@@ -162,7 +165,7 @@ mod tests {
         let (usual, _) = rollout(bindings, every, BACKLOG).await;
         let (looks, late) = rollout(bindings, every, bindings).await;
         assert!(5 * looks <= usual, "{looks} and {usual} looks");
-        assert!(late <= pause(bindings), "{late:?}");
+        assert!(late <= min_reconcile_interval(bindings), "{late:?}");
     }
 
     #[test]
@@ -176,7 +179,7 @@ mod tests {
             (100_000, 1000.0),
             (usize::MAX, 1000.0),
         ] {
-            let found = pause(bindings).as_secs_f64() * 1000.0;
+            let found = min_reconcile_interval(bindings).as_secs_f64() * 1000.0;
             assert!((found - millis).abs() < 0.001, "{bindings}: {found}");
         }
     }

@@ -17,14 +17,14 @@ use crate::caches::scoped::ScopedCache;
 
 /// Whether a restore was seen. Clones share their state.
 #[derive(Clone, Default)]
-pub(crate) struct Restores {
+pub(crate) struct RestoreDetector {
     is_guarded: Arc<AtomicBool>,
     is_seen: watch::Sender<bool>,
 }
 
-impl Restores {
+impl RestoreDetector {
     /// Looks for placements that have gone back to an earlier state, and passes all changes on to `next`.
-    pub fn before(&self, next: OnChange<Placement>) -> OnChange<Placement> {
+    pub fn wrap_handler(&self, next: OnChange<Placement>) -> OnChange<Placement> {
         let is_seen = self.is_seen.clone();
         Arc::new(move |change| {
             if let (Some(old), Some(new)) = (&change.old, &change.new)
@@ -37,15 +37,19 @@ impl Restores {
         })
     }
 
-    /// Turns [`Self::holds`] on, and returns when a restore was seen.
-    pub async fn guard(&self) {
+    /// Turns [`Self::blocks_planning`] on, and returns when a restore was seen.
+    pub async fn arm_and_wait_for_restore(&self) {
         self.is_guarded.store(true, Ordering::Relaxed);
         // The sender is in `self`, so the wait can't fail.
         drop(self.is_seen.subscribe().wait_for(|it| *it).await);
     }
 
     /// Whether a placement must not be planned, because the API server may have been restored.
-    pub fn holds(&self, placements: &ScopedCache<Placement>, placement: &ObjectKey) -> bool {
+    pub fn blocks_planning(
+        &self,
+        placements: &ScopedCache<Placement>,
+        placement: &ObjectKey,
+    ) -> bool {
         // A list reports its changes before it ends the failure.
         self.is_guarded.load(Ordering::Relaxed)
             && (placements.is_failing(placement) || *self.is_seen.borrow())

@@ -11,11 +11,11 @@ use windlass_cluster::Change;
 
 /// The bindings that have such objects, by cluster. Clones share them.
 #[derive(Clone, Default)]
-pub(crate) struct Retainers(Arc<Mutex<BTreeMap<String, BTreeSet<ObjectKey>>>>);
+pub(crate) struct BindingsWithLeftovers(Arc<Mutex<BTreeMap<String, BTreeSet<ObjectKey>>>>);
 
-impl Retainers {
+impl BindingsWithLeftovers {
     /// Records a change of a binding. If it asks for something new, returns the others with such objects there.
-    pub fn concerned(&self, change: &Change<Binding>) -> Vec<ObjectKey> {
+    pub fn record_and_find_affected(&self, change: &Change<Binding>) -> Vec<ObjectKey> {
         let Some(binding) = change.new.as_ref().or(change.old.as_ref()) else {
             return Vec::new();
         };

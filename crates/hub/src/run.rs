@@ -23,7 +23,7 @@ use windlass_render::data::DEFAULT_RETENTION;
 
 use crate::addons::addon::AddonActor;
 use crate::addons::repository::RepositoryActor;
-use crate::authors::AuthorCheck;
+use crate::authors::AuthorPolicyMonitor;
 use crate::checks::CheckActor;
 use crate::contents::Contents;
 use crate::delivery::Delivery;
@@ -35,7 +35,7 @@ use crate::override_snapshots::OverrideActor;
 use crate::placement::actor::Actor;
 use crate::queues::Queues;
 use crate::select::Resources;
-use crate::storage::Storage;
+use crate::storage::StorageMetricSource;
 use crate::world::World;
 
 /// Field manager of every write on the hub, and name of the lease.
@@ -151,11 +151,11 @@ pub async fn run_in_context(
     context: Option<&str>,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), HubError> {
-    let settings = Settings {
+    let settings = ExtraHubOptions {
         context: context.map(str::to_owned),
-        ..Settings::default()
+        ..ExtraHubOptions::default()
     };
-    run_with(options, settings, shutdown).await
+    run_with_settings(options, settings, shutdown).await
 }
 
 /// The default of etcd's `--quota-backend-bytes`, and of the hub's `--etcd-quota`.
@@ -165,7 +165,7 @@ pub const DEFAULT_ETCD_QUOTA: &str = "2Gi";
 /// The options that [`HubOptions`] can't get without breaking its users.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub struct ExtraHubOptions {
     /// A context of the kubeconfig other than the current one.
     pub context: Option<String>,
     /// How long a cluster retains data, unless a person has deleted it on purpose. Zero turns retention off.
@@ -175,7 +175,7 @@ pub struct Settings {
     pub etcd_quota: u64,
 }
 
-impl Default for Settings {
+impl Default for ExtraHubOptions {
     fn default() -> Self {
         Self {
             context: None,
@@ -191,28 +191,28 @@ impl Default for Settings {
 /// # Errors
 /// As [`run`].
 #[doc(hidden)]
-pub async fn run_with(
+pub async fn run_with_settings(
     options: HubOptions,
-    settings: Settings,
+    settings: ExtraHubOptions,
     shutdown: impl Future<Output = ()> + Send,
 ) -> Result<(), HubError> {
-    run_until(options, settings, Box::pin(shutdown)).await
+    run_boxed(options, settings, Box::pin(shutdown)).await
 }
 
 /// The body of [`run`]. It has no type parameters and is not inlined, so that a crate that starts a hub does not
 /// compile the whole hub again.
 #[inline(never)]
-fn run_until(
+fn run_boxed(
     options: HubOptions,
-    settings: Settings,
+    settings: ExtraHubOptions,
     shutdown: BoxFuture<'_, ()>,
 ) -> BoxFuture<'_, Result<(), HubError>> {
-    Box::pin(work_until(options, settings, shutdown))
+    Box::pin(run_until_shutdown(options, settings, shutdown))
 }
 
-async fn work_until(
+async fn run_until_shutdown(
     options: HubOptions,
-    settings: Settings,
+    settings: ExtraHubOptions,
     shutdown: BoxFuture<'_, ()>,
 ) -> Result<(), HubError> {
     let files = Files::of_process(options.kubeconfig.as_deref(), settings.context.as_deref());
@@ -249,7 +249,7 @@ async fn work_until(
         .leader_election
         .is_none()
         .then(|| world.restores.clone());
-    let hub = Hub::new(options, &settings, &process, world)?;
+    let hub = HubControllers::new(options, &settings, &process, world)?;
     let mut is_restored = false;
     let end = async {
         let Some(restores) = restores else {
@@ -257,7 +257,7 @@ async fn work_until(
         };
         tokio::select! {
             biased;
-            () = restores.guard() => is_restored = true,
+            () = restores.arm_and_wait_for_restore() => is_restored = true,
             () = shutdown => {}
         }
     };
@@ -266,7 +266,7 @@ async fn work_until(
         true => work.await,
         false => unused::mark_during(client, FIELD_MANAGER, HUB_NAMESPACE, work).await,
     };
-    hub.actor.notifier.finish().await;
+    hub.actor.notifier.shut_down().await;
     match is_restored {
         true => Err(HubError::LeadershipLost(RESTORED.to_owned())),
         false => result,
@@ -274,7 +274,7 @@ async fn work_until(
 }
 
 /// The controllers of a hub, wired together.
-struct Hub {
+struct HubControllers {
     world: World,
     members: Members,
     actor: Actor,
@@ -282,16 +282,16 @@ struct Hub {
     repositories: RepositoryActor,
     addons: AddonActor,
     checks: CheckActor,
-    authors: Arc<AuthorCheck>,
+    authors: Arc<AuthorPolicyMonitor>,
     delivery: Arc<Delivery>,
     placement_workers: usize,
 }
 
-impl Hub {
+impl HubControllers {
     /// Creates the actors and wires them together, without starting them.
     fn new(
         options: HubOptions,
-        settings: &Settings,
+        settings: &ExtraHubOptions,
         process: &Process,
         world: World,
     ) -> Result<Self, HubError> {
@@ -318,7 +318,7 @@ impl Hub {
         let filter = options.filter.with_renders(world.addons.renders());
         let filter = Arc::new(filter);
         let contents = Contents::new(world.clone(), client.clone(), Arc::clone(&filter));
-        let storage = Storage {
+        let storage = StorageMetricSource {
             caches: setup.caches.clone(),
             world: world.clone(),
             contents: contents.clone(),
@@ -333,7 +333,7 @@ impl Hub {
             (*filter).clone(),
             Arc::new(move |placement: &ObjectKey| triggers.selected(placement)),
         );
-        let authors = Arc::new(AuthorCheck::new(
+        let authors = Arc::new(AuthorPolicyMonitor::new(
             writer.clone(),
             resources.clone(),
             &confinement,
@@ -380,7 +380,7 @@ impl Hub {
                     report_back,
                     confinement,
                 )
-                .retaining(settings.data_retention, discovery),
+                .with_retention(settings.data_retention, discovery),
             ),
             world,
             members,
@@ -390,7 +390,7 @@ impl Hub {
     }
 }
 
-impl Controllers for Hub {
+impl Controllers for HubControllers {
     type Error = HubError;
 
     /// Every process connects to the members; only the leader does the rest.
@@ -421,8 +421,8 @@ impl Controllers for Hub {
             self.repositories.clone().work()
         });
         workers.spawn_many("addons", ADDON_WORKERS, || self.addons.clone().work());
-        workers.spawn("envelope authors", Arc::clone(&self.authors).work());
-        workers.spawn_many("checks", CHECK_WORKERS, || self.checks.clone().work());
+        workers.spawn("envelope authors", Arc::clone(&self.authors).run());
+        workers.spawn_many("checks", CHECK_WORKERS, || self.checks.clone().run_worker());
         workers.spawn_many("placements", self.placement_workers, || {
             self.actor.clone().work()
         });

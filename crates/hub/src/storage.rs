@@ -23,21 +23,21 @@ use crate::world::World;
 const LARGE: usize = 64 << 10;
 
 /// What the metrics are computed from. They cost no request.
-pub(crate) struct Storage {
+pub(crate) struct StorageMetricSource {
     pub caches: CacheSet,
     pub world: World,
     pub contents: Contents,
     pub members: Members,
 }
 
-impl Storage {
+impl StorageMetricSource {
     /// Registers the metrics.
     pub fn register(self, registry: &Registry, quota: u64) -> Result<(), prometheus::Error> {
         let limit = IntGauge::new("windlass_etcd_quota_bytes", "The hub's flag --etcd-quota.")?;
         limit.set(quota.try_into().unwrap_or(i64::MAX));
         registry.register(Box::new(limit))?;
         let about = "Estimated size of the hub's current objects in etcd.";
-        registry.register(Box::new(Gauges {
+        registry.register(Box::new(StorageGauges {
             stored: IntGaugeVec::new(Opts::new("windlass_stored_bytes", about), &["resource"])?,
             expected: IntGauge::new(
                 "windlass_expected_bytes",
@@ -48,19 +48,19 @@ impl Storage {
     }
 
     /// The bytes of the Works that large apps still lack on their clusters.
-    fn unwritten(&self, mut sizes: HashMap<ObjectKey, usize>) -> usize {
+    fn unwritten_work_bytes(&self, mut sizes: HashMap<ObjectKey, usize>) -> usize {
         sizes.retain(|_, bytes| *bytes > LARGE);
         if sizes.is_empty() {
             return 0;
         }
-        let (divisors, bindings) = (self.divisors(), &self.world.bindings);
+        let (divisors, bindings) = (self.compression_ratios(), &self.world.bindings);
         let of_placement = |(placement, bytes): (&ObjectKey, &usize)| -> usize {
             let on = |cluster: String| {
                 let divisor = divisors.get(&cluster)?;
                 let work = ObjectKey::namespaced(member_namespace(&cluster), name_of(placement));
                 (!self.world.pull.works.contains(&work)).then_some(bytes / divisor)
             };
-            let keys = bindings.keys_under(BY_PLACEMENT, placement).into_iter();
+            let keys = bindings.keys_by_parent(BY_PLACEMENT, placement).into_iter();
             let clusters = keys.filter_map(|key| bindings.index_value(&key, BY_CLUSTER));
             clusters.filter_map(on).sum()
         };
@@ -68,13 +68,13 @@ impl Storage {
     }
 
     /// For each cluster with an agent, how many times smaller than a large app its Works are.
-    fn divisors(&self) -> HashMap<String, usize> {
+    fn compression_ratios(&self) -> HashMap<String, usize> {
         let clusters = self.world.clusters.list();
         let divisors = clusters.iter().filter_map(|cluster| {
             let name = cluster.name_any();
             let divisor = match self.members.delivery_kind(cluster) {
                 DeliveryKind::Push => return None,
-                DeliveryKind::WindlassAgent if self.members.reads_packs(&name) => COMPRESSION,
+                DeliveryKind::WindlassAgent if self.members.can_read_packs(&name) => COMPRESSION,
                 DeliveryKind::WindlassAgent | DeliveryKind::KubeFleetAgent => 1,
             };
             Some((name, divisor))
@@ -83,14 +83,14 @@ impl Storage {
     }
 }
 
-struct Gauges {
+struct StorageGauges {
     stored: IntGaugeVec,
     expected: IntGauge,
     /// The lock keeps two scrapes from mixing their values.
-    storage: Mutex<Storage>,
+    storage: Mutex<StorageMetricSource>,
 }
 
-impl Collector for Gauges {
+impl Collector for StorageGauges {
     fn desc(&self) -> Vec<&Desc> {
         [self.stored.desc(), self.expected.desc()].concat()
     }
@@ -108,7 +108,7 @@ impl Collector for Gauges {
             *all.entry(Snapshot::plural(&scope).into_owned())
                 .or_default() += bytes * versions;
         }
-        let expected = all.values().sum::<usize>() + storage.unwritten(sizes);
+        let expected = all.values().sum::<usize>() + storage.unwritten_work_bytes(sizes);
         self.expected.set(expected.try_into().unwrap_or(i64::MAX));
         self.stored.reset();
         for (resource, bytes) in all.into_iter().filter(|(_, bytes)| *bytes > 0) {

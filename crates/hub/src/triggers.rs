@@ -64,15 +64,17 @@ use windlass_plan::works::names::placements_of;
 use windlass_rollout::is_over;
 use windlass_status::processing::reachable_since;
 
-use self::changes::{bindings_concerned, delivery_differs, may_have_clock, status_alone};
+use self::changes::{
+    affected_bindings, delivery_differs, may_have_processing_clock, placement_if_status_only,
+};
 use crate::caches::addons::AddonCaches;
 use crate::caches::overrides::Overrides;
-use crate::caches::overrides::cached::Cached;
-use crate::caches::overrides::interest::{Asking, concerned};
-use crate::caches::overrides::newest::{Newest, newest};
+use crate::caches::overrides::cached::CachedOverrideKind;
+use crate::caches::overrides::interest::{OverrideSubscriptions, affected_placements};
+use crate::caches::overrides::newest::{CurrentOverrideSnapshot, find_or_build_snapshot};
 use crate::caches::runs::{overrides_of, run_of};
 use crate::caches::scoped::ScopedCache;
-use crate::caches::{self, BY_CLUSTER, BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target};
+use crate::caches::{self, BY_CLUSTER, BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target_index_key};
 use crate::observe::Observer;
 use crate::queues::{Queues, enqueue};
 
@@ -113,28 +115,29 @@ impl Triggers {
         let this = self.clone();
         Arc::new(move |change| {
             this.observer.placement_changed(change);
-            this.dependencies_changed(change, |_| None);
+            this.on_dependency_graph_change(change, |_| None);
             if change.key.namespace.is_empty() {
                 for addon in addons.of_placement(&change.key.name) {
                     enqueue(&this.queues.addons, addon.name_any(), change.initial);
                 }
             }
-            if !this.is_known(change) {
+            if !this.can_skip_reconcile(change) {
                 enqueue(&this.queues.placements, change.key.clone(), change.initial);
             }
-            for binding in bindings_concerned(change, &bindings) {
+            for binding in affected_bindings(change, &bindings) {
                 enqueue(&this.queues.bindings, binding, change.initial);
             }
         })
     }
 
     /// Whether a change of a placement is irrelevant to its own reconcile.
-    fn is_known(&self, change: &Change<Placement>) -> bool {
+    fn can_skip_reconcile(&self, change: &Change<Placement>) -> bool {
         let (Some(old), Some(new)) = (&change.old, &change.new) else {
             return false;
         };
         let own = &self.queues.own;
-        let status = old.status == new.status || own.has(change, |new| new.status.as_ref());
+        let status =
+            old.status == new.status || own.has_own_status(change, |new| new.status.as_ref());
         status
             && old.metadata.generation == new.metadata.generation
             && old.metadata.deletion_timestamp == new.metadata.deletion_timestamp
@@ -166,7 +169,10 @@ impl Triggers {
     pub fn policy(&self) -> OnChange<PolicySnapshot> {
         let queues = self.queues.clone();
         Arc::new(move |change| {
-            if !queues.own.caused(change, |policy| policy.status.as_ref()) {
+            if !queues
+                .own
+                .is_only_own_write(change, |policy| policy.status.as_ref())
+            {
                 enqueue_parents(&queues.placements, change);
             }
         })
@@ -176,7 +182,10 @@ impl Triggers {
     pub fn status_copy(&self) -> OnChange<ClusterResourcePlacementStatus> {
         let queues = self.queues.clone();
         Arc::new(move |change| {
-            if !queues.own.has(change, |copy| Some(&copy.source_status)) {
+            if !queues
+                .own
+                .has_own_status(change, |copy| Some(&copy.source_status))
+            {
                 let placement = ObjectKey::cluster(&change.key.name);
                 enqueue(&queues.placements, placement, change.initial);
             }
@@ -189,15 +198,15 @@ impl Triggers {
         Arc::new(move |change| {
             let queues = &this.queues;
             this.observer.binding_changed(change);
-            match status_alone(change) {
-                Some(parent) => this.binding_status(parent),
+            match placement_if_status_only(change) {
+                Some(parent) => this.on_binding_status_change(parent),
                 None => enqueue_parents(&queues.placements, change),
             }
-            this.dependency_progressed(change);
+            this.enqueue_dependents(change);
             if this.is_delivery_due(change) {
                 enqueue(&queues.bindings, change.key.clone(), change.initial);
             }
-            for retainer in queues.retainers.concerned(change) {
+            for retainer in queues.retainers.record_and_find_affected(change) {
                 queues.bindings.add(retainer);
             }
             for parent in caches::overrides::dropped(change) {
@@ -207,13 +216,13 @@ impl Triggers {
             if let (Some(old), None) = (&change.old, &change.new) {
                 queues.clusters.add(old.spec.target_cluster.clone());
             }
-            this.pods_changed(change);
+            this.on_pending_pods_change(change);
         })
     }
 
     /// Enqueues a placement, with a rate limit, after only the status of one of its bindings has changed.
-    pub(crate) fn binding_status(&self, placement: ObjectKey) {
-        self.queues.after_binding_status(placement);
+    pub(crate) fn on_binding_status_change(&self, placement: ObjectKey) {
+        self.queues.enqueue_for_binding_status(placement);
     }
 
     fn is_delivery_due(&self, change: &Change<Binding>) -> bool {
@@ -232,7 +241,7 @@ impl Triggers {
             || OVERRIDE_COPIES.differs(old, new)
             || shares::differ(old, new)
             // The hub must correct a status that somebody else wrote.
-            || old.status != new.status && !own.has(change, |new| new.status.as_ref())
+            || old.status != new.status && !own.has_own_status(change, |new| new.status.as_ref())
     }
 
     /// Handles changes of member clusters.
@@ -245,8 +254,11 @@ impl Triggers {
         Arc::new(move |change| {
             let queues = &this.queues;
             this.observer.cluster_changed(change);
-            this.moves(change, &bindings);
-            if !queues.own.caused(change, |cluster| cluster.status.as_ref()) {
+            this.trigger_moves(change, &bindings);
+            if !queues
+                .own
+                .is_only_own_write(change, |cluster| cluster.status.as_ref())
+            {
                 enqueue(&queues.clusters, change.key.name.clone(), change.initial);
             }
             // At the start, every binding and placement is enqueued anyway.
@@ -275,7 +287,7 @@ impl Triggers {
                         || relabelled
                             && (!named_by(&binding.spec).is_empty()
                                 || permission::granted(&binding).is_some())
-                        || is_reachable_again && may_have_clock(&binding)
+                        || is_reachable_again && may_have_processing_clock(&binding)
                     {
                         queues.bindings.add(ObjectKey::of(&*binding));
                     }
@@ -296,7 +308,7 @@ impl Triggers {
             if concerns.to_none() {
                 return;
             }
-            queues.fleet_changes.note(concerns);
+            queues.fleet_changes.record(concerns);
             for placement in placements.list() {
                 let key = ObjectKey::of(&*placement);
                 let is_namespaced = !key.namespace.is_empty();
@@ -338,7 +350,7 @@ impl Triggers {
         for binding in bindings.keys_by_index(BY_CLUSTER, cluster) {
             self.queues.bindings.add(binding);
         }
-        for placement in bindings.related(BY_CLUSTER, cluster, BY_PLACEMENT) {
+        for placement in bindings.related_keys(BY_CLUSTER, cluster, BY_PLACEMENT) {
             self.queues.placements.add_after(placement, wait);
         }
     }
@@ -346,7 +358,10 @@ impl Triggers {
     /// Call this when a member cluster answers after its deadlines have passed while its state was unknown.
     pub fn overdue(&self, cluster: &str, bindings: &ScopedCache<Binding>) {
         let all = bindings.by_index(BY_CLUSTER, cluster);
-        for binding in all.iter().filter(|binding| may_have_clock(binding)) {
+        for binding in all
+            .iter()
+            .filter(|binding| may_have_processing_clock(binding))
+        {
             self.queues.bindings.add(ObjectKey::of(&**binding));
         }
     }
@@ -355,23 +370,25 @@ impl Triggers {
     pub fn silence_ended(&self, placements: &ScopedCache<Placement>) {
         self.queues
             .fleet_changes
-            .note(ClusterChange::of(None, None));
+            .record(ClusterChange::of(None, None));
         for placement in placements.list() {
             self.queues.placements.add(ObjectKey::of(&*placement));
         }
     }
 
     /// Call this when the current version of an override can't be stored. The placements that wait for it report why.
-    pub fn stuck<K: Cached>(
+    pub fn stuck<K: CachedOverrideKind>(
         &self,
         stuck: &K,
         overrides: &Overrides,
         bindings: &ScopedCache<Binding>,
     ) {
-        for placement in overrides.asking.about(&stuck.as_override()) {
+        for placement in overrides.asking.subscribers_of(&stuck.as_override()) {
             self.queues.placements.add(placement);
         }
-        if let Newest::Due(due) = newest(stuck, K::caches(overrides).1) {
+        if let CurrentOverrideSnapshot::Due(due) =
+            find_or_build_snapshot(stuck, K::caches(overrides).1)
+        {
             for binding in bindings.by_index(BY_OVERRIDE, &ObjectKey::of(&due).to_string()) {
                 self.queues.bindings.add(ObjectKey::of(&*binding));
             }
@@ -387,7 +404,9 @@ impl Triggers {
                 queues.clusters.add(cluster.clone());
             }
             for placement in placements_of(work) {
-                for binding in bindings.keys_by_index(BY_TARGET, &target(&placement, &cluster)) {
+                for binding in
+                    bindings.keys_by_index(BY_TARGET, &target_index_key(&placement, &cluster))
+                {
                     queues.bindings.add_after(binding, wait);
                 }
             }
@@ -396,12 +415,12 @@ impl Triggers {
 
     /// Handles changes of the Nodes of a member cluster.
     pub fn node(&self, cluster: &str) -> OnChange<Node> {
-        let changed = self.properties(cluster);
+        let changed = self.properties_handler(cluster);
         Arc::new(move |_| changed())
     }
 
     /// Handles changes of a member cluster's properties.
-    pub(crate) fn properties(&self, cluster: &str) -> Arc<dyn Fn() + Send + Sync> {
+    pub(crate) fn properties_handler(&self, cluster: &str) -> Arc<dyn Fn() + Send + Sync> {
         let (queue, cluster) = (self.queues.clusters.clone(), cluster.to_owned());
         Arc::new(move || queue.add_after(cluster.clone(), NODE_DEBOUNCE))
     }
@@ -410,7 +429,10 @@ impl Triggers {
     pub fn profile(&self) -> OnChange<ClusterProfile> {
         let queues = self.queues.clone();
         Arc::new(move |change| {
-            if !queues.own.caused(change, |profile| profile.status.as_ref()) {
+            if !queues
+                .own
+                .is_only_own_write(change, |profile| profile.status.as_ref())
+            {
                 queues.clusters.add(change.key.name.clone());
             }
         })
@@ -451,7 +473,10 @@ impl caches::runs::Triggers for Triggers {
             // A run's placement is immutable, but a recreated run of the same name may have another one.
             let of = [&change.old, &change.new].into_iter().flatten();
             let placements: BTreeSet<ObjectKey> = of.map(|run| placement_of_run(run)).collect();
-            let is_own = this.queues.own.caused(change, |run| run.status.as_ref());
+            let is_own = this
+                .queues
+                .own
+                .is_only_own_write(change, |run| run.status.as_ref());
             for placement in placements.into_iter().filter(|_| !is_own) {
                 enqueue(&this.queues.placements, placement, change.initial);
             }
@@ -478,7 +503,10 @@ impl caches::runs::Triggers for Triggers {
     fn approval_request(&self, runs: &ScopedCache<UpdateRun>) -> OnChange<ApprovalRequest> {
         let (queues, runs) = (self.queues.clone(), runs.clone());
         Arc::new(move |change| {
-            if queues.own.caused(change, |request| request.status.as_ref()) {
+            if queues
+                .own
+                .is_only_own_write(change, |request| request.status.as_ref())
+            {
                 return;
             }
             let request = change.new.as_deref().or(change.old.as_deref());
@@ -498,7 +526,7 @@ impl caches::evictions::Triggers for Triggers {
             if this
                 .queues
                 .own
-                .caused(change, |eviction| eviction.status.as_ref())
+                .is_only_own_write(change, |eviction| eviction.status.as_ref())
             {
                 return;
             }
@@ -521,7 +549,7 @@ impl caches::evictions::Triggers for Triggers {
             let name = &change.key.name;
             let of = evictions.by_index(BY_PLACEMENT, name);
             if of.iter().any(|eviction| !is_over(eviction))
-                || queues.failovers.is_following(&change.key)
+                || queues.failovers.is_subscribed(&change.key)
             {
                 enqueue(&queues.placements, ObjectKey::cluster(name), change.initial);
             }
@@ -530,11 +558,15 @@ impl caches::evictions::Triggers for Triggers {
 }
 
 impl caches::overrides::Triggers for Triggers {
-    fn overrides<K: Cached>(&self, asking: &Asking, snapshots: &Cache<K::Snapshot>) -> OnChange<K> {
+    fn overrides<K: CachedOverrideKind>(
+        &self,
+        asking: &OverrideSubscriptions,
+        snapshots: &Cache<K::Snapshot>,
+    ) -> OnChange<K> {
         let (queues, asking, snapshots) = (self.queues.clone(), asking.clone(), snapshots.clone());
         Arc::new(move |change| {
             enqueue(&queues.overrides, change.key.clone(), change.initial);
-            for placement in concerned(&asking, &snapshots, change) {
+            for placement in affected_placements(&asking, &snapshots, change) {
                 enqueue(&queues.placements, placement, change.initial);
             }
         })
@@ -542,9 +574,9 @@ impl caches::overrides::Triggers for Triggers {
 
     /// A new snapshot affects the placements that it can apply to. A changed or deleted snapshot, which should not
     /// happen, affects those that use it.
-    fn override_snapshot<K: Cached>(
+    fn override_snapshot<K: CachedOverrideKind>(
         &self,
-        asking: &Asking,
+        asking: &OverrideSubscriptions,
         bindings: &ScopedCache<Binding>,
     ) -> OnChange<K::Snapshot> {
         let (queues, asking, bindings) = (self.queues.clone(), asking.clone(), bindings.clone());
@@ -560,8 +592,9 @@ impl caches::overrides::Triggers for Triggers {
             if same {
                 return;
             }
-            let mut all =
-                new.map_or_else(Placements::new, |new| asking.about(&K::override_in(new)));
+            let mut all = new.map_or_else(Placements::new, |new| {
+                asking.subscribers_of(&K::override_in(new))
+            });
             for binding in bindings.by_index(BY_OVERRIDE, &change.key.to_string()) {
                 enqueue(&queues.bindings, ObjectKey::of(&*binding), change.initial);
                 all.extend(placement_of(&*binding));

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use windlass_api::binding::BindingSpec;
 
 use super::*;
-use crate::own_statuses::Writing;
+use crate::own_statuses::StatusWriteGuard;
 
 fn of(placement: Option<&str>) -> Option<Arc<Binding>> {
     let mut binding = Binding::new("b", BindingSpec::default());
@@ -71,9 +71,13 @@ fn only_status_changes_of_a_binding_are_rate_limited() {
             initial: false,
         };
         let expected = expected.then(|| ObjectKey::cluster("a"));
-        assert_eq!(status_alone(&change), expected, "{about}");
+        assert_eq!(placement_if_status_only(&change), expected, "{about}");
         change.old = None;
-        assert_eq!(status_alone(&change), None, "{about}, and it is new");
+        assert_eq!(
+            placement_if_status_only(&change),
+            None,
+            "{about}, and it is new"
+        );
     }
 }
 
@@ -135,18 +139,22 @@ fn own_binding_and_placement_status_writes_trigger_no_reconcile() {
         new: Some(Arc::new(next)),
         initial: false,
     };
-    assert!(!triggers.is_known(&change), "somebody else's");
+    assert!(!triggers.can_skip_reconcile(&change), "somebody else's");
     let _writing = writing(&queues, &change, |new| new.status.as_ref());
-    assert!(triggers.is_known(&change), "our own");
+    assert!(triggers.can_skip_reconcile(&change), "our own");
 }
 
-fn writing<K, S>(queues: &Queues, change: &Change<K>, status: fn(&K) -> Option<&S>) -> Writing
+fn writing<K, S>(
+    queues: &Queues,
+    change: &Change<K>,
+    status: fn(&K) -> Option<&S>,
+) -> StatusWriteGuard
 where
     K: Resource + 'static,
     S: Clone + Send + Sync + 'static,
 {
     let new = change.new.as_deref().unwrap();
-    queues.own.write(new, status(new).unwrap())
+    queues.own.begin_write(new, status(new).unwrap())
 }
 
 /// Checks one kind. `fields` has its spec and a status.

@@ -22,23 +22,23 @@ use windlass_gates::dependencies::Placements;
 use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::snapshots::Groups;
 
-use crate::awaited::Awaited;
+use crate::awaited::UnwrittenStatuses;
 use crate::caches::BY_NAME;
 use crate::caches::addons::AddonCaches;
-use crate::caches::classes::{BY_CLASS, Classes};
+use crate::caches::classes::{BY_CLASS, ClassCaches};
 use crate::caches::evictions::Evictions;
 use crate::caches::overrides::Overrides;
 use crate::caches::runs::Runs;
 use crate::caches::scoped::ScopedCache;
 use crate::caches::works::PullCaches;
-use crate::caches::{BY_CLUSTER, indexed, options};
-use crate::caches::{BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target};
-use crate::confirmed::Confirmed;
-use crate::decisions::Decisions;
-use crate::history::History;
+use crate::caches::{BY_CLUSTER, indexed_options, unindexed_options};
+use crate::caches::{BY_OVERRIDE, BY_PLACEMENT, BY_TARGET, target_index_key};
+use crate::confirmed::ConfirmedStatuses;
+use crate::decisions::DecisionStore;
+use crate::history::ObjectHistory;
 use crate::observe::Observer;
 use crate::queues::Queues;
-use crate::restores::Restores;
+use crate::restores::RestoreDetector;
 use crate::triggers::Triggers;
 
 /// All caches and queues of the hub, and the state that its actors share. Clones share their state.
@@ -69,17 +69,17 @@ pub struct World {
     /// Add-on repositories, their charts, and Addons.
     pub addons: AddonCaches,
     /// Placement classes, metric checks and update strategies.
-    pub(crate) classes: Classes,
+    pub(crate) classes: ClassCaches,
     /// The bindings whose status this process has checked on their clusters.
-    pub(crate) confirmed: Confirmed,
+    pub(crate) confirmed: ConfirmedStatuses,
     /// Whether the API server was restored while this process ran.
-    pub(crate) restores: Restores,
+    pub(crate) restores: RestoreDetector,
     /// The statuses of bindings that wait for their agents.
-    pub(crate) awaited: Awaited,
+    pub(crate) awaited: UnwrittenStatuses,
     /// The last decision of each placement.
-    pub(crate) decisions: Decisions,
+    pub(crate) decisions: DecisionStore,
     /// Cached lookups in the snapshots of each placement.
-    pub(crate) history: History,
+    pub(crate) history: ObjectHistory,
     /// The objects to reconcile.
     pub queues: Queues,
     /// Which change triggers which reconcile.
@@ -98,7 +98,7 @@ impl Placements for CachedPlacements<'_> {
 
     fn placement_of_addon(&self, addon: &str) -> Option<String> {
         let addon = self.0.addons.addons.get(&ObjectKey::cluster(addon))?;
-        Some(crate::caches::addons::name_of(&addon))
+        Some(crate::caches::addons::addon_placement_name(&addon))
     }
 }
 
@@ -109,20 +109,21 @@ impl World {
         let all = watcher::Config::default;
         let triggers = &Triggers::new(queues.clone(), observer.clone());
         let addons = AddonCaches::start(client, caches, &queues, triggers);
-        let bindings = ScopedCache::start_each(client, caches, |api| {
+        let bindings = ScopedCache::start_both_scopes(client, caches, |api| {
             let options = CacheOptions {
                 indexes: binding_indexes(),
-                trim: Some(tighten_binding),
+                trim: Some(shrink_binding),
                 on_change: triggers.binding(),
             };
             let similar = Similar::ByLabel(labels::PARENT_PLACEMENT);
             Cache::start_extended("bindings", api, all(), options, Some(similar))
         });
-        let restores = Restores::default();
-        let placements = ScopedCache::start_each(client, caches, |api| {
+        let restores = RestoreDetector::default();
+        let placements = ScopedCache::start_both_scopes(client, caches, |api| {
             let options = CacheOptions {
-                trim: Some(tighten_placement),
-                on_change: restores.before(triggers.placement(bindings.clone(), addons.clone())),
+                trim: Some(shrink_placement),
+                on_change: restores
+                    .wrap_handler(triggers.placement(bindings.clone(), addons.clone())),
                 indexes: vec![Index {
                     name: BY_CLASS,
                     values: |object| class_of(object).into_iter().map(str::to_owned).collect(),
@@ -130,34 +131,37 @@ impl World {
             };
             Cache::start_extended("placements", api, all(), options, None)
         });
-        let copies = indexed(triggers.status_copy(), BY_NAME, |copy| {
+        let copies = indexed_options(triggers.status_copy(), BY_NAME, |copy| {
             vec![copy.name_any()]
         });
         let clusters = triggers.cluster(placements.clone(), bindings.clone());
-        let clusters = options(addons.and_variants(&queues, clusters));
+        let clusters = unindexed_options(addons.with_variant_trigger(&queues, clusters));
         let overrides = Overrides::start(client, caches, triggers, &bindings);
         let runs = Runs::start(client, caches, triggers);
         Self {
             overrides,
-            classes: Classes::new(client, triggers.classes(&placements, &bindings, &runs)),
+            classes: ClassCaches::new(
+                client,
+                triggers.class_handlers(&placements, &bindings, &runs),
+            ),
             runs,
             evictions: Evictions::start(client, caches, triggers),
             addons,
             policies: ScopedCache::start("policies", client, caches, || CacheOptions {
-                indexes: vec![by_placement()],
+                indexes: vec![placement_index()],
                 on_change: triggers.policy(),
                 ..Default::default()
             }),
             snapshots: ScopedCache::start("snapshots", client, caches, || CacheOptions {
-                indexes: vec![by_placement()],
-                trim: Some(tighten_snapshot),
+                indexes: vec![placement_index()],
+                trim: Some(shrink_snapshot),
                 on_change: triggers.owned(),
             }),
             secrets: caches.start(
                 "credentials",
                 Api::namespaced(client.clone(), names::HUB_NAMESPACE),
                 all().labels(labels::CREDENTIALS_CLUSTER),
-                options(triggers.credentials()),
+                unindexed_options(triggers.credentials()),
             ),
             copies: caches.add(
                 "status copies",
@@ -171,18 +175,18 @@ impl World {
             ),
             placements,
             clusters: caches.start("member clusters", Api::all(client.clone()), all(), clusters),
-            pull: PullCaches::start_with(
+            pull: PullCaches::start_with_work_handler(
                 client,
                 caches,
                 triggers,
-                triggers.work_of(bindings.clone()),
+                triggers.work_handler(bindings.clone()),
             ),
             bindings,
-            confirmed: Confirmed::default(),
+            confirmed: ConfirmedStatuses::default(),
             restores,
-            awaited: Awaited::default(),
-            decisions: Decisions::default(),
-            history: History::default(),
+            awaited: UnwrittenStatuses::default(),
+            decisions: DecisionStore::default(),
+            history: ObjectHistory::default(),
             triggers: triggers.clone(),
             queues,
             observer,
@@ -202,7 +206,7 @@ impl World {
         placement: &ObjectKey,
     ) -> Vec<Extended<Arc<Binding>>> {
         let mut bindings = self.bindings.extended_under(BY_PLACEMENT, placement);
-        self.awaited.complete(&mut bindings);
+        self.awaited.overlay_statuses(&mut bindings);
         bindings
     }
 
@@ -215,7 +219,7 @@ impl World {
     #[must_use]
     pub fn bindings_to(&self, placement: &ObjectKey, cluster: &str) -> Vec<Arc<Binding>> {
         self.bindings
-            .by_index(BY_TARGET, &target(placement, cluster))
+            .by_index(BY_TARGET, &target_index_key(placement, cluster))
     }
 
     /// The snapshot groups of a placement.
@@ -259,7 +263,7 @@ impl World {
 }
 
 /// Frees spare capacity. A decoded list has room for up to twice its length, which adds up with one entry per cluster.
-fn tighten_placement(placement: &mut Placement) {
+fn shrink_placement(placement: &mut Placement) {
     let Some(status) = &mut placement.status else {
         return;
     };
@@ -272,21 +276,21 @@ fn tighten_placement(placement: &mut Placement) {
         .for_each(Vec::shrink_to_fit);
 }
 
-/// Frees spare capacity, like [`tighten_placement`].
-fn tighten_binding(binding: &mut Binding) {
+/// Frees spare capacity, like [`shrink_placement`].
+fn shrink_binding(binding: &mut Binding) {
     if let Some(status) = &mut binding.status {
         status.conditions.iter_mut().for_each(Vec::shrink_to_fit);
     }
 }
 
 /// Removes the source UIDs from a cached snapshot. Delivery reads them together with the snapshot's content.
-fn tighten_snapshot(snapshot: &mut SnapshotMeta) {
+fn shrink_snapshot(snapshot: &mut SnapshotMeta) {
     if let Some(annotations) = &mut snapshot.metadata.annotations {
         annotations.remove(labels::SOURCE_UIDS);
     }
 }
 
-fn by_placement<K: kube::Resource>() -> Index<K> {
+fn placement_index<K: kube::Resource>() -> Index<K> {
     Index {
         name: BY_PLACEMENT,
         values: |object| {
@@ -298,12 +302,12 @@ fn by_placement<K: kube::Resource>() -> Index<K> {
 
 fn binding_indexes() -> Vec<Index<Binding>> {
     vec![
-        by_placement(),
+        placement_index(),
         Index {
             name: BY_CLUSTER,
             values: |object| vec![object.spec.target_cluster.clone()],
         },
-        by_target(),
+        target_index(),
         Index {
             name: BY_OVERRIDE,
             values: |object| {
@@ -314,12 +318,12 @@ fn binding_indexes() -> Vec<Index<Binding>> {
     ]
 }
 
-fn by_target() -> Index<Binding> {
+fn target_index() -> Index<Binding> {
     Index {
         name: BY_TARGET,
         values: |object| {
             let parent = placement_of(object);
-            let text = |parent: &ObjectKey| target(parent, &object.spec.target_cluster);
+            let text = |parent: &ObjectKey| target_index_key(parent, &object.spec.target_cluster);
             parent.iter().map(text).collect()
         },
     }
@@ -331,17 +335,20 @@ mod tests {
 
     #[test]
     fn a_binding_is_found_by_placement_and_cluster() {
-        let index = by_target();
+        let index = target_index();
         let mut binding = Binding::new("b", Default::default());
         let label = (labels::PARENT_PLACEMENT.to_owned(), "a".to_owned());
         binding.labels_mut().extend([label]);
         binding.spec.target_cluster = "east".to_owned();
         let values = (index.values)(&binding);
-        assert_eq!(values, [target(&ObjectKey::cluster("a"), "east")]);
-        assert_ne!(values, [target(&ObjectKey::cluster("a"), "west")]);
+        assert_eq!(values, [target_index_key(&ObjectKey::cluster("a"), "east")]);
+        assert_ne!(values, [target_index_key(&ObjectKey::cluster("a"), "west")]);
         binding.metadata.namespace = Some("n".to_owned());
         let values = (index.values)(&binding);
-        assert_eq!(values, [target(&ObjectKey::namespaced("n", "a"), "east")]);
+        assert_eq!(
+            values,
+            [target_index_key(&ObjectKey::namespaced("n", "a"), "east")]
+        );
         binding.metadata.labels = None;
         assert!((index.values)(&binding).is_empty());
     }

@@ -23,7 +23,7 @@ use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::preview::Proposal;
-use windlass_hub::preview::gates::read_visible;
+use windlass_hub::preview::gates::read_visible_gates;
 use windlass_hub::preview::tenant::{self, Visible};
 use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::tried::is_latest_tried;
@@ -205,7 +205,7 @@ async fn confirmed(
     };
     let read = async {
         let mut visible = tenant::read(hub, proposal).await?;
-        let known = read_visible(hub, &mut visible).await?;
+        let known = read_visible_gates(hub, &mut visible).await?;
         Ok::<_, ApiError>((visible, known))
     };
     match read.await {

@@ -10,7 +10,7 @@ use similar::TextDiff;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::text;
 use windlass_hub::preview::HubState;
-use windlass_hub::preview::deletions::changes::{self, Changed};
+use windlass_hub::preview::deletions::changes::{self, PreviewedObjectChange};
 use windlass_plan::identifier::{id_of, identifier_of};
 use windlass_views::manifest::versions;
 use windlass_views::table::line;
@@ -43,7 +43,7 @@ pub(super) struct ObjectChangeView {
 }
 
 impl ObjectChangeView {
-    fn of(changed: &Changed, is_new: bool) -> Self {
+    fn of(changed: &PreviewedObjectChange, is_new: bool) -> Self {
         let [before, after] =
             [&changed.before, &changed.after].map(|it| it.as_ref().map(|it| &it.object));
         let diff = after.filter(|_| !is_new).map(|after| {
@@ -88,7 +88,7 @@ pub(super) async fn read(
 ) -> Result<Vec<ClusterChangeGroup>, Failure> {
     let groups = changes::read(client, live).await;
     let groups = groups.map_err(|error| api_failure("reading the hub", &error))?;
-    let shown = |group: changes::Group| ClusterChangeGroup {
+    let shown = |group: changes::ObjectChangeGroup| ClusterChangeGroup {
         objects: group
             .objects
             .iter()

@@ -15,7 +15,7 @@ use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, c
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_hub::ApiFilter;
-use windlass_hub::addons::draft::{Draft, Drafter};
+use windlass_hub::addons::draft::{AddonPreview, AddonPreviewer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::selection::matcher;
 use windlass_plan::selection::proposed::{Proposed, kind_of};
@@ -125,7 +125,7 @@ impl ProposedFiles {
             ..Proposed::default()
         };
         let repositories = &std::mem::take(&mut self.repositories);
-        let drafter = Drafter {
+        let drafter = AddonPreviewer {
             hub,
             filter: &filter,
             repositories,
@@ -133,7 +133,7 @@ impl ProposedFiles {
         };
         for addon in std::mem::take(&mut self.addons) {
             let name = addon.name_any();
-            match drafter.draft(addon).await {
+            match drafter.preview_addon(addon).await {
                 Ok(Some(draft)) => self.add_addon_draft(draft, &mut proposed),
                 Ok(None) => {}
                 Err(why) => self
@@ -158,7 +158,7 @@ impl ProposedFiles {
         Ok(filter.with_proposed(proposed))
     }
 
-    fn add_addon_draft(&mut self, draft: Draft, proposed: &mut Proposed) {
+    fn add_addon_draft(&mut self, draft: AddonPreview, proposed: &mut Proposed) {
         let is_there = |name: &&String| {
             self.objects
                 .iter()

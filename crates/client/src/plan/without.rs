@@ -18,9 +18,9 @@ use windlass_cluster::cache::once;
 use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, clock};
 use windlass_hub::ApiFilter;
-use windlass_hub::preview::dependents::may_place;
+use windlass_hub::preview::dependents::may_place_namespace;
 use windlass_hub::preview::gates::GateState;
-use windlass_hub::preview::without::{Effect, End, Outage, dependencies};
+use windlass_hub::preview::without::{Effect, Outage, OutageEndState, dependencies};
 use windlass_hub::preview::{self, Proposal};
 use windlass_plan::owner::placement_of;
 use windlass_views::naming::{fleet_name, placement_text};
@@ -88,7 +88,7 @@ struct OutageSimulator<'a> {
     /// All ClusterResourcePlacements. One of them may take a namespace to another cluster.
     cluster_scoped: OnceCell<Vec<Placement>>,
     /// The results for the placements that others need.
-    ends: Mutex<BTreeMap<ObjectKey, Option<End>>>,
+    ends: Mutex<BTreeMap<ObjectKey, Option<OutageEndState>>>,
 }
 
 impl WhatIf {
@@ -362,7 +362,11 @@ impl OutageSimulator<'_> {
                     .map_err(|error| fleet_read_error(&error))
             };
             let all = self.cluster_scoped.get_or_try_init(list).await?;
-            needed.extend(all.iter().filter(|it| may_place(it, namespace)).cloned());
+            needed.extend(
+                all.iter()
+                    .filter(|it| may_place_namespace(it, namespace))
+                    .cloned(),
+            );
         }
         needed.retain(|it| class_of(it).is_some());
         Ok(needed)
@@ -374,7 +378,7 @@ impl OutageSimulator<'_> {
         placement: &Placement,
         filter: &ApiFilter,
         depth: usize,
-    ) -> Option<End> {
+    ) -> Option<OutageEndState> {
         let key = ObjectKey::of(placement);
         if let Some(known) = self.ends.lock().await.get(&key) {
             return known.clone();
@@ -399,7 +403,7 @@ impl OutageSimulator<'_> {
         &self,
         proposal: Proposal,
         depth: usize,
-    ) -> Result<(Option<End>, Vec<String>), Failure> {
+    ) -> Result<(Option<OutageEndState>, Vec<String>), Failure> {
         let (key, filter) = (ObjectKey::of(&proposal.placement), proposal.filter.clone());
         let failed = |error| api_failure(&format!("reading {}", placement_text(&key)), &error);
         let mut proposed = self
@@ -419,7 +423,7 @@ impl OutageSimulator<'_> {
             if depth < DEEPEST
                 && let Some(end) = self.simulate_dependency(&other, &filter, depth + 1).await
             {
-                end.show_to(&other, &mut live, &mut gates);
+                end.expose_to_placement(&other, &mut live, &mut gates);
             }
         }
         let warnings = gates
@@ -427,7 +431,7 @@ impl OutageSimulator<'_> {
             .iter()
             .map(|text| format!("placement {key}: {text}"));
         let (warnings, outage) = (warnings.collect(), Arc::clone(&self.outage));
-        let simulate = move || outage.end_of(live, &gates, is_changed);
+        let simulate = move || outage.simulate_end_state(live, &gates, is_changed);
         Ok((clock::spawn_blocking("plan", simulate).await?, warnings))
     }
 }

@@ -10,7 +10,7 @@ use windlass_cluster::{Discovery, Writer};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::digest::Digest;
 
-use super::slots::Slots;
+use super::slots::DownloadLimiter;
 use crate::contents::Contents;
 use crate::select::Resources;
 use crate::world::World;
@@ -26,9 +26,9 @@ pub struct AddonActor {
     pub(super) filter: Arc<ApiFilter>,
     pub(super) renderer: Arc<Renderer>,
     /// Digests of the current envelopes, by resourceVersion. This cache is safe to lose.
-    pub(super) seen: crate::addons::envelope_digests::Seen,
+    pub(super) seen: crate::addons::envelope_digests::EnvelopeDigestCache,
     /// Limits parallel downloads per repository.
-    pub(super) slots: Slots,
+    pub(super) slots: DownloadLimiter,
     /// Rejected renders. They are remembered because a retry would have the same result.
     pub(super) refused: Arc<Mutex<HashMap<String, (Digest, Why)>>>,
     /// What each Addon has lacked since its last render. Failed variants are tried again when that changes.
@@ -48,7 +48,7 @@ impl AddonActor {
         renderer: Arc<Renderer>,
     ) -> Self {
         Self {
-            slots: Slots::new(world.queues.addons.clone()),
+            slots: DownloadLimiter::new(world.queues.addons.clone()),
             world,
             writer,
             resources,
@@ -56,7 +56,7 @@ impl AddonActor {
             discovery,
             filter,
             renderer,
-            seen: crate::addons::envelope_digests::Seen::default(),
+            seen: crate::addons::envelope_digests::EnvelopeDigestCache::default(),
             refused: Arc::default(),
             tried: Arc::default(),
         }

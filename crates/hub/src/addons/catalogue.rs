@@ -27,7 +27,7 @@ const LABEL_LIMIT: usize = 63;
 ///
 /// # Errors
 /// The first error. The other AddonCharts were still written, but none was deleted.
-pub(super) async fn write(
+pub(super) async fn sync_charts(
     caches: &AddonCaches,
     writer: &Writer,
     repository: &AddonRepository,
@@ -35,7 +35,7 @@ pub(super) async fn write(
     in_use: &InUse,
 ) -> Result<(), ApiError> {
     let name = repository.name_any();
-    let mut before: BTreeMap<String, Arc<AddonChart>> = of(caches, &name)
+    let mut before: BTreeMap<String, Arc<AddonChart>> = charts_of_repository(caches, &name)
         .into_iter()
         .map(|chart| (chart.name_any(), chart))
         .collect_map();
@@ -65,7 +65,7 @@ pub(super) async fn write(
             before.extend(known.map(|known| (object, known)));
             continue;
         }
-        let new = chart_of(repository, &object, spec, known.as_deref());
+        let new = desired_chart(repository, &object, spec, known.as_deref());
         if known.as_deref() != Some(&new) {
             due.push((new, known.is_some()));
         }
@@ -82,9 +82,13 @@ pub(super) async fn write(
     let results: Vec<_> = writes.buffer_unordered(AT_ONCE).collect().await;
     results.into_iter().collect::<Result<(), _>>()?;
     for (_, chart) in before {
-        caches.wanted().pruning(&chart.name_any());
+        caches
+            .read_requests()
+            .expect_chart_deletion(&chart.name_any());
         if let Err(error) = writer.delete(&*chart).await {
-            caches.wanted().not_pruned(&chart.name_any());
+            caches
+                .read_requests()
+                .cancel_expected_deletion(&chart.name_any());
             return Err(error);
         }
         caches.charts.observe_deleted(&chart);
@@ -93,26 +97,28 @@ pub(super) async fn write(
 }
 
 /// The AddonCharts of a repository.
-pub(super) fn of(caches: &AddonCaches, repository: &str) -> Vec<Arc<AddonChart>> {
+pub(super) fn charts_of_repository(caches: &AddonCaches, repository: &str) -> Vec<Arc<AddonChart>> {
     caches.charts.by_index(BY_REPOSITORY, repository)
 }
 
 /// Returns the known tags, so that the next read of a registry fetches only changes.
-pub(super) fn tags(caches: &AddonCaches, repository: &str) -> KnownTags {
-    let all = of(caches, repository).into_iter().map(|chart| {
-        let known = Known {
-            description: chart.spec.description.clone(),
-            versions: chart.spec.versions.clone(),
-        };
-        (chart.spec.chart.clone(), known)
-    });
+pub(super) fn known_tags(caches: &AddonCaches, repository: &str) -> KnownTags {
+    let all = charts_of_repository(caches, repository)
+        .into_iter()
+        .map(|chart| {
+            let known = Known {
+                description: chart.spec.description.clone(),
+                versions: chart.spec.versions.clone(),
+            };
+            (chart.spec.chart.clone(), known)
+        });
     all.collect_map()
 }
 
 /// Digest of the content and metadata of the AddonCharts. If it has changed since the last write, somebody has edited
 /// them.
-pub(super) fn digest(caches: &AddonCaches, repository: &str) -> Digest {
-    let all = of(caches, repository);
+pub(super) fn charts_digest(caches: &AddonCaches, repository: &str) -> Digest {
+    let all = charts_of_repository(caches, repository);
     let specs: Vec<_> = all
         .iter()
         .map(|chart| {
@@ -128,7 +134,7 @@ pub(super) fn digest(caches: &AddonCaches, repository: &str) -> Digest {
     Digest::of_json(&json!(specs))
 }
 
-fn chart_of(
+fn desired_chart(
     repository: &AddonRepository,
     object: &str,
     spec: ChartSpec,
@@ -149,7 +155,11 @@ fn chart_of(
 }
 
 /// The AddonChart of a chart, whichever repository it is assigned to.
-pub(super) fn get(caches: &AddonCaches, repository: &str, chart: &str) -> Option<Arc<AddonChart>> {
+pub(super) fn cached_chart(
+    caches: &AddonCaches,
+    repository: &str,
+    chart: &str,
+) -> Option<Arc<AddonChart>> {
     caches
         .charts
         .get(&ObjectKey::cluster(object_name(repository, chart)))

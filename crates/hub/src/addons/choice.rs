@@ -20,7 +20,7 @@ const LOOKUP_TIMEOUT: SignedDuration = SignedDuration::from_mins(2);
 
 /// The selected version.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Chosen {
+pub(super) struct ChosenVersion {
     /// The version. If the catalogue no longer lists it, only its version string is known.
     pub version: ChartVersion,
     /// Whether the Addon keeps the version that is already rendered, regardless of what the repository offers.
@@ -36,25 +36,26 @@ pub(super) struct Chosen {
 ///
 /// # Errors
 /// What the Addon waits for, or what the user must fix.
-pub(super) fn choose(
+pub(super) fn choose_version(
     caches: &AddonCaches,
     addon: &Addon,
     known: &AddonStatus,
-) -> Result<Chosen, Outcome> {
+) -> Result<ChosenVersion, Outcome> {
     let asked = &addon.spec.chart;
-    let chart = catalogue::get(caches, &asked.repository, &asked.name);
+    let chart = catalogue::cached_chart(caches, &asked.repository, &asked.name);
     let versions = chart
         .as_ref()
         .map_or(&[][..], |chart| chart.spec.versions.as_slice());
-    among(addon, known, versions).map_err(|error| why_not(caches, addon, chart.as_deref(), &error))
+    choose_version_among(addon, known, versions)
+        .map_err(|error| explain_choice_error(caches, addon, chart.as_deref(), &error))
 }
 
-/// Like [`choose`], but takes the available versions as an argument.
-pub(super) fn among(
+/// Like [`choose_version`], but takes the available versions as an argument.
+pub(super) fn choose_version_among(
     addon: &Addon,
     known: &AddonStatus,
     versions: &[ChartVersion],
-) -> Result<Chosen, ChoiceError> {
+) -> Result<ChosenVersion, ChoiceError> {
     let asked = &addon.spec.chart;
     let follows = addon.spec.update_policy == Some(UpdatePolicy::Automatic);
     let offered = newest(asked.version.as_deref(), versions);
@@ -65,22 +66,22 @@ pub(super) fn among(
             let is_upgrade = is_newer(offered, kept)
                 || offered.version == kept && is_republished(offered, known);
             Ok(if is_upgrade && follows {
-                fresh(offered)
+                use_offered_version(offered)
             } else {
-                Chosen {
+                ChosenVersion {
                     held_back: is_upgrade.then(|| offered.version.clone()),
-                    ..stays(kept, versions, known)
+                    ..keep_rendered_version(kept, versions, known)
                 }
             })
         }
-        (Some(kept), Err(_)) => Ok(stays(kept, versions, known)),
-        (None, Ok(offered)) => Ok(fresh(offered)),
+        (Some(kept), Err(_)) => Ok(keep_rendered_version(kept, versions, known)),
+        (None, Ok(offered)) => Ok(use_offered_version(offered)),
         (None, Err(error)) => Err(error),
     }
 }
 
-fn fresh(offered: &ChartVersion) -> Chosen {
-    Chosen {
+fn use_offered_version(offered: &ChartVersion) -> ChosenVersion {
+    ChosenVersion {
         version: offered.clone(),
         is_kept: false,
         is_republished: false,
@@ -89,9 +90,13 @@ fn fresh(offered: &ChartVersion) -> Chosen {
 }
 
 /// Keeps the rendered chart pinned. To render it again, the hub downloads exactly that chart.
-fn stays(kept: &str, versions: &[ChartVersion], known: &AddonStatus) -> Chosen {
+fn keep_rendered_version(
+    kept: &str,
+    versions: &[ChartVersion],
+    known: &AddonStatus,
+) -> ChosenVersion {
     let listed = versions.iter().find(|version| version.version == kept);
-    Chosen {
+    ChosenVersion {
         version: ChartVersion {
             version: kept.to_owned(),
             digest: known.chart_digest.clone(),
@@ -118,11 +123,11 @@ fn is_republished(offered: &ChartVersion, known: &AddonStatus) -> bool {
     matches!((&offered.digest, &known.chart_digest), (Some(is), Some(was)) if bare(is) != bare(was))
 }
 
-fn leaves_out(chart: &AddonChart) -> bool {
+fn has_omitted_versions(chart: &AddonChart) -> bool {
     chart.spec.omitted_versions.is_some()
 }
 
-fn why_not(
+fn explain_choice_error(
     caches: &AddonCaches,
     addon: &Addon,
     chart: Option<&AddonChart>,
@@ -152,13 +157,15 @@ fn why_not(
         let message = format!("the charts of AddonRepository {name} are not known: {why}");
         return Outcome::Waits(Why::new(reasons::REPOSITORY_NOT_READY, message));
     }
-    if let (ChoiceError::NoMatch(..), true) = (error, chart.is_some_and(leaves_out))
+    if let (ChoiceError::NoMatch(..), true) = (error, chart.is_some_and(has_omitted_versions))
         && let Some(exact) = asked.version.as_deref().and_then(Loose::parse)
     {
         let generation = addon.metadata.generation.unwrap_or_default();
         let uid = addon.uid().unwrap_or_default();
         let words = format!("{uid} {generation} {}", exact.text);
-        let asked_at = caches.wanted().ask(name, &addon.name_any(), words);
+        let asked_at = caches
+            .read_requests()
+            .request_read(name, &addon.name_any(), words);
         let read = status.and_then(|status| status.last_successful_sync_time.as_ref());
         let was_read = read.is_some_and(|read| read.0 > asked_at);
         let is_read = repository.spec.suspend != Some(true)
@@ -232,7 +239,7 @@ mod tests {
                 }
             })
             .collect();
-        let Ok(chosen) = among(&addon, &known, &versions) else {
+        let Ok(chosen) = choose_version_among(&addon, &known, &versions) else {
             return "none".to_owned();
         };
         let mut words = vec![

@@ -24,11 +24,11 @@ use windlass_plan::removal::{ORPHAN, confirm};
 use windlass_plan::snapshots::Group;
 
 use super::addon::AddonActor;
-use super::envelopes::{resource, unlisted};
+use super::envelopes::{envelope_api_resource, status_entry_without_digest};
 use super::gates;
-use super::owner::{disown, is_held, is_owned_by};
-use super::status::Known;
-use crate::caches::addons::name_of;
+use super::owner::{has_hub_finalizer, is_owned_by, remove_owner_reference};
+use super::status::FullAddonStatus;
+use crate::caches::addons::addon_placement_name;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, is_kind_deleted};
 use crate::worker::Next;
@@ -40,7 +40,7 @@ const RECHECK: Duration = Duration::from_secs(20);
 impl AddonActor {
     /// Adds the finalizer to the Addon. If the hub lacks permission to do so, deleting the CustomResourceDefinition
     /// also deletes the placed resources.
-    pub(super) async fn hold(
+    pub(super) async fn ensure_finalizer(
         &self,
         addon: Arc<ExtendedAddon>,
     ) -> Result<Arc<ExtendedAddon>, ApiError> {
@@ -65,15 +65,18 @@ impl AddonActor {
 
     /// Removes the resources of a deleted Addon, or the owner references if the CustomResourceDefinition is being
     /// deleted. Lets the Addon go when nothing is left to wait for.
-    pub(super) async fn end(&self, mut addon: Arc<ExtendedAddon>) -> Result<Next, ApiError> {
-        if !is_held(&addon) {
+    pub(super) async fn reconcile_deletion(
+        &self,
+        mut addon: Arc<ExtendedAddon>,
+    ) -> Result<Next, ApiError> {
+        if !has_hub_finalizer(&addon) {
             return Ok(Next::Event);
         }
         let placement = self.placement_of(&addon).await?;
         let is_own = |it: &Placement| is_owned_by(it, &addon);
-        let mut known = Known::of(&addon);
+        let mut known = FullAddonStatus::of(&addon);
         let awaited = if is_kind_deleted(&self.writer, &crd_of::<Addon>(&())).await? {
-            self.disown_all(&addon, placement.filter(is_own).as_ref())
+            self.remove_owner_references(&addon, placement.filter(is_own).as_ref())
                 .await?;
             None
         } else {
@@ -82,17 +85,17 @@ impl AddonActor {
                 Some(users) if addon.spec.placement.reference.is_some() => {
                     // The user's placement stays. It drops the render when the Addon lists nothing.
                     known.envelopes = Some(Vec::new());
-                    self.has_render(&addon).then_some(users)
+                    self.is_render_in_use(&addon).then_some(users)
                 }
                 _ => None,
             }
         };
         if let Some(placement) = awaited {
-            known.decide(
+            known.update_conditions(
                 &addon,
-                Outcome::Rendered(Placed::Waits(waiting(&placement))),
+                Outcome::Rendered(Placed::Waits(deletion_wait_reason(&placement))),
             );
-            addon = self.write(&addon, &known).await?;
+            addon = self.write_status(&addon, &known).await?;
             tracing::debug!(
                 name = addon.name_any(),
                 "the deletion of the Addon waits for its clusters"
@@ -114,7 +117,7 @@ impl AddonActor {
     ) -> Result<Option<Placement>, ApiError> {
         let mut changed = placement.clone();
         confirm(&mut changed);
-        gates::copy(addon, &mut changed);
+        gates::copy_gate_annotations(addon, &mut changed);
         if changed != placement {
             placement = self.writer.replace(&changed).await?;
             self.world.placements.observe(placement.clone());
@@ -137,8 +140,8 @@ impl AddonActor {
 
     /// Whether the placement's last version, or one on a cluster, contains a render of the Addon, or a cluster may
     /// not have deleted an earlier one yet.
-    fn has_render(&self, addon: &Addon) -> bool {
-        let key = ObjectKey::cluster(name_of(addon));
+    fn is_render_in_use(&self, addon: &Addon) -> bool {
+        let key = ObjectKey::cluster(addon_placement_name(addon));
         let (groups, bindings) = (self.world.groups_of(&key), self.world.bindings_of(&key));
         let names = bindings.iter().flat_map(|binding| {
             let observed = binding
@@ -165,7 +168,7 @@ impl AddonActor {
 
     /// The placement of an Addon. The watch of placements may lag behind that of Addons.
     async fn placement_of(&self, addon: &Addon) -> Result<Option<Placement>, ApiError> {
-        let name = name_of(addon);
+        let name = addon_placement_name(addon);
         if let Some(known) = self.world.placements.get(&ObjectKey::cluster(&name)) {
             return Ok(Some(Placement::clone(&known)));
         }
@@ -174,24 +177,24 @@ impl AddonActor {
 
     /// Removes the owner references to an Addon, so that the next Addon of that name can take over its envelopes and
     /// placement.
-    async fn disown_all(
+    async fn remove_owner_references(
         &self,
         addon: &Addon,
         placement: Option<&Placement>,
     ) -> Result<(), ApiError> {
         for (namespaced, meta) in self.world.addons.envelopes_of(&addon.name_any()) {
-            let kind = resource(&unlisted(namespaced, &meta));
+            let kind = envelope_api_resource(&status_entry_without_digest(namespaced, &meta));
             let (namespace, name) = (meta.namespace(), meta.name_any());
             let read = self.writer.get_dyn(&kind, namespace.as_deref(), &name);
             let Some(mut live) = read.await? else {
                 continue;
             };
-            disown(&mut live, addon);
+            remove_owner_reference(&mut live, addon);
             self.writer.replace_dyn(&kind, &live).await?;
         }
         if let Some(placement) = placement {
             let mut changed = placement.clone();
-            disown(&mut changed, addon);
+            remove_owner_reference(&mut changed, addon);
             let live = self.writer.replace(&changed).await?;
             self.world.placements.observe(live);
         }
@@ -199,7 +202,7 @@ impl AddonActor {
     }
 }
 
-fn waiting(placement: &Placement) -> Why {
+fn deletion_wait_reason(placement: &Placement) -> Why {
     let name = placement.name_any();
     let unfinished = Readiness::reported(placement).filter(|it| it.state != State::Ready);
     let detail = unfinished

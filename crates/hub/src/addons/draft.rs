@@ -24,14 +24,14 @@ use windlass_plan::selection::renders::Listing;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::digest::Digest;
 
-use super::choice::{Chosen, among};
-use super::rendering::{self, Made};
+use super::choice::{ChosenVersion, choose_version_among};
+use super::rendering::{self, PackedRender};
 use super::{envelopes, placement, source};
-use crate::caches::addons::name_of;
+use crate::caches::addons::addon_placement_name;
 use crate::owner::owner_reference;
 
 /// What the hub would write for an Addon.
-pub struct Draft {
+pub struct AddonPreview {
     /// The name of its placement.
     pub placement: String,
     /// The manifest of that placement, if the hub creates it.
@@ -42,7 +42,7 @@ pub struct Draft {
     pub listing: Listing,
 }
 
-pub struct Drafter<'a> {
+pub struct AddonPreviewer<'a> {
     /// Only its reads are used.
     pub hub: &'a Writer,
     pub filter: &'a ApiFilter,
@@ -51,11 +51,11 @@ pub struct Drafter<'a> {
     pub helm: Option<PathBuf>,
 }
 
-fn unanswered(error: &ApiError) -> String {
+fn api_error_message(error: &ApiError) -> String {
     error.message().to_owned()
 }
 
-fn explained(outcome: Outcome) -> String {
+fn outcome_message(outcome: Outcome) -> String {
     match outcome {
         Outcome::Refused(why)
         | Outcome::Waits(why)
@@ -65,17 +65,20 @@ fn explained(outcome: Outcome) -> String {
     }
 }
 
-impl Drafter<'_> {
+impl AddonPreviewer<'_> {
     /// None if the hub has the Addon with this spec.
     ///
     /// # Errors
     /// Why the chart can't be rendered.
-    pub async fn draft(&self, mut addon: ExtendedAddon) -> Result<Option<Draft>, String> {
+    pub async fn preview_addon(
+        &self,
+        mut addon: ExtendedAddon,
+    ) -> Result<Option<AddonPreview>, String> {
         let live = self
             .hub
             .get::<ExtendedAddon>(None, &addon.name_any())
             .await
-            .map_err(|it| unanswered(&it))?;
+            .map_err(|it| api_error_message(&it))?;
         if live
             .as_ref()
             .is_some_and(|it| it.spec == addon.spec && it.options == addon.options)
@@ -87,21 +90,21 @@ impl Drafter<'_> {
                 .and_then(ResourceExt::uid)
                 .unwrap_or_else(|| "new".to_owned()),
         );
-        if let Some(why) = rendering::namespace_refusal(&addon, self.filter) {
+        if let Some(why) = rendering::check_target_namespace(&addon, self.filter) {
             return Err(why.message);
         }
         let known = live.and_then(|it| it.addon.status).unwrap_or_default();
         let made = self.render(&addon, &known).await?;
-        let listed = envelopes::list(&made.envelopes);
-        if let Some(placed) = rendering::strays(&addon, &listed) {
-            return Err(explained(Outcome::Rendered(placed)));
+        let listed = envelopes::status_entries(&made.envelopes);
+        if let Some(placed) = rendering::check_envelope_namespaces(&addon, &listed) {
+            return Err(outcome_message(Outcome::Rendered(placed)));
         }
         let mark = Mark {
             addon: addon.name_any(),
             render: Digest::of_bytes(b"preview"),
             owner: owner_reference(&addon.addon),
         };
-        let name = name_of(&addon);
+        let name = addon_placement_name(&addon);
         let inline = addon.spec.placement.inline.as_ref();
         let namespaces = listed
             .iter()
@@ -113,12 +116,19 @@ impl Drafter<'_> {
                 .hub
                 .get::<Namespace>(None, &name)
                 .await
-                .map_err(|it| unanswered(&it))?;
+                .map_err(|it| api_error_message(&it))?;
             missing.extend(live.is_none().then_some(name));
         }
-        Ok(Some(Draft {
-            manifest: inline
-                .map(|it| json!(placement::wanted(&addon, &name, it, self.filter, &listed))),
+        Ok(Some(AddonPreview {
+            manifest: inline.map(|it| {
+                json!(placement::desired_placement(
+                    &addon,
+                    &name,
+                    it,
+                    self.filter,
+                    &listed
+                ))
+            }),
             placement: name,
             envelopes: made
                 .envelopes
@@ -133,56 +143,66 @@ impl Drafter<'_> {
         }))
     }
 
-    async fn render(&self, addon: &ExtendedAddon, known: &AddonStatus) -> Result<Made, String> {
+    async fn render(
+        &self,
+        addon: &ExtendedAddon,
+        known: &AddonStatus,
+    ) -> Result<PackedRender, String> {
         let renderer = Renderer::new(self.helm.clone(), Limits::default());
         let helm = renderer
             .version()
             .await
-            .map_err(|it| explained(it.into()))?;
+            .map_err(|it| outcome_message(it.into()))?;
         let (asked, before) = (&addon.spec.chart, known.chosen_for.as_ref());
-        let (repository, is_on_hub) = self.repository(&asked.repository).await?;
-        let (chosen, archive) = self.archive(addon, known, &repository, is_on_hub).await?;
+        let (repository, is_on_hub) = self.find_repository(&asked.repository).await?;
+        let (chosen, archive) = self
+            .fetch_archive(addon, known, &repository, is_on_hub)
+            .await?;
         // Another chart could copy the Secrets of the last render into a ConfigMap, and so into the preview.
         let is_same = is_on_hub
             && before.is_some_and(|it| it.repository == asked.repository && it.name == asked.name);
         let previous = match is_same {
-            true => self.previous(known).await.map_err(|it| unanswered(&it))?,
+            true => self
+                .read_previous_objects(known)
+                .await
+                .map_err(|it| api_error_message(&it))?,
             false => Vec::new(),
         };
         let client = self.hub.client();
         let members = once::list::<MemberCluster>(&Api::all(client.clone()), None)
             .await
-            .map_err(|it| unanswered(&it))?;
+            .map_err(|it| api_error_message(&it))?;
         let members = Vec::from_iter(members.objects.into_iter().map(Arc::new));
         let scopes = Scopes::of(
             Discovery::new(client.clone())
                 .preferred()
                 .await
-                .map_err(|it| unanswered(&it))?,
+                .map_err(|it| api_error_message(&it))?,
         );
         let order = ReleaseRenderRequest {
             renderer: &renderer,
             helm: &helm,
             addon: &addon.name_any(),
-            request: &rendering::request(addon, rendering::chart_digest(&chosen, &archive)),
+            request: &rendering::render_request(addon, rendering::chart_digest(&chosen, &archive)),
             options: &addon.options,
             archive: &archive.bytes,
             scope_of: &|group: &str, kind: &str| scopes.get(group, kind),
-            fleet: &rendering::fleet(addon, &members).map_err(|it| it.message)?,
+            fleet: &rendering::group_clusters_by_values(addon, &members)
+                .map_err(|it| it.message)?,
             previous: &previous,
             scope: RenderScope::All,
         };
         let release = order.render().await;
         release
-            .and_then(|it| rendering::packed(self.filter, &order, it))
-            .map_err(explained)
+            .and_then(|it| rendering::pack_release(self.filter, &order, it))
+            .map_err(outcome_message)
     }
 
     /// The objects of the last render, whose generated values the next one keeps.
-    async fn previous(&self, known: &AddonStatus) -> Result<Vec<Value>, ApiError> {
+    async fn read_previous_objects(&self, known: &AddonStatus) -> Result<Vec<Value>, ApiError> {
         let mut objects = Vec::new();
         for listed in known.envelopes.iter().flatten() {
-            let kind = envelopes::resource(listed);
+            let kind = envelopes::envelope_api_resource(listed);
             let live = self
                 .hub
                 .get_dyn(&kind, listed.namespace.as_deref(), &listed.name)
@@ -193,16 +213,16 @@ impl Drafter<'_> {
         Ok(objects)
     }
 
-    async fn archive(
+    async fn fetch_archive(
         &self,
         addon: &ExtendedAddon,
         known: &AddonStatus,
         repository: &AddonRepository,
         is_on_hub: bool,
-    ) -> Result<(Chosen, Archive), String> {
+    ) -> Result<(ChosenVersion, Archive), String> {
         let asked = &addon.spec.chart;
         let named = |why: &str| format!("AddonRepository {}: {why}", asked.repository);
-        let found = source::read(None, self.hub, repository)
+        let found = source::resolve_source(None, self.hub, repository)
             .await
             .map_err(|it| named(it.message()))?;
         let source = found.map_err(|it| named(it.message()))?.source;
@@ -210,8 +230,12 @@ impl Drafter<'_> {
             .hub
             .get::<AddonChart>(None, &object_name(&asked.repository, &asked.name))
             .await;
-        let chart = chart.map_err(|it| unanswered(&it))?.filter(|_| is_on_hub);
-        let chosen = match chart.and_then(|it| among(addon, known, &it.spec.versions).ok()) {
+        let chart = chart
+            .map_err(|it| api_error_message(&it))?
+            .filter(|_| is_on_hub);
+        let chosen = match chart
+            .and_then(|it| choose_version_among(addon, known, &it.spec.versions).ok())
+        {
             Some(chosen) => chosen,
             // The hub may not have read a version that was published a moment ago.
             None => {
@@ -224,7 +248,7 @@ impl Drafter<'_> {
                 };
                 let chart =
                     chart.ok_or_else(|| named(&format!("it offers no chart {}", asked.name)))?;
-                among(addon, known, &chart.versions).map_err(|it| it.to_string())?
+                choose_version_among(addon, known, &chart.versions).map_err(|it| it.to_string())?
             }
         };
         let archive = archive::fetch(
@@ -238,12 +262,12 @@ impl Drafter<'_> {
     }
 
     /// A repository, and whether it is the hub's. Anybody can write a pull request, so a new address gets no Secrets.
-    async fn repository(&self, name: &str) -> Result<(AddonRepository, bool), String> {
+    async fn find_repository(&self, name: &str) -> Result<(AddonRepository, bool), String> {
         let live = self
             .hub
             .get::<AddonRepository>(None, name)
             .await
-            .map_err(|it| unanswered(&it))?;
+            .map_err(|it| api_error_message(&it))?;
         let proposed = self.repositories.iter().find(|it| it.name_any() == name);
         match (live, proposed.cloned()) {
             (Some(live), proposed)

@@ -9,9 +9,9 @@ use windlass_status::digest::Digest;
 
 /// Digests of the content of envelopes, by Addon, kind and name, with their resourceVersion.
 #[derive(Clone, Default)]
-pub(crate) struct Seen(Arc<Mutex<HashMap<String, Versions>>>);
+pub(crate) struct EnvelopeDigestCache(Arc<Mutex<HashMap<String, DigestsByEnvelope>>>);
 
-impl Seen {
+impl EnvelopeDigestCache {
     pub(crate) fn forget(&self, addon: &str) {
         self.0.lock().remove(addon);
     }
@@ -42,4 +42,4 @@ impl Seen {
     }
 }
 
-type Versions = HashMap<(Option<String>, String), (String, Digest)>;
+type DigestsByEnvelope = HashMap<(Option<String>, String), (String, Digest)>;

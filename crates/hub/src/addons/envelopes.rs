@@ -21,14 +21,14 @@ use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
 use super::owner::{has_same_name, is_owned_by};
-use crate::caches::addons::Meta;
+use crate::caches::addons::DynamicObjectMeta;
 use crate::owner::owner_reference;
 
 /// Maximum number of envelopes written at the same time.
 const AT_ONCE: usize = 4;
 
 /// Converts envelopes to entries of the Addon's status.
-pub(super) fn list(envelopes: &[Envelope]) -> Vec<RenderedEnvelope> {
+pub(super) fn status_entries(envelopes: &[Envelope]) -> Vec<RenderedEnvelope> {
     let listed = envelopes.iter().map(|envelope| RenderedEnvelope {
         namespace: envelope.namespace.clone(),
         name: envelope.name.clone(),
@@ -37,7 +37,7 @@ pub(super) fn list(envelopes: &[Envelope]) -> Vec<RenderedEnvelope> {
     listed.collect()
 }
 
-pub(super) fn resource(listed: &RenderedEnvelope) -> ApiResource {
+pub(super) fn envelope_api_resource(listed: &RenderedEnvelope) -> ApiResource {
     ApiResource::from_gvk(&kind_of(listed))
 }
 
@@ -49,7 +49,10 @@ fn key_of(listed: &RenderedEnvelope) -> ObjectKey {
 }
 
 /// Converts an existing envelope to an entry of the Addon's status, without a digest.
-pub(super) fn unlisted(namespaced: bool, meta: &Meta) -> RenderedEnvelope {
+pub(super) fn status_entry_without_digest(
+    namespaced: bool,
+    meta: &DynamicObjectMeta,
+) -> RenderedEnvelope {
     RenderedEnvelope {
         namespace: meta.namespace().filter(|_| namespaced),
         name: meta.name_any(),
@@ -58,20 +61,20 @@ pub(super) fn unlisted(namespaced: bool, meta: &Meta) -> RenderedEnvelope {
 }
 
 /// Whether all envelopes exist and have the expected content.
-pub(super) async fn hold(
+pub(super) async fn are_all_up_to_date(
     actor: &AddonActor,
     addon: &Addon,
     listed: &[RenderedEnvelope],
 ) -> Result<bool, ApiError> {
     for envelope in listed {
-        if !holds(actor, addon, envelope).await? {
+        if !is_up_to_date(actor, addon, envelope).await? {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
-async fn holds(
+async fn is_up_to_date(
     actor: &AddonActor,
     addon: &Addon,
     envelope: &RenderedEnvelope,
@@ -82,7 +85,7 @@ async fn holds(
         .addons
         .envelope(envelope.namespace.is_some(), &key_of(envelope));
     let Some(version) = meta
-        .filter(|meta| is_ours(meta, addon))
+        .filter(|meta| has_label_and_owner(meta, addon))
         .and_then(|meta| meta.resource_version())
     else {
         return Ok(false);
@@ -90,7 +93,10 @@ async fn holds(
     if let Some(digest) = actor.seen.get(&name, envelope, &version) {
         return Ok(digest.is(&envelope.digest));
     }
-    let (kind, namespace) = (resource(envelope), envelope.namespace.as_deref());
+    let (kind, namespace) = (
+        envelope_api_resource(envelope),
+        envelope.namespace.as_deref(),
+    );
     let read = actor.writer.get_dyn(&kind, namespace, &envelope.name);
     let Some(live) = read.await? else {
         return Ok(false);
@@ -103,25 +109,25 @@ async fn holds(
 }
 
 /// Whether an envelope has both the Addon's label, for selection, and its owner reference, for garbage collection.
-fn is_ours(meta: &Meta, addon: &Addon) -> bool {
+fn has_label_and_owner(meta: &DynamicObjectMeta, addon: &Addon) -> bool {
     meta.labels().get(labels::ADDON) == Some(&addon.name_any()) && is_owned_by(meta, addon)
 }
 
 /// Finds an object of another owner whose name conflicts with one of the envelopes.
-pub(super) async fn conflict(
+pub(super) async fn find_name_conflict(
     actor: &AddonActor,
     addon: &Addon,
     envelopes: &[Envelope],
 ) -> Result<Option<Outcome>, ApiError> {
-    for listed in list(envelopes) {
+    for listed in status_entries(envelopes) {
         let namespaced = listed.namespace.is_some();
         let known = actor.world.addons.envelope(namespaced, &key_of(&listed));
-        if known.is_some_and(|meta| belongs(&*meta, addon)) {
+        if known.is_some_and(|meta| was_created_for_addon(&*meta, addon)) {
             continue;
         }
-        let (kind, namespace) = (resource(&listed), listed.namespace.as_deref());
+        let (kind, namespace) = (envelope_api_resource(&listed), listed.namespace.as_deref());
         let live = actor.writer.get_dyn(&kind, namespace, &listed.name).await?;
-        if live.is_some_and(|live| !belongs(&live, addon)) {
+        if live.is_some_and(|live| !was_created_for_addon(&live, addon)) {
             let message = format!(
                 "{} {} already exists and does not belong to this Addon; rename the Addon, or delete it, which also \
                  deletes the objects and data that it has placed on clusters",
@@ -138,7 +144,7 @@ pub(super) async fn conflict(
 }
 
 /// Whether an object was created for this Addon or for an earlier one of that name, even if it was orphaned since.
-fn belongs<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
+fn was_created_for_addon<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
     let owners = object.owner_references();
     let is_marked = object.labels().get(labels::ADDON) == Some(&addon.name_any())
         && object.annotations().contains_key(labels::ADDON_RENDER);
@@ -146,7 +152,10 @@ fn belongs<K: ResourceExt>(object: &K, addon: &Addon) -> bool {
 }
 
 /// Finds a listed envelope among `objects`. Returns `None` if it is missing or has other content.
-pub(super) fn found(objects: &[Value], listed: &RenderedEnvelope) -> Option<Envelope> {
+pub(super) fn find_listed_envelope(
+    objects: &[Value],
+    listed: &RenderedEnvelope,
+) -> Option<Envelope> {
     let text = |object: &Value, pointer: &str| {
         let text = object.pointer(pointer).and_then(Value::as_str);
         text.map(str::to_owned)
@@ -172,7 +181,7 @@ pub(super) fn found(objects: &[Value], listed: &RenderedEnvelope) -> Option<Enve
 /// may contain other objects by then. `own` is the Addon's namespace as rendered by the chart. Its labels and
 /// annotations (for pod security, for example) apply only if the hub creates the namespace here, because an existing
 /// one belongs to somebody else.
-async fn namespaces(
+async fn ensure_namespaces(
     actor: &AddonActor,
     addon: &Addon,
     envelopes: &[Envelope],
@@ -191,8 +200,8 @@ async fn namespaces(
         let mut namespace = Namespace::default();
         namespace.metadata.name = Some(name.to_owned());
         if let Some(own) = own.filter(|_| name == addon.spec.namespace) {
-            namespace.metadata.labels = texts(own, "labels");
-            namespace.metadata.annotations = texts(own, "annotations");
+            namespace.metadata.labels = user_metadata_entries(own, "labels");
+            namespace.metadata.annotations = user_metadata_entries(own, "annotations");
         }
         match actor.writer.create(&namespace).await {
             Ok(_) | Err(ApiError::AlreadyExists(_)) => {}
@@ -203,7 +212,7 @@ async fn namespaces(
 }
 
 /// Labels or annotations of a rendered object, without those that control the hub or Helm.
-fn texts(object: &Value, field: &str) -> Option<BTreeMap<String, String>> {
+fn user_metadata_entries(object: &Value, field: &str) -> Option<BTreeMap<String, String>> {
     let all = object.get("metadata")?.get(field)?.as_object()?;
     let counts = |key: &str| {
         let domain = key.split_once('/').map_or("", |(domain, _)| domain);
@@ -217,7 +226,7 @@ fn texts(object: &Value, field: &str) -> Option<BTreeMap<String, String>> {
     Some(texts.collect_map())
 }
 
-/// Writes the envelopes and the namespaces that they need; see [`namespaces`] for `own`.
+/// Writes the envelopes and the namespaces that they need; see [`ensure_namespaces`] for `own`.
 ///
 /// # Errors
 /// A rejection by the API server is returned as an outcome; an error means that it did not answer.
@@ -235,7 +244,7 @@ pub(super) async fn write(
         }
         other => other.map(Ok),
     };
-    let made = refused(namespaces(actor, addon, envelopes, own).await)?;
+    let made = refused(ensure_namespaces(actor, addon, envelopes, own).await)?;
     if made.is_err() {
         return Ok(made);
     }
@@ -246,7 +255,7 @@ pub(super) async fn write(
     };
     let writes: Vec<_> = envelopes
         .iter()
-        .zip(list(envelopes))
+        .zip(status_entries(envelopes))
         .map(|(envelope, listed)| {
             let object = envelope.object(&mark, envelopes.len());
             async move { write_one(actor, addon, object, &listed).await }
@@ -274,22 +283,22 @@ async fn write_one(
     let namespaced = listed.namespace.is_some();
     let known = actor.world.addons.envelope(namespaced, &key_of(listed));
     // The envelope may already be written, if the hub crashed or a later write failed.
-    let is_marked = |meta: &Arc<Meta>| {
+    let is_marked = |meta: &Arc<DynamicObjectMeta>| {
         let marks = [labels::ADDON_RENDER, labels::ADDON_PARTS];
         marks
             .iter()
             .all(|mark| meta.annotations().get(*mark) == object.annotations().get(*mark))
     };
-    if known.as_ref().is_some_and(is_marked) && holds(actor, addon, listed).await? {
+    if known.as_ref().is_some_and(is_marked) && is_up_to_date(actor, addon, listed).await? {
         return Ok(());
     }
     object.metadata.resource_version = known.and_then(|known| known.resource_version());
-    let live = store(actor, addon, object, listed).await?;
+    let live = create_or_replace(actor, addon, object, listed).await?;
     let digest = content(&live.data);
     if let Some(version) = live.resource_version() {
         actor.seen.put(&addon.name_any(), listed, &version, digest);
     }
-    actor.world.addons.envelope_written(namespaced, &live);
+    actor.world.addons.observe_envelope(namespaced, &live);
     if digest.is(&listed.digest) {
         return Ok(());
     }
@@ -302,13 +311,13 @@ async fn write_one(
 }
 
 /// Replaces the envelope if `object` has a resourceVersion, and creates it otherwise.
-async fn store(
+async fn create_or_replace(
     actor: &AddonActor,
     addon: &Addon,
     mut object: DynamicObject,
     listed: &RenderedEnvelope,
 ) -> Result<DynamicObject, ApiError> {
-    let (kind, namespace) = (resource(listed), listed.namespace.as_deref());
+    let (kind, namespace) = (envelope_api_resource(listed), listed.namespace.as_deref());
     if object.metadata.resource_version.is_some() {
         return actor.writer.replace_dyn(&kind, &object).await;
     }
@@ -317,7 +326,7 @@ async fn store(
         // touch objects of other owners.
         Err(ApiError::AlreadyExists(message)) => {
             let live = actor.writer.get_dyn(&kind, namespace, &listed.name).await?;
-            let live = live.filter(|live| belongs(live, addon));
+            let live = live.filter(|live| was_created_for_addon(live, addon));
             let Some(live) = live else {
                 return Err(ApiError::Conflict(message));
             };
@@ -340,13 +349,16 @@ pub(super) async fn prune(
         let is_listed = listed
             .iter()
             .any(|envelope| envelope.name == name && envelope.namespace == namespace);
-        if is_listed || !is_ours(&meta, addon) || meta.metadata.deletion_timestamp.is_some() {
+        if is_listed
+            || !has_label_and_owner(&meta, addon)
+            || meta.metadata.deletion_timestamp.is_some()
+        {
             continue;
         }
         actor
             .writer
             .delete_dyn(
-                &resource(&unlisted(namespaced, &meta)),
+                &envelope_api_resource(&status_entry_without_digest(namespaced, &meta)),
                 namespace.as_deref(),
                 &name,
                 meta.uid().as_deref(),

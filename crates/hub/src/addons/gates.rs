@@ -21,13 +21,13 @@ use windlass_plan::planner::readiness::failed_index;
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 
-use crate::caches::addons::{COPIED, name_of};
+use crate::caches::addons::{COPIED, addon_placement_name};
 
 /// Messages tell people to put these on the placement, so they stay there if the Addon lacks them.
 const ADVISED: [&str; 2] = [keys::SKIP_DELETE_HOOKS, keys::ALLOW_RECREATE];
 
 /// Gives a placement the annotations of its Addon, and removes those that the Addon lacks.
-pub(crate) fn copy(addon: &Addon, placement: &mut Placement) {
+pub(crate) fn copy_gate_annotations(addon: &Addon, placement: &mut Placement) {
     for key in COPIED {
         match addon.annotations().get(key) {
             Some(value) => placement.annotations_mut().insert(key.into(), value.into()),
@@ -38,7 +38,7 @@ pub(crate) fn copy(addon: &Addon, placement: &mut Placement) {
 }
 
 /// The inline placement of an Addon with the Addon's gates; none if it has them already.
-pub(super) fn updated(addon: &Addon, live: &Placement) -> Option<Placement> {
+pub(super) fn placement_with_updated_gates(addon: &Addon, live: &Placement) -> Option<Placement> {
     let strategy = &addon.spec.placement.inline.as_ref()?.strategy;
     // One change can bring a class, strategy External and new values. A rolling update would skip the class's checks.
     let becomes_external = class_of(addon).is_some()
@@ -52,7 +52,7 @@ pub(super) fn updated(addon: &Addon, live: &Placement) -> Option<Placement> {
         return None;
     }
     let mut changed = live.clone();
-    copy(addon, &mut changed);
+    copy_gate_annotations(addon, &mut changed);
     if becomes_external {
         changed.spec.strategy.clone_from(strategy);
     }
@@ -60,7 +60,10 @@ pub(super) fn updated(addon: &Addon, live: &Placement) -> Option<Placement> {
 }
 
 /// Why an Addon with `spec.placement.ref` must not render: the user's placement would not enforce its gates.
-pub(super) fn unenforced(addon: &Addon, referenced: Option<&Placement>) -> Option<Outcome> {
+pub(super) fn check_gates_enforced(
+    addon: &Addon,
+    referenced: Option<&Placement>,
+) -> Option<Outcome> {
     let class = class_of(addon).filter(|class| referenced.and_then(class_of) != Some(class));
     let wanted: BTreeSet<&str> = dependencies_of(addon).collect();
     let has: BTreeSet<&str> = referenced.into_iter().flat_map(dependencies_of).collect();
@@ -71,7 +74,7 @@ pub(super) fn unenforced(addon: &Addon, referenced: Option<&Placement>) -> Optio
     if missing.is_empty() {
         return None;
     }
-    let (name, missing) = (name_of(addon), missing.join(" and "));
+    let (name, missing) = (addon_placement_name(addon), missing.join(" and "));
     let missing = windlass_api::text::cut_chars(&missing, 1024);
     Some(match referenced {
         None => Outcome::Waits(Why::new(
@@ -91,7 +94,7 @@ pub(super) fn unenforced(addon: &Addon, referenced: Option<&Placement>) -> Optio
 }
 
 /// The gate that holds back the snapshot with this index, with the placement's reason and message.
-pub(super) fn blocker(
+pub(super) fn blocking_gate_state(
     placement: &Placement,
     extension: &PlacementExtension,
     index: u64,
@@ -100,7 +103,7 @@ pub(super) fn blocker(
     let conditions = status.conditions.as_deref()?;
     let readiness = match find(conditions, State::Ready.as_str()) {
         Some(_) => Readiness::reported(placement)?,
-        None => first_closed(placement, conditions)?,
+        None => first_closed_gate(placement, conditions)?,
     };
     let reason = GateReason::parse(&readiness.reason)?;
     // A snapshot is written before the status. The failure of an earlier render must not stall this one.
@@ -119,14 +122,14 @@ pub(super) fn blocker(
 
 /// The state of a render that is available on all clusters. Its checks may still measure, or have failed. A gate that
 /// would block the next render appears in the message.
-pub(super) fn unless_unverified(
+pub(super) fn available_render_state(
     placement: &Placement,
     extension: &PlacementExtension,
     index: u64,
     message: String,
 ) -> Placed {
     let unverified = [GateReason::RunInProgress, GateReason::VersionNotRolledOut];
-    let blocker = blocker(placement, extension, index).filter(|placed| match placed {
+    let blocker = blocking_gate_state(placement, extension, index).filter(|placed| match placed {
         Placed::Waits(why) | Placed::Refused(why) => {
             unverified.iter().any(|it| it.as_str() == why.reason)
         }
@@ -138,7 +141,7 @@ pub(super) fn unless_unverified(
             .as_ref()
             .and_then(|it| it.conditions.as_deref());
         Placed::Available(
-            match first_closed(placement, conditions.unwrap_or_default()) {
+            match first_closed_gate(placement, conditions.unwrap_or_default()) {
                 Some(closed) => format!("{}. {}", message.trim_end_matches('.'), closed.message),
                 None => message,
             },
@@ -147,7 +150,7 @@ pub(super) fn unless_unverified(
 }
 
 /// Whether a condition matters even if the render is available.
-fn is_remark(condition: &windlass_api::Condition) -> bool {
+fn is_relevant_when_available(condition: &windlass_api::Condition) -> bool {
     match condition.type_.as_str() {
         condition_types::PAUSED | condition_types::GATES_SKIPPED => {
             status(condition) == Status::True
@@ -161,7 +164,7 @@ fn is_remark(condition: &windlass_api::Condition) -> bool {
 }
 
 /// Adds to the message why the placement can't move, divide replicas or use its class, and what users have decided.
-pub(super) fn with_obstacles(placement: &Placement, mut placed: Placed) -> Placed {
+pub(super) fn append_obstacle_messages(placement: &Placement, mut placed: Placed) -> Placed {
     let message = match &mut placed {
         Placed::Available(message) | Placed::Progressing(message) | Placed::Failing(message) => {
             message
@@ -173,7 +176,7 @@ pub(super) fn with_obstacles(placement: &Placement, mut placed: Placed) -> Place
         .status
         .iter()
         .flat_map(|it| it.conditions.iter().flatten());
-    for obstacle in conditions.filter(|it| is_remark(it)) {
+    for obstacle in conditions.filter(|it| is_relevant_when_available(it)) {
         if !message.contains(&obstacle.message) {
             *message = format!("{}. {}", message.trim_end_matches('.'), obstacle.message);
         }
@@ -182,7 +185,7 @@ pub(super) fn with_obstacles(placement: &Placement, mut placed: Placed) -> Place
 }
 
 /// A status in KubeFleet's form has no condition Ready, but it has those of the gates.
-fn first_closed(placement: &Placement, all: &[windlass_api::Condition]) -> Option<Readiness> {
+fn first_closed_gate(placement: &Placement, all: &[windlass_api::Condition]) -> Option<Readiness> {
     let closed = all.iter().find(|condition| {
         GateCondition::parse(&condition.type_).is_some_and(|it| it != GateCondition::ClassApplied)
             && status(condition) == Status::False
@@ -216,7 +219,8 @@ mod tests {
                 "lastTransitionTime": "2027-01-01T00:00:00Z"});
             let mut placement = Placement::new("p", Default::default());
             placement.status = serde_json::from_value(json!({"conditions": [condition]})).unwrap();
-            let placed = with_obstacles(&placement, Placed::Available("Available.".to_owned()));
+            let placed =
+                append_obstacle_messages(&placement, Placed::Available("Available.".to_owned()));
             assert!(
                 matches!(placed, Placed::Available(message) if message == expected),
                 "{type_}"
@@ -258,7 +262,7 @@ mod tests {
                 Some(json!({CLASS: "b", AUTO_RUN_RECORD: "r"})),
             ),
         ] {
-            let written = updated(
+            let written = placement_with_updated_gates(
                 &addon(&of_addon, &json!({"inline": {}})),
                 &placement(&before),
             );
@@ -276,10 +280,14 @@ mod tests {
             json!({CLASS: "a"}),
             json!({"inline": {"strategy": {"type": "External"}}}),
         );
-        let written = updated(&addon(&class, &external), &placement(&class)).unwrap();
+        let written =
+            placement_with_updated_gates(&addon(&class, &external), &placement(&class)).unwrap();
         assert_eq!(json!(written.spec.strategy), json!({"type": "External"}));
-        assert!(updated(&addon(&class, &external), &written).is_none());
-        assert!(updated(&addon(&json!({}), &external), &placement(&json!({}))).is_none());
+        assert!(placement_with_updated_gates(&addon(&class, &external), &written).is_none());
+        assert!(
+            placement_with_updated_gates(&addon(&json!({}), &external), &placement(&json!({})))
+                .is_none()
+        );
     }
 
     #[test]
@@ -309,10 +317,11 @@ mod tests {
             ),
         ] {
             let addon = addon(&of_addon, &json!({"ref": {"name": "p"}}));
-            let reason = match unenforced(&addon, of_placement.as_ref().map(placement).as_ref()) {
-                Some(Outcome::Waits(why) | Outcome::Refused(why)) => why.reason,
-                _ => "",
-            };
+            let reason =
+                match check_gates_enforced(&addon, of_placement.as_ref().map(placement).as_ref()) {
+                    Some(Outcome::Waits(why) | Outcome::Refused(why)) => why.reason,
+                    _ => "",
+                };
             assert_eq!(reason, expected, "{of_addon} {of_placement:?}");
         }
     }
@@ -341,7 +350,7 @@ mod tests {
         ] {
             let placement = with_false(types, reason, "m");
             assert_eq!(
-                unless_unverified(&placement, &Default::default(), 3, "up".to_owned()),
+                available_render_state(&placement, &Default::default(), 3, "up".to_owned()),
                 expected
             );
         }
@@ -376,10 +385,10 @@ mod tests {
                 ..Default::default()
             };
             assert!(matches!(
-                blocker(&placement, &extension, 2),
+                blocking_gate_state(&placement, &extension, 2),
                 Some(Placed::Refused(_))
             ));
-            assert_eq!(blocker(&placement, &extension, 3), None);
+            assert_eq!(blocking_gate_state(&placement, &extension, 3), None);
         }
     }
 
@@ -411,7 +420,7 @@ mod tests {
                 _ => None,
             };
             assert_eq!(
-                blocker(&placement, &Default::default(), 3),
+                blocking_gate_state(&placement, &Default::default(), 3),
                 expected,
                 "{types} {message}"
             );

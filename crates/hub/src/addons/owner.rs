@@ -22,7 +22,7 @@ pub(super) fn has_same_name(owner: &OwnerReference, addon: &Addon) -> bool {
 }
 
 /// Removes the owner references to an Addon, so that the object is not deleted with it.
-pub(super) fn disown<K: ResourceExt>(object: &mut K, addon: &Addon) {
+pub(super) fn remove_owner_reference<K: ResourceExt>(object: &mut K, addon: &Addon) {
     let uid = addon.uid();
     object
         .owner_references_mut()
@@ -30,6 +30,6 @@ pub(super) fn disown<K: ResourceExt>(object: &mut K, addon: &Addon) {
 }
 
 /// Whether the deletion of an Addon waits for the hub.
-pub(super) fn is_held(addon: &Addon) -> bool {
+pub(super) fn has_hub_finalizer(addon: &Addon) -> bool {
     finalizers::has(addon, labels::ADDON_FINALIZER)
 }

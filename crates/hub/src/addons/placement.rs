@@ -27,9 +27,9 @@ use windlass_status::digest::Digest;
 use windlass_status::processing::is_timeout;
 use windlass_status::transitions::failing_entry;
 
-use super::owner::{has_same_name, is_held, is_owned_by};
+use super::owner::{has_hub_finalizer, has_same_name, is_owned_by};
 use super::{gates, rendering};
-use crate::caches::addons::name_of;
+use crate::caches::addons::addon_placement_name;
 use crate::owner::owner_reference;
 use crate::world::World;
 
@@ -43,18 +43,23 @@ pub(super) async fn ensure_gates(
     writer: &Writer,
     addon: &Addon,
 ) -> Result<Option<Outcome>, ApiError> {
-    let live = world.placements.get(&ObjectKey::cluster(name_of(addon)));
+    let live = world
+        .placements
+        .get(&ObjectKey::cluster(addon_placement_name(addon)));
     if addon.spec.placement.inline.is_none() {
-        return Ok(gates::unenforced(addon, live.as_deref()));
+        return Ok(gates::check_gates_enforced(addon, live.as_deref()));
     }
-    let own = live.filter(|live| is_owned_by(&**live, addon) || is_left_by(live, addon));
-    let Some(changed) = own.and_then(|live| gates::updated(addon, &live)) else {
+    let own = live.filter(|live| is_owned_by(&**live, addon) || is_from_earlier_addon(live, addon));
+    let Some(changed) = own.and_then(|live| gates::placement_with_updated_gates(addon, &live))
+    else {
         return Ok(None);
     };
-    Ok(match observe(world, writer.replace(&changed).await)? {
-        Err(Placed::Refused(why)) => Some(Outcome::Refused(why)),
-        _ => None,
-    })
+    Ok(
+        match handle_write_result(world, writer.replace(&changed).await)? {
+            Err(Placed::Refused(why)) => Some(Outcome::Refused(why)),
+            _ => None,
+        },
+    )
 }
 
 /// Creates the placement of an Addon, or updates it to the Addon's spec. A placement that a user has created stays as
@@ -62,14 +67,14 @@ pub(super) async fn ensure_gates(
 ///
 /// # Errors
 /// Why that is not possible, or that the API server did not answer.
-pub(super) async fn ensure(
+pub(super) async fn ensure_placement(
     world: &World,
     writer: &Writer,
     addon: &Addon,
     filter: &ApiFilter,
     envelopes: &[RenderedEnvelope],
 ) -> Result<Result<(), Placed>, ApiError> {
-    let name = name_of(addon);
+    let name = addon_placement_name(addon);
     let live = world.placements.get(&ObjectKey::cluster(&name));
     let Some(inline) = &addon.spec.placement.inline else {
         let missing = live.is_none().then(|| {
@@ -78,12 +83,12 @@ pub(super) async fn ensure(
         });
         return Ok(missing.map_or(Ok(()), Err));
     };
-    let wanted = wanted(addon, &name, inline, filter, envelopes);
+    let wanted = desired_placement(addon, &name, inline, filter, envelopes);
     let Some(live) = live else {
-        return observe(world, writer.create(&wanted).await);
+        return handle_write_result(world, writer.create(&wanted).await);
     };
     let is_owned = is_owned_by(&*live, addon);
-    if !is_owned && !is_left_by(&live, addon) {
+    if !is_owned && !is_from_earlier_addon(&live, addon) {
         let message = format!(
             "ClusterResourcePlacement {name} does not belong to this Addon; rename one of them, or reference the \
              placement in spec.placement.ref"
@@ -105,7 +110,7 @@ pub(super) async fn ensure(
         && live.annotations().get(keys::ADDON_ASKED) == asked
         && waits(live.annotations()) == waits(wanted.annotations())
         && !added
-        && covers(&is, &should)
+        && is_json_superset(&is, &should)
     {
         return Ok(Ok(()));
     }
@@ -116,11 +121,11 @@ pub(super) async fn ensure(
     changed
         .annotations_mut()
         .extend(wanted.metadata.annotations.unwrap_or_default());
-    observe(world, writer.replace(&changed).await)
+    handle_write_result(world, writer.replace(&changed).await)
 }
 
 /// Caches the placement that was written, or explains why it was rejected.
-fn observe(
+fn handle_write_result(
     world: &World,
     written: Result<Placement, ApiError>,
 ) -> Result<Result<(), Placed>, ApiError> {
@@ -129,26 +134,26 @@ fn observe(
             world.placements.observe(live);
             Ok(Ok(()))
         }
-        Err(ApiError::Rejected(why)) => Ok(Err(rejected(&why))),
+        Err(ApiError::Rejected(why)) => Ok(Err(rejected_state(&why))),
         Err(error) => Err(error),
     }
 }
 
 /// Whether the hub created a placement for an earlier Addon of the same name: it was restored from a backup, or was
 /// not deleted with that Addon.
-fn is_left_by(placement: &Placement, addon: &Addon) -> bool {
+fn is_from_earlier_addon(placement: &Placement, addon: &Addon) -> bool {
     let mut owners = placement.owner_references().iter();
     placement.labels().get(labels::ADDON) == Some(&addon.name_any())
         && placement.annotations().contains_key(keys::ADDON_ASKED)
         && owners.all(|owner| has_same_name(owner, addon))
 }
 
-fn rejected(why: &str) -> Placed {
+fn rejected_state(why: &str) -> Placed {
     let message = format!("The placement can't be created from spec.placement.inline: {why}");
     Placed::Refused(Why::new(reasons::PLACEMENT_REJECTED, message))
 }
 
-pub(super) fn wanted(
+pub(super) fn desired_placement(
     addon: &Addon,
     name: &str,
     inline: &InlinePlacement,
@@ -160,7 +165,7 @@ pub(super) fn wanted(
         "selectionScope": "NamespaceWithResourceSelectors",
     })];
     // No placement creates or deletes a reserved namespace. Its objects are in ClusterResourceEnvelopes.
-    selectors.retain(|_| !rendering::is_in_reserved(addon, filter));
+    selectors.retain(|_| !rendering::is_in_reserved_namespace(addon, filter));
     let mut kinds: Vec<_> = envelopes
         .iter()
         .map(|envelope| kind_of(envelope).kind)
@@ -182,11 +187,11 @@ pub(super) fn wanted(
     placement.spec.strategy.clone_from(&inline.strategy);
     let asked = Digest::of_json(&json!(placement.spec)).to_string();
     let mut annotations = BTreeMap::from([(keys::ADDON_ASKED.to_owned(), asked)]);
-    if is_held(addon) {
+    if has_hub_finalizer(addon) {
         annotations.insert(labels::DELETION_CONFIRMED.to_owned(), "false".to_owned());
     }
     placement.metadata.annotations = Some(annotations);
-    gates::copy(addon, &mut placement);
+    gates::copy_gate_annotations(addon, &mut placement);
     placement.metadata.labels = Some(BTreeMap::from([(
         labels::ADDON.to_owned(),
         addon.name_any(),
@@ -196,13 +201,17 @@ pub(super) fn wanted(
 }
 
 /// Whether `is` contains all values of `should`. Fields that the API server added are ignored.
-fn covers(is: &Value, should: &Value) -> bool {
+fn is_json_superset(is: &Value, should: &Value) -> bool {
     match (is, should) {
         (Value::Object(is), Value::Object(should)) => should
             .iter()
-            .all(|(key, value)| is.get(key).is_some_and(|is| covers(is, value))),
+            .all(|(key, value)| is.get(key).is_some_and(|is| is_json_superset(is, value))),
         (Value::Array(is), Value::Array(should)) => {
-            is.len() == should.len() && is.iter().zip(should).all(|(is, should)| covers(is, should))
+            is.len() == should.len()
+                && is
+                    .iter()
+                    .zip(should)
+                    .all(|(is, should)| is_json_superset(is, should))
         }
         _ => is == should,
     }
@@ -210,8 +219,8 @@ fn covers(is: &Value, should: &Value) -> bool {
 
 /// The progress of the render. The placement's status counts only once its latest snapshot contains that render. Until
 /// then, the status describes an earlier render.
-pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
-    let name = name_of(addon);
+pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Placed {
+    let name = addon_placement_name(addon);
     let key = ObjectKey::cluster(&name);
     let Some(Extended {
         released: placement,
@@ -222,29 +231,30 @@ pub(super) fn state(world: &World, addon: &Addon, render: &str) -> Placed {
             "ClusterResourcePlacement {name} has not been created yet."
         ));
     };
-    let latest = latest(world, addon, render, &key);
-    let placed = match (reported(&placement, latest), latest) {
+    let latest = latest_snapshot_state(world, addon, render, &key);
+    let placed = match (progress_from_status(&placement, latest), latest) {
         (waits @ Placed::Progressing(_), Some((index, true))) => {
-            let blocker = gates::blocker(&placement, &extension, index);
-            let why = blocker.or_else(|| in_run(&placement));
-            why.or_else(|| refused_apart(&placement)).unwrap_or(waits)
+            let blocker = gates::blocking_gate_state(&placement, &extension, index);
+            let why = blocker.or_else(|| auto_run_progress(&placement));
+            why.or_else(|| cluster_refusal_state(&placement))
+                .unwrap_or(waits)
         }
         (Placed::Available(message), Some((index, true))) => {
-            gates::unless_unverified(&placement, &extension, index, message)
+            gates::available_render_state(&placement, &extension, index, message)
         }
         (placed, _) => placed,
     };
-    gates::with_obstacles(&placement, placed)
+    gates::append_obstacle_messages(&placement, placed)
 }
 
 /// What an automatic run waits for. The placement's observed index lags until the run has updated every cluster.
-fn in_run(placement: &Placement) -> Option<Placed> {
+fn auto_run_progress(placement: &Placement) -> Option<Placed> {
     let conditions = placement.status.as_ref()?.conditions.as_deref()?;
     let reason = GateReason::RunInProgress.as_str();
     let run = conditions
         .iter()
         .find(|it| GateCondition::parse(&it.type_).is_some() && it.reason == reason)?;
-    blocked(placement).or_else(|| {
+    blocked_state(placement).or_else(|| {
         let readiness = Readiness::reported(placement);
         let message = readiness.as_ref().map_or(&run.message, |it| &it.message);
         let message = format!(
@@ -256,7 +266,12 @@ fn in_run(placement: &Placement) -> Option<Placed> {
 }
 
 /// The index of the placement's latest snapshot, and whether that snapshot contains `render`.
-fn latest(world: &World, addon: &Addon, render: &str, key: &ObjectKey) -> Option<(u64, bool)> {
+fn latest_snapshot_state(
+    world: &World,
+    addon: &Addon,
+    render: &str,
+    key: &ObjectKey,
+) -> Option<(u64, bool)> {
     let groups = world.groups_of(key);
     groups.latest().map(|(index, group)| {
         let master = group.master.as_ref();
@@ -269,13 +284,14 @@ fn latest(world: &World, addon: &Addon, render: &str, key: &ObjectKey) -> Option
 }
 
 /// Derives the progress of the render from the placement's status.
-fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
+fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
     let name = placement.name_any();
     if placement.metadata.deletion_timestamp.is_some() {
         return Placed::Progressing(format!("ClusterResourcePlacement {name} is being deleted."));
     }
     let reported = placement.status.as_ref();
-    let scheduled = reported.and_then(|reported| condition(reported, condition_types::SCHEDULED));
+    let scheduled =
+        reported.and_then(|reported| condition_by_suffix(reported, condition_types::SCHEDULED));
     if let Some((Status::False, reason, message)) = scheduled
         && reason == Reason::InvalidResourceSelectors.as_str()
     {
@@ -297,21 +313,21 @@ fn reported(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
         .unwrap_or_default();
     let is_old = |condition: &Condition| {
         condition.observed_generation != placement.metadata.generation
-            && (is_stage(condition) || is_summary(condition))
+            && (is_rollout_step(condition) || is_summary(condition))
     };
     // With the External strategy, the observed index lags if the render fails before it reaches the clusters.
-    let is_refused = observed.is_some() && refusal(placement).is_some();
+    let is_refused = observed.is_some() && find_refusal_condition(placement).is_some();
     let is_behind = observed != Some(index.to_string().as_str()) && !is_refused;
     if is_behind || conditions.iter().any(is_old) {
         return Placed::Progressing(format!(
             "ClusterResourcePlacement {name} has not reported on this render yet."
         ));
     }
-    blocked(placement).unwrap_or_else(|| summarize(&name, conditions))
+    blocked_state(placement).unwrap_or_else(|| summarize_conditions(&name, conditions))
 }
 
 /// Under External, the condition of a cluster whose version has failed before it was sent.
-fn refusal(placement: &Placement) -> Option<&Condition> {
+fn find_refusal_condition(placement: &Placement) -> Option<&Condition> {
     let is_external =
         rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External;
     let entries = placement.status.as_ref()?.placement_statuses.as_ref();
@@ -325,17 +341,21 @@ fn refusal(placement: &Placement) -> Option<&Condition> {
 
 /// Such a failure while the clusters have no common index. Only Ready and the entries name it, and KubeFleet's form has
 /// no Ready.
-fn refused_apart(placement: &Placement) -> Option<Placed> {
+fn cluster_refusal_state(placement: &Placement) -> Option<Placed> {
     let is_current = |it: &&Condition| it.observed_generation == placement.metadata.generation;
-    let failed = refusal(placement).filter(is_current)?;
+    let failed = find_refusal_condition(placement).filter(is_current)?;
     match Readiness::reported(placement) {
-        Some(_) => blocked(placement),
-        None => Some(unfinished(&placement.name_any(), &failed.type_, failed)),
+        Some(_) => blocked_state(placement),
+        None => Some(unfinished_stage_state(
+            &placement.name_any(),
+            &failed.type_,
+            failed,
+        )),
     }
 }
 
 /// The placement's own summary, if it names a cause or an unreachable cluster.
-fn blocked(placement: &Placement) -> Option<Placed> {
+fn blocked_state(placement: &Placement) -> Option<Placed> {
     let readiness = Readiness::reported(placement)?;
     let name = placement.name_any();
     let message = format!("ClusterResourcePlacement {name}: {}", readiness.message);
@@ -349,14 +369,16 @@ fn blocked(placement: &Placement) -> Option<Placed> {
 
 /// Summarizes the conditions of a placement. The text does not change while clusters finish one after the other. For
 /// the number of clusters, see the placement.
-fn summarize(name: &str, conditions: &[Condition]) -> Placed {
+fn summarize_conditions(name: &str, conditions: &[Condition]) -> Placed {
     let stage = |condition: &Condition| {
         let type_ = condition
             .type_
             .trim_start_matches("ClusterResourcePlacement");
         type_.to_owned()
     };
-    let mut stages = conditions.iter().filter(|condition| is_stage(condition));
+    let mut stages = conditions
+        .iter()
+        .filter(|condition| is_rollout_step(condition));
     let Some(first) = stages
         .clone()
         .find(|condition| status(condition) != Status::True)
@@ -382,11 +404,11 @@ fn summarize(name: &str, conditions: &[Condition]) -> Placed {
             )),
         };
     };
-    unfinished(name, &stage(first), first)
+    unfinished_stage_state(name, &stage(first), first)
 }
 
 /// The state for the first condition that is not True.
-fn unfinished(name: &str, stage: &str, first: &Condition) -> Placed {
+fn unfinished_stage_state(name: &str, stage: &str, first: &Condition) -> Placed {
     let message = format!(
         "ClusterResourcePlacement {name}: {stage} is {}, {}; see windlass status {name}",
         first.status, first.reason
@@ -405,14 +427,14 @@ fn unfinished(name: &str, stage: &str, first: &Condition) -> Placed {
 }
 
 /// Whether a condition is a step of the rollout. The hub may keep the others from an earlier plan.
-fn is_stage(condition: &Condition) -> bool {
+fn is_rollout_step(condition: &Condition) -> bool {
     let mut stages = Stage::APPLY.into_iter().chain([Stage::DiffReported]);
     condition.type_ == placement_scheduled(Scope::Cluster)
         || stages.any(|stage| condition.type_ == stage.placement_type(Scope::Cluster))
 }
 
 /// The condition of a ClusterResourcePlacement whose type has this ending.
-fn condition<'a>(
+fn condition_by_suffix<'a>(
     reported: &'a PlacementStatus,
     ending: &str,
 ) -> Option<(Status, &'a str, &'a str)> {
@@ -519,7 +541,7 @@ mod tests {
                 "has selected no cluster",
             ),
         ] {
-            let said = match reported(&of, latest) {
+            let said = match progress_from_status(&of, latest) {
                 Placed::Available(said) => format!("available: {said}"),
                 Placed::Progressing(said) => format!("progressing: {said}"),
                 Placed::Failing(said) => format!("failing: {said}"),
@@ -538,7 +560,10 @@ mod tests {
         for condition in conditions.into_iter().flatten() {
             condition.reason = "InvalidResourceSelectors".to_owned();
         }
-        assert!(matches!(reported(&refused, None), Placed::Failed(_)));
+        assert!(matches!(
+            progress_from_status(&refused, None),
+            Placed::Failed(_)
+        ));
     }
 
     #[test]
@@ -550,7 +575,7 @@ mod tests {
             )
         };
         for other in [("DataRetained", "True", 2), ("DeletionHeld", "True", 1)] {
-            let placed = reported(&with(other), Some((3, true)));
+            let placed = progress_from_status(&with(other), Some((3, true)));
             assert!(matches!(placed, Placed::Available(_)), "{other:?}");
         }
     }
@@ -569,7 +594,7 @@ mod tests {
         status.observed_resource_index = None;
         status.placement_statuses =
             serde_json::from_value(json!([{"clusterName": "a", "conditions": [failed]}])).unwrap();
-        let placed = refused_apart(&apart).unwrap();
+        let placed = cluster_refusal_state(&apart).unwrap();
         assert!(matches!(placed, Placed::Failing(why) if why.contains("Overridden is False")));
     }
 
@@ -588,7 +613,7 @@ mod tests {
             (json!([1, 2]), json!([1]), false),
             (json!([2, 1]), json!([1, 2]), false),
         ] {
-            assert_eq!(covers(&is, &should), same, "{is} {should}");
+            assert_eq!(is_json_superset(&is, &should), same, "{is} {should}");
         }
     }
 }

@@ -8,10 +8,10 @@ use windlass_cluster::ApiError;
 use windlass_plan::selection::renders::content;
 
 use super::addon::AddonActor;
-use super::envelopes::resource;
-use crate::caches::addons::name_of;
+use super::envelopes::envelope_api_resource;
+use crate::caches::addons::addon_placement_name;
 
-pub(super) struct Previous {
+pub(super) struct PreviousRender {
     pub objects: Vec<Value>,
     /// Whether it is the render that the status describes.
     pub is_listed: bool,
@@ -19,14 +19,17 @@ pub(super) struct Previous {
 
 impl AddonActor {
     /// After a crash or a restore, the envelopes may not match the status. The placement's last version counts then.
-    pub(super) async fn previous(
+    pub(super) async fn read_previous_render(
         &self,
         addon: &Addon,
         listed: &[RenderedEnvelope],
-    ) -> Result<Previous, ApiError> {
+    ) -> Result<PreviousRender, ApiError> {
         let mut envelopes = Vec::new();
         for envelope in listed {
-            let (kind, namespace) = (resource(envelope), envelope.namespace.as_deref());
+            let (kind, namespace) = (
+                envelope_api_resource(envelope),
+                envelope.namespace.as_deref(),
+            );
             let live = self
                 .writer
                 .get_dyn(&kind, namespace, &envelope.name)
@@ -37,7 +40,9 @@ impl AddonActor {
             );
         }
         let is_listed = !listed.is_empty() && envelopes.len() == listed.len();
-        let groups = self.world.groups_of(&ObjectKey::cluster(name_of(addon)));
+        let groups = self
+            .world
+            .groups_of(&ObjectKey::cluster(addon_placement_name(addon)));
         if !is_listed && let Some((_, group)) = groups.latest() {
             envelopes = self.contents.objects(group).await?;
             envelopes.retain(|it| {
@@ -52,7 +57,7 @@ impl AddonActor {
                 Value::Object(data) => Some(data.into_values()),
                 _ => None,
             });
-        Ok(Previous {
+        Ok(PreviousRender {
             objects: data.flatten().collect(),
             is_listed,
         })

@@ -28,12 +28,12 @@ use windlass_status::conditions::time;
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
-use super::choice::{self, Chosen};
-use super::rendering::{Held, Job, Made};
-use super::status::Known;
+use super::choice::{self, ChosenVersion};
+use super::rendering::{AddonRenderJob, LoadedArchive, PackedRender};
+use super::status::FullAddonStatus;
 use super::{envelopes, placement, rendering};
-use crate::caches::addons::name_of;
-use crate::worker::{Next, work};
+use crate::caches::addons::addon_placement_name;
+use crate::worker::{Next, run_worker};
 
 /// Delay before the hub rechecks something that it does not watch ([`poll_interval`]).
 const POLL_INTERVAL: Duration = Duration::from_secs(20);
@@ -44,7 +44,7 @@ impl AddonActor {
     /// Reconciles Addons until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.addons.clone();
-        work(queue, "addon", |name| {
+        run_worker(queue, "addon", |name| {
             let this = self.clone();
             async move { this.process(&name).await }
         })
@@ -56,51 +56,59 @@ impl AddonActor {
         let next = self.reconcile(name, began).await;
         // If the Addon didn't ask for a slot again, it has changed or can't be reconciled now. Let other Addons go
         // first.
-        self.slots.leave_unless_asked(name, began);
+        self.slots.remove_stale_waiter(name, began);
         next
     }
 
     async fn reconcile(&self, name: &str, began: Instant) -> Result<Next, ApiError> {
         let found = self.world.addons.extended.get(&ObjectKey::cluster(name));
         let addon = match found {
-            Some(addon) if addon.metadata.deletion_timestamp.is_none() => self.hold(addon).await?,
+            Some(addon) if addon.metadata.deletion_timestamp.is_none() => {
+                self.ensure_finalizer(addon).await?
+            }
             ended => {
                 let next = match ended {
-                    Some(addon) => self.end(addon).await?,
+                    Some(addon) => self.reconcile_deletion(addon).await?,
                     None => Next::Event,
                 };
                 self.forget(name);
                 return Ok(next);
             }
         };
-        let mut known = Known::of(&addon);
+        let mut known = FullAddonStatus::of(&addon);
         let ungated = placement::ensure_gates(&self.world, &self.writer, &addon).await?;
         let now = clock::now();
-        if let Some(left) = waits(&addon, &known, now).filter(|_| ungated.is_none()) {
-            self.keep_what_runs(&addon, &known).await?;
+        if let Some(left) = remaining_backoff(&addon, &known, now).filter(|_| ungated.is_none()) {
+            self.ensure_running_envelopes(&addon, &known).await?;
             // The timeout may expire even if the pass failed.
             let generation = addon.metadata.generation.unwrap_or_default();
             let (status, ends) = placed::again(&known, generation, Terms::of(&addon, &known), now);
-            self.write(&addon, &Known { status, ..known }).await?;
-            let ends = ends.map(|ends| passed(ends.duration_since(now)));
+            self.write_status(&addon, &FullAddonStatus { status, ..known })
+                .await?;
+            let ends = ends.map(|ends| delay_past_deadline(ends.duration_since(now)));
             return Ok(Next::After(ends.into_iter().fold(left, Duration::min)));
         }
-        known.placement = Some(name_of(&addon));
+        known.placement = Some(addon_placement_name(&addon));
         // Use only what this pass has read and written. Later changes belong to the next pass.
         let mut live = addon;
         let (outcome, later) = match ungated {
             Some(outcome) => {
-                self.keep_what_runs(&live, &known).await?;
+                self.ensure_running_envelopes(&live, &known).await?;
                 (outcome, None)
             }
-            None => self.pass(&mut live, &mut known).await?,
+            None => self.reconcile_spec(&mut live, &mut known).await?,
         };
-        if let Some(left) = self.slots.is_short(name, began, clock::monotonic()) {
+        if let Some(left) = self
+            .slots
+            .remaining_grace_period(name, began, clock::monotonic())
+        {
             return Ok(Next::After(left));
         }
         let poll = poll_interval(&outcome);
-        let again = known.decide(&live, outcome).map(passed);
-        self.write(&live, &known).await?;
+        let again = known
+            .update_conditions(&live, outcome)
+            .map(delay_past_deadline);
+        self.write_status(&live, &known).await?;
         let again = again.into_iter().chain(later).chain(poll).min();
         Ok(again.map_or(Next::Event, Next::After))
     }
@@ -110,49 +118,49 @@ impl AddonActor {
         self.refused.lock().remove(name);
         self.tried.lock().remove(name);
         self.seen.forget(name);
-        self.world.addons.wanted().forget(name);
+        self.world.addons.read_requests().forget_addon(name);
         // The content of these envelopes no longer belongs to a render, although the envelopes have not changed.
         for (namespaced, meta) in self.world.addons.envelopes_of(name) {
-            let envelope = envelopes::unlisted(namespaced, &meta);
+            let envelope = envelopes::status_entry_without_digest(namespaced, &meta);
             self.resources.relisted(name, &envelope);
         }
     }
 
     /// Updates everything to the Addon's spec as far as possible, and returns when to reconcile again if nothing
     /// changes. `known` is the status, which this updates.
-    async fn pass(
+    async fn reconcile_spec(
         &self,
         live: &mut Arc<ExtendedAddon>,
-        known: &mut Known,
+        known: &mut FullAddonStatus,
     ) -> Result<(Outcome, Option<Duration>), ApiError> {
         let addon = Arc::clone(live);
         let addon = &*addon;
-        if let Some(why) = rendering::namespace_refusal(addon, &self.filter) {
+        if let Some(why) = rendering::check_target_namespace(addon, &self.filter) {
             return Ok((Outcome::Refused(why), None));
         }
-        let fleet = match self.fleet(addon) {
+        let fleet = match self.group_clusters_by_values(addon) {
             Ok(fleet) => fleet,
             Err(why) => {
-                self.keep_what_runs(live, known).await?;
+                self.ensure_running_envelopes(live, known).await?;
                 return Ok((Outcome::Refused(why), None));
             }
         };
         fleet.update_cluster_counts(&mut known.details);
-        let chosen = match choice::choose(&self.world.addons, addon, known) {
+        let chosen = match choice::choose_version(&self.world.addons, addon, known) {
             Ok(chosen) => chosen,
             Err(outcome) => {
-                self.keep_what_runs(live, known).await?;
+                self.ensure_running_envelopes(live, known).await?;
                 return Ok((outcome, None));
             }
         };
         known.available_version.clone_from(&chosen.held_back);
-        let Err(outcome) = self.render(live, known, &chosen, &fleet).await? else {
-            return Ok((self.place(live, known).await?, None));
+        let Err(outcome) = self.ensure_rendered(live, known, &chosen, &fleet).await? else {
+            return Ok((self.update_placement_and_prune(live, known).await?, None));
         };
-        let holds = self.keep_what_runs(live, known).await?;
+        let holds = self.ensure_running_envelopes(live, known).await?;
         // The user has changed nothing: only the version of Helm or of the chart is new. The running version is still
         // valid.
-        if !holds || !serves(live, known) || self.lacks_variant(live, known, &fleet) {
+        if !holds || !render_matches_spec(live, known) || self.lacks_variant(live, known, &fleet) {
             return Ok((outcome, None));
         }
         tracing::warn!(
@@ -162,37 +170,46 @@ impl AddonActor {
         if !chosen.is_kept {
             known.available_version = Some(chosen.version.version.clone());
         }
-        Ok((self.place(live, known).await?, Some(LATER)))
+        Ok((
+            self.update_placement_and_prune(live, known).await?,
+            Some(LATER),
+        ))
     }
 
     /// Restores the envelopes of the running version if necessary, even if the rest of the pass fails. Returns whether
     /// all of them exist.
-    async fn keep_what_runs(&self, addon: &Addon, known: &AddonStatus) -> Result<bool, ApiError> {
+    async fn ensure_running_envelopes(
+        &self,
+        addon: &Addon,
+        known: &AddonStatus,
+    ) -> Result<bool, ApiError> {
         match &known.envelopes {
-            Some(listed) if !listed.is_empty() => self.holds(addon, known, listed).await,
+            Some(listed) if !listed.is_empty() => {
+                self.verify_or_restore_envelopes(addon, known, listed).await
+            }
             _ => Ok(false),
         }
     }
 
-    fn fleet(&self, addon: &ExtendedAddon) -> Result<FleetVariants, Why> {
+    fn group_clusters_by_values(&self, addon: &ExtendedAddon) -> Result<FleetVariants, Why> {
         match addon.options.values_rules().is_empty() {
-            true => rendering::fleet(addon, &[]),
-            false => rendering::fleet(addon, &self.world.clusters.list()),
+            true => rendering::group_clusters_by_values(addon, &[]),
+            false => rendering::group_clusters_by_values(addon, &self.world.clusters.list()),
         }
     }
 
     /// Whether clusters need a variant that the hub has not tried to render with their values.
-    fn lacks_variant(&self, addon: &Addon, known: &Known, fleet: &FleetVariants) -> bool {
+    fn lacks_variant(&self, addon: &Addon, known: &FullAddonStatus, fleet: &FleetVariants) -> bool {
         let missing = fleet.missing_variants_digest(&known.details);
         missing.is_some_and(|it| self.tried.lock().get(&addon.name_any()) != Some(&it))
     }
 
     /// Updates the envelopes to the Addon's spec if necessary.
-    async fn render(
+    async fn ensure_rendered(
         &self,
         live: &mut Arc<ExtendedAddon>,
-        known: &mut Known,
-        chosen: &Chosen,
+        known: &mut FullAddonStatus,
+        chosen: &ChosenVersion,
         fleet: &FleetVariants,
     ) -> Result<Result<(), Outcome>, ApiError> {
         let helm = match self.renderer.version().await {
@@ -205,9 +222,11 @@ impl AddonActor {
         };
         let digest = release::digest(&request, &live.options, &helm);
         let listed = known.envelopes.clone().unwrap_or_default();
-        let is_current = is_in_status(known, digest)
-            && !self.has_learned(known).await?
-            && self.holds(live, known, &listed).await?;
+        let is_current = is_render_in_status(known, digest)
+            && !self.is_assumed_scope_known(known).await?
+            && self
+                .verify_or_restore_envelopes(live, known, &listed)
+                .await?;
         if is_current && !self.lacks_variant(live, known, fleet) {
             return Ok(Ok(()));
         }
@@ -216,18 +235,18 @@ impl AddonActor {
         } else {
             RenderScope::All
         };
-        let job = Job {
+        let job = AddonRenderJob {
             chosen,
             fleet,
             helm: &helm,
             digest,
             scope,
         };
-        self.renew(live, known, &job, archive).await
+        self.render_and_write(live, known, &job, archive).await
     }
 
     /// Whether the hub now knows the scope of a kind whose scope the last render had to assume.
-    async fn has_learned(&self, known: &AddonStatus) -> Result<bool, ApiError> {
+    async fn is_assumed_scope_known(&self, known: &AddonStatus) -> Result<bool, ApiError> {
         let Some(assumed) = &known.assumed_kinds else {
             return Ok(false);
         };
@@ -243,56 +262,64 @@ impl AddonActor {
         &self,
         addon: &Addon,
         known: &AddonStatus,
-        chosen: &Chosen,
+        chosen: &ChosenVersion,
     ) -> Result<Result<RenderInput, Outcome>, ApiError> {
-        if let Some(request) = rendering::input(addon, known, chosen) {
+        if let Some(request) = rendering::render_request_for_version(addon, known, chosen) {
             return Ok(Ok(RenderInput {
                 request,
                 archive: None,
             }));
         }
-        Ok(self.archive(addon, chosen).await?.map(|held| RenderInput {
-            request: rendering::request(addon, held.archive.digest.to_string()),
-            archive: Some(held),
-        }))
+        Ok(self
+            .fetch_archive(addon, chosen)
+            .await?
+            .map(|held| RenderInput {
+                request: rendering::render_request(addon, held.archive.digest.to_string()),
+                archive: Some(held),
+            }))
     }
 
     /// Whether the envelopes have the content that the status lists. Tries to repair them first if they don't.
-    async fn holds(
+    async fn verify_or_restore_envelopes(
         &self,
         addon: &Addon,
         known: &AddonStatus,
         listed: &[RenderedEnvelope],
     ) -> Result<bool, ApiError> {
-        Ok(envelopes::hold(self, addon, listed).await?
-            || self.restore(addon, known, listed).await?)
+        Ok(envelopes::are_all_up_to_date(self, addon, listed).await?
+            || self.restore_envelopes(addon, known, listed).await?)
     }
 
     /// Renders the chart, and writes the result.
-    async fn renew(
+    async fn render_and_write(
         &self,
         live: &mut Arc<ExtendedAddon>,
-        known: &mut Known,
-        job: &Job<'_>,
-        archive: Option<Held>,
+        known: &mut FullAddonStatus,
+        job: &AddonRenderJob<'_>,
+        archive: Option<LoadedArchive>,
     ) -> Result<Result<(), Outcome>, ApiError> {
-        let made = match self.make(live, known, job, archive).await? {
+        let made = match self
+            .render_unless_rejected(live, known, job, archive)
+            .await?
+        {
             Ok(made) => made,
             Err(outcome) => return Ok(Err(outcome)),
         };
         // Check before any write, because this Addon must not write into other namespaces.
-        if let Some(placed) = rendering::strays(live, &envelopes::list(&made.envelopes)) {
+        if let Some(placed) =
+            rendering::check_envelope_namespaces(live, &envelopes::status_entries(&made.envelopes))
+        {
             return Ok(Err(Outcome::Rendered(placed)));
         }
-        if let Some(outcome) = envelopes::conflict(self, live, &made.envelopes).await? {
+        if let Some(outcome) = envelopes::find_name_conflict(self, live, &made.envelopes).await? {
             return Ok(Err(outcome));
         }
-        self.hand_over(live, known, job, made).await
+        self.publish_render(live, known, job, made).await
     }
 
     /// Restores the envelopes from the content that the placement has stored. This needs neither the repository nor
     /// Helm, and keeps random values. Returns false if the snapshots lack some content.
-    async fn restore(
+    async fn restore_envelopes(
         &self,
         addon: &Addon,
         known: &AddonStatus,
@@ -307,11 +334,11 @@ impl AddonActor {
         let objects = self.contents.objects(group).await?;
         let found = listed
             .iter()
-            .map(|listed| envelopes::found(&objects, listed));
+            .map(|listed| envelopes::find_listed_envelope(&objects, listed));
         let Some(envelopes) = found.collect::<Option<Vec<_>>>() else {
             return Ok(false);
         };
-        if envelopes::conflict(self, addon, &envelopes)
+        if envelopes::find_name_conflict(self, addon, &envelopes)
             .await?
             .is_some()
         {
@@ -323,13 +350,13 @@ impl AddonActor {
     }
 
     /// Renders and packs the chart, unless the same render was rejected before.
-    async fn make(
+    async fn render_unless_rejected(
         &self,
         addon: &ExtendedAddon,
-        known: &Known,
-        job: &Job<'_>,
-        archive: Option<Held>,
-    ) -> Result<Result<Made, Outcome>, ApiError> {
+        known: &FullAddonStatus,
+        job: &AddonRenderJob<'_>,
+        archive: Option<LoadedArchive>,
+    ) -> Result<Result<PackedRender, Outcome>, ApiError> {
         let name = addon.name_any();
         let variants = job
             .fleet
@@ -342,12 +369,12 @@ impl AddonActor {
         }
         let held = match archive {
             Some(held) => held,
-            None => match self.archive(addon, job.chosen).await? {
+            None => match self.fetch_archive(addon, job.chosen).await? {
                 Ok(held) => held,
                 Err(outcome) => return Ok(Err(outcome)),
             },
         };
-        let made = rendering::make(self, addon, known, job, &held.archive).await?;
+        let made = rendering::render_and_pack(self, addon, known, job, &held.archive).await?;
         // A temporary absence of Helm is not a fault of the chart.
         if let Err(Outcome::Refused(why)) = &made
             && !RenderFault::is_of_helm(why.reason)
@@ -358,17 +385,20 @@ impl AddonActor {
     }
 
     /// Records the new render in the status, then writes its envelopes.
-    async fn hand_over(
+    async fn publish_render(
         &self,
         live: &mut Arc<ExtendedAddon>,
-        known: &mut Known,
-        job: &Job<'_>,
-        made: Made,
+        known: &mut FullAddonStatus,
+        job: &AddonRenderJob<'_>,
+        made: PackedRender,
     ) -> Result<Result<(), Outcome>, ApiError> {
         known.version = Some(job.chosen.version.version.clone());
         known.chosen_for = Some(live.spec.chart.clone());
         known.chart_digest = Some(made.chart_digest);
-        let (digest, listed) = (job.digest.to_string(), envelopes::list(&made.envelopes));
+        let (digest, listed) = (
+            job.digest.to_string(),
+            envelopes::status_entries(&made.envelopes),
+        );
         // If the hub died before it had written all envelopes, the status has not changed.
         if known.render_digest.as_ref() != Some(&digest)
             || known.envelopes.as_ref() != Some(&listed)
@@ -387,8 +417,8 @@ impl AddonActor {
         let writing = Outcome::Rendered(Placed::Progressing(
             "The hub is writing the rendered chart.".to_owned(),
         ));
-        known.decide(live, writing);
-        *live = self.write(live, known).await?;
+        known.update_conditions(live, writing);
+        *live = self.write_status(live, known).await?;
         match job.fleet.missing_variants_digest(&known.details) {
             Some(missing) => self.tried.lock().insert(live.name_any(), missing),
             None => self.tried.lock().remove(&live.name_any()),
@@ -402,19 +432,24 @@ impl AddonActor {
     }
 
     /// Updates the placement, then deletes what earlier renders left over.
-    async fn place(&self, addon: &Addon, known: &AddonStatus) -> Result<Outcome, ApiError> {
+    async fn update_placement_and_prune(
+        &self,
+        addon: &Addon,
+        known: &AddonStatus,
+    ) -> Result<Outcome, ApiError> {
         let listed = known.envelopes.clone().unwrap_or_default();
-        if let Some(placed) = rendering::strays(addon, &listed) {
+        if let Some(placed) = rendering::check_envelope_namespaces(addon, &listed) {
             return Ok(Outcome::Rendered(placed));
         }
         if let Err(placed) =
-            placement::ensure(&self.world, &self.writer, addon, &self.filter, &listed).await?
+            placement::ensure_placement(&self.world, &self.writer, addon, &self.filter, &listed)
+                .await?
         {
             return Ok(Outcome::Rendered(placed));
         }
         envelopes::prune(self, addon, &listed).await?;
         let render = identity(&listed).to_string();
-        Ok(Outcome::Rendered(placement::state(
+        Ok(Outcome::Rendered(placement::render_progress(
             &self.world,
             addon,
             &render,
@@ -423,21 +458,21 @@ impl AddonActor {
 }
 
 /// Whether the status records the render with this digest.
-fn is_in_status(known: &AddonStatus, digest: Digest) -> bool {
+fn is_render_in_status(known: &AddonStatus, digest: Digest) -> bool {
     let reported = known.render_digest.as_deref();
     reported.is_some_and(|reported| digest.is(reported))
 }
 
 /// Whether the current render matches the Addon's spec, apart from the version of Helm and newer versions in a range.
-fn serves(addon: &ExtendedAddon, known: &AddonStatus) -> bool {
+fn render_matches_spec(addon: &ExtendedAddon, known: &AddonStatus) -> bool {
     let (Some(chart), Some(helm)) = (&known.chart_digest, &known.helm_version) else {
         return false;
     };
     known.chosen_for.as_ref() == Some(&addon.spec.chart)
-        && is_in_status(
+        && is_render_in_status(
             known,
             release::digest(
-                &rendering::request(addon, chart.clone()),
+                &rendering::render_request(addon, chart.clone()),
                 &addon.options,
                 helm,
             ),
@@ -447,7 +482,7 @@ fn serves(addon: &ExtendedAddon, known: &AddonStatus) -> bool {
 /// The input for Helm.
 struct RenderInput {
     request: RenderRequest,
-    archive: Option<Held>,
+    archive: Option<LoadedArchive>,
 }
 
 /// How soon to recheck something that the hub does not watch: objects of other owners, Helm, a repository or an
@@ -468,12 +503,12 @@ fn poll_interval(outcome: &Outcome) -> Option<Duration> {
 }
 
 /// Returns a delay slightly longer than `left`, so that the deadline has passed when it ends.
-fn passed(left: SignedDuration) -> Duration {
+fn delay_past_deadline(left: SignedDuration) -> Duration {
     left.unsigned_abs() + Duration::from_millis(10)
 }
 
 /// How long to wait after a failed attempt, unless the spec has changed.
-fn waits(addon: &Addon, known: &AddonStatus, now: Timestamp) -> Option<Duration> {
+fn remaining_backoff(addon: &Addon, known: &AddonStatus, now: Timestamp) -> Option<Duration> {
     let Time(next) = known.next_attempt_time.as_ref()?;
     let same = known.observed_generation == addon.metadata.generation;
     let left = next.duration_since(now);

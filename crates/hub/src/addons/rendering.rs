@@ -26,8 +26,8 @@ use windlass_render::Cluster;
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
-use super::choice::Chosen;
-use super::slots::{ARCHIVES, FETCHES, Slot};
+use super::choice::ChosenVersion;
+use super::slots::{ARCHIVES, DownloadPermit, FETCHES};
 use super::source;
 
 /// Maximum number of hooks in a status.
@@ -37,8 +37,8 @@ const HOOKS: usize = 50;
 const KINDS: usize = 20;
 
 /// A render that is due.
-pub(super) struct Job<'a> {
-    pub chosen: &'a Chosen,
+pub(super) struct AddonRenderJob<'a> {
+    pub chosen: &'a ChosenVersion,
     pub fleet: &'a FleetVariants,
     /// Helm's version.
     pub helm: &'a str,
@@ -47,7 +47,7 @@ pub(super) struct Job<'a> {
     pub scope: RenderScope,
 }
 
-pub(super) struct Made {
+pub(super) struct PackedRender {
     /// Digest of the chart.
     pub chart_digest: String,
     pub details: AddonStatusExtension,
@@ -66,7 +66,7 @@ pub(super) struct Made {
 }
 
 /// The input for rendering a chart with this digest.
-pub(super) fn request(addon: &Addon, chart_digest: String) -> RenderRequest {
+pub(super) fn render_request(addon: &Addon, chart_digest: String) -> RenderRequest {
     let spec = &addon.spec;
     let reported = spec.capabilities.clone().unwrap_or_default();
     RenderRequest {
@@ -83,18 +83,22 @@ pub(super) fn request(addon: &Addon, chart_digest: String) -> RenderRequest {
     }
 }
 
-/// Like [`request`], for the selected version. Returns `None` if the chart's digest is known only from its archive.
-pub(super) fn input(addon: &Addon, known: &AddonStatus, chosen: &Chosen) -> Option<RenderRequest> {
+/// Like [`render_request`], for the selected version. Returns `None` if the chart's digest is known only from its archive.
+pub(super) fn render_request_for_version(
+    addon: &Addon,
+    known: &AddonStatus,
+    chosen: &ChosenVersion,
+) -> Option<RenderRequest> {
     let digest = if chosen.is_kept {
         known.chart_digest.clone()
     } else {
         chosen.version.digest.clone()
     };
-    Some(request(addon, digest?))
+    Some(render_request(addon, digest?))
 }
 
 /// Groups the clusters by the values that an Addon's rules give them.
-pub(super) fn fleet(
+pub(super) fn group_clusters_by_values(
     addon: &ExtendedAddon,
     members: &[Arc<MemberCluster>],
 ) -> Result<FleetVariants, Why> {
@@ -108,11 +112,11 @@ pub(super) fn fleet(
 
 impl AddonActor {
     /// The archive of the selected version.
-    pub(super) async fn archive(
+    pub(super) async fn fetch_archive(
         &self,
         addon: &Addon,
-        chosen: &Chosen,
-    ) -> Result<Result<Held, Outcome>, ApiError> {
+        chosen: &ChosenVersion,
+    ) -> Result<Result<LoadedArchive, Outcome>, ApiError> {
         let choice = &addon.spec.chart;
         let name = &choice.repository;
         let waits = |reason, message: String| Ok(Err(Outcome::Waits(Why::new(reason, message))));
@@ -127,7 +131,8 @@ impl AddonActor {
             );
             return waits(reasons::REPOSITORY_NOT_FOUND, message);
         };
-        let lookup = source::of(&self.world.addons, &self.writer, &repository).await?;
+        let lookup =
+            source::resolve_source_cached(&self.world.addons, &self.writer, &repository).await?;
         let source: Source = match lookup {
             Ok(found) => found.source,
             Err(problem) => {
@@ -136,7 +141,9 @@ impl AddonActor {
             }
         };
         let limits = archive::Limits::default();
-        let asks = self.slots.take(name, &addon.name_any(), clock::monotonic());
+        let asks = self
+            .slots
+            .try_acquire(name, &addon.name_any(), clock::monotonic());
         let Some(mut slot) = asks else {
             let message = format!(
                 "Waiting to download the chart from AddonRepository {name}: the hub runs at most {FETCHES} \
@@ -145,7 +152,7 @@ impl AddonActor {
             return waits(reasons::CHART_QUEUED, message);
         };
         let fetched = archive::fetch(&source, &choice.name, &chosen.version, &limits).await;
-        slot.fetched(clock::monotonic());
+        slot.finish_download(clock::monotonic());
         let archive = match fetched {
             Ok(archive) => archive,
             Err(failure)
@@ -170,7 +177,7 @@ impl AddonActor {
                 }));
             }
         };
-        Ok(Ok(Held {
+        Ok(Ok(LoadedArchive {
             archive,
             _slot: slot,
         }))
@@ -178,23 +185,23 @@ impl AddonActor {
 }
 
 /// An archive in memory, and the slot that it occupies.
-pub(super) struct Held {
+pub(super) struct LoadedArchive {
     pub archive: Archive,
-    _slot: Slot,
+    _slot: DownloadPermit,
 }
 
 /// Renders the chart, and packs the result into envelopes.
-pub(super) async fn make(
+pub(super) async fn render_and_pack(
     actor: &AddonActor,
     addon: &ExtendedAddon,
     known: &AddonStatus,
-    job: &Job<'_>,
+    job: &AddonRenderJob<'_>,
     archive: &Archive,
-) -> Result<Result<Made, Outcome>, ApiError> {
-    let request = request(addon, chart_digest(job.chosen, archive));
+) -> Result<Result<PackedRender, Outcome>, ApiError> {
+    let request = render_request(addon, chart_digest(job.chosen, archive));
     let scopes = Scopes::of(actor.discovery.preferred().await?);
     let previous = actor
-        .previous(addon, known.envelopes.as_deref().unwrap_or_default())
+        .read_previous_render(addon, known.envelopes.as_deref().unwrap_or_default())
         .await?;
     let order = ReleaseRenderRequest {
         renderer: &actor.renderer,
@@ -225,15 +232,15 @@ pub(super) async fn make(
             );
             release.is_reproducible &= known.not_reproducible != Some(true);
         }
-        packed(&actor.filter, &order, release)
+        pack_release(&actor.filter, &order, release)
     }))
 }
 
-pub(super) fn packed(
+pub(super) fn pack_release(
     filter: &ApiFilter,
     order: &ReleaseRenderRequest<'_>,
     release: Release,
-) -> Result<Made, Outcome> {
+) -> Result<PackedRender, Outcome> {
     let Content {
         objects,
         mut skipped_hooks,
@@ -254,7 +261,7 @@ pub(super) fn packed(
     };
     skipped_hooks.truncate(HOOKS);
     assumed.truncate(KINDS);
-    Ok(Made {
+    Ok(PackedRender {
         chart_digest: order.request.chart_digest.clone(),
         details: release.details,
         envelopes: pack(order.addon, objects, &rules)?,
@@ -266,12 +273,12 @@ pub(super) fn packed(
     })
 }
 
-pub(super) fn is_in_reserved(addon: &Addon, filter: &ApiFilter) -> bool {
+pub(super) fn is_in_reserved_namespace(addon: &Addon, filter: &ApiFilter) -> bool {
     filter.is_reserved(&addon.spec.namespace)
 }
 
 /// Why an Addon can't be installed into its namespace.
-pub(super) fn namespace_refusal(addon: &Addon, filter: &ApiFilter) -> Option<Why> {
+pub(super) fn check_target_namespace(addon: &Addon, filter: &ApiFilter) -> Option<Why> {
     let namespace = &addon.spec.namespace;
     let is_listed = addon
         .spec
@@ -280,7 +287,7 @@ pub(super) fn namespace_refusal(addon: &Addon, filter: &ApiFilter) -> Option<Why
         .flatten()
         .any(|it| it == namespace);
     let advice = match (is_hub_namespace(namespace), is_listed) {
-        _ if !is_in_reserved(addon, filter) => return None,
+        _ if !is_in_reserved_namespace(addon, filter) => return None,
         (true, _) => "so nothing can be placed in it; use another namespace",
         (false, false) => {
             "so the Addon must list it in spec.reservedNamespaces, or use another namespace"
@@ -295,7 +302,7 @@ pub(super) fn namespace_refusal(addon: &Addon, filter: &ApiFilter) -> Option<Why
 
 /// Identifies the chart among others with the same name: by the digest from the repository, or from the archive
 /// itself.
-pub(super) fn chart_digest(chosen: &Chosen, archive: &Archive) -> String {
+pub(super) fn chart_digest(chosen: &ChosenVersion, archive: &Archive) -> String {
     chosen
         .version
         .digest
@@ -305,7 +312,10 @@ pub(super) fn chart_digest(chosen: &Chosen, archive: &Archive) -> String {
 
 /// Reports envelopes outside the Addon's namespace. A placement that the hub creates selects only that namespace, so
 /// the user must create the placement for such a chart.
-pub(super) fn strays(addon: &Addon, listed: &[RenderedEnvelope]) -> Option<Placed> {
+pub(super) fn check_envelope_namespaces(
+    addon: &Addon,
+    listed: &[RenderedEnvelope],
+) -> Option<Placed> {
     addon.spec.placement.inline.as_ref()?;
     let own = &addon.spec.namespace;
     let others: BTreeSet<&String> = listed

@@ -22,7 +22,7 @@ use windlass_status::Digest;
 
 use super::source::{self, SourceError};
 use super::{catalogue, jitter};
-use crate::worker::{Next, work};
+use crate::worker::{Next, run_worker};
 use crate::world::World;
 
 /// Reconciles repositories. Clones share their state.
@@ -31,12 +31,12 @@ pub struct RepositoryActor {
     world: World,
     writer: Writer,
     /// The last read of each repository, so that the next one can ask only for changes.
-    last: Arc<Mutex<HashMap<String, Last>>>,
+    last: Arc<Mutex<HashMap<String, LastRepositoryRead>>>,
 }
 
 /// The last read of a repository whose AddonCharts were written successfully.
 #[derive(Clone)]
-struct Last {
+struct LastRepositoryRead {
     source: Digest,
     in_use: InUse,
     charts: Digest,
@@ -57,7 +57,7 @@ impl RepositoryActor {
     /// Reconciles repositories until the queue is closed.
     pub async fn work(self) {
         let queue = self.world.queues.repositories.clone();
-        work(queue, "repository", |name| {
+        run_worker(queue, "repository", |name| {
             let this = self.clone();
             async move { this.process(&name).await }
         })
@@ -71,25 +71,26 @@ impl RepositoryActor {
         else {
             // The API server deletes the AddonCharts, because the repository owns them.
             self.last.lock().remove(name);
-            caches.wanted().gone(name);
+            caches.read_requests().forget_repository(name);
             return Ok(Next::Event);
         };
-        let (source, config, credentials) = match source::of(caches, &self.writer, &repository)
-            .await?
-        {
-            Ok(found) => (Some(found.source), None, found.credentials),
-            Err(SourceError::Config(fault, message)) => {
-                (None, Some((fault, message)), Credentials::None)
-            }
-            Err(SourceError::Credentials(message)) => (None, None, Credentials::NotReady(message)),
-        };
+        let (source, config, credentials) =
+            match source::resolve_source_cached(caches, &self.writer, &repository).await? {
+                Ok(found) => (Some(found.source), None, found.credentials),
+                Err(SourceError::Config(fault, message)) => {
+                    (None, Some((fault, message)), Credentials::None)
+                }
+                Err(SourceError::Credentials(message)) => {
+                    (None, None, Credentials::NotReady(message))
+                }
+            };
         let current = repository.status.clone().unwrap_or_default();
         let request = repository.annotations().get(labels::SYNC_REQUESTED_AT);
         let mut inputs = Inputs {
             generation: repository.metadata.generation.unwrap_or_default(),
             now: clock::now(),
             jitter: jitter(),
-            interval: interval(repository.spec.interval.as_deref()),
+            interval: refresh_interval(repository.spec.interval.as_deref()),
             current: &current,
             spec_digest: source.as_ref().map(|source| source.digest),
             config,
@@ -101,22 +102,22 @@ impl RepositoryActor {
         };
         // After a failure, the next read is a full one, at the regular time.
         let fails = current.consecutive_fetch_failures.unwrap_or_default() > 0;
-        let pending_read = caches.wanted().pending_read(name);
+        let pending_read = caches.read_requests().pending_read(name);
         let wanted = !inputs.suspended && !fails && pending_read.is_some();
         let forced =
             request.is_some_and(|at| current.last_handled_sync_request.as_ref() != Some(at));
         if let Some(source) = source.filter(|_| wanted || inputs.should_attempt()) {
-            inputs.attempt = self.attempt(&repository, &source, forced).await;
+            inputs.attempt = self.sync_repository(&repository, &source, forced).await;
             inputs.now = clock::now();
         }
         let Decision {
             status,
             requeue_after,
         } = evaluate(&inputs);
-        self.write(&repository, &status).await?;
+        self.write_status(&repository, &status).await?;
         // Complete the request only now. Otherwise a failure that was not recorded would cancel it.
         if let Some(pending_read) = pending_read.filter(|_| inputs.attempt != Attempt::None) {
-            caches.wanted().complete_read(name, pending_read);
+            caches.read_requests().complete_read(name, pending_read);
         }
         Ok(match requeue_after {
             Some(delay) => Next::After(delay.unsigned_abs()),
@@ -125,14 +126,14 @@ impl RepositoryActor {
     }
 
     /// Reads the repository and writes its charts.
-    async fn attempt(
+    async fn sync_repository(
         &self,
         repository: &AddonRepository,
         source: &Source,
         forced: bool,
     ) -> Attempt {
         let in_use = self.world.addons.in_use(&repository.name_any());
-        let before = self.before(repository, source, &in_use, forced);
+        let before = self.reusable_read_results(repository, source, &in_use, forced);
         let reading = windlass_addons::read(source, &in_use, &before).await;
         let (catalogue, validators, pending) = match reading {
             Err(failure) => {
@@ -158,13 +159,14 @@ impl RepositoryActor {
             pending,
         });
         let (caches, name) = (&self.world.addons, repository.name_any());
-        let written = catalogue::write(caches, &self.writer, repository, &catalogue, &in_use).await;
+        let written =
+            catalogue::sync_charts(caches, &self.writer, repository, &catalogue, &in_use).await;
         let catalogue = match written {
             Ok(()) => {
-                let last = Last {
+                let last = LastRepositoryRead {
                     source: source.digest,
                     in_use,
-                    charts: catalogue::digest(caches, &name),
+                    charts: catalogue::charts_digest(caches, &name),
                     validators,
                 };
                 self.last.lock().insert(name, last);
@@ -183,7 +185,7 @@ impl RepositoryActor {
 
     /// The results of the last read that the next one can reuse. A read reuses nothing if it is forced, or if the
     /// expected content of the AddonCharts is unknown.
-    fn before(
+    fn reusable_read_results(
         &self,
         repository: &AddonRepository,
         source: &Source,
@@ -193,7 +195,7 @@ impl RepositoryActor {
         let caches = &self.world.addons;
         let name = repository.name_any();
         let last = self.last.lock().get(&name).cloned();
-        let charts = catalogue::digest(caches, &name);
+        let charts = catalogue::charts_digest(caches, &name);
         let is_edited = last.as_ref().is_some_and(|last| last.charts != charts);
         let stands = last.filter(|last| {
             last.source == source.digest && last.in_use == *in_use && last.charts == charts
@@ -207,12 +209,12 @@ impl RepositoryActor {
             tags: if forced || is_edited || !is_same {
                 KnownTags::new()
             } else {
-                catalogue::tags(caches, &name)
+                catalogue::known_tags(caches, &name)
             },
         }
     }
 
-    async fn write(
+    async fn write_status(
         &self,
         repository: &AddonRepository,
         status: &RepositoryStatus,
@@ -224,7 +226,7 @@ impl RepositoryActor {
             status: Some(status.clone()),
             ..repository.clone()
         };
-        let _own = self.world.queues.own.write(&changed, status);
+        let _own = self.world.queues.own.begin_write(&changed, status);
         let live = self.writer.replace_status(&changed).await?;
         self.world.observer.repository_status(repository, status);
         self.world.addons.repositories.observe(live);
@@ -233,7 +235,7 @@ impl RepositoryActor {
 }
 
 /// The interval in the spec, unless a test sets another one for all repositories, in seconds.
-fn interval(text: Option<&str>) -> SignedDuration {
+fn refresh_interval(text: Option<&str>) -> SignedDuration {
     let given = testing::setting("WINDLASS_ADDON_INTERVAL");
     let given = given.and_then(|seconds| seconds.parse().ok());
     given.map_or_else(|| schedule::interval(text), SignedDuration::from_secs)

@@ -12,10 +12,10 @@ use windlass_cluster::{ApiError, Writer};
 use windlass_status::digest::Digest;
 
 use crate::caches::addons::AddonCaches;
-use crate::endpoint::refusal;
+use crate::endpoint::unusable_secret_reason;
 
 /// A source, and whether it uses Secrets.
-pub(super) struct Found {
+pub(super) struct ResolvedChartSource {
     pub source: Source,
     pub credentials: Credentials,
 }
@@ -38,20 +38,20 @@ impl SourceError {
 
 /// Builds the source from a repository's spec and Secrets. A temporary failure to read a Secret is returned as an API
 /// error, because it says nothing about the repository.
-pub(super) async fn of(
+pub(super) async fn resolve_source_cached(
     caches: &AddonCaches,
     writer: &Writer,
     repository: &AddonRepository,
-) -> Result<Result<Found, SourceError>, ApiError> {
-    read(Some(caches), writer, repository).await
+) -> Result<Result<ResolvedChartSource, SourceError>, ApiError> {
+    resolve_source(Some(caches), writer, repository).await
 }
 
-/// As [`of`]. The caches, if there are any, save the request for a missing Secret.
-pub(super) async fn read(
+/// As [`resolve_source_cached`]. The caches, if there are any, save the request for a missing Secret.
+pub(super) async fn resolve_source(
     caches: Option<&AddonCaches>,
     writer: &Writer,
     repository: &AddonRepository,
-) -> Result<Result<Found, SourceError>, ApiError> {
+) -> Result<Result<ResolvedChartSource, SourceError>, ApiError> {
     let spec = &repository.spec;
     let references = [&spec.secret_ref, &spec.cert_secret_ref];
     let mut found = [None, None];
@@ -60,7 +60,7 @@ pub(super) async fn read(
         let Some(SecretReference { name }) = reference else {
             continue;
         };
-        match secret(caches, writer, name).await? {
+        match read_secret(caches, writer, name).await? {
             Ok(content) => {
                 *found = Some(content.data);
                 digests.push(content.digest);
@@ -71,9 +71,9 @@ pub(super) async fn read(
     let [credentials, certificates] = &found;
     Ok(
         match Source::of(spec, credentials.as_ref(), certificates.as_ref()) {
-            Ok(source) => Ok(Found {
+            Ok(source) => Ok(ResolvedChartSource {
                 source: Source {
-                    digest: identity(spec, &source, &digests),
+                    digest: identity_digest(spec, &source, &digests),
                     ..source
                 },
                 credentials: if found.iter().any(Option::is_some) {
@@ -96,22 +96,22 @@ pub(super) async fn read(
 /// Identifies the location and the credentials of a repository. Many users can read the status that contains it. So
 /// it includes the UIDs of the Secrets, which only users with access to them know: otherwise a weak password could be
 /// guessed from the digest.
-fn identity(spec: &RepositorySpec, source: &Source, secrets: &[Digest]) -> Digest {
+fn identity_digest(spec: &RepositorySpec, source: &Source, secrets: &[Digest]) -> Digest {
     let place = Source::of(spec, None, None).map_or(source.digest, |bare| bare.digest);
     Digest::of_json(&json!([place, secrets]))
 }
 
 /// The content of a Secret, with a digest.
-struct Content {
+struct RepositorySecret {
     data: SecretData,
     digest: Digest,
 }
 
-async fn secret(
+async fn read_secret(
     caches: Option<&AddonCaches>,
     writer: &Writer,
     name: &str,
-) -> Result<Result<Content, String>, ApiError> {
+) -> Result<Result<RepositorySecret, String>, ApiError> {
     let namespace = names::HUB_NAMESPACE;
     let missing = format!(
         "Secret {name} does not exist in namespace {namespace}; create it there, or reference another one"
@@ -123,7 +123,7 @@ async fn secret(
     let Some(secret) = writer.get::<Secret>(Some(namespace), name).await? else {
         return Ok(Err(missing));
     };
-    if let Some(why) = refusal(&secret) {
+    if let Some(why) = unusable_secret_reason(&secret) {
         return Ok(Err(format!(
             "Secret {name} in namespace {namespace} can't be used for a repository: {why}"
         )));
@@ -136,5 +136,5 @@ async fn secret(
         .map(|(key, value)| json!([uid, key, Digest::of_bytes(value)]))
         .collect();
     let digest = Digest::of_json(&json!([uid, digests]));
-    Ok(Ok(Content { data, digest }))
+    Ok(Ok(RepositorySecret { data, digest }))
 }

@@ -15,12 +15,12 @@ use super::jitter;
 
 /// The whole status of an Addon.
 #[derive(Clone)]
-pub(super) struct Known {
+pub(super) struct FullAddonStatus {
     pub status: AddonStatus,
     pub details: AddonStatusExtension,
 }
 
-impl Known {
+impl FullAddonStatus {
     pub fn of(addon: &ExtendedAddon) -> Self {
         Self {
             status: addon.status.clone().unwrap_or_default(),
@@ -29,7 +29,7 @@ impl Known {
     }
 
     /// Sets the conditions after a pass. Returns when they may change without an event.
-    pub fn decide(
+    pub fn update_conditions(
         &mut self,
         addon: &ExtendedAddon,
         mut outcome: Outcome,
@@ -59,7 +59,7 @@ impl Known {
     }
 }
 
-impl Deref for Known {
+impl Deref for FullAddonStatus {
     type Target = AddonStatus;
 
     fn deref(&self) -> &AddonStatus {
@@ -67,17 +67,17 @@ impl Deref for Known {
     }
 }
 
-impl DerefMut for Known {
+impl DerefMut for FullAddonStatus {
     fn deref_mut(&mut self) -> &mut AddonStatus {
         &mut self.status
     }
 }
 
 impl AddonActor {
-    pub(super) async fn write(
+    pub(super) async fn write_status(
         &self,
         addon: &Arc<ExtendedAddon>,
-        known: &Known,
+        known: &FullAddonStatus,
     ) -> Result<Arc<ExtendedAddon>, ApiError> {
         let status = &known.status;
         if addon.status.as_ref() == Some(status) && addon.details == known.details {
@@ -87,8 +87,8 @@ impl AddonActor {
         (changed.addon.status, changed.details) = (Some(status.clone()), known.details.clone());
         let own = &self.world.queues.own;
         let _own = [
-            own.write(&changed, status),
-            own.write(&changed.addon, status),
+            own.begin_write(&changed, status),
+            own.begin_write(&changed.addon, status),
         ];
         let live = self.writer.replace_status(&changed).await?;
         self.world.observer.addon_status(addon, status);

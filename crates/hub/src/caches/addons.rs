@@ -24,7 +24,7 @@ use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Queue, clock};
 use windlass_plan::selection::renders::{Listing, Renders};
 
-use crate::caches::{indexed, options};
+use crate::caches::{indexed_options, unindexed_options};
 use crate::queues::{Queues, enqueue};
 
 /// Index of repositories: the Secrets that they refer to.
@@ -47,12 +47,12 @@ pub(crate) const COPIED: [&str; 4] = [
 ];
 
 /// Metadata of an object.
-pub(crate) type Meta = PartialObjectMeta<DynamicObject>;
+pub(crate) type DynamicObjectMeta = PartialObjectMeta<DynamicObject>;
 
 /// Whether an Addon uses a placement.
 #[must_use]
 pub fn is_for(addon: &Addon, placement: &ObjectKey) -> bool {
-    placement.namespace.is_empty() && placement.name == name_of(addon)
+    placement.namespace.is_empty() && placement.name == addon_placement_name(addon)
 }
 
 /// Provides the change handlers for the caches of add-ons.
@@ -64,9 +64,12 @@ pub trait Triggers {
     /// Handles changes of AddonCharts.
     fn chart(&self, addons: &Cache<Addon>, wanted: &Wanted) -> OnChange<AddonChart>;
     /// Handles changes of Secrets in the hub's namespace.
-    fn repository_secret(&self, repositories: &Cache<AddonRepository>) -> OnChange<Meta>;
+    fn repository_secret(
+        &self,
+        repositories: &Cache<AddonRepository>,
+    ) -> OnChange<DynamicObjectMeta>;
     /// Handles changes of the envelopes that Addons created.
-    fn envelope(&self) -> OnChange<Meta>;
+    fn envelope(&self) -> OnChange<DynamicObjectMeta>;
 }
 
 /// The caches that the actors of Addons and repositories read. Clones share their state.
@@ -81,9 +84,9 @@ pub struct AddonCaches {
     /// The same Addons with all their fields, for their actor.
     pub(crate) extended: Cache<ExtendedAddon>,
     /// Metadata of the Secrets in the hub's namespace.
-    pub(crate) secrets: Cache<Meta>,
+    pub(crate) secrets: Cache<DynamicObjectMeta>,
     /// Metadata of ClusterResourceEnvelopes and ResourceEnvelopes that Addons have created.
-    pub(crate) envelopes: [Cache<Meta>; 2],
+    pub(crate) envelopes: [Cache<DynamicObjectMeta>; 2],
     /// Repositories that must be read before their normal time.
     pub(crate) wanted: Wanted,
 }
@@ -111,7 +114,7 @@ impl AddonCaches {
                     },
                     Index {
                         name: BY_PLACEMENT,
-                        values: |addon: &Addon| vec![name_of(addon)],
+                        values: |addon: &Addon| vec![addon_placement_name(addon)],
                     },
                 ],
                 on_change: triggers.addon(),
@@ -122,7 +125,7 @@ impl AddonCaches {
             "add-on repositories",
             Api::all(client.clone()),
             all(),
-            indexed(
+            indexed_options(
                 triggers.repository(&addons),
                 BY_SECRET,
                 |repository: &AddonRepository| {
@@ -138,9 +141,9 @@ impl AddonCaches {
             let kind = GroupVersionKind::gvk(PLACEMENT_GROUP, STORAGE_VERSION, kind);
             caches.start(
                 name,
-                Api::<Meta>::all_with(client.clone(), &ApiResource::from_gvk(&kind)),
+                Api::<DynamicObjectMeta>::all_with(client.clone(), &ApiResource::from_gvk(&kind)),
                 all().labels(labels::ADDON),
-                indexed(triggers.envelope(), BY_ADDON, |meta| {
+                indexed_options(triggers.envelope(), BY_ADDON, |meta| {
                     let addon = meta.labels().get(labels::ADDON);
                     addon.cloned().into_iter().collect()
                 }),
@@ -155,13 +158,13 @@ impl AddonCaches {
                     &ApiResource::erase::<Secret>(&()),
                 ),
                 all(),
-                options(triggers.repository_secret(&repositories)),
+                unindexed_options(triggers.repository_secret(&repositories)),
             ),
             charts: caches.start(
                 "add-on charts",
                 Api::all(client.clone()),
                 all(),
-                indexed(
+                indexed_options(
                     triggers.chart(&addons, &wanted),
                     BY_REPOSITORY,
                     |chart: &AddonChart| vec![chart.spec.repository.clone()],
@@ -171,7 +174,7 @@ impl AddonCaches {
                 "add-ons with all fields",
                 Api::all(client.clone()),
                 all(),
-                indexed(
+                indexed_options(
                     enqueue_changed(queues),
                     WITH_RULES,
                     |addon: &ExtendedAddon| {
@@ -249,7 +252,7 @@ impl AddonCaches {
     }
 
     /// Adds to a handler of MemberClusters: their labels and values decide which variants Addons need.
-    pub(crate) fn and_variants(
+    pub(crate) fn with_variant_trigger(
         &self,
         queues: &Queues,
         next: OnChange<MemberCluster>,
@@ -269,12 +272,16 @@ impl AddonCaches {
     }
 
     /// Returns the cached metadata of an envelope.
-    pub(crate) fn envelope(&self, namespaced: bool, key: &ObjectKey) -> Option<Arc<Meta>> {
+    pub(crate) fn envelope(
+        &self,
+        namespaced: bool,
+        key: &ObjectKey,
+    ) -> Option<Arc<DynamicObjectMeta>> {
         self.envelopes[usize::from(namespaced)].get(key)
     }
 
     /// The envelopes with the label of an Addon, each with whether it is namespaced.
-    pub(crate) fn envelopes_of(&self, addon: &str) -> Vec<(bool, Arc<Meta>)> {
+    pub(crate) fn envelopes_of(&self, addon: &str) -> Vec<(bool, Arc<DynamicObjectMeta>)> {
         let of = |namespaced: bool| {
             let found = self.envelopes[usize::from(namespaced)].by_index(BY_ADDON, addon);
             found.into_iter().map(move |meta| (namespaced, meta))
@@ -282,8 +289,8 @@ impl AddonCaches {
         of(false).chain(of(true)).collect()
     }
 
-    pub(crate) fn envelope_written(&self, namespaced: bool, live: &DynamicObject) {
-        self.envelopes[usize::from(namespaced)].observe(Meta {
+    pub(crate) fn observe_envelope(&self, namespaced: bool, live: &DynamicObject) {
+        self.envelopes[usize::from(namespaced)].observe(DynamicObjectMeta {
             types: live.types.clone(),
             metadata: live.metadata.clone(),
             _phantom: std::marker::PhantomData,
@@ -291,7 +298,7 @@ impl AddonCaches {
     }
 
     /// Repositories that must be read before their normal time.
-    pub(crate) fn wanted(&self) -> &Wanted {
+    pub(crate) fn read_requests(&self) -> &Wanted {
         &self.wanted
     }
 }
@@ -300,12 +307,12 @@ impl AddonCaches {
 /// an AddonChart was deleted. Clones share their state.
 #[derive(Clone)]
 pub struct Wanted {
-    state: Arc<Mutex<WantedState>>,
+    state: Arc<Mutex<ReadRequestState>>,
     queue: Queue<String>,
 }
 
 #[derive(Default)]
-struct WantedState {
+struct ReadRequestState {
     repositories: BTreeMap<String, ReadRequest>,
     last: ReadRequest,
     /// AddonCharts that the hub itself deletes.
@@ -318,7 +325,7 @@ struct WantedState {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReadRequest(u64);
 
-impl WantedState {
+impl ReadRequestState {
     fn request_read(&mut self, repository: &str) {
         self.last = ReadRequest(self.last.0.wrapping_add(1));
         self.repositories.insert(repository.to_owned(), self.last);
@@ -335,7 +342,7 @@ impl Wanted {
 
     /// Requests a read of the repository, unless the Addon has already made the same request. Returns the time of the
     /// request.
-    pub(crate) fn ask(&self, repository: &str, addon: &str, words: String) -> Timestamp {
+    pub(crate) fn request_read(&self, repository: &str, addon: &str, words: String) -> Timestamp {
         let mut state = self.state.lock();
         if let Some((before, at)) = state.asked.get(addon)
             && *before == words
@@ -351,7 +358,7 @@ impl Wanted {
     }
 
     /// Drops the request of a deleted Addon.
-    pub(crate) fn forget(&self, addon: &str) {
+    pub(crate) fn forget_addon(&self, addon: &str) {
         self.state.lock().asked.remove(addon);
     }
 
@@ -370,22 +377,22 @@ impl Wanted {
     }
 
     /// Drops the requests for a deleted repository.
-    pub(crate) fn gone(&self, repository: &str) {
+    pub(crate) fn forget_repository(&self, repository: &str) {
         self.state.lock().repositories.remove(repository);
     }
 
     /// Records that the hub is about to delete an AddonChart.
-    pub(crate) fn pruning(&self, chart: &str) {
+    pub(crate) fn expect_chart_deletion(&self, chart: &str) {
         self.state.lock().pruned.insert(chart.to_owned());
     }
 
-    /// Undoes [`Self::pruning`] after a failed deletion.
-    pub(crate) fn not_pruned(&self, chart: &str) {
+    /// Undoes [`Self::expect_chart_deletion`] after a failed deletion.
+    pub(crate) fn cancel_expected_deletion(&self, chart: &str) {
         self.state.lock().pruned.remove(chart);
     }
 
     /// Requests a read to restore a deleted AddonChart, unless the hub deleted it.
-    pub(crate) fn chart_gone(&self, chart: &str, repository: &str) {
+    pub(crate) fn on_chart_deleted(&self, chart: &str, repository: &str) {
         let mut state = self.state.lock();
         if state.pruned.remove(chart) {
             return;
@@ -397,7 +404,7 @@ impl Wanted {
 }
 
 /// Whether a change of an Addon can matter to its actor.
-fn concerns_actor(old: Option<&Addon>, new: Option<&Addon>) -> bool {
+fn needs_reconcile(old: Option<&Addon>, new: Option<&Addon>) -> bool {
     let (Some(old), Some(new)) = (old, new) else {
         return true;
     };
@@ -415,7 +422,11 @@ pub(crate) fn enqueue_changed(queues: &Queues) -> OnChange<ExtendedAddon> {
     let queues = queues.clone();
     Arc::new(move |change| {
         let [old, new] = [&change.old, &change.new].map(|it| it.as_deref().map(|it| &it.addon));
-        if concerns_actor(old, new) && !queues.own.caused(change, |addon| addon.status.as_ref()) {
+        if needs_reconcile(old, new)
+            && !queues
+                .own
+                .is_only_own_write(change, |addon| addon.status.as_ref())
+        {
             enqueue(&queues.addons, change.key.name.clone(), change.initial);
         }
     })
@@ -433,7 +444,7 @@ fn secrets_of(spec: &RepositorySpec) -> impl Iterator<Item = &str> {
 /// Name of the placement of an Addon.
 #[doc(hidden)]
 #[must_use]
-pub fn name_of(addon: &Addon) -> String {
+pub fn addon_placement_name(addon: &Addon) -> String {
     match &addon.spec.placement.reference {
         Some(reference) => reference.name.clone(),
         None => format!("{}{}", names::ADDON_PLACEMENT_PREFIX, addon.name_any()),
@@ -449,7 +460,7 @@ mod tests {
         let queue = Queue::new();
         let wanted = Wanted::new(queue.clone());
         assert_eq!(wanted.pending_read("charts"), None);
-        wanted.ask("charts", "web", "1.0.0".to_owned());
+        wanted.request_read("charts", "web", "1.0.0".to_owned());
         let first = wanted.pending_read("charts").expect("asked for");
         assert_eq!(queue.len(), 1, "the repository is looked at");
         assert_eq!(
@@ -457,13 +468,13 @@ mod tests {
             Some(first),
             "looking meets nothing"
         );
-        wanted.chart_gone("charts.web", "charts");
+        wanted.on_chart_deleted("charts.web", "charts");
         wanted.complete_read("charts", first);
         let second = wanted
             .pending_read("charts")
             .expect("it came while that was read");
         assert_ne!(first, second);
-        wanted.ask("charts", "web", "1.0.0".to_owned());
+        wanted.request_read("charts", "web", "1.0.0".to_owned());
         assert_eq!(
             wanted.pending_read("charts"),
             Some(second),
@@ -471,11 +482,11 @@ mod tests {
         );
         wanted.complete_read("charts", second);
         assert_eq!(wanted.pending_read("charts"), None);
-        wanted.pruning("charts.web");
-        wanted.chart_gone("charts.web", "charts");
+        wanted.expect_chart_deletion("charts.web");
+        wanted.on_chart_deleted("charts.web", "charts");
         assert_eq!(wanted.pending_read("charts"), None, "that was the hub");
-        wanted.ask("charts", "api", "1.0.0".to_owned());
-        wanted.gone("charts");
+        wanted.request_read("charts", "api", "1.0.0".to_owned());
+        wanted.forget_repository("charts");
         assert_eq!(wanted.pending_read("charts"), None);
     }
 }

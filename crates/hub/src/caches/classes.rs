@@ -17,7 +17,7 @@ use windlass_gates::{Class, Problem};
 use windlass_health::Rules;
 
 use super::scoped::ScopedCache;
-use super::{indexed, options};
+use super::{indexed_options, unindexed_options};
 
 /// Index of placements: the name of their class.
 pub(crate) const BY_CLASS: &str = "class";
@@ -27,7 +27,7 @@ const BY_RUN: &str = "run";
 const FIRST_LISTS: Duration = Duration::from_secs(5);
 
 /// The change handlers of the caches.
-pub(crate) struct Handlers {
+pub(crate) struct ClassChangeHandlers {
     pub class: OnChange<StoredClass>,
     pub check: OnChange<MetricCheck>,
     pub strategy: OnChange<UpdateStrategy>,
@@ -35,7 +35,7 @@ pub(crate) struct Handlers {
     pub synced: Arc<dyn Fn() + Send + Sync>,
 }
 
-struct Watches {
+struct ClassWatches {
     set: CacheSet,
     classes: Cache<StoredClass>,
     checks: ScopedCache<MetricCheck>,
@@ -44,13 +44,13 @@ struct Watches {
 }
 
 /// A class object, and the result of its validation.
-type Validated = (Arc<StoredClass>, Result<Arc<Class>, Problem>);
+type ClassValidation = (Arc<StoredClass>, Result<Arc<Class>, Problem>);
 
 /// A valid class, and its health rules.
-type Valid = (Arc<Class>, Arc<Rules>);
+type ClassWithHealthRules = (Arc<Class>, Arc<Rules>);
 
 /// What the hub knows about the health rules of a class.
-pub(crate) enum LastRules {
+pub(crate) enum LastHealthRules {
     /// The first list of classes is under way.
     Listing,
     /// The first list of classes has failed.
@@ -62,18 +62,18 @@ pub(crate) enum LastRules {
 
 /// The caches that classes need. Clones share their state.
 #[derive(Clone)]
-pub(crate) struct Classes {
+pub(crate) struct ClassCaches {
     client: Client,
-    handlers: Arc<Handlers>,
-    watches: Arc<OnceLock<Watches>>,
-    validated: Arc<DashMap<String, Validated>>,
+    handlers: Arc<ClassChangeHandlers>,
+    watches: Arc<OnceLock<ClassWatches>>,
+    validated: Arc<DashMap<String, ClassValidation>>,
     /// The last valid version of each class. It outlives the class, so that a deletion makes nothing available.
-    last_valid: Arc<DashMap<String, Valid>>,
+    last_valid: Arc<DashMap<String, ClassWithHealthRules>>,
 }
 
-impl Classes {
+impl ClassCaches {
     /// Creates the caches without starting a watch.
-    pub fn new(client: &Client, handlers: Handlers) -> Self {
+    pub fn new(client: &Client, handlers: ClassChangeHandlers) -> Self {
         Self {
             client: client.clone(),
             handlers: Arc::new(handlers),
@@ -85,7 +85,7 @@ impl Classes {
 
     /// Starts the watches if this is the first call, and waits until they have their lists or fail.
     pub async fn start(&self) {
-        let watches = self.watches.get_or_init(|| self.watch());
+        let watches = self.watches.get_or_init(|| self.start_watches());
         tokio::select! {
             biased;
             () = watches.set.wait_synced() => {}
@@ -94,29 +94,29 @@ impl Classes {
         }
     }
 
-    fn watch(&self) -> Watches {
+    fn start_watches(&self) -> ClassWatches {
         // The hub's readiness must not depend on these caches, so they have their own set.
         let (client, handlers, set) = (&self.client, &self.handlers, CacheSet::default());
         let classes = set.start(
             "placementclasses",
             Api::all(client.clone()),
             watcher::Config::default(),
-            options(Arc::clone(&handlers.class)),
+            unindexed_options(Arc::clone(&handlers.class)),
         );
         let checks = ScopedCache::start("metric checks", client, &set, || {
-            indexed(Arc::clone(&handlers.check), BY_RUN, |check| {
+            indexed_options(Arc::clone(&handlers.check), BY_RUN, |check| {
                 vec![run_of(check).to_string()]
             })
         });
         let strategies = ScopedCache::start("update strategies", client, &set, || {
-            options(Arc::clone(&handlers.strategy))
+            unindexed_options(Arc::clone(&handlers.strategy))
         });
         let (all, synced) = (set.clone(), Arc::clone(&handlers.synced));
         let syncing = clock::spawn("classes", async move {
             all.wait_synced().await;
             synced();
         });
-        Watches {
+        ClassWatches {
             set,
             classes,
             checks,
@@ -144,29 +144,29 @@ impl Classes {
                 "{why}. If this lasts, update the CRDs and the hub's rights (docs/operations/upgrade.md)"
             ));
         }
-        self.listed(watches, name)
+        self.get_from_cache(watches, name)
     }
 
     /// The health rules of the last valid version of a class, for a placement. Starts the watches.
-    pub async fn last_rules(&self, name: &str, placement: &ObjectKey) -> LastRules {
-        let watches = self.watches.get_or_init(|| self.watch());
+    pub async fn last_health_rules(&self, name: &str, placement: &ObjectKey) -> LastHealthRules {
+        let watches = self.watches.get_or_init(|| self.start_watches());
         if !watches.classes.is_synced() {
             self.start().await;
         }
         if !watches.classes.is_synced() {
             let error = watches.classes.last_error();
-            return error.map_or(LastRules::Listing, |_| LastRules::Unlisted);
+            return error.map_or(LastHealthRules::Listing, |_| LastHealthRules::Unlisted);
         }
         // This updates the last valid version. The placement's status reports a problem.
-        drop(self.listed(watches, name));
+        drop(self.get_from_cache(watches, name));
         let last = self.last_valid.get(name);
         let last = last.filter(|last| last.0.admits(placement).is_ok());
-        last.map_or(LastRules::Unusable, |last| {
-            LastRules::Known(Arc::clone(&last.1))
+        last.map_or(LastHealthRules::Unusable, |last| {
+            LastHealthRules::Known(Arc::clone(&last.1))
         })
     }
 
-    fn listed(&self, watches: &Watches, name: &str) -> Result<Arc<Class>, Problem> {
+    fn get_from_cache(&self, watches: &ClassWatches, name: &str) -> Result<Arc<Class>, Problem> {
         let key = ObjectKey::cluster(name);
         if watches.classes.is_unreadable(&key) {
             let why = "it can't be decoded; correct it, or install the hub version that it is for";
@@ -195,12 +195,12 @@ impl Classes {
     }
 
     /// The metric check with this key.
-    pub fn check(&self, key: &ObjectKey) -> Option<Arc<MetricCheck>> {
+    pub fn metric_check(&self, key: &ObjectKey) -> Option<Arc<MetricCheck>> {
         self.watches.get()?.checks.get(key)
     }
 
     /// The class with this name, or its last valid form while it has a mistake.
-    pub fn usable(&self, name: &str) -> Option<Arc<Class>> {
+    pub fn last_valid_class(&self, name: &str) -> Option<Arc<Class>> {
         match self.get(name) {
             Err(problem) if problem.reason == GateReason::ClassInvalid => {
                 self.last_valid.get(name).map(|last| Arc::clone(&last.0))
@@ -210,8 +210,8 @@ impl Classes {
     }
 
     /// A class as it is stored, and the result of its validation.
-    pub fn validated(&self, name: &str) -> Option<Validated> {
-        drop(self.listed(self.watches.get()?, name));
+    pub fn get_with_validation(&self, name: &str) -> Option<ClassValidation> {
+        drop(self.get_from_cache(self.watches.get()?, name));
         self.validated.get(name).map(|known| known.clone())
     }
 
@@ -234,7 +234,8 @@ impl Classes {
         let same = known.clone().filter(|last| {
             last.0.spec() == &object.spec && last.0.object().metadata.uid == object.metadata.uid
         });
-        let valid: Result<Valid, Problem> = same.map_or_else(|| compile(object.class()), Ok);
+        let valid: Result<ClassWithHealthRules, Problem> =
+            same.map_or_else(|| compile(object.class()), Ok);
         let stored = || compile(object.last_valid()?).ok();
         if let Some(last) = valid.clone().ok().or(known).or_else(stored) {
             self.last_valid.insert(name.to_owned(), last);

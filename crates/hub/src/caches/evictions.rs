@@ -12,7 +12,7 @@ use windlass_api::eviction::{
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheSet};
 
-use super::{BY_PLACEMENT, indexed, options};
+use super::{BY_PLACEMENT, indexed_options, unindexed_options};
 
 /// Provides the change handlers for evictions and disruption budgets.
 pub trait Triggers {
@@ -43,7 +43,7 @@ impl Evictions {
             "evictions",
             Api::all(client.clone()),
             all(),
-            indexed(
+            indexed_options(
                 triggers.eviction(),
                 BY_PLACEMENT,
                 |eviction: &ClusterResourcePlacementEviction| {
@@ -56,7 +56,7 @@ impl Evictions {
                 "disruption budgets",
                 Api::all(client.clone()),
                 all(),
-                options(triggers.budget(&evictions)),
+                unindexed_options(triggers.budget(&evictions)),
             ),
             all: evictions,
         }

@@ -18,7 +18,7 @@ const PAGE: u32 = 500;
 const FEW_NAMESPACES: usize = 8;
 
 /// The lists that cover some namespaces. For many, that is one list of all namespaces.
-pub(crate) fn covering(
+pub(crate) fn apis_for_namespaces(
     client: &Client,
     kind: &ApiResource,
     namespaces: &BTreeSet<&str>,
@@ -39,7 +39,7 @@ pub(crate) async fn list_all(
     loop {
         let listed = api.list_metadata(&page).await;
         let mut listed = listed.map_err(ApiError::from_kube)?;
-        listed.items.iter_mut().for_each(trim);
+        listed.items.iter_mut().for_each(strip_annotations);
         all.append(&mut listed.items);
         match listed.metadata.continue_.filter(|token| !token.is_empty()) {
             Some(token) => page = page.continue_token(&token),
@@ -49,14 +49,14 @@ pub(crate) async fn list_all(
 }
 
 /// Drops annotations, because they can be larger than all other metadata.
-pub(crate) fn trim(meta: &mut Meta) {
+pub(crate) fn strip_annotations(meta: &mut Meta) {
     let annotations = meta.metadata.annotations.take();
     let of_certificate = annotations.and_then(|mut all| all.remove_entry(CERTIFICATE));
     meta.metadata.annotations = of_certificate.map(|entry| BTreeMap::from([entry]));
 }
 
 /// Whether the watch has reported that version or a later one.
-pub(crate) fn is_seen<K>(cache: &Cache<K>, live: &Meta) -> bool
+pub(crate) fn is_version_cached<K>(cache: &Cache<K>, live: &Meta) -> bool
 where
     K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
 {

@@ -29,12 +29,12 @@ pub(crate) const BY_TARGET: &str = "target";
 pub const BY_OVERRIDE: &str = "override";
 
 /// A placement on a cluster, as a key of [`BY_TARGET`]. Neither name contains a space.
-pub(crate) fn target(placement: &ObjectKey, cluster: &str) -> String {
+pub(crate) fn target_index_key(placement: &ObjectKey, cluster: &str) -> String {
     format!("{placement} {cluster}")
 }
 
 /// Options for a cache without an index.
-pub(crate) fn options<K>(on_change: OnChange<K>) -> CacheOptions<K> {
+pub(crate) fn unindexed_options<K>(on_change: OnChange<K>) -> CacheOptions<K> {
     CacheOptions {
         on_change,
         ..Default::default()
@@ -42,13 +42,13 @@ pub(crate) fn options<K>(on_change: OnChange<K>) -> CacheOptions<K> {
 }
 
 /// Options for a cache with one index.
-pub(crate) fn indexed<K>(
+pub(crate) fn indexed_options<K>(
     on_change: OnChange<K>,
     name: &'static str,
     values: fn(&K) -> Vec<String>,
 ) -> CacheOptions<K> {
     CacheOptions {
         indexes: vec![Index { name, values }],
-        ..options(on_change)
+        ..unindexed_options(on_change)
     }
 }

@@ -17,7 +17,7 @@ use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used, tasks};
 
 use super::scoped::{ScopedCache, get_live};
-use super::{BY_OVERRIDE, BY_PLACEMENT, indexed};
+use super::{BY_OVERRIDE, BY_PLACEMENT, indexed_options};
 
 /// Index of approval requests: their run.
 const BY_RUN: &str = "run";
@@ -56,7 +56,7 @@ impl Runs {
             ..CacheOptions::default()
         });
         let requests = ScopedCache::start("approval requests", client, caches, || {
-            indexed(triggers.approval_request(&runs), BY_RUN, |request| {
+            indexed_options(triggers.approval_request(&runs), BY_RUN, |request| {
                 vec![run_of(request).to_string()]
             })
         });
@@ -81,7 +81,7 @@ impl Runs {
     }
 
     /// Whether no update run is about to roll out a resource snapshot other than the one with `index`.
-    pub(crate) fn leave(&self, placement: &ObjectKey, index: u64) -> bool {
+    pub(crate) fn all_open_runs_use_snapshot(&self, placement: &ObjectKey, index: u64) -> bool {
         // A new run has not yet recorded which snapshot it rolls out.
         let runs = self.open(placement);
         runs.iter().all(|run| index_used(run) == Some(index))
@@ -99,7 +99,7 @@ impl Runs {
     pub fn requests_for(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>> {
         let mut requests = self.requests_of(&ObjectKey::of(run));
         let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
-        for name in request_names(run) {
+        for name in approval_request_names(run) {
             let is_known = |known: &Arc<ApprovalRequest>| known.name_any() == *name;
             if !requests.iter().any(is_known) {
                 requests.extend(self.requests.get(&ObjectKey::namespaced(namespace, name)));
@@ -139,7 +139,7 @@ impl Runs {
 }
 
 /// Reads the strategy of a new run from the API server.
-pub(crate) async fn strategy_of(
+pub(crate) async fn fetch_strategy(
     client: &Client,
     placement: &Placement,
     run: &UpdateRun,
@@ -159,7 +159,7 @@ pub(crate) async fn strategy_of(
 }
 
 /// The names that a run uses for its approval requests.
-pub(crate) fn request_names(run: &UpdateRun) -> impl Iterator<Item = &String> {
+pub(crate) fn approval_request_names(run: &UpdateRun) -> impl Iterator<Item = &String> {
     let stages = run.status.iter().flat_map(|status| &status.stages_status);
     let tasks = stages.flatten().flat_map(tasks);
     tasks.filter_map(|task| task.approval_request_name.as_ref())

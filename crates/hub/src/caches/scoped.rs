@@ -86,11 +86,11 @@ impl<K: Scoped> ScopedCache<K> {
         options: impl Fn() -> CacheOptions<K>,
     ) -> Self {
         let start = |api| Cache::start(name, api, watcher::Config::default(), options());
-        Self::start_each(client, caches, start)
+        Self::start_both_scopes(client, caches, start)
     }
 
     /// Starts the watches of both scopes with the given function.
-    pub(crate) fn start_each(
+    pub(crate) fn start_both_scopes(
         client: &Client,
         caches: &CacheSet,
         start: impl Fn(Api<K>) -> Cache<K>,
@@ -117,7 +117,7 @@ impl<K: Scoped> ScopedCache<K> {
     /// Returns the object with this key. The key's namespace selects the scope.
     #[must_use]
     pub fn get(&self, key: &ObjectKey) -> Option<Arc<K>> {
-        self.of(key).get(key)
+        self.cache_for_scope(key).get(key)
     }
 
     /// All objects, starting with the cluster-scoped ones.
@@ -144,22 +144,24 @@ impl<K: Scoped> ScopedCache<K> {
     }
 
     /// The keys of the objects that [`Self::under`] returns.
-    pub(crate) fn keys_under(&self, index: &'static str, key: &ObjectKey) -> Vec<ObjectKey> {
-        self.of(key).keys_by_index(index, &key.to_string())
+    pub(crate) fn keys_by_parent(&self, index: &'static str, key: &ObjectKey) -> Vec<ObjectKey> {
+        self.cache_for_scope(key)
+            .keys_by_index(index, &key.to_string())
     }
 
     /// How many objects [`Self::under`] returns.
-    pub(crate) fn count_under(&self, index: &'static str, key: &ObjectKey) -> usize {
-        self.of(key).count_by_index(index, &key.to_string())
+    pub(crate) fn count_by_parent(&self, index: &'static str, key: &ObjectKey) -> usize {
+        self.cache_for_scope(key)
+            .count_by_index(index, &key.to_string())
     }
 
     /// Like [`Cache::index_value`], in the scope of `key`.
     pub(crate) fn index_value(&self, key: &ObjectKey, index: &'static str) -> Option<String> {
-        self.of(key).index_value(key, index)
+        self.cache_for_scope(key).index_value(key, index)
     }
 
     /// Like [`Cache::values_by_index`], but parses the resulting values as object keys.
-    pub(crate) fn related(
+    pub(crate) fn related_keys(
         &self,
         index: &'static str,
         value: &str,
@@ -179,14 +181,17 @@ impl<K: Scoped> ScopedCache<K> {
     }
 
     /// All values of an index whose values are keys, in any order.
-    pub(crate) fn all_related(&self, index: &'static str) -> impl Iterator<Item = ObjectKey> {
+    pub(crate) fn index_values_as_keys(
+        &self,
+        index: &'static str,
+    ) -> impl Iterator<Item = ObjectKey> {
         self.index_values(index).into_iter().map(parse_key)
     }
 
     /// The objects in the scope of `key` that have `key` as their value in `index`.
     #[must_use]
     pub fn under(&self, index: &'static str, key: &ObjectKey) -> Vec<Arc<K>> {
-        self.of(key).by_index(index, &key.to_string())
+        self.cache_for_scope(key).by_index(index, &key.to_string())
     }
 
     /// The objects of both scopes that exist but can't be decoded ([`Cache::unreadable`]).
@@ -199,20 +204,22 @@ impl<K: Scoped> ScopedCache<K> {
 
     /// Whether the watch in the scope of `key` currently does not work.
     pub(crate) fn is_failing(&self, key: &ObjectKey) -> bool {
-        self.of(key).failure().is_some()
+        self.cache_for_scope(key).failure().is_some()
     }
 
     /// Calls [`Cache::observe`] on the cache of the object's scope.
     pub fn observe(&self, object: K) {
-        self.of(&ObjectKey::of(&object)).observe(object);
+        self.cache_for_scope(&ObjectKey::of(&object))
+            .observe(object);
     }
 
     /// Calls [`Cache::observe_deleted`] on the cache of the object's scope.
     pub fn observe_deleted(&self, object: &K) {
-        self.of(&ObjectKey::of(object)).observe_deleted(object);
+        self.cache_for_scope(&ObjectKey::of(object))
+            .observe_deleted(object);
     }
 
-    fn of(&self, key: &ObjectKey) -> &Cache<K> {
+    fn cache_for_scope(&self, key: &ObjectKey) -> &Cache<K> {
         match Scope::of_namespace(Some(&key.namespace)) {
             Scope::Cluster => &self.cluster,
             Scope::Namespaced => &self.namespaced,
@@ -223,7 +230,7 @@ impl<K: Scoped> ScopedCache<K> {
 impl<K: Scoped + Extensible> ScopedCache<K> {
     /// Like [`Self::get`], with the extension.
     pub(crate) fn get_extended(&self, key: &ObjectKey) -> Option<Extended<Arc<K>>> {
-        self.of(key).get_extended(key)
+        self.cache_for_scope(key).get_extended(key)
     }
 
     /// Like [`Self::under`], with the extensions.
@@ -232,16 +239,19 @@ impl<K: Scoped + Extensible> ScopedCache<K> {
         index: &'static str,
         key: &ObjectKey,
     ) -> Vec<Extended<Arc<K>>> {
-        self.of(key).extended_by_index(index, &key.to_string())
+        self.cache_for_scope(key)
+            .extended_by_index(index, &key.to_string())
     }
 
     /// Calls [`Cache::extension_of`] on the cache of the object's scope.
     pub(crate) fn extension_of(&self, object: &K) -> K::Extension {
-        self.of(&ObjectKey::of(object)).extension_of(object)
+        self.cache_for_scope(&ObjectKey::of(object))
+            .extension_of(object)
     }
 
     /// Calls [`Cache::observe_extended`] on the cache of the object's scope.
     pub(crate) fn observe_extended(&self, object: Extended<K>) {
-        self.of(&ObjectKey::of(&object)).observe_extended(object);
+        self.cache_for_scope(&ObjectKey::of(&object))
+            .observe_extended(object);
     }
 }

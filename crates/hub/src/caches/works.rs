@@ -15,7 +15,7 @@ use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, clock};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::meta::{WorkMeta, parent_of, trim};
 
-use crate::caches::options;
+use crate::caches::unindexed_options;
 use crate::heartbeat::{Heartbeat, Moment};
 
 /// Index of Works: their placement and cluster.
@@ -66,11 +66,11 @@ impl PullCaches {
     /// Starts the watches.
     #[must_use]
     pub fn start(client: &Client, caches: &CacheSet, triggers: &impl Triggers) -> Self {
-        Self::start_with(client, caches, triggers, triggers.work())
+        Self::start_with_work_handler(client, caches, triggers, triggers.work())
     }
 
     /// Starts the watches, with another handler for changes of Works.
-    pub(crate) fn start_with(
+    pub(crate) fn start_with_work_handler(
         client: &Client,
         caches: &CacheSet,
         triggers: &impl Triggers,
@@ -83,7 +83,7 @@ impl PullCaches {
             "members' namespaces",
             Api::all(client.clone()),
             ours(),
-            options(
+            unindexed_options(
                 triggers.prepared(|namespace: &PartialObjectMeta<Namespace>| namespace.name_any()),
             ),
         );
@@ -97,7 +97,7 @@ impl PullCaches {
                         name: BY_OWNER,
                         values: |work| {
                             let member = work.namespace().unwrap_or_default();
-                            vec![owner(&member, &parent_of(work))]
+                            vec![owner_index_key(&member, &parent_of(work))]
                         },
                     }],
                     trim: Some(trim),
@@ -108,19 +108,21 @@ impl PullCaches {
                 "internal member clusters",
                 Api::all(client.clone()),
                 all(),
-                internal_options(triggers, Arc::clone(&last_heartbeat)),
+                internal_cluster_options(triggers, Arc::clone(&last_heartbeat)),
             ),
             roles: caches.start(
                 "members' roles",
                 Api::all(client.clone()),
                 ours(),
-                options(triggers.prepared(|role: &Role| role.namespace().unwrap_or_default())),
+                unindexed_options(
+                    triggers.prepared(|role: &Role| role.namespace().unwrap_or_default()),
+                ),
             ),
             role_bindings: caches.start(
                 "members' role bindings",
                 Api::all(client.clone()),
                 ours(),
-                options(
+                unindexed_options(
                     triggers
                         .prepared(|binding: &RoleBinding| binding.namespace().unwrap_or_default()),
                 ),
@@ -129,7 +131,7 @@ impl PullCaches {
                 "guard rails",
                 Api::all(client.clone()),
                 all().fields(&format!("metadata.name={BYPASS_ROLE}")),
-                options(triggers.guard_rails(&namespaces)),
+                unindexed_options(triggers.guard_rails(&namespaces)),
             ),
             namespaces,
             last_heartbeat,
@@ -140,7 +142,8 @@ impl PullCaches {
     #[must_use]
     pub fn works_of(&self, cluster: &str, placement: &ObjectKey) -> Vec<Arc<WorkMeta>> {
         let member = names::member_namespace(cluster);
-        self.works.by_index(BY_OWNER, &owner(&member, placement))
+        self.works
+            .by_index(BY_OWNER, &owner_index_key(&member, placement))
     }
 
     /// The instructions for a cluster's agent, and its report.
@@ -173,7 +176,7 @@ impl PullCaches {
     }
 }
 
-fn owner(member_namespace: &str, placement: &ObjectKey) -> String {
+fn owner_index_key(member_namespace: &str, placement: &ObjectKey) -> String {
     format!("{member_namespace}/{placement}")
 }
 
@@ -188,9 +191,9 @@ pub(crate) fn is_equivalent(old: &WorkMeta, new: &WorkMeta) -> bool {
 }
 
 /// The placement and the cluster of a Work, as a value of the bindings' index.
-pub(crate) fn target_of(work: &WorkMeta) -> Option<String> {
+pub(crate) fn target_index_key_of(work: &WorkMeta) -> Option<String> {
     let cluster = names::cluster_of_namespace(work.metadata.namespace.as_deref()?)?;
-    Some(super::target(&parent_of(work), cluster))
+    Some(super::target_index_key(&parent_of(work), cluster))
 }
 
 /// Key of the binding that a Work belongs to.
@@ -199,7 +202,7 @@ pub(crate) fn binding_of(work: &WorkMeta) -> Option<ObjectKey> {
     Some(ObjectKey::namespaced(parent_of(work).namespace, name))
 }
 
-fn internal_options(
+fn internal_cluster_options(
     triggers: &impl Triggers,
     last_heartbeat: Arc<DashMap<String, Heartbeats>>,
 ) -> CacheOptions<InternalMemberCluster> {

@@ -18,7 +18,7 @@ const LONGEST: usize = 1024;
 
 /// Writes the status of a class if it is outdated, and reports a new mistake in an event.
 pub(super) async fn write(world: &World, writer: &Writer, name: &str) -> Result<(), ApiError> {
-    let Some((stored, validated)) = world.classes.validated(name) else {
+    let Some((stored, validated)) = world.classes.get_with_validation(name) else {
         return Ok(());
     };
     let mut next = StoredClass::clone(&stored);

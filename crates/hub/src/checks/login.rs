@@ -9,7 +9,7 @@ use url::Url;
 use windlass_api::class::Prometheus;
 use windlass_cluster::providers::{Providers, TokenSource, TokenTarget};
 
-use crate::endpoint::{Access, SecretError, Secrets};
+use crate::endpoint::{EndpointClient, EndpointSecrets, SecretError};
 
 /// A Secret must have one of these keys. Otherwise a misspelled key would silently send no credentials.
 const KEYS: [&str; 6] = [
@@ -20,13 +20,13 @@ const PROVIDER_WAIT: Duration = Duration::from_secs(10);
 
 /// The Secret of a check, and where the header `Authorization` comes from.
 #[derive(Default)]
-pub(super) struct Login {
-    pub access: Arc<Access>,
-    source: Source,
+pub(super) struct CheckAuth {
+    pub access: Arc<EndpointClient>,
+    source: AuthorizationSource,
 }
 
 #[derive(Default)]
-enum Source {
+enum AuthorizationSource {
     #[default]
     Nothing,
     Fixed(HeaderValue),
@@ -40,28 +40,31 @@ pub(super) struct Credential {
     tokens: Option<TokenSource>,
 }
 
-impl Login {
+impl CheckAuth {
     /// `anonymous` has the connections of checks without a Secret.
     pub async fn of(
         spec: &Prometheus,
-        secrets: &Secrets,
-        anonymous: &Arc<Access>,
+        secrets: &EndpointSecrets,
+        anonymous: &Arc<EndpointClient>,
         providers: &Providers,
     ) -> Result<Self, String> {
         let provider = spec.credential_provider.clone();
-        let provider = provider.map(|name| Source::Provider(providers.clone(), name));
+        let provider = provider.map(|name| AuthorizationSource::Provider(providers.clone(), name));
         let Some(secret) = &spec.secret_ref else {
             let (access, source) = (Arc::clone(anonymous), provider.unwrap_or_default());
             return Ok(Self { access, source });
         };
         let access = secrets
-            .access(&secret.name)
+            .endpoint_client(&secret.name)
             .await
             .map_err(|error| error.to_string())?;
         let unusable = |why: String| SecretError::Unusable(secret.name.clone(), why).to_string();
-        let fixed = access.authorization().map_err(unusable)?.map(Source::Fixed);
-        let oauth = access.has_oauth().then_some(Source::OAuth);
-        if oauth.is_none() && KEYS.iter().all(|key| access.value(key).is_none()) {
+        let fixed = access
+            .authorization()
+            .map_err(unusable)?
+            .map(AuthorizationSource::Fixed);
+        let oauth = access.has_oauth().then_some(AuthorizationSource::OAuth);
+        if oauth.is_none() && KEYS.iter().all(|key| access.secret_value(key).is_none()) {
             return Err(unusable(format!(
                 "it has none of the keys {}",
                 KEYS.join(", ")
@@ -76,7 +79,7 @@ impl Login {
         }
         let header = access
             .has_header("authorization")
-            .then_some(Source::Nothing);
+            .then_some(AuthorizationSource::Nothing);
         let mut sources = [provider, oauth, fixed, header].into_iter().flatten();
         match (sources.next(), sources.next()) {
             (source, None) => Ok(Self { access, source: source.unwrap_or_default() }),
@@ -93,10 +96,10 @@ impl Login {
         member: Option<&str>,
     ) -> Result<Option<Credential>, String> {
         let (header, tokens) = match &self.source {
-            Source::Nothing => return Ok(None),
-            Source::Fixed(header) => (header.clone(), None),
-            Source::OAuth => (self.access.oauth_header().await?, None),
-            Source::Provider(providers, name) => {
+            AuthorizationSource::Nothing => return Ok(None),
+            AuthorizationSource::Fixed(header) => (header.clone(), None),
+            AuthorizationSource::OAuth => (self.access.oauth_header().await?, None),
+            AuthorizationSource::Provider(providers, name) => {
                 let cluster = &Cluster {
                     server: Some(url.origin().ascii_serialization()),
                     ..Cluster::default()
@@ -112,10 +115,10 @@ impl Login {
     }
 
     /// Reports that a server has answered 401, so that the token is replaced.
-    pub async fn rejected(&self, credential: &Credential) {
+    pub async fn on_unauthorized(&self, credential: &Credential) {
         match &credential.tokens {
             Some(tokens) => tokens.record_rejection(&credential.header),
-            None => self.access.oauth_rejected(&credential.header).await,
+            None => self.access.on_oauth_unauthorized(&credential.header).await,
         }
     }
 }

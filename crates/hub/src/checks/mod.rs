@@ -34,13 +34,13 @@ use windlass_cluster::{ApiError, Writer};
 use windlass_gates::check::{Check, CheckVariableValues, Reading, StageCoverage, skipped};
 use windlass_status::conditions::time;
 
-use self::prometheus::{Asking, Reply, Servers};
-use self::subject::{Idle, Subject, class_for, run_for};
+use self::prometheus::{ClusterQuery, PrometheusClients, QueryReply};
+use self::subject::{CheckTarget, NotMeasuredReason, class_for, run_for};
 use crate::caches::classes::BY_CLASS;
-use crate::endpoint::Secrets;
+use crate::endpoint::EndpointSecrets;
 use crate::members::Members;
 use crate::observe::checks::{CheckMetrics, CheckSeries};
-use crate::queues::Checks;
+use crate::queues::CheckQueueKey;
 use crate::worker::{self, Next};
 use crate::world::World;
 
@@ -59,37 +59,37 @@ pub(crate) struct CheckActor {
     world: World,
     members: Members,
     writer: Writer,
-    servers: Servers,
+    servers: PrometheusClients,
     metrics: CheckMetrics,
-    rounds: Arc<DashMap<ObjectKey, Round>>,
+    rounds: Arc<DashMap<ObjectKey, LastMeasurement>>,
     leads_since: Arc<OnceLock<(Timestamp, Instant)>>,
 }
 
 /// The last measurement that this process has taken for a check.
 #[derive(Clone)]
-struct Round {
+struct LastMeasurement {
     uid: Option<String>,
     /// The digest of the check's definition.
     digest: String,
     coverage: StageCoverage,
     ended: Timestamp,
     /// The readings and their series, until the status is known to have them.
-    unwritten: Option<(Arc<Measured>, CheckSeries)>,
+    unwritten: Option<(Arc<MeasurementResult>, CheckSeries)>,
 }
 
 /// The result of a measurement's queries.
 #[derive(Default)]
-struct Measured {
+struct MeasurementResult {
     /// Why clusters were not asked about.
     errors: Vec<Reading>,
-    replies: Vec<Reply>,
+    replies: Vec<QueryReply>,
 }
 
-impl Measured {
+impl MeasurementResult {
     /// Adds the measurement to a status, with the query that has decided it.
-    fn record(&self, check: &Check, status: &mut MetricCheckStatus, ended: Timestamp) {
+    fn add_to_status(&self, check: &Check, status: &mut MetricCheckStatus, ended: Timestamp) {
         let mut readings = self.errors.clone();
-        for Reply {
+        for QueryReply {
             cluster, answers, ..
         } in &self.replies
         {
@@ -117,9 +117,9 @@ impl CheckActor {
         providers: Providers,
         registry: &Registry,
     ) -> Result<Self, ::prometheus::Error> {
-        let secrets = Secrets::new(world.addons.secrets.clone(), writer.clone());
+        let secrets = EndpointSecrets::new(world.addons.secrets.clone(), writer.clone());
         Ok(Self {
-            servers: Servers::new(secrets, providers),
+            servers: PrometheusClients::new(secrets, providers),
             metrics: CheckMetrics::new(registry)?,
             rounds: Arc::default(),
             leads_since: Arc::default(),
@@ -130,28 +130,31 @@ impl CheckActor {
     }
 
     /// Processes the queue until it is closed.
-    pub async fn work(self) {
+    pub async fn run_worker(self) {
         self.leads_since
             .get_or_init(|| (clock::now(), clock::monotonic()));
         let queue = self.world.queues.checks.clone();
-        worker::work(queue, "check", |key| self.process(key)).await;
+        worker::run_worker(queue, "check", |key| self.process(key)).await;
     }
 
-    async fn process(&self, key: Checks) -> Result<Next, ApiError> {
+    async fn process(&self, key: CheckQueueKey) -> Result<Next, ApiError> {
         match key {
-            Checks::One(key) => {
+            CheckQueueKey::One(key) => {
                 let next = self.reconcile(&key).await?;
                 if next == Next::Event {
                     self.rounds.remove(&key);
                 }
                 Ok(next)
             }
-            Checks::OfClass(class) => {
+            CheckQueueKey::OfClass(class) => {
                 let world = &self.world;
                 let placements = world.placements.keys_by_index(BY_CLASS, &class);
                 let runs = placements.iter().flat_map(|key| world.runs.of(key));
                 for check in runs.flat_map(|run| world.classes.checks_of(&run)) {
-                    world.queues.checks.add(Checks::One(ObjectKey::of(&*check)));
+                    world
+                        .queues
+                        .checks
+                        .add(CheckQueueKey::One(ObjectKey::of(&*check)));
                 }
                 class_status::write(world, &self.writer, &class).await?;
                 Ok(Next::Event)
@@ -160,29 +163,31 @@ impl CheckActor {
     }
 
     async fn reconcile(&self, key: &ObjectKey) -> Result<Next, ApiError> {
-        let Some(object) = self.world.classes.check(key) else {
+        let Some(object) = self.world.classes.metric_check(key) else {
             return Ok(Next::Event);
         };
         let Some(run) = run_for(&self.world, &object) else {
             return Ok(Next::Event);
         };
-        self.settle(&object, &run);
+        self.report_stored_measurement(&object, &run);
         // A skip releases the stage at once, so the run may have moved on before this records it.
         if let Some(user) = &object.spec.skipped_by {
             let status = skipped(object.status.as_ref(), user);
-            self.write(&object, &run, status).await?;
+            self.write_status(&object, &run, status).await?;
             return Ok(Next::Event);
         }
         let class = class_for(&self.world, &run);
-        match Subject::find(&self.world, &self.members, &object, &run, class.as_deref()) {
-            Ok(subject) if self.awaits_answers(&subject) => Ok(Next::After(AWAIT_ANSWERS)),
-            Ok(subject) => self.advance(&object, &run, &subject).await,
-            Err(Idle::ForNow) => Ok(Next::After(LOOK_AGAIN)),
-            Err(Idle::Over) => {
+        match CheckTarget::find(&self.world, &self.members, &object, &run, class.as_deref()) {
+            Ok(subject) if self.awaits_version_confirmation(&subject) => {
+                Ok(Next::After(AWAIT_ANSWERS))
+            }
+            Ok(subject) => self.measure_or_write_status(&object, &run, &subject).await,
+            Err(NotMeasuredReason::ForNow) => Ok(Next::After(LOOK_AGAIN)),
+            Err(NotMeasuredReason::Over) => {
                 // A dry run outlasts its stage, so only its status can say that it has ended.
                 if let Some(mut status) = object.status.clone().filter(|_| object.spec.dry_run) {
                     status.next_measurement_time = None;
-                    self.write(&object, &run, status).await?;
+                    self.write_status(&object, &run, status).await?;
                 }
                 Ok(Next::Event)
             }
@@ -191,46 +196,49 @@ impl CheckActor {
 
     /// When this process began to lead, if the stage was available by then. The hub may have been restored since, and
     /// the clusters may run a later version.
-    fn inherited_at(&self, subject: &Subject<'_>) -> Option<Instant> {
+    fn inherited_stage_since(&self, subject: &CheckTarget<'_>) -> Option<Instant> {
         let (time, instant) = self.leads_since.get()?;
         (subject.coverage.since() < *time).then_some(*instant)
     }
 
-    fn awaits_answers(&self, subject: &Subject<'_>) -> bool {
-        let since = self.inherited_at(subject);
+    fn awaits_version_confirmation(&self, subject: &CheckTarget<'_>) -> bool {
+        let since = self.inherited_stage_since(subject);
         since.is_some_and(|since| clock::monotonic() < since + STARTING)
-            && !subject.is_confirmed(&self.world)
+            && !subject.are_versions_confirmed(&self.world)
     }
 
     /// Either writes the status, or takes a measurement that is due.
-    async fn advance(
+    async fn measure_or_write_status(
         &self,
         object: &MetricCheck,
         run: &UpdateRun,
-        subject: &Subject<'_>,
+        subject: &CheckTarget<'_>,
     ) -> Result<Next, ApiError> {
         let (key, check) = (ObjectKey::of(object), subject.check);
-        let series = self.metrics.of(subject.class.name(), check.name());
+        let series = self.metrics.series_for(subject.class.name(), check.name());
         let prepared =
             |coverage| check.prepare_status_for_coverage(object.status.as_ref(), coverage);
         // The stage may have finished during the queries. A failure of its first clusters still counts.
         let unwritten = self.rounds.get(&key).map(|round| round.clone());
         let unwritten = unwritten.filter(|round| {
-            round.unwritten.is_some() && self.round_of(object, &prepared(round.coverage)).is_some()
+            round.unwritten.is_some()
+                && self
+                    .last_measurement(object, &prepared(round.coverage))
+                    .is_some()
         });
         let coverage = unwritten.map_or(subject.coverage, |round| round.coverage);
         let mut status = prepared(coverage);
-        let round = self.round_of(object, &status);
+        let round = self.last_measurement(object, &status);
         let ended = round.as_ref().map(|round| round.ended);
         let wait = |status: &MetricCheckStatus| {
             let wait = clock::precise_now().duration_until(check.next_start(status, ended));
             Duration::try_from(wait).unwrap_or_default()
         };
         match round.and_then(|round| round.unwritten).zip(ended) {
-            Some(((measured, _), ended)) => measured.record(check, &mut status, ended),
+            Some(((measured, _), ended)) => measured.add_to_status(check, &mut status, ended),
             None if status.phase != CheckPhase::Failed && wait(&status).is_zero() => {
                 let measured = self.measure(subject, &series).await;
-                let round = Round {
+                let round = LastMeasurement {
                     uid: object.uid(),
                     digest: status.check_digest,
                     coverage,
@@ -243,7 +251,7 @@ impl CheckActor {
             }
             None => {}
         }
-        self.write(object, run, status.clone()).await?;
+        self.write_status(object, run, status.clone()).await?;
         Ok(match status.phase {
             CheckPhase::Failed => Next::Event,
             _ if coverage != subject.coverage => Next::After(Duration::ZERO),
@@ -251,15 +259,15 @@ impl CheckActor {
         })
     }
 
-    async fn measure(&self, subject: &Subject<'_>, series: &CheckSeries) -> Measured {
+    async fn measure(&self, subject: &CheckTarget<'_>, series: &CheckSeries) -> MeasurementResult {
         let (mut measured, mut questions, mut known) =
-            (Measured::default(), Vec::new(), HashSet::new());
+            (MeasurementResult::default(), Vec::new(), HashSet::new());
         let is_per_cluster = subject.check.is_per_cluster();
-        let is_inherited = self.inherited_at(subject).is_some();
+        let is_inherited = self.inherited_stage_since(subject).is_some();
         let labels = subject.placement_labels(&self.world);
-        for binding in subject.due(clock::precise_now()) {
+        for binding in subject.bindings_to_measure(clock::precise_now()) {
             let name = binding.spec.target_cluster.as_str();
-            if let Some(why) = subject.doubt(&self.world, binding, is_inherited) {
+            if let Some(why) = subject.version_uncertainty(&self.world, binding, is_inherited) {
                 measured.errors.push((Some(name.to_owned()), Err(why)));
                 continue;
             }
@@ -276,13 +284,17 @@ impl CheckActor {
             let cluster = is_per_cluster.then(|| name.to_owned());
             match subject.check.build_request(&values) {
                 Ok(question) if known.insert(question.clone()) => {
-                    questions.push(Asking { cluster, question });
+                    questions.push(ClusterQuery { cluster, question });
                 }
                 Ok(_) => {}
                 Err(why) => measured.errors.push((cluster, Err(why))),
             }
         }
-        match self.servers.ask(subject.check, questions, series).await {
+        match self
+            .servers
+            .run_queries(subject.check, questions, series)
+            .await
+        {
             Ok(replies) => measured.replies = replies,
             Err(why) => measured.errors.push((None, Err(why))),
         }
@@ -290,7 +302,11 @@ impl CheckActor {
     }
 
     /// The last round, if it was for this object and for the definition in this status.
-    fn round_of(&self, object: &MetricCheck, status: &MetricCheckStatus) -> Option<Round> {
+    fn last_measurement(
+        &self,
+        object: &MetricCheck,
+        status: &MetricCheckStatus,
+    ) -> Option<LastMeasurement> {
         let round = self.rounds.get(&ObjectKey::of(object))?;
         let fits = round.uid == object.metadata.uid && round.digest == status.check_digest;
         fits.then(|| round.clone())
@@ -298,24 +314,24 @@ impl CheckActor {
 
     /// Reports the last round if the stored status has it now, and returns whether it did. A write can succeed although
     /// its answer is lost, so only the stored status tells.
-    fn settle(&self, object: &MetricCheck, run: &UpdateRun) -> bool {
+    fn report_stored_measurement(&self, object: &MetricCheck, run: &UpdateRun) -> bool {
         let Some(status) = &object.status else {
             return false;
         };
         let last = status.measurements.last().map(|last| &last.time);
-        let round = self.round_of(object, status);
+        let round = self.last_measurement(object, status);
         let is_stored = round.is_some_and(|round| last >= Some(&time(round.ended)));
         let round = self.rounds.get_mut(&ObjectKey::of(object));
         let round = round.filter(|_| is_stored);
         let Some((_, series)) = round.and_then(|mut round| round.unwritten.take()) else {
             return false;
         };
-        series.measured(status);
-        self.world.observer.check_phase(run, object);
+        series.record_measurement(status);
+        self.world.observer.report_check_phase(run, object);
         true
     }
 
-    async fn write(
+    async fn write_status(
         &self,
         object: &MetricCheck,
         run: &UpdateRun,
@@ -333,8 +349,8 @@ impl CheckActor {
                 tracing::warn!("the status of the metric check can't be written: {why}");
             }
         })?;
-        if !self.settle(&live, run) && is_new_phase {
-            self.world.observer.check_phase(run, &live);
+        if !self.report_stored_measurement(&live, run) && is_new_phase {
+            self.world.observer.report_check_phase(run, &live);
         }
         self.world.classes.observe_check(live);
         Ok(())

@@ -14,8 +14,10 @@ use windlass_cluster::clock;
 use windlass_cluster::providers::Providers;
 use windlass_gates::check::{Answer, Check, MetricQueryRequest, NanSeriesCount, QueryResult};
 
-use super::login::Login;
-use crate::endpoint::{Access, EndpointError, Expected, Request, Secrets};
+use super::login::CheckAuth;
+use crate::endpoint::{
+    EndpointClient, EndpointError, EndpointRequest, EndpointSecrets, ExpectedBody,
+};
 use crate::observe::checks::CheckSeries;
 
 /// Maximum number of servers that one measurement asks at the same time.
@@ -34,14 +36,14 @@ const MAX_IN_URL: usize = 4000;
 
 /// A question, and the cluster that it is about if the check has a variable of the cluster.
 #[derive(Clone)]
-pub(super) struct Asking {
+pub(super) struct ClusterQuery {
     pub cluster: Option<String>,
     pub question: MetricQueryRequest,
 }
 
 /// What a question has found.
 #[derive(Clone)]
-pub(super) struct Reply {
+pub(super) struct QueryReply {
     pub cluster: Option<String>,
     pub query: String,
     pub answers: Vec<Answer>,
@@ -51,43 +53,43 @@ pub(super) struct Reply {
 
 /// The connections to all servers. Clones share their state.
 #[derive(Clone)]
-pub(super) struct Servers {
-    secrets: Secrets,
+pub(super) struct PrometheusClients {
+    secrets: EndpointSecrets,
     providers: Providers,
-    anonymous: Arc<Access>,
-    slots: Slots,
+    anonymous: Arc<EndpointClient>,
+    slots: ServerSemaphores,
 }
 
 /// The limit of each server that a measurement is using, by its origin.
 #[derive(Clone, Default)]
-struct Slots(Arc<DashMap<String, Weak<Semaphore>>>);
+struct ServerSemaphores(Arc<DashMap<String, Weak<Semaphore>>>);
 
 /// One measurement.
 struct Measurement<'a> {
     check: &'a Check,
-    login: Login,
-    slots: &'a Slots,
+    login: CheckAuth,
+    slots: &'a ServerSemaphores,
     series: &'a CheckSeries,
 }
 
-impl Servers {
-    pub fn new(secrets: Secrets, providers: Providers) -> Self {
+impl PrometheusClients {
+    pub fn new(secrets: EndpointSecrets, providers: Providers) -> Self {
         Self {
             secrets,
             providers,
             anonymous: Arc::default(),
-            slots: Slots::default(),
+            slots: ServerSemaphores::default(),
         }
     }
 
     /// Asks the questions. The replies have their order. Some are missing only if others are errors.
-    pub async fn ask(
+    pub async fn run_queries(
         &self,
         check: &Check,
-        questions: Vec<Asking>,
+        questions: Vec<ClusterQuery>,
         series: &CheckSeries,
-    ) -> Result<Vec<Reply>, String> {
-        let login = Login::of(
+    ) -> Result<Vec<QueryReply>, String> {
+        let login = CheckAuth::of(
             check.prometheus(),
             &self.secrets,
             &self.anonymous,
@@ -99,12 +101,12 @@ impl Servers {
             slots: &self.slots,
             series,
         };
-        Ok(measurement.ask_all(questions).await)
+        Ok(measurement.query_all_servers(questions).await)
     }
 }
 
-impl Slots {
-    fn of(&self, origin: String) -> Arc<Semaphore> {
+impl ServerSemaphores {
+    fn for_origin(&self, origin: String) -> Arc<Semaphore> {
         let mut known = self.0.entry(origin).or_default();
         known.upgrade().unwrap_or_else(|| {
             let slots = Arc::new(Semaphore::new(PER_SERVER));
@@ -115,30 +117,30 @@ impl Slots {
 }
 
 impl Measurement<'_> {
-    async fn ask_all(&self, questions: Vec<Asking>) -> Vec<Reply> {
+    async fn query_all_servers(&self, questions: Vec<ClusterQuery>) -> Vec<QueryReply> {
         self.slots.0.retain(|_, slots| slots.strong_count() > 0);
-        let mut by_server: BTreeMap<String, Vec<(usize, Asking)>> = BTreeMap::new();
+        let mut by_server: BTreeMap<String, Vec<(usize, ClusterQuery)>> = BTreeMap::new();
         for (at, asking) in questions.into_iter().enumerate() {
             let origin = asking.question.url.origin().ascii_serialization();
             by_server.entry(origin).or_default().push((at, asking));
         }
-        let asked = stream::iter(by_server).map(|(origin, all)| self.ask_server(origin, all));
+        let asked = stream::iter(by_server).map(|(origin, all)| self.query_server(origin, all));
         let mut replies = asked.buffer_unordered(SERVERS).concat().await;
         // The first of equal readings decides, and the message should not depend on which answer was faster.
         replies.sort_unstable_by_key(|(at, _)| *at);
         replies.into_iter().map(|(_, reply)| reply).collect()
     }
 
-    async fn ask_server(
+    async fn query_server(
         &self,
         origin: String,
-        questions: Vec<(usize, Asking)>,
-    ) -> Vec<(usize, Reply)> {
-        let slots = &self.slots.of(origin);
+        questions: Vec<(usize, ClusterQuery)>,
+    ) -> Vec<(usize, QueryReply)> {
+        let slots = &self.slots.for_origin(origin);
         let asked = stream::iter(questions).map(|(at, asking)| async move {
             // Nothing closes the semaphore, so this always holds a permit.
             let _slot = slots.acquire().await;
-            (at, self.reply(asking).await)
+            (at, self.fetch_reply(asking).await)
         });
         let mut asked = asked.buffer_unordered(PER_MEASUREMENT);
         let (mut replies, mut errors) = (Vec::new(), 0);
@@ -151,15 +153,15 @@ impl Measurement<'_> {
         replies
     }
 
-    async fn reply(&self, asking: Asking) -> Reply {
-        let (answers, gaps) = match self.results(&asking).await {
+    async fn fetch_reply(&self, asking: ClusterQuery) -> QueryReply {
+        let (answers, gaps) = match self.fetch_results(&asking).await {
             Ok((result, doubt)) => {
                 let gaps = result.gaps;
                 (self.check.answers_from_result(result, doubt), Some(gaps))
             }
             Err(why) => (vec![Err(why)], None),
         };
-        Reply {
+        QueryReply {
             cluster: asking.cluster,
             query: asking.question.query,
             answers,
@@ -168,29 +170,32 @@ impl Measurement<'_> {
     }
 
     /// The result, and why the required query keeps it from passing.
-    async fn results(&self, asking: &Asking) -> Result<(QueryResult, Option<String>), String> {
+    async fn fetch_results(
+        &self,
+        asking: &ClusterQuery,
+    ) -> Result<(QueryResult, Option<String>), String> {
         let query = &asking.question.query;
-        let result = self.query(asking, query).await?;
+        let result = self.send_query(asking, query).await?;
         let Some(required) = &asking.question.required_query else {
             return Ok((result, None));
         };
         let doubt = self
             .check
-            .required_query_problem(self.query(asking, required).await);
+            .required_query_problem(self.send_query(asking, required).await);
         if doubt.is_some() || result.has_number() {
             return Ok((result, doubt));
         }
         // An outage may have ended between the two queries, or may begin now.
-        let result = self.query(asking, query).await?;
+        let result = self.send_query(asking, query).await?;
         Ok((
             result,
             self.check
-                .required_query_problem(self.query(asking, required).await),
+                .required_query_problem(self.send_query(asking, required).await),
         ))
     }
 
-    async fn query(&self, asking: &Asking, query: &str) -> Result<QueryResult, String> {
-        let mut request = request(&asking.question, query)?;
+    async fn send_query(&self, asking: &ClusterQuery, query: &str) -> Result<QueryResult, String> {
+        let mut request = build_request(&asking.question, query)?;
         let credential = self
             .login
             .credential(&request.url, asking.cluster.as_deref())
@@ -212,14 +217,14 @@ impl Measurement<'_> {
             Some(credential),
         ) = (&answer, &credential)
         {
-            self.login.rejected(credential).await;
+            self.login.on_unauthorized(credential).await;
         }
-        let result = QueryResult::read(&answer.map_err(explain)?);
+        let result = QueryResult::read(&answer.map_err(error_message)?);
         result.map_err(|why| format!("the server answered HTTP 200, but {why}"))
     }
 }
 
-fn explain(error: EndpointError) -> String {
+fn error_message(error: EndpointError) -> String {
     match error {
         EndpointError::Status { code, .. } if matches!(code.as_u16(), 400 | 422) => {
             format!("{error}; try the query on the server")
@@ -230,7 +235,7 @@ fn explain(error: EndpointError) -> String {
 }
 
 /// The URL's own parameters stay in it, where a proxy that authorizes them looks.
-fn request(question: &MetricQueryRequest, query: &str) -> Result<Request, String> {
+fn build_request(question: &MetricQueryRequest, query: &str) -> Result<EndpointRequest, String> {
     let mut url = question.url.clone();
     let path = format!("{}/api/v1/query", url.path().trim_end_matches('/'));
     url.set_path(&path);
@@ -263,13 +268,13 @@ fn request(question: &MetricQueryRequest, query: &str) -> Result<Request, String
         headers.insert(CONTENT_TYPE, type_);
         (Method::POST, form.into_bytes())
     };
-    Ok(Request {
+    Ok(EndpointRequest {
         method,
         url,
         headers,
         body,
         timeout: TIMEOUT,
-        answer: Expected::Whole(MAX_ANSWER),
+        answer: ExpectedBody::Whole(MAX_ANSWER),
     })
 }
 

@@ -34,7 +34,7 @@ use crate::world::World;
 const DRY_MEASUREMENTS: usize = 60;
 
 /// Why a check is not measured.
-pub(super) enum Idle {
+pub(super) enum NotMeasuredReason {
     /// Its run has ended, or rolls back.
     Over,
     /// Its stage is not measured now, or no usable class has the check for this stage.
@@ -42,7 +42,7 @@ pub(super) enum Idle {
 }
 
 /// A check that applies to its run now.
-pub(super) struct Subject<'a> {
+pub(super) struct CheckTarget<'a> {
     pub placement: ObjectKey,
     pub class: &'a Class,
     pub check: &'a Check,
@@ -68,39 +68,39 @@ pub(super) fn class_for(world: &World, run: &UpdateRun) -> Option<Arc<Class>> {
     class.admits(&key).is_ok().then_some(class)
 }
 
-impl<'a> Subject<'a> {
+impl<'a> CheckTarget<'a> {
     pub fn find(
         world: &World,
         members: &Members,
         object: &MetricCheck,
         run: &'a UpdateRun,
         class: Option<&'a Class>,
-    ) -> Result<Self, Idle> {
+    ) -> Result<Self, NotMeasuredReason> {
         let stage = measured_stage(run, object)?;
-        let class = class.ok_or(Idle::ForNow)?;
+        let class = class.ok_or(NotMeasuredReason::ForNow)?;
         let mut checks = class.checks().iter();
         let check = checks.find(|it| {
             it.name() == object.spec.check_name && it.is_dry_run() == object.spec.dry_run
         });
-        let check = check.ok_or(Idle::ForNow)?;
+        let check = check.ok_or(NotMeasuredReason::ForNow)?;
         let placement = placement_of_run(run);
         let bindings = world.bindings_of(&placement);
-        let updated = Updated::of(world, run, &bindings);
+        let updated = UpdatedClusters::of(world, run, &bindings);
         if is_rollback(run, &bindings) {
-            return Err(Idle::ForNow);
+            return Err(NotMeasuredReason::ForNow);
         }
         let clusters = Vec::from_iter(
             updated
-                .of_stage(stage)
+                .finished_in_stage(stage)
                 .map(|(_, it, since)| (Arc::clone(it), since)),
         );
         if clusters.is_empty() && check.is_dry_run() {
-            return Err(Idle::Over);
+            return Err(NotMeasuredReason::Over);
         }
-        if !applies(world, members, run, check, stage) {
-            return Err(Idle::ForNow);
+        if !check_applies_to_stage(world, members, run, check, stage) {
+            return Err(NotMeasuredReason::ForNow);
         }
-        let early = || updated.first_change(stage).map(StageCoverage::Early);
+        let early = || updated.first_change_time(stage).map(StageCoverage::Early);
         let coverage = available_since(stage)
             .map(StageCoverage::Complete)
             .or_else(early);
@@ -109,13 +109,13 @@ impl<'a> Subject<'a> {
             class,
             check,
             stage,
-            coverage: coverage.ok_or(Idle::ForNow)?,
+            coverage: coverage.ok_or(NotMeasuredReason::ForNow)?,
             clusters,
         })
     }
 
     /// The bindings to measure. While the stage goes on, the metrics of its last clusters still show the old version.
-    pub fn due(&self, now: Timestamp) -> impl Iterator<Item = &Binding> {
+    pub fn bindings_to_measure(&self, now: Timestamp) -> impl Iterator<Item = &Binding> {
         // The times in a status are rounded down.
         let delay = self.check.initial_delay();
         let delay = delay + delay.min(SignedDuration::from_secs(1));
@@ -142,7 +142,12 @@ impl<'a> Subject<'a> {
     }
 
     /// Why the metrics of a cluster may be those of another version. `is_inherited`: an earlier leader has updated it.
-    pub fn doubt(&self, world: &World, binding: &Binding, is_inherited: bool) -> Option<String> {
+    pub fn version_uncertainty(
+        &self,
+        world: &World,
+        binding: &Binding,
+        is_inherited: bool,
+    ) -> Option<String> {
         if kept_record(binding).is_some() {
             return Some(format!(
                 "it runs a version that this hub does not know; to compare the versions and choose one: windlass \
@@ -150,7 +155,7 @@ impl<'a> Subject<'a> {
                 self.placement
             ));
         }
-        (is_inherited && VersionProof::of(world, binding) == VersionProof::Awaited).then(|| {
+        (is_inherited && VersionConfirmation::of(world, binding) == VersionConfirmation::Awaited).then(|| {
             "it has not answered since this hub started, so its version is unknown; bring it back, or skip the check \
              with windlass run skip RUN CHECK"
                 .to_owned()
@@ -158,16 +163,16 @@ impl<'a> Subject<'a> {
     }
 
     /// Whether all clusters have told this process which version they run.
-    pub fn is_confirmed(&self, world: &World) -> bool {
-        self.clusters
-            .iter()
-            .all(|(binding, _)| VersionProof::of(world, binding) == VersionProof::Settled)
+    pub fn are_versions_confirmed(&self, world: &World) -> bool {
+        self.clusters.iter().all(|(binding, _)| {
+            VersionConfirmation::of(world, binding) == VersionConfirmation::Settled
+        })
     }
 }
 
 /// Whether a cluster has told this process which version it runs.
 #[derive(PartialEq, Eq)]
-enum VersionProof {
+enum VersionConfirmation {
     /// It has, or it has left the fleet.
     Settled,
     Awaited,
@@ -175,23 +180,23 @@ enum VersionProof {
     Unobtainable,
 }
 
-impl VersionProof {
+impl VersionConfirmation {
     fn of(world: &World, binding: &Binding) -> Self {
         match world.cluster(&binding.spec.target_cluster) {
             Some(cluster) if !is_push(&cluster) => Self::Unobtainable,
-            Some(_) if !world.confirmed.has(binding) => Self::Awaited,
+            Some(_) if !world.confirmed.is_confirmed(binding) => Self::Awaited,
             _ => Self::Settled,
         }
     }
 }
 
 /// The clusters that have a run's version, that the placement still selects, and whose work no other has taken over.
-struct Updated<'a> {
+struct UpdatedClusters<'a> {
     run: &'a UpdateRun,
     by_cluster: HashMap<&'a str, &'a Arc<Binding>>,
 }
 
-impl<'a> Updated<'a> {
+impl<'a> UpdatedClusters<'a> {
     fn of(world: &World, run: &'a UpdateRun, bindings: &'a [Arc<Binding>]) -> Self {
         let is_lost = |binding: &Binding| {
             let cluster = || world.cluster(&binding.spec.target_cluster);
@@ -206,7 +211,7 @@ impl<'a> Updated<'a> {
     }
 
     /// Those that the run has finished in a stage, each with its binding and the time.
-    fn of_stage(
+    fn finished_in_stage(
         &self,
         stage: &'a StageStatus,
     ) -> impl Iterator<Item = (&'a ClusterStatus, &'a Arc<Binding>, Timestamp)> {
@@ -225,16 +230,16 @@ impl<'a> Updated<'a> {
         })
     }
 
-    fn first_change(&self, stage: &'a StageStatus) -> Option<Timestamp> {
+    fn first_change_time(&self, stage: &'a StageStatus) -> Option<Timestamp> {
         let changed = self
-            .of_stage(stage)
+            .finished_in_stage(stage)
             .filter(|(cluster, ..)| runs::is_changed(cluster));
         changed.map(|(.., since)| since).min()
     }
 }
 
 /// Whether a check measures a stage, by the planner's rule.
-fn applies(
+fn check_applies_to_stage(
     world: &World,
     members: &Members,
     run: &UpdateRun,
@@ -251,7 +256,9 @@ fn applies(
         checks: &world.classes.checks_of(run),
         health: &|name| {
             let member = world.cluster(name);
-            let is_unreachable = member.as_ref().is_some_and(|it| members.is_silent_one(it));
+            let is_unreachable = member
+                .as_ref()
+                .is_some_and(|it| members.is_cluster_unreachable(it));
             CopyHealth::of(member.as_deref(), is_unreachable)
         },
         // Only the planner can compare contents. This answer admits every stand-in that it may have asked for.
@@ -263,11 +270,14 @@ fn applies(
 }
 
 /// The stage of a check, if it is measured now.
-fn measured_stage<'a>(run: &'a UpdateRun, object: &MetricCheck) -> Result<&'a StageStatus, Idle> {
-    let status = run.status.as_ref().ok_or(Idle::ForNow)?;
+fn measured_stage<'a>(
+    run: &'a UpdateRun,
+    object: &MetricCheck,
+) -> Result<&'a StageStatus, NotMeasuredReason> {
+    let status = run.status.as_ref().ok_or(NotMeasuredReason::ForNow)?;
     let is_it = |stage: &&StageStatus| stage.stage_name == object.spec.stage_name;
     if status.rollback_status.is_some() || run.metadata.deletion_timestamp.is_some() {
-        return Err(Idle::Over);
+        return Err(NotMeasuredReason::Over);
     }
     if let Some(stage) = measured_stages(status).into_iter().find(is_it) {
         return Ok(stage);
@@ -275,12 +285,14 @@ fn measured_stage<'a>(run: &'a UpdateRun, object: &MetricCheck) -> Result<&'a St
     let stage = status.stages_status.iter().flatten().find(is_it);
     let ended = stage.filter(|it| runs::is(&it.conditions, RunCondition::Succeeded));
     match ended {
-        Some(stage) if object.spec.dry_run => {
-            lacks_result(object).then_some(stage).ok_or(Idle::Over)
+        Some(stage) if object.spec.dry_run => lacks_result(object)
+            .then_some(stage)
+            .ok_or(NotMeasuredReason::Over),
+        _ if runs::find(&status.conditions, RunCondition::Succeeded).is_some() => {
+            Err(NotMeasuredReason::Over)
         }
-        _ if runs::find(&status.conditions, RunCondition::Succeeded).is_some() => Err(Idle::Over),
         // The stage is measured again if the run finds that it has not written the next stage's first binding.
-        _ => Err(Idle::ForNow),
+        _ => Err(NotMeasuredReason::ForNow),
     }
 }
 

@@ -33,22 +33,22 @@ use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::conditions::{find, status};
 
-use super::demand::Occasion;
-use super::hooks::direction;
-use super::pull::works_for;
-use super::push::Observed;
-use super::remove::until_reachable;
-use super::{Delivery, Sending, parent};
+use super::demand::DropTrigger;
+use super::hooks::rollout_direction;
+use super::pull::desired_works;
+use super::push::SyncObservations;
+use super::remove::unreachable_wait_message;
+use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
-use crate::pull::deliver::only_compares;
-use crate::pull::orders::Orders;
+use crate::pull::deliver::is_report_diff;
+use crate::pull::orders::DesiredStateWriter;
 use crate::worker::Next;
 
 /// When the hub checks an answer again that may change without an event.
 const LATER: Duration = Duration::from_secs(60);
 
 /// The state of an order.
-enum Heard {
+enum AgentResponse {
     /// The agent's report, and when to check the hub's answer to its question again.
     Report(Box<AgentReport>, Next),
     /// The agent has this much time left to report.
@@ -61,66 +61,77 @@ impl Delivery {
     /// Writes the Works and the order of a binding if necessary, and copies the agent's report to the binding.
     pub(super) async fn deliver_to_agent(
         self: &Arc<Self>,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
     ) -> Result<Next, ApiError> {
         let (binding, content, digest) = (sending.binding, &sending.content, sending.digest);
         let cluster = &binding.spec.target_cluster;
-        let mut desired = works_for(binding, Some(sending.placement), Some(content), Vec::new());
-        let known = self.known(sending);
+        let mut desired =
+            desired_works(binding, Some(sending.placement), Some(content), Vec::new());
+        let known = self.known_versions(sending);
         desired.strategy = self.strategy_for(sending, DeliveryKind::WindlassAgent);
         desired.accepted.clone_from(&known.accepted);
         desired.report_back = self.report_back_strategy(&content.placement);
-        let places = self.lay_out(sending, &mut desired);
+        let places = self.assign_manifests_to_works(sending, &mut desired);
         if self.world.pull.agent(cluster).is_none()
-            || !self.keep_name(binding, &mut desired).await?
+            || !self.keep_applied_work_name(binding, &mut desired).await?
         {
             return Ok(Next::Event);
         }
         let plan = self.pull.plan(cluster, &desired);
         let has_order = self
-            .head(&desired, &plan)
+            .first_work(&desired, &plan)
             .is_some_and(|it| it.order().is_some());
         // KubeFleet's agent has recorded no version on the cluster, so only its Works show whose objects these are.
         if let Some(record) = plan.kept.clone().filter(|_| !has_order) {
             let why = Unknown::Placement;
             return self
-                .keep_version(binding, content, digest, &Kept { why, record })
+                .report_kept_version(binding, content, digest, &Kept { why, record })
                 .await;
         }
         let version = Version::new(digest, &sending.manifests, places, known);
-        let order = self.order_for(sending, version, &desired, &plan);
-        match self.orders().write(&desired, &plan, &order.text()).await {
+        let order = self.build_desired_state(sending, version, &desired, &plan);
+        match self
+            .desired_state_writer()
+            .write(&desired, &plan, &order.text())
+            .await
+        {
             Ok(true) => self.pull.expect_report(&ObjectKey::of(&**binding)),
             Ok(false) => {}
-            Err(error) => return self.not_written(binding, digest, error).await,
+            Err(error) => return self.handle_work_write_error(binding, digest, error).await,
         }
-        let head = self.head(&desired, &plan);
-        let demand = self.demand_for(sending);
-        match self.hear(binding, head.as_deref(), &*demand).await? {
-            Heard::Waits(left) => Ok(Next::After(left)),
-            Heard::Late => self.await_report(sending, &desired, &plan).await,
-            Heard::Report(report, again) => {
+        let head = self.first_work(&desired, &plan);
+        let demand = self.reference_lookup_for_version(sending);
+        match self
+            .process_agent_report(binding, head.as_deref(), &*demand)
+            .await?
+        {
+            AgentResponse::Waits(left) => Ok(Next::After(left)),
+            AgentResponse::Late => self.report_awaiting_agent(sending, &desired, &plan).await,
+            AgentResponse::Report(report, again) => {
                 // Surplus Works stay until this report, because they name the AppliedWorks that the agent takes over.
                 if matches!(report.state, State::Delivered(_)) {
                     let mut surplus = self.world.pull.works_of(cluster, &content.placement);
                     surplus.retain(|work| plan.items.iter().all(|it| it.name != work.name_any()));
-                    self.orders().delete(&surplus).await?;
+                    self.desired_state_writer().delete(&surplus).await?;
                 }
-                let next = self.report_state(sending, *report).await?;
-                Ok(earlier(next, again))
+                let next = self.write_status_from_report(sending, *report).await?;
+                Ok(earlier_requeue(next, again))
             }
         }
     }
 
     /// Runs while the hub can't write a new order. The agent keeps repairing the last version, unless the placement is
     /// being deleted, or a user has changed what may be repaired.
-    pub(super) async fn pause_outdated_order(
+    pub(super) async fn pause_outdated_desired_state(
         &self,
         binding: &Binding,
         placement: &Placement,
     ) -> Result<(), ApiError> {
         let cluster = &binding.spec.target_cluster;
-        let works = self.world.pull.works_of(cluster, &parent(binding));
+        let works = self
+            .world
+            .pull
+            .works_of(cluster, &placement_key_of(binding));
         let ordered = works.iter().find_map(|it| Some((it, it.order()?.limits?)));
         let Some((head, ordered)) = ordered else {
             return Ok(());
@@ -128,12 +139,14 @@ impl Delivery {
         let strategy = binding.spec.apply_strategy.clone().unwrap_or_default();
         let is_outdated = placement.metadata.deletion_timestamp.is_some()
             || ordered != limits(&strategy, &ignored(placement), level(placement));
-        self.orders().pause(head, is_outdated).await
+        self.desired_state_writer()
+            .set_paused(head, is_outdated)
+            .await
     }
 
-    fn order_for(
+    fn build_desired_state(
         &self,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
         mut version: Version,
         desired: &DesiredWorks,
         plan: &Plan,
@@ -148,12 +161,13 @@ impl Delivery {
         version.strategy = desired.strategy.clone().unwrap_or_default();
         version.mirror = self.is_mirrored(&desired.placement);
         version.ignored = ignored(sending.placement);
-        version.counts = sending.counts();
-        version.direction = hooks::any(&sending.manifests).then(|| direction(sending.binding));
+        version.counts = sending.replica_counts();
+        version.direction =
+            hooks::any(&sending.manifests).then(|| rollout_direction(sending.binding));
         version.allows_recreation = removal::allows_recreation(sending.placement);
-        version.related = self.related(sending);
-        version.health_rules = sending.rules.source();
-        let parent = self.parent_named(sending.binding, plan);
+        version.related = self.missing_related_objects(sending);
+        version.health_rules = sending.rules.agent_rules();
+        let parent = self.parent_named_after_work(sending.binding, plan);
         Order::new(
             parent,
             level(sending.placement),
@@ -162,19 +176,23 @@ impl Delivery {
     }
 
     /// Writes what the agent has reported about a version into the binding's status.
-    async fn report_state(
+    async fn write_status_from_report(
         &self,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
         report: AgentReport,
     ) -> Result<Next, ApiError> {
         let (content, digest) = (&sending.content, sending.digest);
         let binding = &*self
             .record_data(sending.binding, report.data.as_ref())
             .await?;
-        let unfit = || Some(unreadable(&binding.spec.target_cluster));
+        let unfit = || Some(unreadable_report_message(&binding.spec.target_cluster));
         let (mut outcome, mut diagnoses) = (Outcome::default(), Default::default());
         match report.state {
-            State::Kept(kept) => return self.keep_version(binding, content, digest, &kept).await,
+            State::Kept(kept) => {
+                return self
+                    .report_kept_version(binding, content, digest, &kept)
+                    .await;
+            }
             State::Rejected(why) => {
                 let cluster = &binding.spec.target_cluster;
                 let message = format!("cluster {cluster} rejected its agent's request: {why}");
@@ -196,19 +214,20 @@ impl Delivery {
             },
             _ => outcome.unsupported = unfit(),
         }
-        let observed = Observed {
+        let observed = SyncObservations {
             diagnoses,
             replicas: report.replicas.unwrap_or_default(),
             hooks: report.hooks,
             missing: report.missing,
         };
-        self.report(binding, sending, outcome, &observed).await
+        self.report_outcome(binding, sending, outcome, &observed)
+            .await
     }
 
     /// Reports that the agent has not answered yet.
-    async fn await_report(
+    async fn report_awaiting_agent(
         &self,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
         desired: &DesiredWorks,
         plan: &Plan,
     ) -> Result<Next, ApiError> {
@@ -217,10 +236,10 @@ impl Delivery {
             live: None,
             is_current: false,
         });
-        let reading = read(&seen.collect::<Vec<_>>(), only_compares(desired));
+        let reading = read(&seen.collect::<Vec<_>>(), is_report_diff(desired));
         let about = About::Given(sending.digest, &sending.content);
         let late = self
-            .await_status(sending.binding, |terms, it, extension| {
+            .set_awaiting_agent_status(sending.binding, |terms, it, extension| {
                 terms.unanswered(it, extension, about, reading)
             })
             .await?;
@@ -235,41 +254,48 @@ impl Delivery {
         mode: RemovalMode,
     ) -> Result<Next, ApiError> {
         let cluster = &binding.spec.target_cluster;
-        let Some(head) = self.order_removal(binding, live, mode).await? else {
+        let Some(head) = self.request_agent_removal(binding, live, mode).await? else {
             let message = format!("waiting for the namespace of cluster {cluster} on the hub");
-            return self.removing(binding, RemovalWait::Blocked(message)).await;
+            return self
+                .report_removal_wait(binding, RemovalWait::Blocked(message))
+                .await;
         };
-        let occasion = Occasion::Removal(removal::cause(mode, live, binding));
-        let demand = self.demand(Arc::new(binding.clone()), occasion);
-        let heard = self.hear(binding, Some(&head), &*demand).await?;
+        let occasion = DropTrigger::Removal(removal::cause(mode, live, binding));
+        let demand = self.reference_lookup(Arc::new(binding.clone()), occasion);
+        let heard = self
+            .process_agent_report(binding, Some(&head), &*demand)
+            .await?;
         let is_done = |it: &AgentReport| matches!(it.state, State::Removed | State::OtherPlacement);
-        let (report, again) = match (heard, self.outage(cluster, mode)) {
-            (Heard::Report(report, again), outage) if is_done(&report) || outage.is_none() => {
+        let (report, again) = match (heard, self.outage_wait_reason(cluster, mode)) {
+            (AgentResponse::Report(report, again), outage)
+                if is_done(&report) || outage.is_none() =>
+            {
                 (report, again)
             }
             // The agent reports nothing new until it gets another answer, also after its cluster has recovered.
-            (Heard::Report(_, again), Some(wait)) => {
-                return self.removing(binding, wait).await.map(|_| again);
+            (AgentResponse::Report(_, again), Some(wait)) => {
+                return self.report_removal_wait(binding, wait).await.map(|_| again);
             }
-            (_, Some(wait)) => return self.removing(binding, wait).await,
-            (Heard::Waits(left), None) => return Ok(Next::After(left)),
+            (_, Some(wait)) => return self.report_removal_wait(binding, wait).await,
+            (AgentResponse::Waits(left), None) => return Ok(Next::After(left)),
             (_, None) => {
-                let wait = self.waits_for_agent(cluster, &[head.name_any()]);
-                return self.removing(binding, wait).await;
+                let wait = self.agent_wait_reason(cluster, &[head.name_any()]);
+                return self.report_removal_wait(binding, wait).await;
             }
         };
         if is_done(&report) {
-            self.withdraw_order(cluster, &parent(binding)).await?;
+            self.withdraw_desired_state(cluster, &placement_key_of(binding))
+                .await?;
         }
         let binding = &*self.record_data(binding, report.data.as_ref()).await?;
         // The agent retries, and its next report triggers the next reconcile.
-        self.after_step(binding, step_of(cluster, report.state))
+        self.handle_removal_step(binding, removal_step_from_report(cluster, report.state))
             .await?;
         Ok(again)
     }
 
     /// What a removal waits for, if the agent is silent or reports that its cluster does not answer.
-    fn outage(&self, cluster: &str, mode: RemovalMode) -> Option<RemovalWait> {
+    fn outage_wait_reason(&self, cluster: &str, mode: RemovalMode) -> Option<RemovalWait> {
         let is_unhealthy = self.world.cluster(cluster).is_some_and(|known| {
             let conditions = known
                 .status
@@ -278,17 +304,17 @@ impl Delivery {
             let healthy = find(conditions.unwrap_or_default(), condition_types::HEALTHY);
             healthy.is_some_and(|it| status(it) == Status::False)
         });
-        let why = match self.members.is_silent(cluster) {
+        let why = match self.members.is_agent_silent(cluster) {
             true => "its agent does not report",
             false => is_unhealthy.then_some("its agent can't reach its API server")?,
         };
-        let wait = until_reachable(cluster, mode);
+        let wait = unreachable_wait_message(cluster, mode);
         Some(RemovalWait::Blocked(format!("{wait}: {why}")))
     }
 
     /// Puts the order on the placement's first Work, and returns that. A placement without a Work gets an empty one,
     /// because it may have received objects from another placement. None while no Work can be written.
-    async fn order_removal(
+    async fn request_agent_removal(
         &self,
         binding: &Binding,
         live: Option<&Placement>,
@@ -298,7 +324,7 @@ impl Delivery {
         if self.world.pull.agent(cluster).is_none() {
             return Ok(None);
         }
-        let desired = works_for(binding, live, None, layout(&[]).0);
+        let desired = desired_works(binding, live, None, layout(&[]).0);
         let plan = self.pull.plan(cluster, &desired);
         let task = Task::Remove {
             mode,
@@ -306,19 +332,27 @@ impl Delivery {
             binding_uid: binding.uid().unwrap_or_default(),
         };
         let protection = live.map_or(Protection::Off, level);
-        let mut order = Order::new(self.parent_named(binding, &plan), protection, task);
+        let mut order = Order::new(
+            self.parent_named_after_work(binding, &plan),
+            protection,
+            task,
+        );
         order.skips_delete_hooks = live.is_some_and(removal::skips_delete_hooks);
         let order = order.text();
-        let before = self.head(&desired, &plan);
+        let before = self.first_work(&desired, &plan);
         match &before {
             Some(head) => {
-                self.orders()
-                    .set_order(head, &binding.name_any(), &order)
+                self.desired_state_writer()
+                    .set_desired_state(head, &binding.name_any(), &order)
                     .await?;
             }
-            None => drop(self.orders().write(&desired, &plan, &order).await?),
+            None => drop(
+                self.desired_state_writer()
+                    .write(&desired, &plan, &order)
+                    .await?,
+            ),
         }
-        let head = self.head(&desired, &plan);
+        let head = self.first_work(&desired, &plan);
         if before.and_then(|it| it.order()) != head.as_ref().and_then(|it| it.order()) {
             self.pull.expect_report(&ObjectKey::of(binding));
         }
@@ -326,33 +360,45 @@ impl Delivery {
     }
 
     /// Reads the agent's report on the current order, and answers its question.
-    async fn hear(
+    async fn process_agent_report(
         &self,
         binding: &Binding,
         head: Option<&WorkMeta>,
         demand: &dyn Demand,
-    ) -> Result<Heard, ApiError> {
+    ) -> Result<AgentResponse, ApiError> {
         let key = ObjectKey::of(binding);
         let report = head.and_then(|head| current_report(head, &binding.spec.target_cluster));
         let (Some(head), Some(report)) = (head, report) else {
-            return Ok(self.pull.time_left(&key).map_or(Heard::Late, Heard::Waits));
+            return Ok(self
+                .pull
+                .remaining_report_wait(&key)
+                .map_or(AgentResponse::Late, AgentResponse::Waits));
         };
         let mut again = Next::Event;
         if let Some(question) = &report.question {
-            let answer = answer(question, demand).await;
+            let answer = answer_agent_question(question, demand).await;
             again = next_check(&answer, demand.placement());
-            if self.orders().answer(head, &answer).await? && question.is_open {
+            if self
+                .desired_state_writer()
+                .write_answer(head, &answer)
+                .await?
+                && question.is_open
+            {
                 self.pull.expect_report(&key);
             }
             // The next report follows in a moment, so this one is not worth a write.
-            if let Some(left) = self.pull.time_left(&key).filter(|_| question.is_open) {
-                return Ok(Heard::Waits(left));
+            if let Some(left) = self
+                .pull
+                .remaining_report_wait(&key)
+                .filter(|_| question.is_open)
+            {
+                return Ok(AgentResponse::Waits(left));
             }
         }
-        if self.pull.has_reported(&key) {
+        if self.pull.end_report_wait(&key) {
             let placement = self.world.placements.get(demand.placement());
             for it in &report.deleted_claims {
-                self.world.observer.claim_deleted(
+                self.world.observer.report_pvc_deleted(
                     placement.as_deref(),
                     binding,
                     &it.id,
@@ -361,18 +407,18 @@ impl Delivery {
                 );
             }
         }
-        Ok(Heard::Report(Box::new(report), again))
+        Ok(AgentResponse::Report(Box::new(report), again))
     }
 
     /// The first Work of a plan, from the cache.
-    fn head(&self, desired: &DesiredWorks, plan: &Plan) -> Option<Arc<WorkMeta>> {
+    fn first_work(&self, desired: &DesiredWorks, plan: &Plan) -> Option<Arc<WorkMeta>> {
         let key = ObjectKey::namespaced(&desired.namespace, &plan.items.first()?.name);
         self.world.pull.works.get(&key)
     }
 
     /// The placement of a binding, such that a new AppliedWork gets the name of its first Work.
-    fn parent_named(&self, binding: &Binding, plan: &Plan) -> Parent {
-        let mut parent = self.parent_of(&binding.spec.target_cluster, parent(binding));
+    fn parent_named_after_work(&self, binding: &Binding, plan: &Plan) -> Parent {
+        let mut parent = self.parent_of(&binding.spec.target_cluster, placement_key_of(binding));
         let is_hashed = plan
             .items
             .first()
@@ -385,8 +431,8 @@ impl Delivery {
         parent
     }
 
-    pub(super) fn orders(&self) -> Orders<'_> {
-        Orders {
+    pub(super) fn desired_state_writer(&self) -> DesiredStateWriter<'_> {
+        DesiredStateWriter {
             caches: &self.world.pull,
             writer: &self.writer,
             packs: &self.packs,
@@ -397,19 +443,24 @@ impl Delivery {
 /// The report on a Work's current order. A report that this release can't read becomes a message for the user.
 fn current_report(head: &WorkMeta, cluster: &str) -> Option<AgentReport> {
     let order = head.order()?.text;
-    let unsupported = |_| AgentReport::new(order, State::Unsupported(unreadable(cluster)));
+    let unsupported = |_| {
+        AgentReport::new(
+            order,
+            State::Unsupported(unreadable_report_message(cluster)),
+        )
+    };
     let report = head.report()?.unwrap_or_else(unsupported);
     (report.order == order).then_some(report)
 }
 
-fn unreadable(cluster: &str) -> String {
+fn unreadable_report_message(cluster: &str) -> String {
     format!(
         "the hub can't read the report of the agent of cluster {cluster}; run the same release on both"
     )
 }
 
 /// Asks the placements what the apply engine would ask them in push mode.
-async fn answer(question: &Question, demand: &dyn Demand) -> Answer {
+async fn answer_agent_question(question: &Question, demand: &dyn Demand) -> Answer {
     let ids = question.objects();
     let assessments = match ids.is_empty() {
         true => Vec::new(),
@@ -450,10 +501,10 @@ fn next_check(answer: &Answer, own: &ObjectKey) -> Next {
         true => Next::After(LATER),
         false => Next::Event,
     };
-    answer.wants().map(check).fold(first, earlier)
+    answer.wants().map(check).fold(first, earlier_requeue)
 }
 
-fn earlier(one: Next, other: Next) -> Next {
+fn earlier_requeue(one: Next, other: Next) -> Next {
     match other {
         Next::Event => one,
         Next::After(delay) => one.sooner(Some(delay)),
@@ -462,7 +513,7 @@ fn earlier(one: Next, other: Next) -> Next {
 }
 
 /// The report on a removal, as the apply engine returns it in push mode.
-fn step_of(cluster: &str, state: State) -> RemovalStep {
+fn removal_step_from_report(cluster: &str, state: State) -> RemovalStep {
     let waiting = |for_what, progress| {
         let retry = None;
         let removal = Removal::Waiting { for_what, retry };
@@ -475,6 +526,6 @@ fn step_of(cluster: &str, state: State) -> RemovalStep {
         State::Removing(for_what) => waiting(for_what, Progress::Routine),
         State::Blocked(for_what) => waiting(for_what, Progress::Blocked),
         State::Rejected(why) | State::Unreachable(why) | State::Unsupported(why) => failed(why),
-        _ => failed(unreadable(cluster)),
+        _ => failed(unreadable_report_message(cluster)),
     }
 }

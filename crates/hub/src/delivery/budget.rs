@@ -30,14 +30,14 @@ const LARGEST: usize = CAPACITY / 4 * 3;
 const PERIOD: Duration = Duration::from_secs(3);
 
 /// The bytes in use, and the bindings that wait.
-pub(super) struct Budget {
-    state: Mutex<State>,
+pub(super) struct DeliveryByteBudget {
+    state: Mutex<ByteBudgetState>,
     /// Called with a waiting binding when its bytes are reserved.
     resume: Box<dyn Fn(ObjectKey) + Send + Sync>,
 }
 
 #[derive(Default)]
-struct State {
+struct ByteBudgetState {
     used: usize,
     /// The waiting bindings, by the bytes that they need, in the order of their arrival.
     lines: BTreeMap<usize, VecDeque<ObjectKey>>,
@@ -47,12 +47,12 @@ struct State {
 }
 
 /// The bytes of one reconcile. Dropping it resumes the next bindings.
-pub(super) struct Share {
-    budget: Arc<Budget>,
+pub(super) struct ByteReservation {
+    budget: Arc<DeliveryByteBudget>,
     bytes: usize,
 }
 
-impl Budget {
+impl DeliveryByteBudget {
     pub fn new(resume: impl Fn(ObjectKey) + Send + Sync + 'static) -> Arc<Self> {
         Arc::new(Self {
             state: Mutex::default(),
@@ -61,23 +61,23 @@ impl Budget {
     }
 
     /// What is reserved for a binding, which is usually nothing. Call it first in every reconcile.
-    pub fn share(self: &Arc<Self>, key: &ObjectKey) -> Share {
-        Share {
+    pub fn take_reservation(self: &Arc<Self>, key: &ObjectKey) -> ByteReservation {
+        ByteReservation {
             budget: Arc::clone(self),
             bytes: self.state.lock().reserved.remove(key).unwrap_or_default(),
         }
     }
 }
 
-impl Share {
+impl ByteReservation {
     /// Runs a delivery of this size. If it does not fit, returns `None` and resumes the binding later.
-    pub async fn spend<T>(
+    pub async fn run_within_budget<T>(
         mut self,
         key: &ObjectKey,
         bytes: usize,
         delivery: impl Future<Output = T>,
     ) -> Option<T> {
-        if bytes > SMALL && !self.take(key, bytes.min(LARGEST)) {
+        if bytes > SMALL && !self.try_reserve(key, bytes.min(LARGEST)) {
             return None;
         }
         let mut delivery = pin!(delivery);
@@ -106,12 +106,12 @@ impl Share {
         }
         let mut state = self.budget.state.lock();
         state.used -= std::mem::replace(&mut self.bytes, bytes) - bytes;
-        let admitted = Vec::from_iter(std::iter::from_fn(|| state.admit()));
+        let admitted = Vec::from_iter(std::iter::from_fn(|| state.admit_next()));
         drop(state);
         admitted.into_iter().for_each(&self.budget.resume);
     }
 
-    fn take(&mut self, key: &ObjectKey, bytes: usize) -> bool {
+    fn try_reserve(&mut self, key: &ObjectKey, bytes: usize) -> bool {
         let state = &mut *self.budget.state.lock();
         let is_its_turn = self.bytes > 0;
         let is_next = state.lines.range(..=bytes).next().is_none();
@@ -127,9 +127,9 @@ impl Share {
     }
 }
 
-impl State {
+impl ByteBudgetState {
     /// Reserves the bytes of the next binding, if they fit.
-    fn admit(&mut self) -> Option<ObjectKey> {
+    fn admit_next(&mut self) -> Option<ObjectKey> {
         let mut line = self.lines.first_entry()?;
         let bytes = *line.key();
         let key = line
@@ -145,7 +145,7 @@ impl State {
     }
 }
 
-impl Drop for Share {
+impl Drop for ByteReservation {
     fn drop(&mut self) {
         self.shrink_to(0);
     }
@@ -163,21 +163,25 @@ mod tests {
 
     type Resumed = Arc<Mutex<Vec<String>>>;
 
-    fn budget() -> (Arc<Budget>, Resumed) {
+    fn budget() -> (Arc<DeliveryByteBudget>, Resumed) {
         let resumed = Resumed::default();
         let log = Arc::clone(&resumed);
-        (Budget::new(move |key| log.lock().push(key.name)), resumed)
+        (
+            DeliveryByteBudget::new(move |key| log.lock().push(key.name)),
+            resumed,
+        )
     }
 
     /// Starts a delivery that never ends; none if it must wait.
     fn start(
-        budget: &Arc<Budget>,
+        budget: &Arc<DeliveryByteBudget>,
         name: &str,
         bytes: usize,
     ) -> Option<BoxFuture<'static, Option<()>>> {
         let key = ObjectKey::cluster(name);
-        let share = budget.share(&key);
-        let mut delivery = async move { share.spend(&key, bytes, pending()).await }.boxed();
+        let share = budget.take_reservation(&key);
+        let mut delivery =
+            async move { share.run_within_budget(&key, bytes, pending()).await }.boxed();
         (&mut delivery).now_or_never().is_none().then_some(delivery)
     }
 
@@ -204,7 +208,7 @@ mod tests {
         let (budget, resumed) = budget();
         let [first, ..] = ["first", "deleted", "last"].map(|it| start(&budget, it, CAPACITY));
         drop(first);
-        drop(budget.share(&ObjectKey::cluster("deleted")));
+        drop(budget.take_reservation(&ObjectKey::cluster("deleted")));
         assert_eq!(*resumed.lock(), ["deleted", "last"]);
     }
 
@@ -217,7 +221,11 @@ mod tests {
                 clock::sleep(PERIOD / 7).await;
             }
         };
-        let mut slow = pin!(budget.share(&key).spend::<()>(&key, LARGEST, answers));
+        let mut slow = pin!(
+            budget
+                .take_reservation(&key)
+                .run_within_budget::<()>(&key, LARGEST, answers)
+        );
         assert!(timeout(PERIOD / 2, &mut slow).await.is_err());
         assert!(start(&budget, "next", LARGEST).is_none());
         assert!(timeout(PERIOD, &mut slow).await.is_err());

@@ -15,8 +15,8 @@ use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;
 use windlass_status::processing::{Contact, Wake, has_timed_out, reachable_since};
 
-use super::send::send;
-use super::{Delivery, parent};
+use super::send::send_status_with_fallback;
+use super::{Delivery, placement_key_of};
 use crate::observe::{Skipped, skipped};
 
 impl Delivery {
@@ -30,13 +30,13 @@ impl Delivery {
         let (status, again) = self.next_status(binding, |terms, it, extension| {
             terms.extended_status(it, extension, about, fill)
         });
-        self.put(binding, status, true).await?;
+        self.put_status(binding, status, true).await?;
         Ok(again)
     }
 
     /// Like [`Self::write_status`], while an agent has not answered. A status that only reports this wait stays in
     /// memory ([`crate::awaited`]).
-    pub(super) async fn await_status(
+    pub(super) async fn set_awaiting_agent_status(
         &self,
         binding: &Binding,
         build: impl FnOnce(&Terms, &Binding, &BindingExtension) -> (Extended<BindingStatus>, Wake),
@@ -45,13 +45,15 @@ impl Delivery {
         let stored = binding.status.as_ref();
         let is_news = status.released.failed_placements.is_some()
             || has_timed_out(&status.released)
-            || self.members.is_silent(&binding.spec.target_cluster)
+            || self.members.is_agent_silent(&binding.spec.target_cluster)
             // The stored status claims to be about this version, so it must be corrected.
             || stored.is_some_and(|stored| stored.observed_digest == status.released.observed_digest);
         if is_news {
-            self.put(binding, status, true).await?;
+            self.put_status(binding, status, true).await?;
         } else if self.world.awaited.set(binding, &status) {
-            self.world.triggers.binding_status(parent(binding));
+            self.world
+                .triggers
+                .on_binding_status_change(placement_key_of(binding));
         }
         Ok(again)
     }
@@ -61,15 +63,15 @@ impl Delivery {
         binding: &Binding,
         build: impl FnOnce(&Terms, &Binding, &BindingExtension) -> (Extended<BindingStatus>, Wake),
     ) -> (Extended<BindingStatus>, Option<Duration>) {
-        let awaited = self.world.awaited.of(binding);
+        let awaited = self.world.awaited.with_unwritten_status(binding);
         let (binding, extension) = match &awaited {
             Some(awaited) => (&awaited.released, &awaited.extension),
             None => (binding, &self.world.bindings.extension_of(binding)),
         };
-        let terms = self.terms(binding);
+        let terms = self.clock_inputs(binding);
         let (mut status, wake) = build(&terms, binding, extension);
-        self.note_running(binding, &mut status.released);
-        (status, self.until(binding, wake, terms.now))
+        self.set_running_version(binding, &mut status.released);
+        (status, self.schedule_clock_check(binding, wake, terms.now))
     }
 
     /// Reports a temporary delivery failure. The objects keep their last known state, because the hub learned nothing
@@ -80,31 +82,31 @@ impl Delivery {
         digest: Digest,
         error: &ApiError,
     ) -> Result<(), ApiError> {
-        let terms = self.terms(binding);
+        let terms = self.clock_inputs(binding);
         let extension = self.world.bindings.extension_of(binding);
         match terms.after_transient_error(binding, extension, digest, error.message()) {
             Some(status) => {
                 let is_known = has_timed_out(&status.released);
-                self.put(binding, status, is_known).await
+                self.put_status(binding, status, is_known).await
             }
             None => Ok(()),
         }
     }
 
     /// The current inputs for a binding's processing clock.
-    fn terms(&self, binding: &Binding) -> Terms {
-        let placement = self.world.placements.get(&parent(binding));
+    fn clock_inputs(&self, binding: &Binding) -> Terms {
+        let placement = self.world.placements.get(&placement_key_of(binding));
         Terms {
             timeout: placement.map_or_else(|| timeout(None), |placement| timeout_of(&placement)),
-            contact: self.contact(&binding.spec.target_cluster),
+            contact: self.cluster_contact(&binding.spec.target_cluster),
             now: clock::now(),
         }
     }
 
-    fn contact(&self, cluster: &str) -> Contact {
+    fn cluster_contact(&self, cluster: &str) -> Contact {
         let known = self.world.cluster(cluster);
         let reachable_since = known
-            .filter(|known| !self.members.is_silent_one(known))
+            .filter(|known| !self.members.is_cluster_unreachable(known))
             .and_then(|known| reachable_since(&known));
         Contact {
             reachable_since,
@@ -112,7 +114,12 @@ impl Delivery {
         }
     }
 
-    fn until(&self, binding: &Binding, wake: Wake, now: Timestamp) -> Option<Duration> {
+    fn schedule_clock_check(
+        &self,
+        binding: &Binding,
+        wake: Wake,
+        now: Timestamp,
+    ) -> Option<Duration> {
         match wake {
             Wake::Event => None,
             // Add a margin, so that the deadline has passed at the next check.
@@ -126,14 +133,14 @@ impl Delivery {
     }
 
     /// Records that the status of a binding matches the current state of its cluster.
-    pub(super) fn confirm(&self, binding: &Binding) {
-        if let Some(placement) = self.world.confirmed.note(binding) {
+    pub(super) fn confirm_status(&self, binding: &Binding) {
+        if let Some(placement) = self.world.confirmed.mark_confirmed(binding) {
             self.world.triggers.answered(placement);
         }
     }
 
     /// Writes a binding's status. `is_known` says whether it describes the current state of the cluster.
-    pub(super) async fn put(
+    pub(super) async fn put_status(
         &self,
         binding: &Binding,
         status: Extended<BindingStatus>,
@@ -145,7 +152,7 @@ impl Delivery {
         let is_stored =
             |status: &Extended<BindingStatus>| status.is_stored_as(previous, &extension);
         let write = |status: Extended<BindingStatus>| {
-            let own = self.world.queues.own.write(binding, &status.released);
+            let own = self.world.queues.own.begin_write(binding, &status.released);
             let changed = status.map(|status| Binding {
                 metadata: binding.metadata.clone(),
                 spec: binding.spec.clone(),
@@ -160,16 +167,18 @@ impl Delivery {
         };
         let written = match is_stored(&status) {
             true => None,
-            false => send(status, is_stored, write).await?,
+            false => send_status_with_fallback(status, is_stored, write).await?,
         };
         if self.world.awaited.forget(&ObjectKey::of(binding)) {
-            self.world.triggers.binding_status(parent(binding));
+            self.world
+                .triggers
+                .on_binding_status_change(placement_key_of(binding));
         }
         if written.is_none() {
             skipped(Skipped::Binding(Scope::of(binding)));
         }
         if is_known {
-            self.confirm(written.as_ref().unwrap_or(binding));
+            self.confirm_status(written.as_ref().unwrap_or(binding));
         }
         Ok(())
     }

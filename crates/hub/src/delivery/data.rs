@@ -11,7 +11,7 @@ use windlass_cluster::ApiError;
 use windlass_render::data::{DataRecord, DataReport, Retained};
 use windlass_status::transitions::Transition;
 
-use super::{Delivery, parent};
+use super::{Delivery, placement_key_of};
 
 impl Delivery {
     /// Writes the record if the report changes it, and returns the binding as it is then. Call it before the status is
@@ -43,13 +43,13 @@ impl Delivery {
             known.any(|old| old.id == new.id && old.since == new.since)
         };
         for retained in record.retained.iter().filter(|it| !is_known(it)) {
-            self.announce(&live, retained);
+            self.report_retained_object(&live, retained);
         }
         self.wake_dependencies(&ObjectKey::of(binding));
         Ok(Cow::Owned(live))
     }
 
-    fn announce(&self, binding: &Binding, retained: &Retained) {
+    fn report_retained_object(&self, binding: &Binding, retained: &Retained) {
         let cluster = &binding.spec.target_cluster;
         let note = format!(
             "No longer placed on cluster {cluster}: {}",
@@ -61,7 +61,7 @@ impl Delivery {
             ..Transition::warning(reasons::DATA_RETAINED, "Retain", note)
         };
         let observer = &self.world.observer;
-        match self.world.placements.get(&parent(binding)) {
+        match self.world.placements.get(&placement_key_of(binding)) {
             Some(placement) => observer.record_event(&*placement, transition),
             None => observer.record_event(binding, transition),
         }

@@ -35,12 +35,12 @@ use windlass_render::parent::Parent;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::revision::Counts;
 
-pub(super) use self::watched::Watched;
-use super::hooks::direction;
-use super::{Delivery, Sending, parent};
+pub(super) use self::watched::LastPlacementCacheCheck;
+use super::hooks::rollout_direction;
+use super::{Delivery, PreparedDelivery, placement_key_of};
 
 /// Why a binding drops objects from its cluster.
-pub(super) enum Occasion {
+pub(super) enum DropTrigger {
     /// The binding delivers this content, which lacks the objects.
     Version(Arc<Content>),
     /// The binding is being deleted.
@@ -48,11 +48,11 @@ pub(super) enum Occasion {
 }
 
 /// Finds out which placements want an object on one cluster, before the object is deleted.
-pub(super) struct FleetDemand {
+pub(super) struct HubReferenceLookup {
     delivery: Arc<Delivery>,
     binding: Arc<Binding>,
     placement: ObjectKey,
-    occasion: Occasion,
+    occasion: DropTrigger,
     counts: Option<Counts>,
     data: Mutex<Option<DataReport>>,
     replicas: Mutex<ReplicaReport>,
@@ -63,26 +63,32 @@ pub(super) struct FleetDemand {
 
 impl Delivery {
     /// Creates the lookup of which placements want objects on a binding's cluster.
-    pub(super) fn demand(
+    pub(super) fn reference_lookup(
         self: &Arc<Self>,
         binding: Arc<Binding>,
-        occasion: Occasion,
-    ) -> Arc<FleetDemand> {
-        Arc::new(self.new_demand(binding, occasion))
+        occasion: DropTrigger,
+    ) -> Arc<HubReferenceLookup> {
+        Arc::new(self.new_reference_lookup(binding, occasion))
     }
 
-    /// As [`Self::demand`], for the delivery of a version.
-    pub(super) fn demand_for(self: &Arc<Self>, sending: &Sending<'_>) -> Arc<FleetDemand> {
-        let occasion = Occasion::Version(Arc::clone(&sending.content));
-        Arc::new(FleetDemand {
-            counts: sending.counts(),
-            related: self.related(sending),
-            ..self.new_demand(Arc::clone(sending.binding), occasion)
+    /// As [`Self::reference_lookup`], for the delivery of a version.
+    pub(super) fn reference_lookup_for_version(
+        self: &Arc<Self>,
+        sending: &PreparedDelivery<'_>,
+    ) -> Arc<HubReferenceLookup> {
+        let occasion = DropTrigger::Version(Arc::clone(&sending.content));
+        Arc::new(HubReferenceLookup {
+            counts: sending.replica_counts(),
+            related: self.missing_related_objects(sending),
+            ..self.new_reference_lookup(Arc::clone(sending.binding), occasion)
         })
     }
 
     /// The objects that belong to the app of a version, and that it lacks.
-    pub(super) fn related(&self, sending: &Sending<'_>) -> Vec<ManifestId> {
+    pub(super) fn missing_related_objects(
+        &self,
+        sending: &PreparedDelivery<'_>,
+    ) -> Vec<ManifestId> {
         let Content {
             placement, name, ..
         } = &*sending.content;
@@ -93,10 +99,14 @@ impl Delivery {
         master.map(|it| related::recorded(&it)).unwrap_or_default()
     }
 
-    fn new_demand(self: &Arc<Self>, binding: Arc<Binding>, occasion: Occasion) -> FleetDemand {
-        FleetDemand {
+    fn new_reference_lookup(
+        self: &Arc<Self>,
+        binding: Arc<Binding>,
+        occasion: DropTrigger,
+    ) -> HubReferenceLookup {
+        HubReferenceLookup {
             delivery: Arc::clone(self),
-            placement: parent(&binding),
+            placement: placement_key_of(&binding),
             binding,
             occasion,
             counts: None,
@@ -109,21 +119,21 @@ impl Delivery {
     }
 }
 
-impl FleetDemand {
-    pub(super) fn take_replicas(&self) -> ReplicaReport {
+impl HubReferenceLookup {
+    pub(super) fn take_replica_report(&self) -> ReplicaReport {
         std::mem::take(&mut self.replicas.lock())
     }
 
-    pub(super) fn take_hooks(&self) -> Option<HookReport> {
+    pub(super) fn take_hook_report(&self) -> Option<HookReport> {
         self.hooks.lock().take()
     }
 
-    pub(super) fn take_missing(&self) -> Vec<ManifestId> {
+    pub(super) fn take_missing_objects(&self) -> Vec<ManifestId> {
         std::mem::take(&mut self.missing.lock())
     }
 
     /// What the apply engine has reported about the placement's data, if it got that far.
-    pub(super) fn take_data(&self) -> Option<DataReport> {
+    pub(super) fn take_data_report(&self) -> Option<DataReport> {
         self.data.lock().take()
     }
 
@@ -141,16 +151,18 @@ impl FleetDemand {
         all.find(|binding| binding.metadata.deletion_timestamp.is_none())
     }
 
-    fn cause(&self, id: &ManifestId) -> Cause {
+    fn deletion_cause(&self, id: &ManifestId) -> Cause {
         match &self.occasion {
-            Occasion::Removal(cause) => *cause,
-            Occasion::Version(content) => causes::of_pruning(find(content, id).map(Arc::as_ref)),
+            DropTrigger::Removal(cause) => *cause,
+            DropTrigger::Version(content) => {
+                causes::of_pruning(find_manifest(content, id).map(Arc::as_ref))
+            }
         }
     }
 
-    /// What is known without a request. [`Self::fill`] adds the rest; if that fails, the object counts as undecided.
+    /// What is known without a request. [`Self::complete_assessments`] adds the rest; if that fails, the object counts as undecided.
     fn cached_assessment(&self, id: &ManifestId) -> Assessment {
-        let cause = self.cause(id);
+        let cause = self.deletion_cause(id);
         Assessment::from(HubFacts {
             cause,
             wants: Vec::new(),
@@ -161,21 +173,27 @@ impl FleetDemand {
         })
     }
 
-    async fn fill(&self, ids: &[ManifestId], all: &mut [Assessment]) -> Result<(), ApiError> {
+    async fn complete_assessments(
+        &self,
+        ids: &[ManifestId],
+        all: &mut [Assessment],
+    ) -> Result<(), ApiError> {
         for (id, assessment) in ids.iter().zip(&mut *all) {
-            assessment.is_kept = self.is_kept(id).await?;
+            assessment.is_kept = self.has_keep_annotation(id).await?;
             self.add_deletion_on_hub(id, assessment).await?;
         }
         // Every placement leaves a cluster that is purged.
-        if matches!(self.occasion, Occasion::Removal(Cause::Purged)) {
+        if matches!(self.occasion, DropTrigger::Removal(Cause::Purged)) {
             return Ok(());
         }
-        self.delivery.see_all_placements(&self.placement).await?;
-        self.add_wants(ids, all).await
+        self.delivery
+            .ensure_placements_cached(&self.placement)
+            .await?;
+        self.add_all_references(ids, all).await
     }
 
     /// Whether the last version of an object on the hub has an annotation that keeps it.
-    async fn is_kept(&self, id: &ManifestId) -> Result<bool, ApiError> {
+    async fn has_keep_annotation(&self, id: &ManifestId) -> Result<bool, ApiError> {
         let Delivery {
             world,
             contents,
@@ -183,7 +201,8 @@ impl FleetDemand {
             ..
         } = &*self.delivery;
         let decision = world.decisions.last(&self.placement);
-        let selected = decision.and_then(|decision| contents.selected(&self.placement, &decision));
+        let selected =
+            decision.and_then(|decision| contents.selected_objects(&self.placement, &decision));
         if let Some(listed) = selected.as_ref().and_then(|catalog| catalog.get(id)) {
             return Ok(listed.is_kept);
         }
@@ -194,7 +213,8 @@ impl FleetDemand {
             return Ok(false);
         };
         let is_precious = last.listed.holds_data || id.kind == "Secret";
-        if !last.listed.is_kept && is_precious && self.cause(id) == Cause::PlacementDeleted {
+        if !last.listed.is_kept && is_precious && self.deletion_cause(id) == Cause::PlacementDeleted
+        {
             return world
                 .history
                 .is_kept_on_hub(writer, &self.placement, id)
@@ -205,32 +225,38 @@ impl FleetDemand {
 
     /// Whether the object on the hub has other content than the one with this UID had.
     async fn has_other_content(&self, id: &ManifestId, source_uid: &str) -> Option<bool> {
-        let (contents, Occasion::Version(content)) = (&self.delivery.contents, &self.occasion)
+        let (contents, DropTrigger::Version(content)) = (&self.delivery.contents, &self.occasion)
         else {
             return None;
         };
         let former = contents.last_version(&self.placement, id, |_, listed| {
             listed.source_uid.as_deref() == Some(source_uid)
         });
-        let former = contents.peek(&former.await.ok()??.snapshot).await.ok()??;
-        let (old, new) = (&find(&former, id)?.object, &find(content, id)?.object);
+        let former = contents
+            .get_without_caching(&former.await.ok()??.snapshot)
+            .await
+            .ok()??;
+        let (old, new) = (
+            &find_manifest(&former, id)?.object,
+            &find_manifest(content, id)?.object,
+        );
         Some(causes::differs_in_content(old, new))
     }
 }
 
-fn find<'a>(content: &'a Content, id: &ManifestId) -> Option<&'a Arc<Manifest>> {
+fn find_manifest<'a>(content: &'a Content, id: &ManifestId) -> Option<&'a Arc<Manifest>> {
     content
         .manifests
         .iter()
-        .find(|manifest| is_same(&manifest.id, id))
+        .find(|manifest| is_same_object(&manifest.id, id))
 }
 
 /// Whether two identifiers name the same object, in any API version.
-fn is_same(a: &ManifestId, b: &ManifestId) -> bool {
+fn is_same_object(a: &ManifestId, b: &ManifestId) -> bool {
     a.name == b.name && a.kind == b.kind && a.namespace == b.namespace && a.group == b.group
 }
 
-impl Demand for FleetDemand {
+impl Demand for HubReferenceLookup {
     fn placement(&self) -> &ObjectKey {
         &self.placement
     }
@@ -243,7 +269,7 @@ impl Demand for FleetDemand {
     fn assess<'a>(&'a self, ids: &'a [ManifestId]) -> BoxFuture<'a, Vec<Assessment>> {
         async move {
             let mut all = Vec::from_iter(ids.iter().map(|id| self.cached_assessment(id)));
-            if let Err(error) = self.fill(ids, &mut all).await {
+            if let Err(error) = self.complete_assessments(ids, &mut all).await {
                 tracing::debug!(%error, "can't check what the placements want");
                 for assessment in &mut all {
                     assessment
@@ -272,7 +298,13 @@ impl Demand for FleetDemand {
         let placement = world.placements.get(&self.placement);
         for (id, uid) in permit.claims() {
             let observer = &world.observer;
-            observer.claim_deleted(placement.as_deref(), &self.binding, id, uid, permit.cause());
+            observer.report_pvc_deleted(
+                placement.as_deref(),
+                &self.binding,
+                id,
+                uid,
+                permit.cause(),
+            );
         }
     }
 
@@ -289,7 +321,7 @@ impl Demand for FleetDemand {
     }
 
     fn direction(&self) -> Direction {
-        direction(&self.binding)
+        rollout_direction(&self.binding)
     }
 
     fn skips_delete_hooks(&self) -> bool {

@@ -11,18 +11,18 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_gates::dependencies::resolve;
 use windlass_plan::removal::goes_first;
 
-use super::{Delivery, parent};
+use super::{Delivery, placement_key_of};
 use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
 use crate::world::CachedPlacements;
 
 /// The bindings that wait for the removal of each binding. Clones share them.
-pub(super) type Waiting = Arc<DashMap<ObjectKey, BTreeSet<ObjectKey>>>;
+pub(super) type RemovalWaiters = Arc<DashMap<ObjectKey, BTreeSet<ObjectKey>>>;
 
 impl Delivery {
     /// A placement that must leave the cluster before this binding's objects are removed. Its progress wakes the
     /// binding.
     pub(super) fn leaving_dependent(&self, binding: &Binding) -> Option<ObjectKey> {
-        let (own, cluster) = (parent(binding), &binding.spec.target_cluster);
+        let (own, cluster) = (placement_key_of(binding), &binding.spec.target_cluster);
         let known = self.world.cluster(cluster)?;
         let depends = |placement: &Arc<Placement>| {
             // Placements in a cycle have no dependencies, so they don't wait for each other.
@@ -33,7 +33,7 @@ impl Delivery {
         let neighbours = self
             .world
             .bindings
-            .related(BY_CLUSTER, cluster, BY_PLACEMENT);
+            .related_keys(BY_CLUSTER, cluster, BY_PLACEMENT);
         neighbours.into_iter().find(|key| {
             let Some(placement) = self.world.placements.get(key).filter(depends) else {
                 return false;
@@ -41,7 +41,8 @@ impl Delivery {
             let theirs = self.world.bindings_to(key, cluster);
             let leaving = theirs.iter().find(|it| {
                 goes_first(&placement, it, &known)
-                    && (it.metadata.deletion_timestamp.is_some() || !self.awaits_room(&own))
+                    && (it.metadata.deletion_timestamp.is_some()
+                        || !self.is_first_version_pending(&own))
             });
             if let Some(leaving) = leaving {
                 let mut waiting = self.waiting.entry(ObjectKey::of(&**leaving)).or_default();
@@ -53,7 +54,7 @@ impl Delivery {
 
     /// Whether a cluster waits for the placement's first version. That may need the end of this removal, while a
     /// dependent starts to leave only once it runs there.
-    fn awaits_room(&self, placement: &ObjectKey) -> bool {
+    fn is_first_version_pending(&self, placement: &ObjectKey) -> bool {
         let all = self.world.bindings_of(placement);
         all.iter()
             .any(|it| it.spec.state == BindingState::Scheduled)

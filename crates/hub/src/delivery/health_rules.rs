@@ -22,37 +22,37 @@ use windlass_render::manifest::Manifest;
 use windlass_render::report::ManifestOutcome;
 use windlass_status::digest::Digest;
 
-use crate::caches::classes::{Classes, LastRules};
+use crate::caches::classes::{ClassCaches, LastHealthRules};
 
 /// The health rules for a binding, with the name of their class.
-pub(super) enum Chosen<'a> {
+pub(super) enum BindingHealthRules<'a> {
     BuiltIn,
     Known(&'a str, Arc<Rules>),
     Unknown(&'a str),
 }
 
-impl<'a> Chosen<'a> {
+impl<'a> BindingHealthRules<'a> {
     /// The rules for a binding of this placement; none if the delivery must wait.
     pub async fn of(
-        classes: &Classes,
+        classes: &ClassCaches,
         placement: &'a Placement,
         binding: &Binding,
     ) -> Option<Self> {
         let Some(class) = class_of(placement) else {
             return Some(Self::BuiltIn);
         };
-        let last = Box::pin(classes.last_rules(class, &ObjectKey::of(placement))).await;
+        let last = Box::pin(classes.last_health_rules(class, &ObjectKey::of(placement))).await;
         Some(match last {
-            LastRules::Listing => return None,
-            LastRules::Known(rules) if rules.is_empty() => Self::BuiltIn,
-            LastRules::Known(rules) => Self::Known(class, rules),
-            LastRules::Unusable if !has_used_rules(binding) => Self::BuiltIn,
-            LastRules::Unusable | LastRules::Unlisted => Self::Unknown(class),
+            LastHealthRules::Listing => return None,
+            LastHealthRules::Known(rules) if rules.is_empty() => Self::BuiltIn,
+            LastHealthRules::Known(rules) => Self::Known(class, rules),
+            LastHealthRules::Unusable if !has_used_rules(binding) => Self::BuiltIn,
+            LastHealthRules::Unusable | LastHealthRules::Unlisted => Self::Unknown(class),
         })
     }
 
     /// The rules that the apply engine evaluates.
-    pub fn for_engine(&self) -> Option<Arc<dyn HealthRules>> {
+    pub fn engine_rules(&self) -> Option<Arc<dyn HealthRules>> {
         match self {
             Self::Known(_, rules) => Some(Arc::clone(rules) as _),
             Self::BuiltIn | Self::Unknown(_) => None,
@@ -60,7 +60,7 @@ impl<'a> Chosen<'a> {
     }
 
     /// The rules that the Windlass agent evaluates.
-    pub fn source(&self) -> Vec<HealthRule> {
+    pub fn agent_rules(&self) -> Vec<HealthRule> {
         match self {
             Self::Known(_, rules) => rules.source().to_vec(),
             Self::BuiltIn | Self::Unknown(_) => Vec::new(),
@@ -68,14 +68,19 @@ impl<'a> Chosen<'a> {
     }
 
     /// Keeps the built-in rules from deciding in place of unknown ones.
-    pub fn hold(&self, binding: &Binding, digest: Digest, manifests: &mut [ManifestOutcome]) {
+    pub fn hold_if_rules_unknown(
+        &self,
+        binding: &Binding,
+        digest: Digest,
+        manifests: &mut [ManifestOutcome],
+    ) {
         if let Self::Unknown(class) = self {
             hold(binding, digest, class, manifests);
         }
     }
 
     /// Adds the conditions for a cluster in push mode, or with the Windlass agent.
-    pub fn report_push(&self, report: &mut Report<'_>, manifests: &[ManifestOutcome]) {
+    pub fn add_push_conditions(&self, report: &mut Report<'_>, manifests: &[ManifestOutcome]) {
         match self {
             Self::BuiltIn => {}
             Self::Known(class, rules) => report.rules_evaluated(class, &**rules, manifests),
@@ -84,7 +89,7 @@ impl<'a> Chosen<'a> {
     }
 
     /// Adds the condition for a cluster with KubeFleet's agent.
-    pub fn report_pull(&self, report: &mut Report<'_>, manifests: &[Arc<Manifest>]) {
+    pub fn add_pull_condition(&self, report: &mut Report<'_>, manifests: &[Arc<Manifest>]) {
         if let Self::Known(class, rules) = self {
             report.rules_ignored(class, &**rules, manifests.iter().map(|it| &it.id));
         }

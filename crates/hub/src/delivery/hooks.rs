@@ -15,14 +15,14 @@ use windlass_render::hooks::record::Direction;
 use windlass_render::{generated, hooks};
 use windlass_status::defaults::EffectiveApply;
 
-use super::{Delivery, Sending};
+use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
 use crate::worker::Next;
 
 /// How often to check whether an agent was upgraded. Its heartbeats trigger no binding.
 const RECHECK: Duration = Duration::from_secs(15);
 
-pub(super) fn direction(binding: &Binding) -> Direction {
+pub(super) fn rollout_direction(binding: &Binding) -> Direction {
     match ROLLED_BACK.get(binding) {
         Some(_) => Direction::Back,
         None => Direction::Forward,
@@ -31,7 +31,7 @@ pub(super) fn direction(binding: &Binding) -> Direction {
 
 impl Delivery {
     /// An agent that has not reported yet counts as capable: an earlier release can't read an order with hooks.
-    fn runs_hooks(&self, cluster: &str, kind: DeliveryKind) -> bool {
+    fn can_run_hooks(&self, cluster: &str, kind: DeliveryKind) -> bool {
         match kind {
             DeliveryKind::Push => true,
             DeliveryKind::KubeFleetAgent => false,
@@ -46,29 +46,29 @@ impl Delivery {
     }
 
     /// Keeps a version with hooks from an agent that would apply them as ordinary objects. None if it may be sent.
-    pub(super) async fn withhold_hooks(
+    pub(super) async fn withhold_if_hooks_unsupported(
         &self,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
         kind: DeliveryKind,
     ) -> Result<Option<Next>, ApiError> {
         let cluster = &sending.binding.spec.target_cluster;
-        if self.runs_hooks(cluster, kind) || !hooks::any(&sending.manifests) {
+        if self.can_run_hooks(cluster, kind) || !hooks::any(&sending.manifests) {
             return Ok(None);
         }
         let why = format!(
             "this version has hooks, which the agent of cluster {cluster} can't run; install the Windlass agent of the \
              hub's release there, or do without hooks"
         );
-        self.withhold(sending, why).await.map(Some)
+        self.report_withheld_version(sending, why).await.map(Some)
     }
 
     /// Reports why a cluster keeps what it runs.
-    pub(super) async fn withhold(
+    pub(super) async fn report_withheld_version(
         &self,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
         why: String,
     ) -> Result<Next, ApiError> {
-        self.pause_outdated_order(sending.binding, sending.placement)
+        self.pause_outdated_desired_state(sending.binding, sending.placement)
             .await?;
         let (refusal, about) = (
             Refusal::Content(why),
@@ -83,13 +83,13 @@ impl Delivery {
     /// doesn't overwrite the password of a Helm release.
     pub(super) fn strategy_for(
         &self,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
         kind: DeliveryKind,
     ) -> Option<ApplyStrategy> {
         let spec = &sending.binding.spec;
         let mut apply = EffectiveApply::of(spec.apply_strategy.as_ref());
         if apply.when_to_take_over != WhenToTakeOver::Always
-            || self.runs_hooks(&spec.target_cluster, kind)
+            || self.can_run_hooks(&spec.target_cluster, kind)
             || !generated::any(&sending.manifests)
         {
             return spec.apply_strategy.clone();

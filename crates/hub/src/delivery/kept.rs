@@ -20,13 +20,13 @@ use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::ResourceHashes;
 
-use super::{Delivery, Sending};
+use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
 use crate::worker::Next;
 
 impl Delivery {
     /// The hub's records of a placement, for deciding whether the hub knows the version that a cluster runs.
-    pub(super) fn known(&self, sending: &Sending<'_>) -> Known {
+    pub(super) fn known_versions(&self, sending: &PreparedDelivery<'_>) -> Known {
         let (binding, placement, content) = (sending.binding, sending.placement, &sending.content);
         let observed = binding.status.as_ref();
         let observed = observed.and_then(|status| status.observed_digest.as_deref());
@@ -53,7 +53,7 @@ impl Delivery {
             snapshots: groups.hashes(),
             created: placement.creation_timestamp().map(|time| time.0),
             reported: reported(binding),
-            accepted: self.accepted(binding, placement, content),
+            accepted: self.replaceable_version(binding, placement, content),
             kept: kept_record(binding).map(str::to_owned),
         }
     }
@@ -61,7 +61,7 @@ impl Delivery {
     /// The version on the cluster that a user allows the hub to replace. None until the current rollout or update run
     /// has reached the binding: until then it may ask for an older version, for example after a restore, and that
     /// must not reach the cluster.
-    pub(super) fn accepted(
+    pub(super) fn replaceable_version(
         &self,
         binding: &Binding,
         placement: &Placement,
@@ -73,16 +73,17 @@ impl Delivery {
                 let latest = self.world.groups_of(&content.placement).newest();
                 latest.is_none_or(|latest| latest.index == content.index)
             }
-            RolloutStrategyType::External => {
-                self.world.runs.leave(&content.placement, content.index)
-            }
+            RolloutStrategyType::External => self
+                .world
+                .runs
+                .all_open_runs_use_snapshot(&content.placement, content.index),
         };
         stays.then_some(accepted)
     }
 
     /// Reports that the cluster keeps its version. The hub checks again when that version, the placement or the
     /// binding changes.
-    pub(super) async fn keep_version(
+    pub(super) async fn report_kept_version(
         &self,
         binding: &Binding,
         content: &Content,
@@ -113,7 +114,7 @@ impl Delivery {
     }
 
     /// Releases a deleted binding, and leaves the objects that it placed unchanged.
-    pub(super) async fn keep_objects(
+    pub(super) async fn finalize_keeping_objects(
         &self,
         binding: &Binding,
         placement: &ObjectKey,
@@ -158,16 +159,16 @@ impl Delivery {
             ),
         };
         if kind == Some(DeliveryKind::WindlassAgent) && why != Unproven::Selected {
-            self.withdraw_order(cluster, placement).await?;
+            self.withdraw_desired_state(cluster, placement).await?;
         }
-        let next = self.let_go(binding).await?;
+        let next = self.remove_finalizers(binding).await?;
         self.world.observer.kept(binding, reason, &note);
         Ok(next)
     }
 
     /// Deletes the Works of a placement, so that the Windlass agent leaves its objects alone, as the hub does in push
     /// mode. Works without an order stay: they are the only record of what KubeFleet's agent has applied.
-    pub(super) async fn withdraw_order(
+    pub(super) async fn withdraw_desired_state(
         &self,
         cluster: &str,
         placement: &ObjectKey,
@@ -177,6 +178,6 @@ impl Delivery {
             return Ok(());
         };
         works.swap(0, head);
-        self.orders().delete(&works).await
+        self.desired_state_writer().delete(&works).await
     }
 }

@@ -12,16 +12,20 @@ use windlass_plan::works::agent::order::Place;
 use windlass_plan::works::layout::{layout, packed};
 use windlass_plan::works::plan::DesiredWorks;
 
-use super::{Delivery, Sending};
+use super::{Delivery, PreparedDelivery};
 
 impl Delivery {
     /// Sets the groups of the desired Works, and returns the place of each manifest.
-    pub(super) fn lay_out(&self, sending: &Sending<'_>, desired: &mut DesiredWorks) -> Vec<Place> {
+    pub(super) fn assign_manifests_to_works(
+        &self,
+        sending: &PreparedDelivery<'_>,
+        desired: &mut DesiredWorks,
+    ) -> Vec<Place> {
         let (cluster, manifests) = (&sending.binding.spec.target_cluster, &sending.manifests);
         let mut places;
         (desired.groups, places) = layout(manifests);
-        if self.members.reads_packs(cluster)
-            && let Some(packs) = packed::layout(manifests, |it| self.sizes.of(it))
+        if self.members.can_read_packs(cluster)
+            && let Some(packs) = packed::layout(manifests, |it| self.sizes.json_size(it))
             && !self.pull.plan(cluster, desired).is_written()
         {
             (desired.groups, places) = packs;

@@ -19,13 +19,13 @@ use crate::members::pull::leave::is_purged;
 
 impl Delivery {
     /// The delivery mode that a binding's cluster is migrating to, if any.
-    pub(super) fn changes_to(&self, binding: &Binding) -> Option<Mode> {
+    pub(super) fn migration_target(&self, binding: &Binding) -> Option<Mode> {
         let cluster = self.world.cluster(&binding.spec.target_cluster)?;
         self.members.changes_to(&cluster)
     }
 
     /// Runs before the hub delivers to a cluster that had an agent: merges the agent's AppliedWorks into one.
-    pub(super) async fn absorb(
+    pub(super) async fn merge_applied_works(
         &self,
         member: &Member,
         binding: &Binding,
@@ -55,15 +55,17 @@ impl Delivery {
     ///
     /// If two placements would use the same name, each gets the name that it has on the cluster. With the other's
     /// name, its agent would remove what the other placement placed.
-    pub(super) async fn split(
+    pub(super) async fn split_applied_work(
         &self,
         binding: &Binding,
         desired: &mut DesiredWorks,
     ) -> Result<bool, ApiError> {
-        if !self.gets_first_works(binding, desired) {
+        if !self.is_creating_first_works(binding, desired) {
             return Ok(true);
         }
-        let Some((member, parent, own)) = self.name_on_cluster(binding, desired).await? else {
+        let Some((member, parent, own)) =
+            self.name_works_after_applied_work(binding, desired).await?
+        else {
             return Ok(false);
         };
         let plan = self.pull.plan(&binding.spec.target_cluster, desired);
@@ -83,18 +85,21 @@ impl Delivery {
         Ok(true)
     }
 
-    /// As [`Self::split`], for the Windlass agent. It has one AppliedWork per placement, too, so only the name matters.
-    pub(super) async fn keep_name(
+    /// As [`Self::split_applied_work`], for the Windlass agent. It has one AppliedWork per placement, too, so only the name matters.
+    pub(super) async fn keep_applied_work_name(
         &self,
         binding: &Binding,
         desired: &mut DesiredWorks,
     ) -> Result<bool, ApiError> {
-        Ok(!self.gets_first_works(binding, desired)
-            || self.name_on_cluster(binding, desired).await?.is_some())
+        Ok(!self.is_creating_first_works(binding, desired)
+            || self
+                .name_works_after_applied_work(binding, desired)
+                .await?
+                .is_some())
     }
 
     /// Names the Works after the placement's AppliedWork, and returns that name. None while the cluster is unreachable.
-    async fn name_on_cluster(
+    async fn name_works_after_applied_work(
         &self,
         binding: &Binding,
         desired: &mut DesiredWorks,
@@ -110,27 +115,31 @@ impl Delivery {
     }
 
     /// Whether Works are about to be created for objects that the hub has delivered itself.
-    fn gets_first_works(&self, binding: &Binding, desired: &DesiredWorks) -> bool {
+    fn is_creating_first_works(&self, binding: &Binding, desired: &DesiredWorks) -> bool {
         let cluster = &binding.spec.target_cluster;
         let is_new = |item: &Item| matches!(item.act, Act::Create);
-        self.changes_to(binding) == Some(Mode::Pull)
+        self.migration_target(binding) == Some(Mode::Pull)
             && self.pull.plan(cluster, desired).items.iter().any(is_new)
             && self.members.has_credentials(cluster)
     }
 
     /// Whether the hub (push) or the agent (pull) removes a binding's objects during a migration. `None` means wait.
-    pub(super) fn remover(&self, binding: &Binding, kind: DeliveryKind) -> Option<DeliveryKind> {
+    pub(super) fn removal_kind_in_migration(
+        &self,
+        binding: &Binding,
+        kind: DeliveryKind,
+    ) -> Option<DeliveryKind> {
         let cluster = &binding.spec.target_cluster;
-        let placement = super::parent(binding);
+        let placement = super::placement_key_of(binding);
         let known = self.world.cluster(cluster);
         let leaving = known.filter(|known| known.metadata.deletion_timestamp.is_some());
-        let mode = remover(&State {
+        let mode = choose_removing_side(&MigrationRemovalFacts {
             now: if kind == DeliveryKind::Push {
                 Mode::Push
             } else {
                 Mode::Pull
             },
-            to: self.changes_to(binding),
+            to: self.migration_target(binding),
             purge: leaving.map(|leaving| is_purged(&leaving)),
             is_leaving: self.members.is_leave_requested(cluster),
             is_gone: self.members.agent_is_gone(cluster),
@@ -146,7 +155,7 @@ impl Delivery {
 
 /// The facts that determine which side removes the objects of a binding.
 #[derive(Clone, Copy, Debug)]
-struct State {
+struct MigrationRemovalFacts {
     /// The cluster's current mode.
     now: Mode,
     /// The mode that the cluster is migrating to.
@@ -163,7 +172,7 @@ struct State {
     has_credentials: bool,
 }
 
-fn remover(state: &State) -> Option<Mode> {
+fn choose_removing_side(state: &MigrationRemovalFacts) -> Option<Mode> {
     match (state.now, state.to) {
         // A leaving agent removes nothing, and a leaving cluster never completes its migration.
         (Mode::Pull, _) if state.is_leaving && state.purge == Some(true) => {
@@ -185,7 +194,7 @@ mod tests {
     #[test]
     fn delivery_mode_and_agent_state_decide_who_removes_objects() {
         let (push, pull) = (Some(Mode::Push), Some(Mode::Pull));
-        let settled = State {
+        let settled = MigrationRemovalFacts {
             now: Mode::Pull,
             to: None,
             purge: None,
@@ -194,20 +203,20 @@ mod tests {
             has_works: true,
             has_credentials: false,
         };
-        let to_push = State {
+        let to_push = MigrationRemovalFacts {
             to: push,
             has_credentials: true,
             ..settled
         };
-        let reported = State {
+        let reported = MigrationRemovalFacts {
             is_leaving: true,
             ..to_push
         };
-        let purged = State {
+        let purged = MigrationRemovalFacts {
             purge: Some(true),
             ..reported
         };
-        let to_pull = State {
+        let to_pull = MigrationRemovalFacts {
             to: pull,
             ..to_push
         };
@@ -215,7 +224,7 @@ mod tests {
             ("an agent", settled, pull),
             (
                 "the hub",
-                State {
+                MigrationRemovalFacts {
                     now: Mode::Push,
                     ..settled
                 },
@@ -225,7 +234,7 @@ mod tests {
             ("it does nothing any more", reported, None),
             (
                 "leaving: it lets go",
-                State {
+                MigrationRemovalFacts {
                     purge: Some(false),
                     ..reported
                 },
@@ -234,7 +243,7 @@ mod tests {
             ("purged: it has not left", purged, None),
             (
                 "purged: it has",
-                State {
+                MigrationRemovalFacts {
                     is_gone: true,
                     ..purged
                 },
@@ -242,7 +251,7 @@ mod tests {
             ),
             (
                 "purged: it has, and the hub has no way",
-                State {
+                MigrationRemovalFacts {
                     is_gone: true,
                     has_credentials: false,
                     ..purged
@@ -251,7 +260,7 @@ mod tests {
             ),
             (
                 "purged: it is not told to leave",
-                State {
+                MigrationRemovalFacts {
                     is_leaving: false,
                     ..purged
                 },
@@ -259,7 +268,7 @@ mod tests {
             ),
             (
                 "the hub placed it",
-                State {
+                MigrationRemovalFacts {
                     has_works: false,
                     ..to_pull
                 },
@@ -267,7 +276,7 @@ mod tests {
             ),
             ("an agent took it over", to_pull, pull),
         ] {
-            assert_eq!(remover(&state), expected, "{about}");
+            assert_eq!(choose_removing_side(&state), expected, "{about}");
         }
     }
 }

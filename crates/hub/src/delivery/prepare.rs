@@ -17,15 +17,15 @@ use windlass_plan::planner::protection::is_protected;
 use windlass_plan::render::Refusal;
 use windlass_render::manifest::Manifest;
 
-use super::health_rules::Chosen;
-use super::{Delivery, Sending};
+use super::health_rules::BindingHealthRules;
+use super::{Delivery, PreparedDelivery};
 use crate::worker::Next;
 
 /// The result of a step, or what follows if the step has ended the reconcile.
-type Step<T> = Result<ControlFlow<Next, T>, ApiError>;
+type PrepareStepResult<T> = Result<ControlFlow<Next, T>, ApiError>;
 
 /// The content of a snapshot for one cluster.
-pub(super) struct Overridden {
+pub(super) struct OverriddenContent {
     effect: Effect,
     /// Whether an override snapshot that the binding refers to is missing.
     incomplete: bool,
@@ -38,22 +38,23 @@ impl Delivery {
         &self,
         binding: &'a Arc<Binding>,
         placement: &'a Placement,
-    ) -> Step<Sending<'a>> {
+    ) -> PrepareStepResult<PreparedDelivery<'a>> {
         // The bindings of the placement are deleted next. Until then nothing is applied, so objects that are missing
         // on the cluster are not recreated.
         if placement.metadata.deletion_timestamp.is_some() {
             // Without protection, the order to remove follows in a moment.
             if is_protected(placement) {
-                self.pause_outdated_order(binding, placement).await?;
+                self.pause_outdated_desired_state(binding, placement)
+                    .await?;
             }
             return Ok(Break(Next::Event));
         }
         if let Some(own) = self
             .members
-            .own_cluster(&binding.spec.target_cluster)
+            .detect_hub_cluster(&binding.spec.target_cluster)
             .await?
         {
-            self.refuse(binding, own.message).await?;
+            self.report_undeliverable(binding, own.message).await?;
             return Ok(Break(Next::Event));
         }
         match self.content_of(binding, placement).await? {
@@ -63,7 +64,11 @@ impl Delivery {
     }
 
     /// The content of the snapshot that a binding names.
-    async fn content_of(&self, binding: &Binding, placement: &Placement) -> Step<Arc<Content>> {
+    async fn content_of(
+        &self,
+        binding: &Binding,
+        placement: &Placement,
+    ) -> PrepareStepResult<Arc<Content>> {
         let (key, name) = (
             ObjectKey::of(placement),
             &binding.spec.resource_snapshot_name,
@@ -81,9 +86,10 @@ impl Delivery {
                 Next::Backoff(Some(Duration::from_secs(1))),
             ),
         };
-        self.pause_outdated_order(binding, placement).await?;
+        self.pause_outdated_desired_state(binding, placement)
+            .await?;
         let message = format!("resource snapshot {name} {problem}; {UNCHANGED}");
-        self.refuse(binding, message).await?;
+        self.report_undeliverable(binding, message).await?;
         Ok(Break(next))
     }
 
@@ -93,17 +99,18 @@ impl Delivery {
         binding: &'a Arc<Binding>,
         placement: &'a Placement,
         content: Arc<Content>,
-    ) -> Step<Sending<'a>> {
-        let overridden = self.overridden(binding, &content);
+    ) -> PrepareStepResult<PreparedDelivery<'a>> {
+        let overridden = self.apply_overrides(binding, &content);
         // The placement's actor updates the permission when it is this cluster's turn, and that triggers a reconcile.
         let waits = !overridden.incomplete && permission::must_wait(binding, overridden.effect);
         self.members.note_held(&ObjectKey::of(&**binding), waits);
         if waits || overridden.manifests.is_err() {
-            self.pause_outdated_order(binding, placement).await?;
+            self.pause_outdated_desired_state(binding, placement)
+                .await?;
         }
         if waits {
             // Confirm the status now, because the hub sends no request that could update it.
-            self.confirm(binding);
+            self.confirm_status(binding);
             return Ok(Break(Next::Event));
         }
         let effect = permission::granted(binding).unwrap_or(overridden.effect);
@@ -117,10 +124,11 @@ impl Delivery {
                 return Ok(Break(Next::Event));
             }
         };
-        let Some(rules) = Chosen::of(&self.world.classes, placement, binding).await else {
+        let Some(rules) = BindingHealthRules::of(&self.world.classes, placement, binding).await
+        else {
             return Ok(Break(Next::After(Duration::from_secs(1))));
         };
-        Ok(Continue(Sending {
+        Ok(Continue(PreparedDelivery {
             binding,
             placement,
             content,
@@ -131,7 +139,11 @@ impl Delivery {
         }))
     }
 
-    pub(super) fn overridden(&self, binding: &Binding, content: &Content) -> Overridden {
+    pub(super) fn apply_overrides(
+        &self,
+        binding: &Binding,
+        content: &Content,
+    ) -> OverriddenContent {
         let cluster = self.world.cluster(&binding.spec.target_cluster);
         let labels = &cluster
             .as_deref()
@@ -139,7 +151,7 @@ impl Delivery {
             .unwrap_or_default();
         let find = |key| self.world.overrides.version_for(binding, key);
         let loaded = LoadedAssignment::of(binding, content, labels, &find);
-        Overridden {
+        OverriddenContent {
             effect: loaded.effect(),
             incomplete: !loaded.is_complete(),
             manifests: loaded.manifests(&self.confinement),
@@ -147,7 +159,11 @@ impl Delivery {
     }
 
     /// Reports that the binding asks for nothing that could be sent.
-    async fn refuse(&self, binding: &Binding, message: String) -> Result<(), ApiError> {
+    async fn report_undeliverable(
+        &self,
+        binding: &Binding,
+        message: String,
+    ) -> Result<(), ApiError> {
         let written = self.write_status(binding, About::Nothing, |report| {
             report.sync_failed(message);
         });

@@ -25,9 +25,9 @@ use windlass_render::report::ManifestOutcome;
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 
-use super::demand::Occasion;
-use super::retain::{Verdicts, is_retention, report_deletions};
-use super::{Delivery, Sending, parent};
+use super::demand::DropTrigger;
+use super::retain::{DeletionVerdicts, is_retention, report_deletions};
+use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
 use crate::mirror;
 use crate::pull::deliver::{Delivered, Removing};
@@ -37,29 +37,39 @@ impl Delivery {
     /// Writes the Works of a binding if necessary, and copies their agent's report to the binding.
     pub(super) async fn deliver_pull(
         self: &Arc<Self>,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
     ) -> Result<Next, ApiError> {
         let (binding, placement, content) = (sending.binding, sending.placement, &sending.content);
         let (manifests, digest) = (&sending.manifests, sending.digest);
         let cluster = &binding.spec.target_cluster;
         let sent = self
             .pull
-            .with_placed(cluster, &content.placement, manifests)
+            .merge_with_placed_manifests(cluster, &content.placement, manifests)
             .await?;
         let sent = match sent {
             Ok(sent) => sent,
-            Err(why) => return self.withhold(sending, why).await,
+            Err(why) => return self.report_withheld_version(sending, why).await,
         };
-        let mut desired = works_for(binding, Some(placement), Some(content), groups(&sent));
+        let mut desired = desired_works(
+            binding,
+            Some(placement),
+            Some(content),
+            group_manifests(&sent),
+        );
         desired.strategy = self.strategy_for(sending, DeliveryKind::KubeFleetAgent);
-        desired.accepted = self.accepted(binding, placement, content);
+        desired.accepted = self.replaceable_version(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
-        if !self.split(binding, &mut desired).await? {
+        if !self.split_applied_work(binding, &mut desired).await? {
             return Ok(Next::Event);
         }
         let key = ObjectKey::of(&**binding);
-        let demand = self.demand(Arc::clone(binding), Occasion::Version(Arc::clone(content)));
-        let (vetted, verdicts) = self.vet(cluster, desired, &*demand).await?;
+        let demand = self.reference_lookup(
+            Arc::clone(binding),
+            DropTrigger::Version(Arc::clone(content)),
+        );
+        let (vetted, verdicts) = self
+            .add_undeletable_objects(cluster, desired, &*demand)
+            .await?;
         let delivered = self.pull.deliver_vetted(&key, cluster, &vetted).await;
         if let Ok(Delivered::Waits(_) | Delivered::Reported(_)) = delivered {
             report_deletions(&*demand, &vetted.permits);
@@ -68,7 +78,7 @@ impl Delivery {
             Ok(Delivered::NotPrepared) => Ok(Next::Event),
             Ok(Delivered::Kept(record)) => {
                 let why = Unknown::Placement;
-                self.keep_version(binding, content, digest, &Kept { why, record })
+                self.report_kept_version(binding, content, digest, &Kept { why, record })
                     .await
             }
             Ok(Delivered::Waits(moment)) => Ok(Next::After(moment)),
@@ -93,17 +103,17 @@ impl Delivery {
                 };
                 let (about, is_complete) = (About::Given(digest, content), reading.is_complete);
                 let fill = |report: &mut Report<'_>| {
-                    report.reading(reading, &refused(manifests));
+                    report.reading(reading, &refused_outcomes(manifests));
                     report.check_against_works(differing.iter().map(|work| &**work));
                     report.leftovers(&verdicts.leftovers);
-                    sending.rules.report_pull(report, manifests);
+                    sending.rules.add_pull_condition(report, manifests);
                     report.replicas(manifests, &Default::default(), &Default::default());
                     report.reported_back(mirror::copy_result(copied.as_ref()));
                 };
                 let late = match is_complete {
                     true => self.write_status(binding, about, fill).await?,
                     false => {
-                        self.await_status(binding, |terms, it, extension| {
+                        self.set_awaiting_agent_status(binding, |terms, it, extension| {
                             terms.extended_status(it, extension, about, fill)
                         })
                         .await?
@@ -116,12 +126,12 @@ impl Delivery {
                 };
                 Ok(next.sooner(late).sooner(verdicts.retry))
             }
-            Err(error) => self.not_written(binding, digest, error).await,
+            Err(error) => self.handle_work_write_error(binding, digest, error).await,
         }
     }
 
     /// Reports that the hub's API server has rejected a Work. Other errors are only retried.
-    pub(super) async fn not_written(
+    pub(super) async fn handle_work_write_error(
         &self,
         binding: &Binding,
         digest: Digest,
@@ -150,49 +160,57 @@ impl Delivery {
             RemovalMode::Leave | RemovalMode::Abandon => Removing::WorkOnly,
         };
         if mode == RemovalMode::Leave && !self.members.agent_is_gone(cluster) {
-            let wait = self.waits_for_agent(cluster, &[]);
-            return self.removing(binding, wait).await;
+            let wait = self.agent_wait_reason(cluster, &[]);
+            return self.report_removal_wait(binding, wait).await;
         }
-        let placement = parent(binding);
+        let placement = placement_key_of(binding);
         let key = ObjectKey::of(binding);
         let uid = live.and_then(ResourceExt::uid);
-        let ending = || self.pull.ending(cluster, &placement, uid.as_deref(), what);
+        let ending = || {
+            self.pull
+                .works_to_delete(cluster, &placement, uid.as_deref(), what)
+        };
         self.pull.forget(&key);
         let works = ending();
         if what == Removing::WorkOnly {
             self.pull.abandon_all(&works).await?;
         // While the cluster is away, somebody may still create a placement that wants the objects.
-        } else if mode == RemovalMode::Purge || !self.members.is_silent(cluster) {
+        } else if mode == RemovalMode::Purge || !self.members.is_agent_silent(cluster) {
             let cause = removal::cause(mode, live, binding);
-            let occasion = Occasion::Removal(cause);
-            let demand = self.demand(Arc::new(binding.clone()), occasion);
+            let occasion = DropTrigger::Removal(cause);
+            let demand = self.reference_lookup(Arc::new(binding.clone()), occasion);
             let verdicts = self
-                .end_works(cluster, cause, &self.pull.carried(&works).await?, &*demand)
+                .remove_works(
+                    cluster,
+                    cause,
+                    &self.pull.read_work_manifests(&works).await?,
+                    &*demand,
+                )
                 .await?;
             if !verdicts.holds.is_empty() {
-                return self.report_holds(binding, &works, &verdicts).await;
+                return self.report_held_objects(binding, &works, &verdicts).await;
             }
             if !verdicts.staying.is_empty() {
-                self.wake_sharers(cluster, &placement);
+                self.wake_other_bindings(cluster, &placement);
             }
         }
         let left = ending();
         if left.is_empty() {
-            return self.let_go(binding).await;
+            return self.remove_finalizers(binding).await;
         }
         let left: Vec<String> = left.iter().map(|work| work.name_any()).collect();
-        let wait = self.waits_for_agent(cluster, &left);
-        self.removing(binding, wait).await
+        let wait = self.agent_wait_reason(cluster, &left);
+        self.report_removal_wait(binding, wait).await
     }
 }
 
 impl Delivery {
     /// Reports the objects that a removal must leave in `works` for now.
-    async fn report_holds(
+    async fn report_held_objects(
         &self,
         binding: &Binding,
         works: &[Arc<WorkMeta>],
-        verdicts: &Verdicts,
+        verdicts: &DeletionVerdicts,
     ) -> Result<Next, ApiError> {
         let holds = || verdicts.holds.iter();
         let blocking = holds().find(|(_, hold)| !is_retention(hold));
@@ -205,35 +223,35 @@ impl Delivery {
                 .then_some(Remains::Shared),
         };
         let binding = &*self
-            .record_data(binding, Some(&verdicts.report(remains)))
+            .record_data(binding, Some(&verdicts.data_report(remains)))
             .await?;
         let first = blocking.or_else(|| holds().next());
         let what = first.map(|(id, hold)| hold.explain(id)).unwrap_or_default();
         let message = format!("removing; waiting for {what}");
         if blocking.is_none() {
             let next = self
-                .removing(binding, RemovalWait::Routine(message))
+                .report_removal_wait(binding, RemovalWait::Routine(message))
                 .await?;
             return Ok(next.sooner(verdicts.retry));
         }
         let next = self
-            .removing(binding, RemovalWait::Blocked(message))
+            .report_removal_wait(binding, RemovalWait::Blocked(message))
             .await?;
         Ok(verdicts.retry.map_or(next, |_| Next::Backoff(None)))
     }
 
-    pub(super) fn waits_for_agent(&self, cluster: &str, works: &[String]) -> RemovalWait {
-        match self.members.is_silent(cluster) {
+    pub(super) fn agent_wait_reason(&self, cluster: &str, works: &[String]) -> RemovalWait {
+        match self.members.is_agent_silent(cluster) {
             true => RemovalWait::Blocked(format!(
                 "waiting for cluster {cluster} to be reachable: its agent does not report"
             )),
-            false => RemovalWait::Routine(agent_works(cluster, works)),
+            false => RemovalWait::Routine(pending_works_message(cluster, works)),
         }
     }
 }
 
 /// Describes the Works that a running agent still has to process.
-fn agent_works(cluster: &str, works: &[String]) -> String {
+fn pending_works_message(cluster: &str, works: &[String]) -> String {
     match works {
         [] => format!("waiting for the agent of cluster {cluster} to release the resources"),
         [work] => format!("removing; waiting for Work {work} of cluster {cluster} to be gone"),
@@ -245,7 +263,7 @@ fn agent_works(cluster: &str, works: &[String]) -> String {
 }
 
 /// The Works of a binding. One that is being removed may have neither a placement nor content.
-pub(super) fn works_for(
+pub(super) fn desired_works(
     binding: &Binding,
     placement: Option<&Placement>,
     content: Option<&Content>,
@@ -254,7 +272,7 @@ pub(super) fn works_for(
     let spec = &binding.spec;
     DesiredWorks {
         namespace: names::member_namespace(&spec.target_cluster),
-        placement: parent(binding),
+        placement: placement_key_of(binding),
         placement_uid: placement.and_then(ResourceExt::uid).unwrap_or_default(),
         created: placement.and_then(ResourceExt::creation_timestamp),
         accepted: None,
@@ -271,7 +289,7 @@ pub(super) fn works_for(
 }
 
 /// Builds the outcomes for manifests that can't be delivered.
-fn refused(manifests: &[Arc<Manifest>]) -> Vec<ManifestOutcome> {
+fn refused_outcomes(manifests: &[Arc<Manifest>]) -> Vec<ManifestOutcome> {
     let refused = manifests.iter().filter(|manifest| is_refused(manifest));
     let outcome = |manifest: &Arc<Manifest>| ManifestOutcome {
         id: manifest.id.clone(),
@@ -285,7 +303,7 @@ fn refused(manifests: &[Arc<Manifest>]) -> Vec<ManifestOutcome> {
 }
 
 /// One group per part of the snapshot and one per envelope. An agent must report even if it gets no objects.
-fn groups(manifests: &[Arc<Manifest>]) -> Vec<Group> {
+fn group_manifests(manifests: &[Arc<Manifest>]) -> Vec<Group> {
     let mut groups: Vec<Group> = Vec::new();
     for manifest in manifests.iter().filter(|manifest| !is_refused(manifest)) {
         let envelope = manifest.envelope.as_deref();

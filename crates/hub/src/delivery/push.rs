@@ -17,12 +17,12 @@ use windlass_render::hooks::HookReport;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::ReplicaReport;
 
-use super::{Delivery, Sending};
+use super::{Delivery, PreparedDelivery};
 use crate::mirror;
 use crate::worker::Next;
 
 /// What a pass has found out besides its [`Outcome`].
-pub(super) struct Observed {
+pub(super) struct SyncObservations {
     pub diagnoses: Diagnoses,
     pub replicas: ReplicaReport,
     pub hooks: Option<HookReport>,
@@ -33,7 +33,7 @@ impl Delivery {
     /// Applies a version on the binding's cluster.
     pub(super) async fn deliver_push(
         self: &Arc<Self>,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
     ) -> Result<Next, ApiError> {
         let (binding, content, digest) = (sending.binding, &sending.content, sending.digest);
         let cluster = &binding.spec.target_cluster;
@@ -41,7 +41,7 @@ impl Delivery {
             return Ok(Next::Event);
         };
         let parent = self.parent_of(cluster, content.placement.clone());
-        let named = match self.absorb(&member, binding, &parent).await {
+        let named = match self.merge_applied_works(&member, binding, &parent).await {
             Ok(()) => member.work_name(&parent).await,
             Err(error) => Err(error),
         };
@@ -49,7 +49,7 @@ impl Delivery {
             Ok(work_name) => work_name,
             Err(error) => return self.report_error(binding, sending, &error).await,
         };
-        member.set_health_rules(&work_name, sending.rules.for_engine());
+        member.set_health_rules(&work_name, sending.rules.engine_rules());
         let desired = Desired {
             work_name,
             parent,
@@ -61,32 +61,37 @@ impl Delivery {
             is_protected: is_protected(sending.placement),
             manifests: Arc::clone(&sending.manifests),
         };
-        let known = self.known(sending);
-        let demand = self.demand_for(sending);
+        let known = self.known_versions(sending);
+        let demand = self.reference_lookup_for_version(sending);
         let outcome = match member
             .deliver_among(&desired, &known, &(Arc::clone(&demand) as _))
             .await
         {
             Ok(outcome) => outcome,
-            Err(kept) => return self.keep_version(binding, content, digest, &kept).await,
+            Err(kept) => {
+                return self
+                    .report_kept_version(binding, content, digest, &kept)
+                    .await;
+            }
         };
-        let observed = Observed {
+        let observed = SyncObservations {
             diagnoses: member.diagnoses(&desired.work_name),
-            replicas: demand.take_replicas(),
-            hooks: demand.take_hooks(),
-            missing: demand.take_missing(),
+            replicas: demand.take_replica_report(),
+            hooks: demand.take_hook_report(),
+            missing: demand.take_missing_objects(),
         };
         let binding = self
-            .record_data(binding, demand.take_data().as_ref())
+            .record_data(binding, demand.take_data_report().as_ref())
             .await?;
-        self.report(&binding, sending, outcome, &observed).await
+        self.report_outcome(&binding, sending, outcome, &observed)
+            .await
     }
 
     /// Reports that a request to the cluster has failed.
     async fn report_error(
         &self,
         binding: &Binding,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
         error: &ApiError,
     ) -> Result<Next, ApiError> {
         if let ApiError::Rejected(why) = error {
@@ -107,14 +112,14 @@ impl Delivery {
 
     /// Reports what the apply engine has returned, here or in the Windlass agent. `binding` may be newer than that of
     /// `sending`.
-    pub(super) async fn report(
+    pub(super) async fn report_outcome(
         &self,
         binding: &Binding,
-        sending: &Sending<'_>,
+        sending: &PreparedDelivery<'_>,
         mut outcome: Outcome,
-        observed: &Observed,
+        observed: &SyncObservations,
     ) -> Result<Next, ApiError> {
-        let Observed {
+        let SyncObservations {
             diagnoses,
             replicas,
             hooks,
@@ -124,7 +129,7 @@ impl Delivery {
             return self.report_error(binding, sending, error).await;
         }
         let (content, digest, rules) = (&sending.content, sending.digest, &sending.rules);
-        rules.hold(binding, digest, &mut outcome.manifests);
+        rules.hold_if_rules_unknown(binding, digest, &mut outcome.manifests);
         let copied = match self.is_mirrored(&content.placement) {
             true if outcome.unsupported.is_none() => {
                 let key = ObjectKey::of(binding);
@@ -151,7 +156,7 @@ impl Delivery {
                             ..
                         } = &outcome;
                         report.diagnosed(manifests, differences, leftovers, stuck, diagnoses);
-                        rules.report_push(report, manifests);
+                        rules.add_push_conditions(report, manifests);
                         hooks.iter().for_each(|it| report.hooks(it));
                         report.missing(missing);
                         if class_of(sending.placement).is_some() || !replicas.divided.is_empty() {

@@ -18,8 +18,8 @@ use windlass_plan::planner::protection::{holds, is_protected};
 use windlass_plan::removal;
 use windlass_plan::removal::{Fate, Unproven};
 
-use super::demand::Occasion;
-use super::{Delivery, parent};
+use super::demand::DropTrigger;
+use super::{Delivery, placement_key_of};
 use crate::members::DeliveryKind;
 use crate::worker::Next;
 
@@ -27,7 +27,7 @@ use crate::worker::Next;
 const FINALIZERS: [&str; 2] = [labels::WORK_FINALIZER, labels::SCHEDULER_BINDING_FINALIZER];
 
 /// What a removal on an unreachable cluster waits for.
-pub(super) fn until_reachable(cluster: &str, mode: RemovalMode) -> String {
+pub(super) fn unreachable_wait_message(cluster: &str, mode: RemovalMode) -> String {
     let what = match mode {
         RemovalMode::Abandon | RemovalMode::Leave => "release",
         RemovalMode::Placement | RemovalMode::Purge => "remove",
@@ -43,18 +43,18 @@ impl Delivery {
             return Ok(Next::Event);
         }
         let cluster = &binding.spec.target_cluster;
-        if self.members.own_cluster(cluster).await?.is_some() {
-            return self.let_go(binding).await;
+        if self.members.detect_hub_cluster(cluster).await?.is_some() {
+            return self.remove_finalizers(binding).await;
         }
-        let placement = parent(binding);
+        let placement = placement_key_of(binding);
         let known = self.world.cluster(cluster);
         let Some(known) = known.filter(|_| {
             !self.has_successor(binding, &placement) && !self.members.has_given_up(cluster)
         }) else {
-            return self.let_go(binding).await;
+            return self.remove_finalizers(binding).await;
         };
         let leaves = known.metadata.deletion_timestamp.is_some();
-        let kind = self.delivery_of_removal(&known);
+        let kind = self.delivery_kind_for_removal(&known);
         if leaves
             && kind != DeliveryKind::KubeFleetAgent
             && !self.members.is_asked_to_leave(cluster)
@@ -65,7 +65,7 @@ impl Delivery {
         let live = self.world.placements.get(&placement);
         let protected = || {
             let message = "protected: the placed resources stay".to_owned();
-            self.removing(binding, RemovalWait::Blocked(message))
+            self.report_removal_wait(binding, RemovalWait::Blocked(message))
         };
         if live.as_deref().is_some_and(|live| holds(live, &known)) {
             return protected().await;
@@ -79,20 +79,26 @@ impl Delivery {
                 }
                 RemovalMode::Placement
             }
-            Fate::Kept(why) => return self.keep_objects(binding, &placement, why).await,
+            Fate::Kept(why) => {
+                return self
+                    .finalize_keeping_objects(binding, &placement, why)
+                    .await;
+            }
             // The placement's actor decides whether the objects stay, which triggers another reconcile.
             Fate::Undecided => return Ok(Next::Event),
         };
         if mode == RemovalMode::Placement && has_other_placement(binding) {
             let why = Unproven::OtherPlacement;
-            return self.keep_objects(binding, &placement, why).await;
+            return self
+                .finalize_keeping_objects(binding, &placement, why)
+                .await;
         }
-        self.remove_in_turn(binding, live.as_deref(), kind, mode)
+        self.remove_after_dependents(binding, live.as_deref(), kind, mode)
             .await
     }
 
     /// Removes the objects once the placements that depend on them have left the cluster.
-    async fn remove_in_turn(
+    async fn remove_after_dependents(
         self: &Arc<Self>,
         binding: &Binding,
         placement: Option<&Placement>,
@@ -105,12 +111,12 @@ impl Delivery {
             let message = format!(
                 "removing; waiting for placement {dependent} to leave the cluster first, because it depends on this one"
             );
-            self.removing(binding, RemovalWait::Routine(message))
+            self.report_removal_wait(binding, RemovalWait::Routine(message))
                 .await?;
             // No event reports that the dependent stays after all.
             return Ok(Next::Backoff(None));
         }
-        match self.remover(binding, kind) {
+        match self.removal_kind_in_migration(binding, kind) {
             Some(DeliveryKind::WindlassAgent) => {
                 Box::pin(self.remove_by_agent(binding, placement, mode)).await
             }
@@ -119,14 +125,15 @@ impl Delivery {
             None => {
                 let cluster = &binding.spec.target_cluster;
                 let message = format!("waiting for cluster {cluster} to change its delivery mode");
-                self.removing(binding, RemovalWait::Blocked(message)).await
+                self.report_removal_wait(binding, RemovalWait::Blocked(message))
+                    .await
             }
         }
     }
 
     /// How objects leave a cluster. The Windlass agent takes no orders once the hub has asked it to leave, and a leaving
     /// cluster's namespace is not recreated. Then only its Works are left to remove.
-    fn delivery_of_removal(&self, cluster: &MemberCluster) -> DeliveryKind {
+    fn delivery_kind_for_removal(&self, cluster: &MemberCluster) -> DeliveryKind {
         let (name, leaves) = (
             cluster.name_any(),
             cluster.metadata.deletion_timestamp.is_some(),
@@ -150,35 +157,39 @@ impl Delivery {
     ) -> Result<Next, ApiError> {
         let cluster = &binding.spec.target_cluster;
         let Some(member) = self.members.get(cluster) else {
-            let message = until_reachable(cluster, mode);
-            return self.removing(binding, RemovalWait::Blocked(message)).await;
+            let message = unreachable_wait_message(cluster, mode);
+            return self
+                .report_removal_wait(binding, RemovalWait::Blocked(message))
+                .await;
         };
-        let occasion = Occasion::Removal(removal::cause(mode, live, binding));
-        let demand = self.demand(Arc::new(binding.clone()), occasion);
+        let occasion = DropTrigger::Removal(removal::cause(mode, live, binding));
+        let demand = self.reference_lookup(Arc::new(binding.clone()), occasion);
         let step = self
-            .remove_from(&member, binding, &*demand, live, mode)
+            .remove_from_member(&member, binding, &*demand, live, mode)
             .await?;
-        let data = demand.take_data();
+        let data = demand.take_data_report();
         let binding = &*self.record_data(binding, data.as_ref()).await?;
         // If a migration is reversed, an order that is left would bring the objects back.
         if matches!(step.removal, Removal::Done) {
-            self.withdraw_order(cluster, &parent(binding)).await?;
+            self.withdraw_desired_state(cluster, &placement_key_of(binding))
+                .await?;
         }
-        self.after_step(binding, step).await
+        self.handle_removal_step(binding, step).await
     }
 
     /// Releases the binding if its removal is done, or else reports what the removal waits for.
-    pub(super) async fn after_step(
+    pub(super) async fn handle_removal_step(
         &self,
         binding: &Binding,
         step: RemovalStep,
     ) -> Result<Next, ApiError> {
         let cluster = &binding.spec.target_cluster;
         match step.removal {
-            Removal::Done => self.let_go(binding).await,
+            Removal::Done => self.remove_finalizers(binding).await,
             Removal::OtherPlacement => {
                 let why = Unproven::OtherPlacement;
-                self.keep_objects(binding, &parent(binding), why).await
+                self.finalize_keeping_objects(binding, &placement_key_of(binding), why)
+                    .await
             }
             Removal::Waiting { for_what, retry } => {
                 let message = format!("removing; waiting for {}", for_what.join(", "));
@@ -186,7 +197,7 @@ impl Delivery {
                     Progress::Routine => RemovalWait::Routine(message),
                     Progress::Blocked => RemovalWait::Blocked(message),
                 };
-                self.removing(binding, wait).await?;
+                self.report_removal_wait(binding, wait).await?;
                 Ok(retry.map_or(Next::Backoff(None), Next::After))
             }
             Removal::Failed(error) => {
@@ -194,14 +205,14 @@ impl Delivery {
                     "removing from cluster {cluster} failed: {}",
                     error.message()
                 );
-                self.removing(binding, RemovalWait::Blocked(message))
+                self.report_removal_wait(binding, RemovalWait::Blocked(message))
                     .await?;
                 Ok(Next::Backoff(error.retry_after()))
             }
         }
     }
 
-    async fn remove_from(
+    async fn remove_from_member(
         self: &Arc<Self>,
         member: &Arc<Member>,
         binding: &Binding,
@@ -209,8 +220,8 @@ impl Delivery {
         live: Option<&Placement>,
         mode: RemovalMode,
     ) -> Result<RemovalStep, ApiError> {
-        let parent = self.parent_of(&binding.spec.target_cluster, parent(binding));
-        self.absorb(member, binding, &parent).await?;
+        let parent = self.parent_of(&binding.spec.target_cluster, placement_key_of(binding));
+        self.merge_applied_works(member, binding, &parent).await?;
         let work = match member.work_name(&parent).await {
             Ok(work) => work,
             Err(error) => return Ok(Removal::Failed(error).into()),
@@ -222,7 +233,7 @@ impl Delivery {
     }
 
     /// Reports the state of the removal in the binding's status. The next event triggers the next attempt.
-    pub(super) async fn removing(
+    pub(super) async fn report_removal_wait(
         &self,
         binding: &Binding,
         wait: RemovalWait,
@@ -243,7 +254,7 @@ impl Delivery {
     }
 
     /// Removes the finalizers of a binding that is being deleted.
-    pub(super) async fn let_go(&self, binding: &Binding) -> Result<Next, ApiError> {
+    pub(super) async fn remove_finalizers(&self, binding: &Binding) -> Result<Next, ApiError> {
         self.report_back.forget(&ObjectKey::of(binding));
         if let Some(live) = self.writer.remove_finalizers(binding, &FINALIZERS).await? {
             self.world.bindings.observe_deleted(&live);

@@ -23,11 +23,11 @@ use windlass_render::deletion::{
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use super::{Delivery, parent};
+use super::{Delivery, placement_key_of};
 use crate::caches::BY_CLUSTER;
-use crate::pull::deliver::{Vetted, only_compares};
-use crate::pull::end::Ending;
-use crate::pull::left::Left;
+use crate::pull::deliver::{VettedWorks, is_report_diff};
+use crate::pull::end::WorkTeardown;
+use crate::pull::left::LeftoverRecord;
 
 /// When to decide again about an object that another placement wants, or may want.
 const AGAIN: Duration = Duration::from_secs(60);
@@ -36,7 +36,7 @@ const SOON: Duration = Duration::from_secs(5);
 
 /// The verdicts about dropped manifests.
 #[derive(Default)]
-pub(super) struct Verdicts {
+pub(super) struct DeletionVerdicts {
     pub permits: Vec<Permit>,
     /// The manifests that must not be dropped.
     pub staying: Vec<Arc<Manifest>>,
@@ -54,15 +54,15 @@ pub(super) struct Verdicts {
 
 impl Delivery {
     /// Decides whether each dropped manifest may be deleted. `desired` are those that the placement still places.
-    async fn verdicts(
+    async fn decide_deletions(
         &self,
         cluster: &str,
         demand: &dyn Demand,
         dropped: &[Arc<Manifest>],
         desired: &[Arc<Manifest>],
         rollout: Rollout,
-    ) -> Verdicts {
-        let mut verdicts = Verdicts::default();
+    ) -> DeletionVerdicts {
+        let mut verdicts = DeletionVerdicts::default();
         if dropped.is_empty() {
             return verdicts;
         }
@@ -74,7 +74,7 @@ impl Delivery {
             let id = &manifest.id;
             let mut contents = verdicts.contents_of(manifest, dropped, desired);
             if id.kind == "Namespace" && contents == Contents::Nothing {
-                contents = self.others_in(&id.name, cluster, demand.placement());
+                contents = self.other_placements_objects(&id.name, cluster, demand.placement());
             }
             let has_staying = contents == Contents::Staying;
             let (mut holds, mut retained) = (verdicts.holds.iter(), verdicts.retained.iter());
@@ -111,9 +111,14 @@ impl Delivery {
     }
 
     /// The objects that other placements have placed or left behind in a namespace.
-    fn others_in(&self, namespace: &str, cluster: &str, placement: &ObjectKey) -> Contents {
+    fn other_placements_objects(
+        &self,
+        namespace: &str,
+        cluster: &str,
+        placement: &ObjectKey,
+    ) -> Contents {
         let caches = self.pull.caches();
-        if Left::on(caches, cluster).has_namespace(namespace) {
+        if LeftoverRecord::read_for_cluster(caches, cluster).has_namespace(namespace) {
             return Contents::Staying;
         }
         let works = caches.works.in_namespace(&names::member_namespace(cluster));
@@ -129,9 +134,9 @@ pub(super) const fn is_retention(hold: &Hold) -> bool {
     matches!(hold, Hold::Retained { .. } | Hold::ForRetained)
 }
 
-impl Verdicts {
+impl DeletionVerdicts {
     /// What is retained. `remains` is what is left of a removal.
-    pub fn report(&self, remains: Option<Remains>) -> DataReport {
+    pub fn data_report(&self, remains: Option<Remains>) -> DataReport {
         DataReport {
             holdings: None,
             dropped: Some(Dropped::new(self.retained.clone(), remains)),
@@ -147,7 +152,7 @@ impl Verdicts {
         };
         DataReport {
             holdings: Some(holdings),
-            ..self.report(None)
+            ..self.data_report(None)
         }
     }
 
@@ -226,12 +231,12 @@ impl Verdicts {
 
 impl Delivery {
     /// The Works to write: the desired ones, with every object that must not be deleted yet.
-    pub(super) async fn vet(
+    pub(super) async fn add_undeletable_objects(
         &self,
         cluster: &str,
         mut desired: DesiredWorks,
         demand: &dyn Demand,
-    ) -> Result<(Vetted, Verdicts), ApiError> {
+    ) -> Result<(VettedWorks, DeletionVerdicts), ApiError> {
         let caches = self.pull.caches();
         let own = caches.works_of(cluster, &desired.placement);
         let namespace = desired.namespace.clone();
@@ -245,22 +250,26 @@ impl Delivery {
                     selected.any(|object| object.kind == "Namespace" && object.name == name)
                 })
         };
-        let shared = match only_compares(&desired) {
+        let shared = match is_report_diff(&desired) {
             true => Vec::new(),
             false => retain::leave_shared(&mut desired, &own, all, selects),
         };
         let plan = self.pull.plan(cluster, &desired);
         let carried = match plan.kept {
-            None => self.pull.carried(&retain::losing(&desired, &plan)).await?,
+            None => {
+                self.pull
+                    .read_work_manifests(&retain::losing(&desired, &plan))
+                    .await?
+            }
             Some(_) => Vec::new(),
         };
-        let mut verdicts = Verdicts::default();
+        let mut verdicts = DeletionVerdicts::default();
         if !carried.is_empty() {
             let mut dropped = retain::dropped(&desired, &carried);
             dropped.retain(|manifest| !shared.contains(&manifest.id.any_version()));
             let whole = retain::with(&desired, &plan, &carried, &dropped);
             let current = self.pull.current(cluster, &whole);
-            let rollout = match only_compares(&desired) {
+            let rollout = match is_report_diff(&desired) {
                 true => Rollout::Available,
                 false => retain::rollout(
                     (current.len() == whole.groups.len()).then_some(&current),
@@ -273,7 +282,7 @@ impl Delivery {
                 .flat_map(|group| group.manifests.clone())
                 .collect();
             verdicts = self
-                .verdicts(cluster, demand, &dropped, &placed, rollout)
+                .decide_deletions(cluster, demand, &dropped, &placed, rollout)
                 .await;
             desired = retain::with(&desired, &plan, &carried, &verdicts.staying);
         }
@@ -281,24 +290,24 @@ impl Delivery {
             verdicts.retry = verdicts.retry.or(Some(AGAIN));
         }
         let permits = std::mem::take(&mut verdicts.permits);
-        Ok((Vetted { desired, permits }, verdicts))
+        Ok((VettedWorks { desired, permits }, verdicts))
     }
 
     /// Deletes the Works of a leaving placement, with those objects that may be deleted. Returns the verdicts.
-    pub(super) async fn end_works(
+    pub(super) async fn remove_works(
         &self,
         cluster: &str,
         cause: Cause,
         carried: &[Carried],
         demand: &dyn Demand,
-    ) -> Result<Verdicts, ApiError> {
+    ) -> Result<DeletionVerdicts, ApiError> {
         let manifests = carried.iter().flat_map(|work| &work.manifests);
         let all: Vec<_> = manifests
             .filter(|manifest| manifest.problem.is_none())
             .cloned()
             .collect();
         let verdicts = self
-            .verdicts(cluster, demand, &all, &[], Rollout::Available)
+            .decide_deletions(cluster, demand, &all, &[], Rollout::Available)
             .await;
         // Delete the objects even while their Namespace must wait. Otherwise two placements could deadlock.
         let waits_for_others =
@@ -308,7 +317,7 @@ impl Delivery {
             .iter()
             .all(|(_, hold)| waits_for_others(hold))
         {
-            let ending = Ending {
+            let ending = WorkTeardown {
                 cluster,
                 cause,
                 permits: &verdicts.permits,
@@ -316,16 +325,18 @@ impl Delivery {
                 kept: &verdicts.kept,
                 held: verdicts.holds.iter().map(|(id, _)| id).collect(),
             };
-            ending.step(&self.pull, carried).await?;
+            ending.run_next_step(&self.pull, carried).await?;
             report_deletions(demand, &verdicts.permits);
         }
         Ok(verdicts)
     }
 
     /// Wakes the other placements' bindings on a cluster, because they may share a Namespace with the leaving one.
-    pub(super) fn wake_sharers(&self, cluster: &str, leaving: &ObjectKey) {
+    pub(super) fn wake_other_bindings(&self, cluster: &str, leaving: &ObjectKey) {
         for binding in self.world.bindings.by_index(BY_CLUSTER, cluster) {
-            if binding.metadata.deletion_timestamp.is_none() && parent(&binding) != *leaving {
+            if binding.metadata.deletion_timestamp.is_none()
+                && placement_key_of(&binding) != *leaving
+            {
                 self.world.queues.bindings.add(ObjectKey::of(&*binding));
             }
         }

@@ -15,12 +15,12 @@ use windlass_render::revision::Revision;
 use windlass_status::conditions::{find, is_true, status};
 use windlass_status::defaults::EffectiveApply;
 
-use super::{Delivery, parent};
+use super::{Delivery, placement_key_of};
 use crate::members::DeliveryKind;
 
 impl Delivery {
     /// Sets the version that the cluster still runs in a status, if the desired version was not sent.
-    pub(super) fn note_running(&self, binding: &Binding, status: &mut BindingStatus) {
+    pub(super) fn set_running_version(&self, binding: &Binding, status: &mut BindingStatus) {
         let conditions = status.conditions.as_deref().unwrap_or_default();
         let is_left_alone = !is_true(conditions, Stage::WorkSynchronized.as_str())
             && status.kept_version.is_none()
@@ -33,25 +33,25 @@ impl Delivery {
 
     /// Names the version on the cluster of a binding that has none yet. It may be there from a binding that was
     /// deleted, or that a restore has undone.
-    pub(super) async fn name_running(&self, binding: &Binding) -> Result<(), ApiError> {
+    pub(super) async fn report_running_version(&self, binding: &Binding) -> Result<(), ApiError> {
         let mut status = binding.status.clone().unwrap_or_default();
         let cluster = self.world.cluster(&binding.spec.target_cluster);
-        let is_silent = cluster.is_none_or(|it| self.members.is_silent_one(&it));
+        let is_silent = cluster.is_none_or(|it| self.members.is_cluster_unreachable(&it));
         let name = self
             .recorded_index(binding)
-            .map(|it| master_snapshot(&parent(binding).name, it));
+            .map(|it| master_snapshot(&placement_key_of(binding).name, it));
         if is_silent || name == status.observed_resource_snapshot_name {
             return Ok(());
         }
         status.observed_resource_snapshot_name = name;
         let status = Extended::new(status, self.world.bindings.extension_of(binding));
-        self.put(binding, status, false).await
+        self.put_status(binding, status, false).await
     }
 
     /// The snapshot index that the cluster has recorded, if the hub has that snapshot. New snapshots get higher indexes
     /// than those in statuses, so an unknown version would otherwise look like an old one.
     fn recorded_index(&self, binding: &Binding) -> Option<u64> {
-        let (placement, cluster) = (parent(binding), &binding.spec.target_cluster);
+        let (placement, cluster) = (placement_key_of(binding), &binding.spec.target_cluster);
         let uid = self.world.placements.get(&placement)?.uid()?;
         let hashes = self.world.groups_of(&placement).hashes();
         let known_index = |revision: Revision| {

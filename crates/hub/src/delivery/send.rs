@@ -13,7 +13,7 @@ use windlass_plan::lists::bare;
 /// # Errors
 ///
 /// The second attempt failed, too.
-pub async fn send<T, F: Future<Output = Result<T, ApiError>>>(
+pub async fn send_status_with_fallback<T, F: Future<Output = Result<T, ApiError>>>(
     status: Extended<BindingStatus>,
     is_stored: impl Fn(&Extended<BindingStatus>) -> bool,
     write: impl Fn(Extended<BindingStatus>) -> F,
@@ -99,7 +99,12 @@ mod tests {
                     }
                 }
             };
-            let result = send(given.clone().into(), |it| it.released == *previous, write).await;
+            let result = send_status_with_fallback(
+                given.clone().into(),
+                |it| it.released == *previous,
+                write,
+            )
+            .await;
             match expected {
                 Some(expected) => assert_eq!(result.unwrap().as_ref(), expected, "{about}"),
                 None => assert!(matches!(result, Err(ApiError::Rejected(_))), "{about}"),

@@ -24,13 +24,13 @@ pub(super) fn parse(bytes: &[u8]) -> Result<HeaderMap, String> {
         if is_reserved_header(name.as_str()) && name != http::header::CONTENT_TYPE {
             return Err(format!("headers can't set {name}; remove it"));
         }
-        headers.insert(name, sensitive(value.trim()).ok_or(FORM)?);
+        headers.insert(name, sensitive_header_value(value.trim()).ok_or(FORM)?);
     }
     Ok(headers)
 }
 
 /// A header's value that no log shows; none if the text can't be one.
-pub(crate) fn sensitive(text: &str) -> Option<HeaderValue> {
+pub(crate) fn sensitive_header_value(text: &str) -> Option<HeaderValue> {
     let mut value = HeaderValue::from_str(text).ok()?;
     value.set_sensitive(true);
     Some(value)

@@ -12,7 +12,7 @@ use tokio::sync::Mutex;
 use url::{Url, form_urlencoded};
 use windlass_cluster::clock::{self, Instant};
 
-use super::{Access, EndpointError, Expected, Request, sensitive};
+use super::{EndpointClient, EndpointError, EndpointRequest, ExpectedBody, sensitive_header_value};
 
 const KEYS: [&str; 3] = ["tokenURL", "clientID", "clientSecret"];
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -24,9 +24,9 @@ const SHORTEST: Duration = Duration::from_secs(5);
 
 /// The token of one version of a Secret.
 #[derive(Default)]
-pub(super) struct OAuth(Mutex<Option<Cached>>);
+pub(super) struct OAuthTokenCache(Mutex<Option<CachedOAuthToken>>);
 
-struct Cached {
+struct CachedOAuthToken {
     header: Result<HeaderValue, String>,
     received: Instant,
     until: Instant,
@@ -34,15 +34,15 @@ struct Cached {
 
 /// Where the client's secret goes in a request.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Style {
+enum ClientAuthStyle {
     Header,
     Body,
 }
 
-impl Access {
+impl EndpointClient {
     /// Whether the Secret has any of OAuth's keys.
     pub fn has_oauth(&self) -> bool {
-        KEYS.iter().any(|key| self.value(key).is_some())
+        KEYS.iter().any(|key| self.secret_value(key).is_some())
     }
 
     /// The header with a current token.
@@ -51,11 +51,11 @@ impl Access {
         if let Some(cached) = cached.as_ref().filter(|it| clock::monotonic() < it.until) {
             return cached.header.clone();
         }
-        let token = self.request_token().await;
+        let token = self.fetch_token().await;
         let received = clock::monotonic();
         let life = token.as_ref().map_or(SHORTEST, |(_, life)| *life * 9 / 10);
         let header = token.map(|(header, _)| header);
-        *cached = Some(Cached {
+        *cached = Some(CachedOAuthToken {
             header: header.clone(),
             received,
             until: received + life,
@@ -64,7 +64,7 @@ impl Access {
     }
 
     /// Reports that a server has answered 401 to this header.
-    pub async fn oauth_rejected(&self, header: &HeaderValue) {
+    pub async fn on_oauth_unauthorized(&self, header: &HeaderValue) {
         let mut cached = self.oauth.0.lock().await;
         if let Some(cached) = cached
             .as_mut()
@@ -75,18 +75,22 @@ impl Access {
     }
 
     /// The standard requires servers to accept the secret in a header, but some read only the body.
-    async fn request_token(&self) -> Result<(HeaderValue, Duration), String> {
-        let mut answer = self.exchange(self.token_request(Style::Header)?).await;
+    async fn fetch_token(&self) -> Result<(HeaderValue, Duration), String> {
+        let mut answer = self
+            .send_without_secret_headers(self.build_token_request(ClientAuthStyle::Header)?)
+            .await;
         if matches!(answer, Err(EndpointError::Status { code, .. }) if matches!(code.as_u16(), 400 | 401 | 403))
         {
-            answer = self.exchange(self.token_request(Style::Body)?).await;
+            answer = self
+                .send_without_secret_headers(self.build_token_request(ClientAuthStyle::Body)?)
+                .await;
         }
         let body = answer.map_err(|error| {
             format!("requesting a token from the Secret's tokenURL failed: {error}")
         })?;
         let body: Value = serde_json::from_slice(&body).unwrap_or_default();
         let token = body["access_token"].as_str().filter(|it| !it.is_empty());
-        let header = token.and_then(|token| sensitive(&format!("Bearer {token}")));
+        let header = token.and_then(|token| sensitive_header_value(&format!("Bearer {token}")));
         let header = header.ok_or("the answer from the Secret's tokenURL has no access_token")?;
         // Microsoft's older endpoint writes the number as a text.
         let seconds = &body["expires_in"];
@@ -97,9 +101,9 @@ impl Access {
         ))
     }
 
-    fn token_request(&self, style: Style) -> Result<Request, String> {
+    fn build_token_request(&self, style: ClientAuthStyle) -> Result<EndpointRequest, String> {
         let [url, id, secret] = KEYS.map(|key| {
-            self.text(key)
+            self.secret_text(key)
                 .ok_or(format!("the Secret has no key {key}; add it"))
         });
         let url =
@@ -107,7 +111,7 @@ impl Access {
         let (id, secret) = (id?, secret?);
         let mut form = form_urlencoded::Serializer::new(String::new());
         form.append_pair("grant_type", "client_credentials");
-        if let Some(scopes) = self.text("scopes") {
+        if let Some(scopes) = self.secret_text("scopes") {
             let scopes = scopes.replace(',', " ");
             form.append_pair(
                 "scope",
@@ -115,7 +119,9 @@ impl Access {
             );
         }
         form.extend_pairs(form_urlencoded::parse(
-            self.text("endpointParams").unwrap_or_default().as_bytes(),
+            self.secret_text("endpointParams")
+                .unwrap_or_default()
+                .as_bytes(),
         ));
         let mut headers = HeaderMap::new();
         headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
@@ -123,25 +129,25 @@ impl Access {
             CONTENT_TYPE,
             HeaderValue::from_static("application/x-www-form-urlencoded"),
         );
-        if style == Style::Body {
+        if style == ClientAuthStyle::Body {
             form.append_pair("client_id", id)
                 .append_pair("client_secret", secret);
         } else {
             let [id, secret] = [id, secret]
                 .map(|it| form_urlencoded::byte_serialize(it.as_bytes()).collect::<String>());
-            let basic = sensitive(&format!(
+            let basic = sensitive_header_value(&format!(
                 "Basic {}",
                 STANDARD.encode(format!("{id}:{secret}"))
             ));
             headers.extend(basic.map(|value| (AUTHORIZATION, value)));
         }
-        Ok(Request {
+        Ok(EndpointRequest {
             method: Method::POST,
             url,
             headers,
             body: form.finish().into_bytes(),
             timeout: TIMEOUT,
-            answer: Expected::Whole(MAX_ANSWER),
+            answer: ExpectedBody::Whole(MAX_ANSWER),
         })
     }
 }

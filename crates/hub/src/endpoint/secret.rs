@@ -11,8 +11,8 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{Cache, Writer};
 
-use super::Access;
-use crate::caches::addons::Meta;
+use super::EndpointClient;
+use crate::caches::addons::DynamicObjectMeta;
 
 /// Why a Secret can't be used. The text names the Secret and its keys, but never a value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -26,19 +26,19 @@ pub(crate) enum SecretError {
 }
 
 /// The resource version of a Secret, and the result of reading it.
-type Known = (Option<String>, Result<Arc<Access>, SecretError>);
+type SecretCacheEntry = (Option<String>, Result<Arc<EndpointClient>, SecretError>);
 
 /// Reads each version of a Secret once. Clones share their state.
 #[derive(Clone)]
-pub(crate) struct Secrets {
-    metadata: Cache<Meta>,
+pub(crate) struct EndpointSecrets {
+    metadata: Cache<DynamicObjectMeta>,
     writer: Writer,
-    known: Arc<DashMap<String, Known>>,
+    known: Arc<DashMap<String, SecretCacheEntry>>,
 }
 
-impl Secrets {
+impl EndpointSecrets {
     /// `metadata` is the cache of the Secrets in the hub's namespace.
-    pub fn new(metadata: Cache<Meta>, writer: Writer) -> Self {
+    pub fn new(metadata: Cache<DynamicObjectMeta>, writer: Writer) -> Self {
         Self {
             metadata,
             writer,
@@ -47,7 +47,7 @@ impl Secrets {
     }
 
     /// The content of a Secret. This sends a request only if the Secret has changed.
-    pub async fn access(&self, name: &str) -> Result<Arc<Access>, SecretError> {
+    pub async fn endpoint_client(&self, name: &str) -> Result<Arc<EndpointClient>, SecretError> {
         let missing = || SecretError::Missing(name.to_owned());
         let version = self.metadata_of(name).ok_or_else(missing)?;
         let version = version.resource_version();
@@ -60,7 +60,7 @@ impl Secrets {
             tracing::warn!(secret = name, "a Secret can't be read: {error}");
             SecretError::Unreadable(name.to_owned())
         })?;
-        let access = access_of(secret.ok_or_else(missing)?)
+        let access = client_from_secret(secret.ok_or_else(missing)?)
             .map_err(|why| SecretError::Unusable(name.to_owned(), why));
         self.known
             .retain(|name, _| self.metadata_of(name).is_some());
@@ -69,19 +69,19 @@ impl Secrets {
         access
     }
 
-    fn metadata_of(&self, name: &str) -> Option<Arc<Meta>> {
+    fn metadata_of(&self, name: &str) -> Option<Arc<DynamicObjectMeta>> {
         self.metadata
             .get(&ObjectKey::namespaced(HUB_NAMESPACE, name))
     }
 }
 
-pub(crate) fn access_of(secret: Secret) -> Result<Arc<Access>, String> {
-    if let Some(why) = refusal(&secret) {
+pub(crate) fn client_from_secret(secret: Secret) -> Result<Arc<EndpointClient>, String> {
+    if let Some(why) = unusable_secret_reason(&secret) {
         return Err(why);
     }
     let data = secret.data.unwrap_or_default().into_iter();
     let data: SecretData = data.map(|(key, value)| (key, value.0)).collect_map();
-    Access::new(data).map(Arc::new)
+    EndpointClient::new(data).map(Arc::new)
 }
 
 /// Types of Secrets in which users store credentials for a server. Others belong to the cluster and are never sent to
@@ -94,7 +94,7 @@ const TYPES: [&str; 4] = [
 ];
 
 /// Why a Secret can't be sent to a server.
-pub(crate) fn refusal(secret: &Secret) -> Option<String> {
+pub(crate) fn unusable_secret_reason(secret: &Secret) -> Option<String> {
     let type_ = secret.type_.as_deref().unwrap_or("Opaque");
     if secret.labels().contains_key(labels::CREDENTIALS_CLUSTER) {
         return Some("it contains credentials for a member cluster".to_owned());
@@ -122,10 +122,14 @@ mod tests {
             secret
         };
         for type_ in TYPES {
-            assert_eq!(refusal(&of(type_, None)), None, "{type_}");
-            assert_eq!(refusal(&of(type_, Some("team"))), None, "{type_}");
+            assert_eq!(unusable_secret_reason(&of(type_, None)), None, "{type_}");
+            assert_eq!(
+                unusable_secret_reason(&of(type_, Some("team"))),
+                None,
+                "{type_}"
+            );
             assert!(
-                refusal(&of(type_, Some(labels::CREDENTIALS_CLUSTER))).is_some(),
+                unusable_secret_reason(&of(type_, Some(labels::CREDENTIALS_CLUSTER))).is_some(),
                 "{type_}"
             );
         }
@@ -134,7 +138,10 @@ mod tests {
             "bootstrap.kubernetes.io/token",
             "helm.sh/release.v1",
         ] {
-            assert!(refusal(&of(type_, None)).is_some(), "{type_}");
+            assert!(
+                unusable_secret_reason(&of(type_, None)).is_some(),
+                "{type_}"
+            );
         }
     }
 }

@@ -6,14 +6,14 @@ use kube::client::{Body, DynBody};
 
 use super::*;
 
-fn get(url: &str, max_answer: Option<usize>) -> Request {
-    Request {
+fn get(url: &str, max_answer: Option<usize>) -> EndpointRequest {
+    EndpointRequest {
         method: Method::GET,
         url: url.parse().unwrap(),
         headers: HeaderMap::new(),
         body: Vec::new(),
         timeout: Duration::from_secs(3),
-        answer: max_answer.map_or(Expected::Start(3), Expected::Whole),
+        answer: max_answer.map_or(ExpectedBody::Start(3), ExpectedBody::Whole),
     }
 }
 
@@ -77,7 +77,7 @@ async fn answers_are_limited_in_status_size_and_time() {
     ];
     for (scheme, path, max, expected) in rows {
         let request = get(&format!("{scheme}://{address}/{path}"), max);
-        let found = match Access::default().send(request).await {
+        let found = match EndpointClient::default().send(request).await {
             Ok(body) => String::from_utf8(body).unwrap(),
             Err(error) => error.to_string(),
         };

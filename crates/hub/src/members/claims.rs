@@ -19,7 +19,7 @@ use windlass_member::release::Kept;
 use windlass_status::conditions::{NewCondition, find, remove, set, status as status_of};
 
 use super::status::conditions_of;
-use super::{Connection, Members};
+use super::{Members, PushConnection};
 
 /// Condition of a cluster that another hub manages or managed, or that is the hub's own: whether this hub manages it.
 pub const CLAIMED: &str = condition_types::CLAIMED;
@@ -64,21 +64,23 @@ impl Members {
     }
 
     /// This hub's identity for one of its clusters.
-    pub(super) fn hub_of(&self, cluster: &str) -> Option<Hub> {
+    pub(super) fn hub_identity(&self, cluster: &str) -> Option<Hub> {
         let (uid, seat) = self.identity.get()?;
         let cluster = self.world.cluster(cluster)?;
         let copy = cluster.annotations().get(COPY);
         Some(Hub {
             name: hub_name(uid, copy.map(String::as_str)),
             seat: seat.clone(),
-            has_lost: has_lost(&cluster),
+            has_lost: is_taken_by_other_hub(&cluster),
         })
     }
 
     /// Reads which hub manages a cluster that answers. This is only for the cluster's status, because deliveries
     /// check it themselves.
-    pub(super) async fn check_claim(&self, name: &str, connection: &Connection) {
-        let Some(hub) = self.hub_of(name) else { return };
+    pub(super) async fn check_ownership_lock(&self, name: &str, connection: &PushConnection) {
+        let Some(hub) = self.hub_identity(name) else {
+            return;
+        };
         connection.member.act_for(hub);
         let elsewhere = match connection.member.elsewhere().await {
             Ok(elsewhere) => elsewhere,
@@ -94,37 +96,39 @@ impl Members {
         let is_claimed_elsewhere = elsewhere.is_some();
         let before = self.elsewhere.insert(name.to_owned(), elsewhere.clone());
         if before.map_or(is_claimed_elsewhere, |before| before != elsewhere) {
-            self.wake(name);
+            self.wake_dependents(name);
         }
     }
 
     /// The status to write, including which hub manages the cluster.
-    pub(super) fn with_claim(
+    pub(super) fn status_with_ownership_lock(
         &self,
         cluster: &MemberCluster,
         next: Option<MemberClusterStatus>,
     ) -> Option<MemberClusterStatus> {
-        if self.is_marked_as_own(cluster) {
+        if self.is_marked_as_hub_cluster(cluster) {
             let own = Elsewhere::the_hub(&cluster.name_any());
-            return with_claim(cluster, next, Some(&own), clock::now());
+            return status_with_lock_condition(cluster, next, Some(&own), clock::now());
         }
         match self.elsewhere.get(&cluster.name_any()) {
-            Some(elsewhere) => with_claim(cluster, next, elsewhere.as_ref(), clock::now()),
+            Some(elsewhere) => {
+                status_with_lock_condition(cluster, next, elsewhere.as_ref(), clock::now())
+            }
             None => next,
         }
     }
 
     /// The status to write for a cluster with an agent. Such a cluster has no claim, so it has the condition only
     /// while it is the hub's own.
-    pub(super) fn with_own_cluster(
+    pub(super) fn status_with_own_cluster(
         &self,
         cluster: &MemberCluster,
         next: Option<MemberClusterStatus>,
     ) -> Option<MemberClusterStatus> {
-        if self.is_marked_as_own(cluster) {
-            return self.with_claim(cluster, next);
+        if self.is_marked_as_hub_cluster(cluster) {
+            return self.status_with_ownership_lock(cluster, next);
         }
-        if unclaimed_reason(cluster).is_none() {
+        if unmanaged_reason(cluster).is_none() {
             return next;
         }
         let mut next = next.or_else(|| cluster.status.clone())?;
@@ -134,7 +138,7 @@ impl Members {
 
     /// Runs before the hub's rights on a leaving cluster are removed: checks whether another hub manages it, and
     /// whether the placed objects still exist without an owner. Returns the updated cluster.
-    pub(super) async fn take_stock(
+    pub(super) async fn inspect_leaving_cluster(
         &self,
         cluster: &MemberCluster,
     ) -> Result<(MemberCluster, Option<Elsewhere>), ApiError> {
@@ -150,8 +154,8 @@ impl Members {
             Kept::default()
         };
         let now = clock::now();
-        let next = with_claim(cluster, None, elsewhere.as_ref(), now);
-        let live = match with_kept(cluster, next, &kept, now) {
+        let next = status_with_lock_condition(cluster, None, elsewhere.as_ref(), now);
+        let live = match status_with_kept_condition(cluster, next, &kept, now) {
             Some(status) => self.put_status(cluster, status).await?,
             None => cluster.clone(),
         };
@@ -160,25 +164,25 @@ impl Members {
 }
 
 /// Whether another hub has taken the cluster over.
-fn has_lost(cluster: &MemberCluster) -> bool {
-    unclaimed_reason(cluster).is_some_and(|reason| reason != Elsewhere::IS_THE_HUB)
+fn is_taken_by_other_hub(cluster: &MemberCluster) -> bool {
+    unmanaged_reason(cluster).is_some_and(|reason| reason != Elsewhere::IS_THE_HUB)
 }
 
 /// Whether the status of a member reports that it is the hub's own cluster.
 #[must_use]
 pub fn is_the_hub(cluster: &MemberCluster) -> bool {
-    unclaimed_reason(cluster) == Some(Elsewhere::IS_THE_HUB)
+    unmanaged_reason(cluster) == Some(Elsewhere::IS_THE_HUB)
 }
 
 /// Why this hub does not manage the cluster, according to the status.
-fn unclaimed_reason(cluster: &MemberCluster) -> Option<&str> {
+fn unmanaged_reason(cluster: &MemberCluster) -> Option<&str> {
     find(conditions_of(cluster), CLAIMED)
         .filter(|condition| status_of(condition) == Status::False)
         .map(|condition| condition.reason.as_str())
 }
 
 /// Sets the Claimed condition. It is added only when this hub does not manage the cluster, so most clusters lack it.
-fn with_claim(
+fn status_with_lock_condition(
     cluster: &MemberCluster,
     next: Option<MemberClusterStatus>,
     elsewhere: Option<&Elsewhere>,
@@ -186,7 +190,7 @@ fn with_claim(
 ) -> Option<MemberClusterStatus> {
     let (status, reason, message) = match elsewhere {
         Some(elsewhere) => (Status::False, elsewhere.reason, elsewhere.message.clone()),
-        None if unclaimed_reason(cluster).is_none() => return next,
+        None if unmanaged_reason(cluster).is_none() => return next,
         None => (
             Status::True,
             reasons::MANAGED_BY_THIS_HUB,
@@ -200,10 +204,10 @@ fn with_claim(
         message,
         observed_generation: cluster.metadata.generation,
     };
-    with(cluster, next, condition, now)
+    status_with_condition(cluster, next, condition, now)
 }
 
-fn with_kept(
+fn status_with_kept_condition(
     cluster: &MemberCluster,
     next: Option<MemberClusterStatus>,
     kept: &Kept,
@@ -234,11 +238,11 @@ fn with_kept(
         message,
         observed_generation: cluster.metadata.generation,
     };
-    with(cluster, next, condition, now)
+    status_with_condition(cluster, next, condition, now)
 }
 
 /// The status with a condition set, or `None` if that changes nothing.
-fn with(
+fn status_with_condition(
     cluster: &MemberCluster,
     next: Option<MemberClusterStatus>,
     condition: NewCondition<'_>,
@@ -263,21 +267,25 @@ mod tests {
             message: "it is".into(),
         };
         assert_eq!(
-            with_claim(&cluster, None, None, now),
+            status_with_lock_condition(&cluster, None, None, now),
             None,
             "nothing to say"
         );
-        assert!(!has_lost(&cluster));
-        cluster.status = with_claim(&cluster, None, Some(&theirs), now);
-        assert!(has_lost(&cluster));
+        assert!(!is_taken_by_other_hub(&cluster));
+        cluster.status = status_with_lock_condition(&cluster, None, Some(&theirs), now);
+        assert!(is_taken_by_other_hub(&cluster));
         assert_eq!(
-            with_claim(&cluster, None, Some(&theirs), now),
+            status_with_lock_condition(&cluster, None, Some(&theirs), now),
             None,
             "it is said"
         );
-        cluster.status = with_claim(&cluster, None, None, now);
-        assert!(cluster.status.is_some() && !has_lost(&cluster));
-        assert_eq!(with_claim(&cluster, None, None, now), None, "it is said");
+        cluster.status = status_with_lock_condition(&cluster, None, None, now);
+        assert!(cluster.status.is_some() && !is_taken_by_other_hub(&cluster));
+        assert_eq!(
+            status_with_lock_condition(&cluster, None, None, now),
+            None,
+            "it is said"
+        );
     }
 
     #[test]
@@ -287,7 +295,7 @@ mod tests {
                 number,
                 broken: broken.iter().map(|text| (*text).to_owned()).collect(),
             };
-            let status = with_kept(
+            let status = status_with_kept_condition(
                 &MemberCluster::default(),
                 None,
                 &kept,

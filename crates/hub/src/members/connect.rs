@@ -14,12 +14,12 @@ use windlass_member::{Member, MemberOptions, credentials};
 use windlass_plan::cluster::is_push;
 use windlass_status::digest::Digest;
 
-use super::probe::Standing;
+use super::probe::CredentialProbeState;
 use super::status::Endpoint;
-use super::{Connection, Liveness, Members};
+use super::{Liveness, Members, PushConnection};
 
 /// When a cluster was connected with its current credentials.
-enum Connected {
+enum ConnectOutcome {
     Before,
     Now,
 }
@@ -29,8 +29,8 @@ impl Members {
     /// earlier Secret ends, because only the stored credentials count, as after a restart.
     pub(super) async fn connect(&self, name: &str) -> Result<(), String> {
         match self.connect_by_secret(name).await {
-            Ok(Connected::Before) => {}
-            Ok(Connected::Now) => self.wake(name),
+            Ok(ConnectOutcome::Before) => {}
+            Ok(ConnectOutcome::Now) => self.wake_dependents(name),
             Err(problem) => {
                 self.disconnect(name);
                 return Err(problem);
@@ -52,7 +52,7 @@ impl Members {
         }
     }
 
-    async fn connect_by_secret(&self, name: &str) -> Result<Connected, String> {
+    async fn connect_by_secret(&self, name: &str) -> Result<ConnectOutcome, String> {
         let place = format!(
             "Secret {}/{}",
             names::HUB_NAMESPACE,
@@ -70,7 +70,7 @@ impl Members {
             .and_then(|data| data.get(credentials::KUBECONFIG_KEY))
             .ok_or_else(|| unusable(&format!("it has no key {}", credentials::KUBECONFIG_KEY)))?;
         let cluster_uid = secret.annotations().get(labels::CLUSTER_UID);
-        if self.is_another(name, cluster_uid) {
+        if self.has_cluster_uid_mismatch(name, cluster_uid) {
             return Err(format!(
                 "{place} is for another cluster than the one in the annotation {} of MemberCluster {name}; run \
                  windlass join {name} --replace --member-context CONTEXT",
@@ -87,7 +87,7 @@ impl Members {
             .get(name)
             .is_some_and(|connection| connection.secret == digest)
         {
-            return Ok(Connected::Before);
+            return Ok(ConnectOutcome::Before);
         }
         let mut kubeconfig =
             parse_stored_kubeconfig(&bytes.0).map_err(|error| unusable(&error.to_string()))?;
@@ -110,21 +110,25 @@ impl Members {
         // A cluster that was locked out stays so until a probe shows otherwise, or it would fail over meanwhile.
         if let Some(previous) = previous
             .as_mut()
-            .filter(|it| it.credentials == Standing::Accepted)
+            .filter(|it| it.credentials == CredentialProbeState::Accepted)
         {
-            previous.credentials = Standing::Untested;
+            previous.credentials = CredentialProbeState::Untested;
         }
         let lifetime = credentials::lifetime(&secret);
-        let mut connection = self.connection(name, client, digest, lifetime, previous);
+        let mut connection = self.new_connection(name, client, digest, lifetime, previous);
         (connection.endpoint, connection.tokens) = (endpoint, tokens);
         connection.cluster_uid = cluster_uid.cloned();
         self.connections.insert(name.to_owned(), connection);
-        Ok(Connected::Now)
+        Ok(ConnectOutcome::Now)
     }
 
     /// Whether the credentials belong to a different cluster than the MemberCluster does. `join --replace` changes
     /// both, and neither cluster must get what the labels of the other one select.
-    pub(super) fn is_another(&self, name: &str, credentials_for: Option<&String>) -> bool {
+    pub(super) fn has_cluster_uid_mismatch(
+        &self,
+        name: &str,
+        credentials_for: Option<&String>,
+    ) -> bool {
         let cluster = self.world.cluster(name);
         let recorded = cluster
             .as_ref()
@@ -134,14 +138,14 @@ impl Members {
             .is_some_and(|(recorded, uid)| recorded != uid)
     }
 
-    fn connection(
+    fn new_connection(
         &self,
         name: &str,
         client: Client,
         secret: Digest,
         lifetime: Option<Lifetime>,
         previous: Option<Liveness>,
-    ) -> Connection {
+    ) -> PushConnection {
         let wake = self
             .world
             .triggers
@@ -155,11 +159,11 @@ impl Members {
         });
         // The start of the process and each new connection enqueue all bindings of the cluster.
         member.expect_passes();
-        if let Some(hub) = self.hub_of(name) {
+        if let Some(hub) = self.hub_identity(name) {
             member.act_for(hub);
         }
-        let changed = self.world.triggers.properties(name);
-        Connection {
+        let changed = self.world.triggers.properties_handler(name);
+        PushConnection {
             member,
             collector: Arc::new(Collector::start(&client, changed)),
             client,

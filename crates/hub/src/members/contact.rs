@@ -49,7 +49,7 @@ impl Members {
     }
 
     /// The last contact with a cluster that placements know of. It defaults to the heartbeat in the cluster's status.
-    pub(super) fn known_contact(&self, name: &str) -> Option<Timestamp> {
+    pub(super) fn last_known_contact(&self, name: &str) -> Option<Timestamp> {
         let known = self.contacts.get(name).map(|known| *known);
         known.or_else(|| {
             let cluster = self.world.cluster(name)?;
@@ -58,13 +58,13 @@ impl Members {
     }
 
     /// Records a contact with a cluster. If that ends a silence, wakes all placements, since any may select it.
-    pub(super) fn note_contact(&self, name: &str, before: Option<Timestamp>) {
+    pub(super) fn record_contact(&self, name: &str, before: Option<Timestamp>) {
         let Some(now) = self.last_contact(name) else {
             return;
         };
         let known = self.contacts.insert(name.to_owned(), now);
         if known.is_none_or(|known| known < now) {
-            self.world.triggers.contacted(name);
+            self.world.triggers.on_cluster_contact(name);
             if self.awaiting_contact.remove(name).is_some() {
                 self.world.triggers.overdue(name, &self.world.bindings);
             }

@@ -15,8 +15,10 @@ impl Members {
         if is_push(cluster) {
             return DeliveryKind::Push;
         }
-        let is_ours = |agents: Agents<'_>| Some(AgentKind::of(agents)? == AgentKind::Windlass);
-        let takes_orders = self.agent_does(cluster, is_ours, |work| work.order().is_some());
+        let is_ours =
+            |agents: AgentStatuses<'_>| Some(AgentKind::of(agents)? == AgentKind::Windlass);
+        let takes_orders =
+            self.has_agent_capability(cluster, is_ours, |work| work.order().is_some());
         match takes_orders {
             true => DeliveryKind::WindlassAgent,
             false => DeliveryKind::KubeFleetAgent,
@@ -24,17 +26,17 @@ impl Members {
     }
 
     /// Whether a cluster's agent can read packs.
-    pub(crate) fn reads_packs(&self, name: &str) -> bool {
+    pub(crate) fn can_read_packs(&self, name: &str) -> bool {
         let cluster = self.world.cluster(name);
-        cluster.is_some_and(|it| self.agent_does(&it, reads_packs, WorkMeta::is_pack))
+        cluster.is_some_and(|it| self.has_agent_capability(&it, reads_packs, WorkMeta::is_pack))
     }
 
     /// What an agent's report says. While that is lost, for example with its namespace, the copy in the MemberCluster
     /// decides, and then whether any Work shows it.
-    fn agent_does(
+    fn has_agent_capability(
         &self,
         cluster: &MemberCluster,
-        in_report: impl Fn(Agents<'_>) -> Option<bool>,
+        in_report: impl Fn(AgentStatuses<'_>) -> Option<bool>,
         in_work: impl Fn(&WorkMeta) -> bool,
     ) -> bool {
         let (name, pull) = (cluster.name_any(), &self.world.pull);
@@ -47,4 +49,4 @@ impl Members {
     }
 }
 
-type Agents<'a> = Option<&'a [AgentStatus]>;
+type AgentStatuses<'a> = Option<&'a [AgentStatus]>;

@@ -9,9 +9,9 @@ use windlass_cluster::clock::{self};
 use windlass_member::lifetime::Lifetime;
 use windlass_status::conditions::find;
 
-use super::probe::Standing;
-use super::status::{Collection, Credentials, Facts, Source, conditions_of};
-use super::{Connection, Members, pull};
+use super::probe::CredentialProbeState;
+use super::status::{Collection, Credentials, Facts, MemberCredentialSource, conditions_of};
+use super::{Members, PushConnection, pull};
 
 /// With up to this many clusters, each heartbeat is written every 60 s; with more, less often.
 const FLEET_SHARE: u64 = 500;
@@ -19,14 +19,14 @@ const FLEET_SHARE: u64 = 500;
 /// Minimum time until the hub checks again whether the Nodes and Pods of a cluster are listed.
 const LIST_RECHECK: Duration = Duration::from_millis(500);
 
-impl Connection {
+impl PushConnection {
     /// What the condition `CredentialsValid` says while nothing speaks against the credentials.
-    pub(super) fn credential_source(&self, cluster: &MemberCluster) -> Source<'_> {
+    pub(super) fn credential_source(&self, cluster: &MemberCluster) -> MemberCredentialSource<'_> {
         let Some(tokens) = &self.tokens else {
             return if self.lifetime == Some(Lifetime::Unlimited) {
-                Source::UnlimitedToken
+                MemberCredentialSource::UnlimitedToken
             } else {
-                Source::Token
+                MemberCredentialSource::Token
             };
         };
         let state = self.state.lock();
@@ -34,15 +34,15 @@ impl Connection {
         let stored = find(conditions_of(cluster), condition_types::CREDENTIALS_VALID);
         let is_inherited = state.answered.is_none()
             && stored.is_some_and(|it| it.reason == reasons::PROVIDER_TOKEN_ACCEPTED);
-        match state.credentials == Standing::Accepted || is_inherited {
-            true => Source::Provider(tokens.provider()),
-            false => Source::UntestedProvider(tokens.provider()),
+        match state.credentials == CredentialProbeState::Accepted || is_inherited {
+            true => MemberCredentialSource::Provider(tokens.provider()),
+            false => MemberCredentialSource::UntestedProvider(tokens.provider()),
         }
     }
 
     /// When to check again for the first lists of Nodes and Pods. A list that is empty or fails triggers nothing. The
     /// wait doubles with each check.
-    pub(super) fn recheck(&self, facts: &Facts) -> Option<Duration> {
+    pub(super) fn first_list_recheck_delay(&self, facts: &Facts) -> Option<Duration> {
         let is_listing =
             facts.healthy == Some(true) && matches!(facts.collection, Collection::Pending);
         let since = self.state.lock().known_since.moment.instant;
@@ -64,17 +64,17 @@ pub fn heartbeat_every(cluster: &MemberCluster, fleet: usize) -> Duration {
 
 impl Members {
     /// Minimum time between two writes of a heartbeat.
-    pub(super) fn heartbeat_every(&self, cluster: &MemberCluster) -> Duration {
+    pub(super) fn heartbeat_write_interval(&self, cluster: &MemberCluster) -> Duration {
         heartbeat_every(cluster, self.world.clusters.len())
     }
 
-    pub(super) fn facts(
+    pub(super) fn collect_status_facts(
         &self,
         cluster: &MemberCluster,
-        connection: Option<&Connection>,
+        connection: Option<&PushConnection>,
         invalid: Option<String>,
     ) -> Facts {
-        let heartbeat_every = self.heartbeat_every(cluster);
+        let heartbeat_every = self.heartbeat_write_interval(cluster);
         let Some(connection) = connection else {
             let problem = invalid.clone().unwrap_or_default();
             return Facts {
@@ -93,14 +93,16 @@ impl Members {
         let state = connection.state.lock().clone();
         let (problem, cluster_name) = (&state.problem, cluster.name_any());
         let problem = match state.credentials {
-            Standing::Invalid(_) => format!("The hub can't ask the cluster: {problem}"),
+            CredentialProbeState::Invalid(_) => format!("The hub can't ask the cluster: {problem}"),
             _ => format!(
                 "The cluster has stopped answering: {problem}{}",
-                next_step(problem, &cluster_name)
+                troubleshooting_hint(problem, &cluster_name)
             ),
         };
         let credentials = match (invalid, state.credentials) {
-            (Some(why), _) | (None, Standing::Invalid(why)) => Credentials::Invalid(why),
+            (Some(why), _) | (None, CredentialProbeState::Invalid(why)) => {
+                Credentials::Invalid(why)
+            }
             (None, _) => Credentials::Valid(connection.lifetime.and_then(Lifetime::expiry)),
         };
         let usage = connection.collector.usage();
@@ -131,7 +133,7 @@ impl Members {
 }
 
 /// What a user can do if a cluster can't be reached, if anything is known.
-fn next_step(problem: &str, cluster: &str) -> String {
+fn troubleshooting_hint(problem: &str, cluster: &str) -> String {
     if problem.contains("invalid peer certificate") {
         return format!(
             "; if the cluster has a new certificate authority, run windlass join {cluster} --member-context CONTEXT"
@@ -148,8 +150,8 @@ mod tests {
     #[test]
     fn unknown_issuer_error_suggests_joining_again() {
         let reported = "client error (Connect): invalid peer certificate: UnknownIssuer";
-        assert!(next_step(reported, "east").contains("windlass join east"));
-        assert_eq!(next_step("connection refused", "east"), "");
+        assert!(troubleshooting_hint(reported, "east").contains("windlass join east"));
+        assert_eq!(troubleshooting_hint("connection refused", "east"), "");
     }
 
     #[test]

@@ -28,14 +28,14 @@ use windlass_status::conditions::{find, remove, status};
 
 use super::Members;
 use super::status::{condition_setter, conditions_of};
-use crate::failovers::{INTERVAL, Turn};
+use crate::failovers::{FailoverAdmission, INTERVAL};
 
 /// A push cluster that has answered within this many seconds is not probed ahead of time.
 const RECENT_SECONDS: i64 = 5;
 
 /// What the condition must say.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Verdict {
+enum FailoverPermission {
     Absent,
     Unchanged,
     Lost,
@@ -51,7 +51,7 @@ impl Members {
     /// Asks for permission to fail over from an unhealthy cluster.
     pub(crate) fn request_failover(&self, cluster: &str) {
         let queues = &self.world.queues;
-        if queues.failovers.request(cluster) {
+        if queues.failovers.request_permission(cluster) {
             queues.clusters.add(cluster.to_owned());
         }
     }
@@ -64,7 +64,7 @@ impl Members {
         seen: Option<Timestamp>,
     ) {
         let queues = &self.world.queues;
-        queues.failovers.await_contact(placement, cluster);
+        queues.failovers.subscribe_to_contact(placement, cluster);
         let last = self.last_contact(cluster);
         let age = last.map(|last| clock::now().duration_since(last).as_secs());
         if seen.is_some() && seen < last {
@@ -78,72 +78,83 @@ impl Members {
     }
 
     /// Updates the condition. Returns when it is the cluster's turn, if it is first in line.
-    pub(super) async fn permit_failover(&self, name: &str) -> Result<Option<Duration>, ApiError> {
+    pub(super) async fn update_failover_condition(
+        &self,
+        name: &str,
+    ) -> Result<Option<Duration>, ApiError> {
         let queues = &self.world.queues;
-        let since = queues.failovers.brake().since;
+        let since = queues.failovers.failover_limit().since;
         let Some(since) = since.filter(|_| self.writer.gate().is_open()) else {
             return Ok(None);
         };
-        let first = queues.failovers.first();
+        let first = queues.failovers.first_in_queue();
         let cluster = self.world.cluster(name);
         let cluster = cluster.filter(|cluster| cluster.metadata.deletion_timestamp.is_none());
-        let (verdict, wait) = self.verdict(name, cluster.as_deref(), since);
-        if let Some(next) = queues.failovers.first().filter(|next| next != name)
+        let (verdict, wait) = self.decide_failover_permission(name, cluster.as_deref(), since);
+        if let Some(next) = queues
+            .failovers
+            .first_in_queue()
+            .filter(|next| next != name)
             && first.as_deref() == Some(name)
         {
             queues.clusters.add(next);
         }
         if let Some(cluster) = cluster
-            && let Some(status) = desired(&cluster, verdict, clock::now())
+            && let Some(status) = desired_status(&cluster, verdict, clock::now())
         {
             self.put_status(&cluster, status).await?;
         }
         Ok(wait)
     }
 
-    fn verdict(
+    fn decide_failover_permission(
         &self,
         name: &str,
         cluster: Option<&MemberCluster>,
         since: Timestamp,
-    ) -> (Verdict, Option<Duration>) {
+    ) -> (FailoverPermission, Option<Duration>) {
         let failovers = &self.world.queues.failovers;
-        let brake = failovers.brake();
+        let brake = failovers.failover_limit();
         let Some((cluster, failed)) = cluster.zip(cluster.and_then(unhealthy_state)) else {
-            failovers.withdraw(name);
-            return (Verdict::Absent, None);
+            failovers.withdraw_request(name);
+            return (FailoverPermission::Absent, None);
         };
         let condition = find(conditions_of(cluster), FAILOVER_ALLOWED);
         // A cluster that waited under an earlier process must not keep that reason forever.
         if condition.is_some_and(|condition| condition.reason != condition_types::FAILOVER_ALLOWED)
         {
-            failovers.request(name);
+            failovers.request_permission(name);
         }
         let earliest = since.max(failed.since);
         let begun = brake.released.unwrap_or(failed.since).max(failed.since);
         let verdict = if !failovers.is_requested(name) {
-            return (Verdict::Unchanged, None);
+            return (FailoverPermission::Unchanged, None);
         } else if is_declared_lost(cluster) {
-            Verdict::Lost
+            FailoverPermission::Lost
         } else if has_only_credential_failure(cluster) && !self.is_cut_off_on_purpose(cluster) {
-            Verdict::LockedOut
-        } else if !brake.is_engaged() && condition.is_some_and(|it| is_valid(it, begun)) {
-            let is_inherited = !condition.is_some_and(|it| is_valid(it, earliest));
-            if is_inherited && self.has_seen_failure(cluster) && failovers.confirm(name) {
-                self.world.triggers.wake_followers();
+            FailoverPermission::LockedOut
+        } else if !brake.is_engaged() && condition.is_some_and(|it| is_valid_permission(it, begun))
+        {
+            let is_inherited = !condition.is_some_and(|it| is_valid_permission(it, earliest));
+            if is_inherited && self.has_seen_failure(cluster) && failovers.confirm_permission(name)
+            {
+                self.world.triggers.wake_movable_placements();
             }
-            Verdict::Unchanged
+            FailoverPermission::Unchanged
         } else if !brake.is_engaged() && !self.has_seen_failure(cluster) {
-            Verdict::Unconfirmed
+            FailoverPermission::Unconfirmed
         } else {
-            return match failovers.ask(name, clock::monotonic()) {
-                Turn::Now => (Verdict::Allowed(earliest.max(clock::now())), None),
-                Turn::After(wait) => (Verdict::Limited, Some(wait)),
-                Turn::Behind => (Verdict::Limited, None),
-                Turn::Braked => (Verdict::Braked, None),
+            return match failovers.try_acquire_permission(name, clock::monotonic()) {
+                FailoverAdmission::Now => (
+                    FailoverPermission::Allowed(earliest.max(clock::now())),
+                    None,
+                ),
+                FailoverAdmission::After(wait) => (FailoverPermission::Limited, Some(wait)),
+                FailoverAdmission::Behind => (FailoverPermission::Limited, None),
+                FailoverAdmission::Braked => (FailoverPermission::Braked, None),
             };
         };
-        failovers.leave_line(name);
+        failovers.remove_from_queue(name);
         (verdict, None)
     }
 
@@ -169,41 +180,44 @@ impl Members {
                     })
             }
         };
-        is_reported && self.last_contact(&name).is_some() || self.is_silent_one(cluster)
+        is_reported && self.last_contact(&name).is_some() || self.is_cluster_unreachable(cluster)
     }
 }
 
 /// Whether a condition is a permission that plans accept, and that the cluster has got in its turn.
-fn is_valid(condition: &Condition, earliest: Timestamp) -> bool {
+fn is_valid_permission(condition: &Condition, earliest: Timestamp) -> bool {
     status(condition) == Status::True
         && condition.reason == condition_types::FAILOVER_ALLOWED
         && condition.last_transition_time.0.as_second() >= earliest.as_second()
 }
 
 /// The status to write; none if the existing one is up to date.
-fn desired(
+fn desired_status(
     cluster: &MemberCluster,
-    verdict: Verdict,
+    verdict: FailoverPermission,
     now: Timestamp,
 ) -> Option<MemberClusterStatus> {
     let existing = find(conditions_of(cluster), FAILOVER_ALLOWED);
     let generation = cluster.metadata.generation;
     let is_current = existing.is_none_or(|it| it.observed_generation == generation);
-    if existing.is_none() && verdict == Verdict::Absent
-        || is_current && verdict == Verdict::Unchanged
+    if existing.is_none() && verdict == FailoverPermission::Absent
+        || is_current && verdict == FailoverPermission::Unchanged
     {
         return None;
     }
     let mut next = cluster.status.clone()?;
     let list = next.conditions.get_or_insert_default();
-    if matches!(verdict, Verdict::Absent | Verdict::Allowed(_)) {
+    if matches!(
+        verdict,
+        FailoverPermission::Absent | FailoverPermission::Allowed(_)
+    ) {
         remove(list, FAILOVER_ALLOWED);
     }
     let time = match verdict {
-        Verdict::Allowed(from) => from,
+        FailoverPermission::Allowed(from) => from,
         _ => now,
     };
-    if let Some((status, reason, message)) = wording(verdict, &cluster.name_any()) {
+    if let Some((status, reason, message)) = condition_fields(verdict, &cluster.name_any()) {
         condition_setter(list, generation, time)(FAILOVER_ALLOWED, status, reason, &message);
     }
     for condition in list.iter_mut().filter(|it| it.type_ == FAILOVER_ALLOWED) {
@@ -212,7 +226,10 @@ fn desired(
     (cluster.status.as_ref() != Some(&next)).then_some(next)
 }
 
-fn wording(verdict: Verdict, cluster: &str) -> Option<(Status, &'static str, String)> {
+fn condition_fields(
+    verdict: FailoverPermission,
+    cluster: &str,
+) -> Option<(Status, &'static str, String)> {
     let waits = |reason, why: &str| {
         let message = format!(
             "{why}. To fail over at once: kubectl annotate membercluster {cluster} {LOST}=true"
@@ -220,30 +237,30 @@ fn wording(verdict: Verdict, cluster: &str) -> Option<(Status, &'static str, Str
         (Status::False, reason, message)
     };
     Some(match verdict {
-        Verdict::Absent | Verdict::Unchanged => return None,
-        Verdict::Lost => (
+        FailoverPermission::Absent | FailoverPermission::Unchanged => return None,
+        FailoverPermission::Lost => (
             Status::True,
             reasons::DECLARED_LOST,
             format!("The cluster has the annotation {LOST}, so its placements fail over at once"),
         ),
-        Verdict::Allowed(_) => (
+        FailoverPermission::Allowed(_) => (
             Status::True,
             condition_types::FAILOVER_ALLOWED,
             "Each placement fails over when this condition is as old as failover.after in its class".to_owned(),
         ),
-        Verdict::LockedOut => waits(
+        FailoverPermission::LockedOut => waits(
             reasons::CREDENTIALS_INVALID,
             "The credentials are invalid, so the cluster may be working; see the condition CredentialsValid",
         ),
-        Verdict::Braked => waits(
+        FailoverPermission::Braked => waits(
             reasons::FLEET_UNHEALTHY,
             "Most clusters are unhealthy, so the hub moves nothing; check the hub's network",
         ),
-        Verdict::Unconfirmed => waits(
+        FailoverPermission::Unconfirmed => waits(
             reasons::HEALTH_NOT_CONFIRMED,
             "The hub has restarted, and waits to see whether the cluster is still unhealthy",
         ),
-        Verdict::Limited => waits(
+        FailoverPermission::Limited => waits(
             reasons::RATE_LIMITED,
             &format!(
                 "The cluster waits for its turn: the hub allows one failover every {} s",
@@ -265,38 +282,54 @@ mod tests {
     fn the_condition_is_written_only_if_it_changes() {
         // Columns: the verdict, whether it causes a write, then the reason, its time, and whether it counts at 5 s.
         let rows = [
-            (Verdict::Absent, false, None),
-            (Verdict::Unchanged, false, None),
-            (Verdict::Limited, true, Some(("RateLimited", 2, false))),
-            (Verdict::Limited, false, Some(("RateLimited", 2, false))),
+            (FailoverPermission::Absent, false, None),
+            (FailoverPermission::Unchanged, false, None),
             (
-                Verdict::Allowed(at(4)),
+                FailoverPermission::Limited,
+                true,
+                Some(("RateLimited", 2, false)),
+            ),
+            (
+                FailoverPermission::Limited,
+                false,
+                Some(("RateLimited", 2, false)),
+            ),
+            (
+                FailoverPermission::Allowed(at(4)),
                 true,
                 Some((condition_types::FAILOVER_ALLOWED, 4, false)),
             ),
             (
-                Verdict::Allowed(at(5)),
+                FailoverPermission::Allowed(at(5)),
                 true,
                 Some((condition_types::FAILOVER_ALLOWED, 5, true)),
             ),
             (
-                Verdict::Unchanged,
+                FailoverPermission::Unchanged,
                 false,
                 Some((condition_types::FAILOVER_ALLOWED, 5, true)),
             ),
-            (Verdict::Braked, true, Some(("FleetUnhealthy", 7, false))),
-            (Verdict::Lost, true, Some(("DeclaredLost", 8, false))),
-            (Verdict::Absent, true, None),
+            (
+                FailoverPermission::Braked,
+                true,
+                Some(("FleetUnhealthy", 7, false)),
+            ),
+            (
+                FailoverPermission::Lost,
+                true,
+                Some(("DeclaredLost", 8, false)),
+            ),
+            (FailoverPermission::Absent, true, None),
         ];
         let mut cluster = MemberCluster::new("c", Default::default());
         cluster.status = Some(MemberClusterStatus::default());
         for (second, (verdict, writes, expected)) in (0..).zip(rows) {
-            let next = desired(&cluster, verdict, at(second));
+            let next = desired_status(&cluster, verdict, at(second));
             assert_eq!(next.is_some(), writes, "{second}");
             cluster.status = next.or(cluster.status);
             let found = find(conditions_of(&cluster), FAILOVER_ALLOWED).map(|it| {
                 let since = it.last_transition_time.0.as_second();
-                (&*it.reason, since, is_valid(it, at(5)))
+                (&*it.reason, since, is_valid_permission(it, at(5)))
             });
             assert_eq!(found, expected, "{second}");
         }

@@ -65,7 +65,7 @@ impl Former {
     /// # Errors
     /// See [`ApiError`]; `Rejected` if the record is not valid.
     pub async fn read(hub: &Writer, cluster: &str) -> Result<Option<Self>, ApiError> {
-        let Some(stored) = stored(hub, cluster).await? else {
+        let Some(stored) = read_record(hub, cluster).await? else {
             return Ok(None);
         };
         let text = stored.data.as_ref().and_then(|data| data.get(KEY));
@@ -84,7 +84,7 @@ impl Former {
     /// # Errors
     /// See [`ApiError`].
     pub async fn forget(hub: &Writer, cluster: &str) -> Result<(), ApiError> {
-        match stored(hub, cluster).await? {
+        match read_record(hub, cluster).await? {
             Some(stored) => hub.delete(&stored).await,
             None => Ok(()),
         }
@@ -112,7 +112,7 @@ impl Former {
     }
 
     /// Whether a new MemberCluster is the same cluster as the one that left, as far as the hub can tell.
-    fn is_of(&self, cluster: &MemberCluster) -> bool {
+    fn is_same_cluster(&self, cluster: &MemberCluster) -> bool {
         let uid = cluster.annotations().get(labels::CLUSTER_UID);
         if let Some((was, is)) = self.cluster_uid.as_ref().zip(uid) {
             return was == is;
@@ -129,7 +129,7 @@ impl Former {
         let text = serde_json::to_string_pretty(self)
             .map_err(|error| ApiError::Rejected(error.to_string()))?;
         let data = Some(BTreeMap::from([(KEY.to_owned(), text)]));
-        match stored(hub, cluster).await? {
+        match read_record(hub, cluster).await? {
             Some(live) if live.data == data => Ok(()),
             Some(live) => hub.replace(&ConfigMap { data, ..live }).await.map(drop),
             None => {
@@ -145,7 +145,7 @@ impl Former {
     }
 }
 
-async fn stored(hub: &Writer, cluster: &str) -> Result<Option<ConfigMap>, ApiError> {
+async fn read_record(hub: &Writer, cluster: &str) -> Result<Option<ConfigMap>, ApiError> {
     hub.get(Some(names::HUB_NAMESPACE), &Former::name(cluster))
         .await
 }
@@ -153,7 +153,7 @@ async fn stored(hub: &Writer, cluster: &str) -> Result<Option<ConfigMap>, ApiErr
 impl Members {
     /// Records the labels and taints of a cluster before its MemberCluster disappears. A rejection must not keep the
     /// cluster from leaving: the hub's namespace may be being deleted, too.
-    pub(super) async fn remember(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
+    pub(super) async fn save_former_record(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
         let (former, name) = (Former::of(cluster), cluster.name_any());
         match former.write(&self.writer, &name).await {
             Err(ApiError::Rejected(why) | ApiError::NotFound(why)) => {
@@ -172,7 +172,10 @@ impl Members {
 
     /// The record for a MemberCluster that somebody has just created without `join`. If the hub has no credentials
     /// for it yet, `join` follows, and that can tell whether it is the same cluster.
-    pub(super) async fn recall(&self, cluster: &MemberCluster) -> Result<Option<Former>, ApiError> {
+    pub(super) async fn load_former_record(
+        &self,
+        cluster: &MemberCluster,
+    ) -> Result<Option<Former>, ApiError> {
         let name = cluster.name_any();
         if finalizers::has(cluster, labels::MEMBER_FINALIZER)
             || is_push(cluster) && !self.has_credentials(&name)
@@ -180,7 +183,7 @@ impl Members {
             return Ok(None);
         }
         match Former::read(&self.writer, &name).await {
-            Ok(former) => Ok(former.filter(|former| former.is_of(cluster))),
+            Ok(former) => Ok(former.filter(|former| former.is_same_cluster(cluster))),
             Err(ApiError::Rejected(error)) => {
                 tracing::warn!(error, "can't read the cluster's earlier labels and taints");
                 Ok(None)
@@ -224,7 +227,7 @@ mod tests {
             (json!({}), "other", false),
         ] {
             let new = cluster(&metadata, user, &[]);
-            assert_eq!(former.is_of(&new), expected, "{metadata} {user}");
+            assert_eq!(former.is_same_cluster(&new), expected, "{metadata} {user}");
         }
     }
 }

@@ -22,7 +22,7 @@ impl Members {
     }
 
     /// Finds out whether somebody has deleted the MemberCluster itself, and not its CustomResourceDefinition.
-    pub(super) async fn find_out_who_asked(
+    pub(super) async fn detect_leave_request(
         &self,
         cluster: &MemberCluster,
     ) -> Result<bool, ApiError> {
@@ -40,10 +40,13 @@ impl Members {
 
     /// Releases a MemberCluster that is deleted with its CustomResourceDefinition, and changes nothing on the
     /// cluster.
-    pub(super) async fn let_go_with_kind(&self, cluster: &MemberCluster) -> Result<Next, ApiError> {
+    pub(super) async fn finalize_on_crd_deletion(
+        &self,
+        cluster: &MemberCluster,
+    ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         self.disconnect(&name);
-        self.forget_series(&name);
+        self.remove_metrics(&name);
         self.remove_finalizer(cluster).await?;
         let note = format!(
             "CustomResourceDefinition {} is being deleted, together with all MemberClusters. Nothing changes on \

@@ -33,7 +33,7 @@ const NAMED: usize = 10;
 
 /// What happens to a cluster after the hub's rights there are removed.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum After {
+pub(super) enum AfterRevocation {
     /// The cluster leaves the fleet, so the removal must not take long.
     Leaves,
     /// The cluster stays in the fleet, where leftover rights would go unnoticed.
@@ -42,7 +42,7 @@ pub(super) enum After {
 
 /// The result of removing the hub's own rights from a cluster.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Revoked {
+pub(super) enum RevocationResult {
     /// The rights are removed.
     Gone,
     /// The removal is in progress. Holds the last error, if any.
@@ -53,7 +53,7 @@ pub(super) enum Revoked {
 
 /// The progress of removing the hub's own rights from a cluster.
 #[derive(Clone, Copy)]
-pub(super) enum Revocation {
+pub(super) enum RevocationProgress {
     /// The hub has been trying since `since`. `agreed`: the cluster has accepted the request.
     Asked {
         since: Instant,
@@ -66,25 +66,27 @@ pub(super) enum Revocation {
 }
 
 impl Members {
-    pub(super) async fn leave(&self, cluster: &MemberCluster) -> Result<Next, ApiError> {
+    pub(super) async fn reconcile_leave(&self, cluster: &MemberCluster) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         if !finalizers::has(cluster, labels::MEMBER_FINALIZER) {
             // The cluster's bindings wait until the hub knows whether a user requested the deletion.
-            self.find_out_who_asked(cluster).await?;
+            self.detect_leave_request(cluster).await?;
             self.disconnect(&name);
             self.revocations.remove(&name);
             return Ok(Next::Event);
         }
-        if !self.find_out_who_asked(cluster).await? {
-            return self.let_go_with_kind(cluster).await;
+        if !self.detect_leave_request(cluster).await? {
+            return self.finalize_on_crd_deletion(cluster).await;
         }
-        let problem = self.reach(&name).await;
+        let problem = self.connect_and_probe(&name).await;
         let bindings = self.world.bindings.by_index(BY_CLUSTER, &name);
         if !bindings.is_empty() {
-            return self.release(cluster, &bindings, problem).await;
+            return self
+                .await_binding_removal(cluster, &bindings, problem)
+                .await;
         }
         // An agent's namespace exists if the cluster was about to change its delivery mode.
-        self.clear_namespace(&names::member_namespace(&name))
+        self.delete_works_and_namespace(&names::member_namespace(&name))
             .await?;
         self.finish_leave(cluster, problem).await
     }
@@ -98,8 +100,8 @@ impl Members {
     ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         let mut cluster = cluster.clone();
-        if problem.is_none() && asked(&cluster).is_none() {
-            let (live, elsewhere) = self.take_stock(&cluster).await?;
+        if problem.is_none() && revocation_annotation(&cluster).is_none() {
+            let (live, elsewhere) = self.inspect_leaving_cluster(&cluster).await?;
             cluster = live;
             if let Some(elsewhere) = elsewhere.filter(|elsewhere| !elsewhere.is_the_hub()) {
                 let message = format!(
@@ -109,21 +111,25 @@ impl Members {
                 let live = self
                     .report_leaving(&cluster, Leaving::Left, &message)
                     .await?;
-                return self.let_go(&live).await;
+                return self.clean_up_and_finalize(&live).await;
             }
         }
-        let cluster = self.ask_back(&cluster, problem.as_deref()).await?;
-        let revoked = self.remove_rights(&name, problem, After::Leaves).await;
-        let cluster = self.note_refusal(&cluster).await?;
+        let cluster = self
+            .record_revocation_start(&cluster, problem.as_deref())
+            .await?;
+        let revoked = self
+            .remove_rights(&name, problem, AfterRevocation::Leaves)
+            .await;
+        let cluster = self.record_revocation_refusal(&cluster).await?;
         match revoked {
-            Revoked::Gone => self.let_go(&cluster).await,
-            Revoked::Going(_) => Ok(Next::After(REVOKE_INTERVAL)),
-            Revoked::Stays(problem) => {
-                let message = format!("Left; {}", rights_stay(&problem));
+            RevocationResult::Gone => self.clean_up_and_finalize(&cluster).await,
+            RevocationResult::Going(_) => Ok(Next::After(REVOKE_INTERVAL)),
+            RevocationResult::Stays(problem) => {
+                let message = format!("Left; {}", remaining_rights_message(&problem));
                 let live = self
                     .report_leaving(&cluster, Leaving::LeftBehind, &message)
                     .await?;
-                self.let_go(&live).await
+                self.clean_up_and_finalize(&live).await
             }
         }
     }
@@ -131,29 +137,29 @@ impl Members {
     /// Runs before [`Self::remove_rights`]. Records that the cluster answers and that the hub starts to remove its
     /// rights. Without the record, the hub could not tell removed rights from leftover ones after a restart. Returns
     /// the updated cluster.
-    pub(super) async fn ask_back(
+    pub(super) async fn record_revocation_start(
         &self,
         cluster: &MemberCluster,
         problem: Option<&str>,
     ) -> Result<MemberCluster, ApiError> {
         self.revocations
             .entry(cluster.name_any())
-            .or_insert_with(|| Revocation::Asked {
+            .or_insert_with(|| RevocationProgress::Asked {
                 since: clock::monotonic(),
                 // If the annotation was set before a restart, the cluster answered then. A rejection now means that the
                 // rights are removed.
-                agreed: asked(cluster) == Some(ASKED),
+                agreed: revocation_annotation(cluster) == Some(ASKED),
                 refused: false,
             });
-        if problem.is_some() || asked(cluster).is_some() {
+        if problem.is_some() || revocation_annotation(cluster).is_some() {
             return Ok(cluster.clone());
         }
-        self.mark_rights(cluster, ASKED).await
+        self.set_revocation_annotation(cluster, ASKED).await
     }
 
     /// Records that the cluster rejected the request. Otherwise, after a restart, the hub would take the next rejection
     /// as proof that its rights are removed.
-    pub(super) async fn note_refusal(
+    pub(super) async fn record_revocation_refusal(
         &self,
         cluster: &MemberCluster,
     ) -> Result<MemberCluster, ApiError> {
@@ -162,14 +168,16 @@ impl Members {
             .get(&cluster.name_any())
             .map(|entry| *entry);
         match revocation {
-            Some(Revocation::Asked { refused: true, .. }) if asked(cluster) == Some(ASKED) => {
-                self.mark_rights(cluster, REFUSED).await
+            Some(RevocationProgress::Asked { refused: true, .. })
+                if revocation_annotation(cluster) == Some(ASKED) =>
+            {
+                self.set_revocation_annotation(cluster, REFUSED).await
             }
             _ => Ok(cluster.clone()),
         }
     }
 
-    async fn mark_rights(
+    async fn set_revocation_annotation(
         &self,
         cluster: &MemberCluster,
         how: &str,
@@ -184,7 +192,7 @@ impl Members {
 
     /// Connects to the cluster and returns the error, if there is one. Removal needs the member engine even after a
     /// restart.
-    pub(super) async fn reach(&self, name: &str) -> Option<String> {
+    pub(super) async fn connect_and_probe(&self, name: &str) -> Option<String> {
         if let Err(problem) = self.connect(name).await {
             return Some(problem);
         }
@@ -193,17 +201,17 @@ impl Members {
     }
 
     /// Reports the progress while delivery removes or releases the placed resources of a leaving cluster.
-    async fn release(
+    async fn await_binding_removal(
         &self,
         cluster: &MemberCluster,
         bindings: &[Arc<Binding>],
         problem: Option<String>,
     ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
-        if self.is_lost(cluster, problem.is_some()) {
+        if self.can_stop_waiting(cluster, problem.is_some()) {
             // Report first: afterwards delivery releases the bindings, and the message could no longer list them.
             if !self.has_given_up(&name) {
-                self.give_up(cluster, "Leaving without the cluster", bindings)
+                self.give_up_on_cluster(cluster, "Leaving without the cluster", bindings)
                     .await?;
             }
             self.world.triggers.leaving(&name, &self.world.bindings);
@@ -211,7 +219,7 @@ impl Members {
             let message = match problem {
                 None => format!(
                     "Leaving: releasing the resources of {}",
-                    placements(bindings)
+                    describe_placements(bindings)
                 ),
                 Some(problem) => format!(
                     "Leaving: the cluster can't be reached and still has resources of {}: {problem}",
@@ -224,7 +232,7 @@ impl Members {
         let left = self
             .policy
             .force_delete_wait
-            .saturating_sub(waited(cluster));
+            .saturating_sub(leaving_duration(cluster));
         // Wait a little longer than the remaining time, because the deletion timestamp has whole seconds.
         let wait = self
             .probe_period(cluster)
@@ -234,7 +242,7 @@ impl Members {
 
     /// Reports what is left behind: in the cluster's condition, for users who watch the deletion; in an event; and in
     /// the log, with one line for each AppliedWork.
-    pub(super) async fn give_up(
+    pub(super) async fn give_up_on_cluster(
         &self,
         cluster: &MemberCluster,
         how: &str,
@@ -247,7 +255,7 @@ impl Members {
                 let live = self.world.placements.get(&placement);
                 Some(LeftBehind::of(
                     &placement,
-                    self.applied_works(&cluster.name_any(), &placement),
+                    self.applied_work_names(&cluster.name_any(), &placement),
                     live.as_deref(),
                 ))
             })
@@ -267,7 +275,7 @@ impl Members {
 
     /// The possible names of a placement's AppliedWorks on a cluster, as far as the hub knows without a request to
     /// the cluster.
-    fn applied_works(&self, cluster: &str, placement: &ObjectKey) -> Vec<String> {
+    fn applied_work_names(&self, cluster: &str, placement: &ObjectKey) -> Vec<String> {
         // With an agent, AppliedWorks have the names of their Works.
         let reported = self.world.pull.works_of(cluster, placement);
         if !reported.is_empty() {
@@ -275,7 +283,7 @@ impl Members {
             return plain.map(|work| work.name_any()).collect();
         }
         let exists = |key: &ObjectKey| self.world.placements.get(key).is_some();
-        possible_names(&works::parent(placement.clone(), exists))
+        possible_applied_work_names(&works::parent(placement.clone(), exists))
     }
 
     /// Removes the hub's rights from the cluster. This is the last request to the cluster.
@@ -283,12 +291,12 @@ impl Members {
         &self,
         name: &str,
         problem: Option<String>,
-        after: After,
-    ) -> Revoked {
+        after: AfterRevocation,
+    ) -> RevocationResult {
         let (since, agreed) = match self.revocations.get(name).map(|revocation| *revocation) {
             None => (clock::monotonic(), false),
-            Some(Revocation::Asked { since, agreed, .. }) => (since, agreed),
-            Some(Revocation::Over) => return Revoked::Gone,
+            Some(RevocationProgress::Asked { since, agreed, .. }) => (since, agreed),
+            Some(RevocationProgress::Over) => return RevocationResult::Gone,
         };
         let answer = match self.get(name) {
             Some(member) => member.remove_rights().await,
@@ -303,17 +311,17 @@ impl Members {
             Err(ApiError::Rejected(_) | ApiError::Unauthorized(_))
         );
         let (agreed, problem, is_final) = match answer {
-            Ok(Rights::Gone) => return Revoked::Gone,
+            Ok(Rights::Gone) => return RevocationResult::Gone,
             Err(ApiError::Rejected(_) | ApiError::Unauthorized(_))
-                if is_gone(agreed, is_connected, has_secret) =>
+                if are_rights_revoked(agreed, is_connected, has_secret) =>
             {
-                return Revoked::Gone;
+                return RevocationResult::Gone;
             }
             Err(ApiError::Rejected(problem)) => (agreed, Some(problem), true),
             Err(error) => (agreed, Some(error.message().to_owned()), false),
             Ok(Rights::Going) => (true, None, false),
         };
-        let asked = Revocation::Asked {
+        let asked = RevocationProgress::Asked {
             since,
             agreed,
             refused: is_refusal && is_connected && !agreed,
@@ -321,20 +329,26 @@ impl Members {
         self.revocations.insert(name.to_owned(), asked);
         let tried = clock::monotonic().saturating_duration_since(since);
         let is_final = is_final || self.has_given_up(name);
-        if is_final && after == After::Leaves || tried >= revoke_timeout(after, &self.policy) {
+        if is_final && after == AfterRevocation::Leaves
+            || tried >= revoke_timeout(after, &self.policy)
+        {
             let agreed = || "it has agreed to remove them, and has not".to_owned();
-            return Revoked::Stays(problem.unwrap_or_else(agreed));
+            return RevocationResult::Stays(problem.unwrap_or_else(agreed));
         }
-        Revoked::Going(problem)
+        RevocationResult::Going(problem)
     }
 
     /// Deletes the cluster's credentials and its agent's account, then releases the MemberCluster.
-    pub(super) async fn let_go(&self, cluster: &MemberCluster) -> Result<Next, ApiError> {
+    pub(super) async fn clean_up_and_finalize(
+        &self,
+        cluster: &MemberCluster,
+    ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
-        self.revocations.insert(name.clone(), Revocation::Over);
+        self.revocations
+            .insert(name.clone(), RevocationProgress::Over);
         self.delete_credentials(&name).await?;
         self.revoke_agent(cluster).await?;
-        self.forget_series(&name);
+        self.remove_metrics(&name);
         self.remove_finalizer(cluster).await?;
         self.revocations.remove(&name);
         self.world.observer.cluster_left(cluster);
@@ -353,7 +367,7 @@ impl Members {
 
     /// Removes the hub's finalizer from a MemberCluster that is being deleted.
     pub(super) async fn remove_finalizer(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
-        self.remember(cluster).await?;
+        self.save_former_record(cluster).await?;
         let ours = [labels::MEMBER_FINALIZER];
         if let Some(live) = self.writer.remove_finalizers(cluster, &ours).await? {
             // Update the cache, or the next reconcile would treat the cluster as still leaving.
@@ -405,17 +419,17 @@ impl Members {
     }
 
     /// Whether the hub can stop waiting for a leaving cluster.
-    fn is_lost(&self, cluster: &MemberCluster, is_silent: bool) -> bool {
+    fn can_stop_waiting(&self, cluster: &MemberCluster, is_silent: bool) -> bool {
         let no_way =
             self.world.secrets.is_synced() && self.secret_of(&cluster.name_any()).is_none();
-        no_way || self.is_over(cluster, is_silent)
+        no_way || self.is_leave_wait_over(cluster, is_silent)
     }
 
     /// Whether the hub has waited long enough for a leaving cluster. For a silent one it need not wait at all if
     /// somebody has requested that.
-    pub(super) fn is_over(&self, cluster: &MemberCluster, is_silent: bool) -> bool {
+    pub(super) fn is_leave_wait_over(&self, cluster: &MemberCluster, is_silent: bool) -> bool {
         is_silent && cluster.annotations().contains_key(labels::FORCE_LEAVE)
-            || waited(cluster) >= self.policy.force_delete_wait
+            || leaving_duration(cluster) >= self.policy.force_delete_wait
     }
 }
 
@@ -425,27 +439,27 @@ const ASKED: &str = "true";
 const REFUSED: &str = "refused";
 
 /// The annotation that records the hub's request to remove its rights from the cluster.
-fn asked(cluster: &MemberCluster) -> Option<&str> {
+fn revocation_annotation(cluster: &MemberCluster) -> Option<&str> {
     let mark = cluster.annotations().get(labels::RIGHTS_ASKED_BACK);
     mark.map(String::as_str)
 }
 
 /// Whether a rejection means that the hub's rights are removed. Without rights, further requests are rejected. The
 /// credentials are deleted only after the rights.
-fn is_gone(agreed: bool, is_connected: bool, has_secret: bool) -> bool {
+fn are_rights_revoked(agreed: bool, is_connected: bool, has_secret: bool) -> bool {
     agreed && (is_connected || !has_secret)
 }
 
 /// How long the hub tries to remove its rights.
-fn revoke_timeout(after: After, policy: &MemberPolicy) -> Duration {
+fn revoke_timeout(after: AfterRevocation, policy: &MemberPolicy) -> Duration {
     match after {
-        After::Leaves => REVOKE_TIMEOUT,
-        After::Stays => policy.force_delete_wait.max(REVOKE_TIMEOUT),
+        AfterRevocation::Leaves => REVOKE_TIMEOUT,
+        AfterRevocation::Stays => policy.force_delete_wait.max(REVOKE_TIMEOUT),
     }
 }
 
 /// The message that the hub's rights stay on a cluster, and why.
-pub(super) fn rights_stay(problem: &str) -> String {
+pub(super) fn remaining_rights_message(problem: &str) -> String {
     format!(
         "ServiceAccount {}/{SERVICE_ACCOUNT}, ClusterRole and ClusterRoleBinding {SERVICE_ACCOUNT} are left \
          behind on the cluster: {problem}",
@@ -454,7 +468,7 @@ pub(super) fn rights_stay(problem: &str) -> String {
 }
 
 /// Formats the placements of these bindings for a message, with what their removal waits for.
-pub(super) fn placements(bindings: &[Arc<Binding>]) -> String {
+pub(super) fn describe_placements(bindings: &[Arc<Binding>]) -> String {
     let names: Vec<String> = bindings
         .iter()
         .filter_map(|binding| {
@@ -470,7 +484,7 @@ pub(super) fn placements(bindings: &[Arc<Binding>]) -> String {
 }
 
 /// The names that a placement's AppliedWork may have.
-fn possible_names(parent: &Parent) -> Vec<String> {
+fn possible_applied_work_names(parent: &Parent) -> Vec<String> {
     match parent.rival {
         // Two placements compete for the name, and only the cluster knows which one got it.
         Some(Rival::Present) => vec![format!(
@@ -484,7 +498,7 @@ fn possible_names(parent: &Parent) -> Vec<String> {
 }
 
 /// How long a cluster has been leaving.
-pub(super) fn waited(cluster: &MemberCluster) -> Duration {
+pub(super) fn leaving_duration(cluster: &MemberCluster) -> Duration {
     let deleted = cluster.metadata.deletion_timestamp.as_ref();
     deleted
         .map(|deleted| clock::now().duration_since(deleted.0))
@@ -504,9 +518,9 @@ mod tests {
             profiles: false,
         };
         for (after, wait, expected) in [
-            (After::Leaves, 900, 10),
-            (After::Stays, 900, 900),
-            (After::Stays, 1, 10),
+            (AfterRevocation::Leaves, 900, 10),
+            (AfterRevocation::Stays, 900, 900),
+            (AfterRevocation::Stays, 1, 10),
         ] {
             assert_eq!(revoke_timeout(after, &policy(wait)).as_secs(), expected);
         }
@@ -521,7 +535,11 @@ mod tests {
             ("asked, and out of reach since", true, false, true, false),
             ("asked, and done but for its end", true, false, false, true),
         ] {
-            assert_eq!(is_gone(agreed, connected, secret), expected, "{about}");
+            assert_eq!(
+                are_rights_revoked(agreed, connected, secret),
+                expected,
+                "{about}"
+            );
         }
     }
 
@@ -529,7 +547,7 @@ mod tests {
     fn name_collision_gives_two_possible_applied_work_names() {
         let named = |rival| {
             let placement = ObjectKey::namespaced("web", "x");
-            possible_names(&works::parent(placement, |_| rival)).join("")
+            possible_applied_work_names(&works::parent(placement, |_| rival)).join("")
         };
         assert_eq!(named(false), "web.x-work");
         let both = named(true);

@@ -32,12 +32,16 @@ impl LeftBehind {
         Self {
             applied_works,
             placement: placement.to_string(),
-            objects: selected.unwrap_or_default().iter().map(words).collect(),
+            objects: selected
+                .unwrap_or_default()
+                .iter()
+                .map(describe_object)
+                .collect(),
         }
     }
 }
 
-fn words(object: &ResourceIdentifier) -> String {
+fn describe_object(object: &ResourceIdentifier) -> String {
     // An envelope itself is not placed, and the list does not show its content.
     let is_envelope = object.group.as_deref() == Some(PLACEMENT_GROUP)
         && ["ResourceEnvelope", "ClusterResourceEnvelope"].contains(&object.kind.as_str());

@@ -43,7 +43,7 @@ use windlass_plan::works::names as works;
 use windlass_status::conditions::{NewCondition, find, is_true, remove, set};
 use windlass_status::defaults::EffectiveApply;
 
-use super::leave::{After, Revoked, rights_stay};
+use super::leave::{AfterRevocation, RevocationResult, remaining_rights_message};
 use super::pull::leave::reported_joined;
 use super::{DeliveryKind, Members};
 use crate::caches::BY_CLUSTER;
@@ -66,7 +66,7 @@ pub enum Mode {
 }
 
 /// The mode that the cluster is marked to change to, if any.
-fn marked(cluster: &MemberCluster) -> Option<Mode> {
+fn migration_target(cluster: &MemberCluster) -> Option<Mode> {
     match cluster.annotations().get(labels::MIGRATE_TO)?.as_str() {
         labels::DELIVERY_PUSH => Some(Mode::Push),
         labels::DELIVERY_PULL => Some(Mode::Pull),
@@ -80,7 +80,7 @@ impl Members {
     #[must_use]
     pub fn changes_to(&self, cluster: &MemberCluster) -> Option<Mode> {
         let name = cluster.name_any();
-        marked(cluster).or_else(|| {
+        migration_target(cluster).or_else(|| {
             if is_push(cluster) {
                 self.world.pull.agent(&name).map(|_| Mode::Push)
             } else {
@@ -90,16 +90,16 @@ impl Members {
     }
 
     /// From push to pull, before the change. Runs after the normal reconcile of a cluster in push mode.
-    pub(super) async fn await_agent(&self, name: &str) -> Result<Next, ApiError> {
+    pub(super) async fn prepare_migration_to_pull(&self, name: &str) -> Result<Next, ApiError> {
         let Some(cluster) = self.world.cluster(name) else {
             return Ok(Next::Event);
         };
-        let waits = match self.prepare(&cluster).await {
+        let waits = match self.ensure_agent_objects(&cluster).await {
             Ok(waits) => waits,
             Err(ApiError::Rejected(why)) => Some(why),
             Err(error) => return Err(error),
         };
-        if let Some(left) = self.refused(name) {
+        if let Some(left) = self.refused_placements_message(name) {
             let message = format!("The hub keeps delivering while it waits for {left}");
             return self.report_migrating(&cluster, &message).await;
         }
@@ -122,19 +122,19 @@ impl Members {
     }
 
     /// From push to pull, after the change. Runs after the normal reconcile of a cluster in pull mode.
-    pub(super) async fn end_push(&self, name: &str) -> Result<Next, ApiError> {
+    pub(super) async fn finish_migration_to_pull(&self, name: &str) -> Result<Next, ApiError> {
         let Some(cluster) = self.world.cluster(name) else {
             return Ok(Next::Event);
         };
         // Delivery needs the connection to move objects there.
         let problem = if self.has_credentials(name) {
-            self.reach(name).await
+            self.connect_and_probe(name).await
         } else {
             None
         };
-        let left = self.not_yet(name, |binding| {
+        let left = self.pending_placements_message(name, |binding| {
             binding.metadata.deletion_timestamp.is_some()
-                || self.is_reported(self.delivery_kind(&cluster), binding)
+                || self.has_agent_reported(self.delivery_kind(&cluster), binding)
         });
         let joined = self
             .world
@@ -142,54 +142,62 @@ impl Members {
             .agent(name)
             .as_deref()
             .and_then(reported_joined);
-        if let Some(why) = holds_push(joined, left.as_deref(), problem.as_deref()) {
+        if let Some(why) = revocation_blocker(joined, left.as_deref(), problem.as_deref()) {
             return self.report_migrating(&cluster, &why).await;
         }
         let mut left = None;
         let mut cluster = MemberCluster::clone(&cluster);
         if self.has_credentials(name) {
-            cluster = self.ask_back(&cluster, problem.as_deref()).await?;
-            let revoked = self.remove_rights(name, problem, After::Stays).await;
-            cluster = self.note_refusal(&cluster).await?;
+            cluster = self
+                .record_revocation_start(&cluster, problem.as_deref())
+                .await?;
+            let revoked = self
+                .remove_rights(name, problem, AfterRevocation::Stays)
+                .await;
+            cluster = self.record_revocation_refusal(&cluster).await?;
             match revoked {
-                Revoked::Gone => {}
-                Revoked::Going(None) => return Ok(Next::After(PERIOD)),
-                Revoked::Going(Some(problem)) => {
+                RevocationResult::Gone => {}
+                RevocationResult::Going(None) => return Ok(Next::After(PERIOD)),
+                RevocationResult::Going(Some(problem)) => {
                     let message = format!(
                         "Waiting for the hub's rights on the cluster to be deleted: {problem}"
                     );
                     return self.report_migrating(&cluster, &message).await;
                 }
-                Revoked::Stays(problem) => left = Some(rights_stay(&problem)),
+                RevocationResult::Stays(problem) => left = Some(remaining_rights_message(&problem)),
             }
             self.revocations.remove(name);
             self.delete_credentials(name).await?;
         }
-        self.migrated(&cluster, left.as_deref()).await
+        self.mark_migration_complete(&cluster, left.as_deref())
+            .await
     }
 
     /// From pull to push, before the change.
-    pub(super) async fn await_push(&self, cluster: &Arc<MemberCluster>) -> Result<Next, ApiError> {
+    pub(super) async fn prepare_migration_to_push(
+        &self,
+        cluster: &Arc<MemberCluster>,
+    ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         let stated = self.is_leave_requested(&name);
         // Don't wait if the agent is silent, because it delivers nothing anyway.
-        if let Some(left) = self.refused(&name)
+        if let Some(left) = self.refused_placements_message(&name)
             && !stated
-            && !self.is_silent(&name)
+            && !self.is_agent_silent(&name)
         {
             let message = format!("The agent keeps delivering while the hub waits for {left}");
-            return self.keep_agent(cluster, &message).await;
+            return self.stay_in_pull_mode(cluster, &message).await;
         }
-        if let Some(problem) = self.reach(&name).await
+        if let Some(problem) = self.connect_and_probe(&name).await
             && !stated
         {
             let message = format!(
                 "The agent keeps delivering until the hub can reach the cluster: {problem}"
             );
-            return self.keep_agent(cluster, &message).await;
+            return self.stay_in_pull_mode(cluster, &message).await;
         }
         self.request_leave(cluster).await?;
-        let (silent, _) = self.listen(&name, cluster);
+        let (silent, _) = self.check_heartbeats(&name, cluster);
         if self.agent_is_gone(&name) || silent.is_some() {
             self.change_mode(cluster, Mode::Push).await?;
             return Ok(Next::After(PERIOD));
@@ -199,8 +207,12 @@ impl Members {
     }
 
     /// Treats the cluster as one in pull mode for now, and reports why.
-    async fn keep_agent(&self, cluster: &Arc<MemberCluster>, why: &str) -> Result<Next, ApiError> {
-        self.process_pull(Arc::clone(cluster)).await?;
+    async fn stay_in_pull_mode(
+        &self,
+        cluster: &Arc<MemberCluster>,
+        why: &str,
+    ) -> Result<Next, ApiError> {
+        self.reconcile_pull(Arc::clone(cluster)).await?;
         match self.world.cluster(&cluster.name_any()) {
             Some(cluster) => self.report_migrating(&cluster, why).await,
             None => Ok(Next::Event),
@@ -208,12 +220,12 @@ impl Members {
     }
 
     /// From pull to push, after the change. Runs after the normal reconcile of a cluster in push mode.
-    pub(super) async fn end_pull(&self, name: &str) -> Result<Next, ApiError> {
+    pub(super) async fn finish_migration_to_push(&self, name: &str) -> Result<Next, ApiError> {
         let Some(cluster) = self.world.cluster(name) else {
             return Ok(Next::Event);
         };
         let member = self.get(name);
-        let left = self.not_yet(name, |binding| {
+        let left = self.pending_placements_message(name, |binding| {
             let digest = binding
                 .status
                 .as_ref()
@@ -234,7 +246,7 @@ impl Members {
         // The agent has already left, unless the mode was set by hand. A working agent would delete the objects
         // together with its Works.
         self.request_leave(&cluster).await?;
-        let (silent, _) = self.listen(name, &cluster);
+        let (silent, _) = self.check_heartbeats(name, &cluster);
         if !self.agent_is_gone(name) && silent.is_none() {
             let message =
                 "Waiting for the cluster's agent to leave; the resources that it placed stay";
@@ -242,19 +254,23 @@ impl Members {
         }
         self.revoke_agent(&cluster).await?;
         let namespace = names::member_namespace(name);
-        self.clear_namespace(&namespace).await?;
+        self.delete_works_and_namespace(&namespace).await?;
         let key = ObjectKey::cluster(&namespace);
         if self.world.pull.namespaces.get(&key).is_some() {
-            let message = self.waits_for_namespace(&namespace).await?;
+            let message = self.namespace_wait_message(&namespace).await?;
             return self.report_migrating(&cluster, &message).await;
         }
         self.agents.remove(name);
         self.world.pull.forget(name);
-        self.migrated(&cluster, None).await
+        self.mark_migration_complete(&cluster, None).await
     }
 
     /// A message about the placements on the cluster for which `holds` is false.
-    fn not_yet(&self, name: &str, holds: impl Fn(&Binding) -> bool) -> Option<String> {
+    fn pending_placements_message(
+        &self,
+        name: &str,
+        holds: impl Fn(&Binding) -> bool,
+    ) -> Option<String> {
         let bindings = self.world.bindings.by_index(BY_CLUSTER, name);
         let left = bindings
             .iter()
@@ -267,12 +283,12 @@ impl Members {
                 );
                 Some((placement, held_back.or(refused::why(binding)).map(str::to_owned)))
             });
-        in_words(left.collect())
+        describe_placements(left.collect())
     }
 
     /// A message about the placements for which nothing is sent to the cluster.
-    fn refused(&self, name: &str) -> Option<String> {
-        self.not_yet(name, |binding| {
+    fn refused_placements_message(&self, name: &str) -> Option<String> {
+        self.pending_placements_message(name, |binding| {
             let is_held = self.held.contains(&ObjectKey::of(binding));
             binding.metadata.deletion_timestamp.is_some()
                 || !refused::is_refused(binding) && !is_held
@@ -288,7 +304,7 @@ impl Members {
         }
     }
 
-    fn is_reported(&self, kind: DeliveryKind, binding: &Binding) -> bool {
+    fn has_agent_reported(&self, kind: DeliveryKind, binding: &Binding) -> bool {
         let cluster = &binding.spec.target_cluster;
         let works = placement_of(binding)
             .map(|placement| self.world.pull.works_of(cluster, &placement))
@@ -330,12 +346,12 @@ impl Members {
         let live = self.writer.replace(&changed).await?;
         tracing::info!(?to, "the cluster's delivery mode has changed");
         self.world.clusters.observe(live);
-        self.wake(&cluster.name_any());
+        self.wake_dependents(&cluster.name_any());
         Ok(())
     }
 
     /// Ends a migration: removes its annotation, and its condition unless the old mode left something behind.
-    async fn migrated(
+    async fn mark_migration_complete(
         &self,
         cluster: &MemberCluster,
         left: Option<&str>,
@@ -385,14 +401,14 @@ impl Members {
     }
 
     /// Removes the Migrating condition after a user has cancelled the migration by removing its annotation.
-    pub(super) async fn end_migrating(
+    pub(super) async fn clear_cancelled_migration(
         &self,
         cluster: Arc<MemberCluster>,
     ) -> Result<Arc<MemberCluster>, ApiError> {
         if !self.writer.gate().is_open() {
             return Ok(cluster);
         }
-        match without_migrating(&cluster) {
+        match status_without_migrating(&cluster) {
             Some(status) => Ok(Arc::new(self.put_status(&cluster, status).await?)),
             None => Ok(cluster),
         }
@@ -423,7 +439,7 @@ impl Members {
 }
 
 /// Lists placements, and explains the problem of the first one for which it is known.
-fn in_words(mut left: Vec<(String, Option<String>)>) -> Option<String> {
+fn describe_placements(mut left: Vec<(String, Option<String>)>) -> Option<String> {
     left.stable_sort_by_key(|(name, _)| text::natural(name));
     let names: Vec<&str> = left.iter().map(|(name, _)| name.as_str()).collect();
     let named = names.get(..NAMED).unwrap_or(&names).join(", ");
@@ -440,7 +456,7 @@ fn in_words(mut left: Vec<(String, Option<String>)>) -> Option<String> {
 
 /// The status without the Migrating condition, if it has one. The condition stays if it reports leftovers of a finished
 /// migration.
-fn without_migrating(cluster: &MemberCluster) -> Option<MemberClusterStatus> {
+fn status_without_migrating(cluster: &MemberCluster) -> Option<MemberClusterStatus> {
     let migrates = |it: &&MemberClusterStatus| {
         it.conditions
             .as_ref()
@@ -462,7 +478,11 @@ fn is_taken_over(binding: &Binding, has_works: bool, is_applied: bool) -> bool {
 
 /// What must happen before the hub's rights on a cluster in pull mode are removed. `left`: placements that no agent
 /// has reported on; `problem`: why the hub can't reach the cluster.
-fn holds_push(joined: Option<bool>, left: Option<&str>, problem: Option<&str>) -> Option<String> {
+fn revocation_blocker(
+    joined: Option<bool>,
+    left: Option<&str>,
+    problem: Option<&str>,
+) -> Option<String> {
     match (left, problem) {
         // The mode may have been set by hand.
         _ if joined != Some(true) => Some(
@@ -542,7 +562,7 @@ mod tests {
         ] {
             let owned =
                 |(name, why): (&str, Option<&str>)| (name.to_owned(), why.map(str::to_owned));
-            let said = in_words(left.into_iter().map(owned).collect());
+            let said = describe_placements(left.into_iter().map(owned).collect());
             assert_eq!(said.as_deref(), expected);
         }
     }
@@ -563,10 +583,10 @@ mod tests {
                 status: serde_json::from_value(json!({ "conditions": list })).unwrap(),
                 ..MemberCluster::default()
             };
-            let next = without_migrating(&cluster).map(|status| status.conditions.unwrap());
+            let next = status_without_migrating(&cluster).map(|status| status.conditions.unwrap());
             assert_eq!(next.map(|list| list.len()), goes.then_some(1), "{status:?}");
         }
-        assert_eq!(without_migrating(&MemberCluster::default()), None);
+        assert_eq!(status_without_migrating(&MemberCluster::default()), None);
     }
 
     #[test]
@@ -586,7 +606,7 @@ mod tests {
             (Some(true), None, Some("refused"), None),
             (Some(true), None, None, None),
         ] {
-            let why = holds_push(joined, left, problem);
+            let why = revocation_blocker(joined, left, problem);
             let fits = match (&why, expected) {
                 (Some(why), Some(expected)) => why.contains(expected),
                 (why, expected) => why.is_none() && expected.is_none(),

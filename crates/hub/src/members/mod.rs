@@ -57,9 +57,9 @@ use self::probe::Liveness;
 use self::profiles::Profiles;
 use self::status::Endpoint;
 use self::tokens::TokenSeries;
-use crate::heartbeat::batched;
+use crate::heartbeat::align_probe_delay;
 use crate::observe::{Skipped, skipped};
-use crate::worker::{Next, work};
+use crate::worker::{Next, run_worker};
 use crate::world::World;
 
 pub use crate::compat::members::*;
@@ -86,14 +86,14 @@ pub struct Members {
     requests: RequestCounter,
     policy: MemberPolicy,
     started: Instant,
-    connections: Arc<DashMap<String, Connection>>,
-    revocations: Arc<DashMap<String, leave::Revocation>>,
+    connections: Arc<DashMap<String, PushConnection>>,
+    revocations: Arc<DashMap<String, leave::RevocationProgress>>,
     /// Leaving clusters whose MemberClusters somebody has deleted, not only the CustomResourceDefinition.
     asked_to_leave: Arc<DashSet<String>>,
     /// Bindings that wait for their turn in the rollout, as reported by delivery.
     held: Arc<DashSet<ObjectKey>>,
     profiles: Profiles,
-    agents: Arc<DashMap<String, pull::Agent>>,
+    agents: Arc<DashMap<String, pull::TrackedAgent>>,
     /// Limits how many clusters are prepared for their agents at a time, so that the first ones join early.
     preparing: Arc<Semaphore>,
     /// When the most recent new agent sent its first report.
@@ -120,7 +120,7 @@ pub struct Members {
 
 /// A connected cluster.
 #[derive(Clone)]
-struct Connection {
+struct PushConnection {
     member: Arc<Member>,
     client: Client,
     /// Digest of the stored kubeconfig, to detect a rotated one.
@@ -195,7 +195,7 @@ impl Members {
     pub async fn work(self) {
         let queue = self.world.queues.clusters.clone();
         let this = &self;
-        work(queue, "cluster", |name| async move {
+        run_worker(queue, "cluster", |name| async move {
             this.reconcile(&name).await
         })
         .await;
@@ -207,7 +207,7 @@ impl Members {
     pub fn get(&self, cluster: &str) -> Option<Arc<Member>> {
         let connection = self.connections.get(cluster)?;
         let silent = connection.state.lock().healthy == Some(false);
-        let is_replaced = self.is_another(cluster, connection.cluster_uid.as_ref());
+        let is_replaced = self.has_cluster_uid_mismatch(cluster, connection.cluster_uid.as_ref());
         (!silent && !is_replaced).then(|| Arc::clone(&connection.member))
     }
 
@@ -225,13 +225,13 @@ impl Members {
     /// Whether a cluster has stopped answering, or its agent has stopped reporting.
     fn is_unreachable(&self, name: &str) -> bool {
         let cluster = self.world.cluster(name);
-        cluster.is_some_and(|cluster| self.is_silent_one(&cluster))
+        cluster.is_some_and(|cluster| self.is_cluster_unreachable(&cluster))
     }
 
-    pub(crate) fn is_silent_one(&self, cluster: &MemberCluster) -> bool {
+    pub(crate) fn is_cluster_unreachable(&self, cluster: &MemberCluster) -> bool {
         let name = cluster.name_any();
         if !is_push(cluster) {
-            return self.is_silent(&name);
+            return self.is_agent_silent(&name);
         }
         self.connections
             .get(&name)
@@ -241,37 +241,37 @@ impl Members {
     /// Reconciles a cluster and its ClusterProfile. If the cluster leaves, the profile is deleted first.
     async fn reconcile(&self, name: &str) -> Result<Next, ApiError> {
         if self.is_leaving(name) {
-            self.show_profile(name).await;
-            let withdrawn = self.permit_failover(name).await;
-            let next = self.process(name).await;
+            self.sync_profile(name).await;
+            let withdrawn = self.update_failover_condition(name).await;
+            let next = self.reconcile_cluster(name).await;
             return withdrawn.and(next);
         }
-        let before = self.known_contact(name);
-        let next = self.process(name).await;
-        self.note_contact(name, before);
+        let before = self.last_known_contact(name);
+        let next = self.reconcile_cluster(name).await;
+        self.record_contact(name, before);
         // A cluster whose reconcile fails must not block the line.
-        let turn = self.permit_failover(name).await;
-        let next = match (next?, self.show_profile(name).await) {
+        let turn = self.update_failover_condition(name).await;
+        let next = match (next?, self.sync_profile(name).await) {
             (Next::Event, Some(wait)) => Next::After(wait),
             (next, _) => next,
         };
         Ok(next.sooner(turn?))
     }
 
-    async fn process(&self, name: &str) -> Result<Next, ApiError> {
+    async fn reconcile_cluster(&self, name: &str) -> Result<Next, ApiError> {
         let Some(cluster) = self.world.cluster(name) else {
             let known = self.agents.remove(name).is_some();
             if self.disconnect(name).is_some() || known {
-                self.forget_series(name);
+                self.remove_metrics(name);
             }
             self.world.pull.forget(name);
             self.contacts.remove(name);
             self.asked_to_leave.remove(name);
             self.awaiting_contact.remove(name);
-            self.world.triggers.contacted(name);
+            self.world.triggers.on_cluster_contact(name);
             self.agent_places.remove(name);
-            self.world.queues.failovers.note_nodes(name, false);
-            return self.clear_orphan(name).await;
+            self.world.queues.failovers.set_lacks_nodes(name, false);
+            return self.clear_orphaned_namespace(name).await;
         };
         let cluster = self.protect_sources(cluster).await?;
         let stays = cluster.metadata.deletion_timestamp.is_none();
@@ -279,43 +279,43 @@ impl Members {
             .changes_to(&cluster)
             .filter(|_| stays && self.writer.gate().is_open());
         let cluster = if migrates.is_none() {
-            self.end_migrating(cluster).await?
+            self.clear_cancelled_migration(cluster).await?
         } else {
             cluster
         };
         match (is_push(&cluster), migrates) {
-            (true, None) => self.process_push(cluster).await,
-            (false, None) => self.process_pull(cluster).await,
-            (false, Some(Mode::Push)) => self.await_push(&cluster).await,
+            (true, None) => self.reconcile_push(cluster).await,
+            (false, None) => self.reconcile_pull(cluster).await,
+            (false, Some(Mode::Push)) => self.prepare_migration_to_push(&cluster).await,
             (true, Some(Mode::Push)) => {
-                self.process_push(cluster).await?;
-                self.end_pull(name).await
+                self.reconcile_push(cluster).await?;
+                self.finish_migration_to_push(name).await
             }
             (true, Some(Mode::Pull)) => {
-                self.process_push(cluster).await?;
-                self.await_agent(name).await
+                self.reconcile_push(cluster).await?;
+                self.prepare_migration_to_pull(name).await
             }
             (false, Some(Mode::Pull)) => {
-                self.process_pull(cluster).await?;
-                self.end_push(name).await
+                self.reconcile_pull(cluster).await?;
+                self.finish_migration_to_pull(name).await
             }
         }
     }
 
     /// One reconcile of a cluster in push mode.
-    async fn process_push(&self, cluster: Arc<MemberCluster>) -> Result<Next, ApiError> {
+    async fn reconcile_push(&self, cluster: Arc<MemberCluster>) -> Result<Next, ApiError> {
         let name = &cluster.name_any();
         if !self.writer.gate().is_open() {
-            return Ok(self.stand_by(name, &cluster).await);
+            return Ok(self.reconcile_as_standby(name, &cluster).await);
         }
         if cluster.metadata.deletion_timestamp.is_some() {
-            return self.leave(&cluster).await;
+            return self.reconcile_leave(&cluster).await;
         }
         // Drop the state of an earlier membership that ended without this process.
         self.revocations.remove(name);
         self.asked_to_leave.remove(name);
-        let cluster = self.ensure_marks(cluster).await?;
-        let request = self.test_request(name);
+        let cluster = self.ensure_finalizer_and_labels(cluster).await?;
+        let request = self.pending_provider_test(name);
         let invalid = self.connect(name).await.err();
         let mut failure = invalid.clone();
         let connection = self
@@ -324,52 +324,54 @@ impl Members {
             .map(|connection| connection.clone());
         if let Some(connection) = &connection {
             if let Some(request) = &request {
-                connection.begin_test(request);
+                connection.begin_provider_test(request);
             }
             failure = self.probe(name, connection).await;
             if failure.is_none() {
-                self.check_claim(name, connection).await;
+                self.check_ownership_lock(name, connection).await;
             }
-            if let Err(error) = self.renew(&cluster, connection).await {
+            if let Err(error) = self.renew_token_if_due(&cluster, connection).await {
                 tracing::warn!(error = error.message(), "can't renew the token; will retry");
             }
         }
-        let facts = self.facts(&cluster, connection.as_ref(), invalid);
-        if let Some(status) = self.push_status(&cluster, connection.as_ref(), &facts) {
+        let facts = self.collect_status_facts(&cluster, connection.as_ref(), invalid);
+        if let Some(status) = self.desired_push_status(&cluster, connection.as_ref(), &facts) {
             self.put_status(&cluster, status).await?;
         } else {
             skipped(Skipped::Cluster);
         }
         if let Some(request) = request {
-            self.answer_test(&request, connection.as_ref(), failure)
+            self.write_provider_test_result(&request, connection.as_ref(), failure)
                 .await?;
         }
-        let recheck = connection.and_then(|connection| connection.recheck(&facts));
-        Ok(Next::After(self.until_probe(&cluster)).sooner(recheck))
+        let recheck = connection.and_then(|connection| connection.first_list_recheck_delay(&facts));
+        Ok(Next::After(self.next_probe_delay(&cluster)).sooner(recheck))
     }
 
     /// The status to write for a cluster in push mode; none if it is up to date.
-    fn push_status(
+    fn desired_push_status(
         &self,
         cluster: &MemberCluster,
-        connection: Option<&Connection>,
+        connection: Option<&PushConnection>,
         facts: &status::Facts,
     ) -> Option<MemberClusterStatus> {
-        let source = connection.map_or(status::Source::Token, |it| it.credential_source(cluster));
-        let mut next = status::desired_with(cluster, facts, source, clock::now());
-        if let Some(Connection { collector, .. }) = connection {
+        let source = connection.map_or(status::MemberCredentialSource::Token, |it| {
+            it.credential_source(cluster)
+        });
+        let mut next = status::desired_status_with_source(cluster, facts, source, clock::now());
+        if let Some(PushConnection { collector, .. }) = connection {
             if let Some(custom) = collector.custom() {
-                status::add_custom(cluster, &mut next, &custom, clock::now());
+                status::add_custom_properties(cluster, &mut next, &custom, clock::now());
             }
-            self.add_hosting(cluster, &mut next, collector);
+            self.add_nodes_and_namespaces(cluster, &mut next, collector);
         }
-        self.add_serving(cluster, &mut next);
-        self.with_claim(cluster, status::if_changed(cluster, next))
+        self.set_serving_condition(cluster, &mut next);
+        self.status_with_ownership_lock(cluster, status::status_if_changed(cluster, next))
     }
 
     /// While another process is the leader: connects to the cluster and probes it, so that this process is ready to
     /// lead, but writes nothing.
-    async fn stand_by(&self, name: &str, cluster: &MemberCluster) -> Next {
+    async fn reconcile_as_standby(&self, name: &str, cluster: &MemberCluster) -> Next {
         if let Err(problem) = self.connect(name).await {
             tracing::debug!(cluster = name, trouble = problem, "not connected");
         }
@@ -380,22 +382,22 @@ impl Members {
         if let Some(connection) = connection {
             self.probe(name, &connection).await;
         }
-        Next::After(self.until_probe(cluster))
+        Next::After(self.next_probe_delay(cluster))
     }
 
     /// Reconciles every cluster, because this process is now the leader.
     pub fn lead(&self) {
-        self.world.triggers.leads();
+        self.world.triggers.on_started_leading();
         for cluster in self.world.clusters.list() {
             self.world.queues.clusters.add(cluster.name_any());
         }
-        for name in self.with_going_namespaces() {
+        for name in self.terminating_namespace_clusters() {
             self.world.queues.clusters.add(name);
         }
     }
 
     /// Removes the metrics of a cluster that has left.
-    fn forget_series(&self, name: &str) {
+    fn remove_metrics(&self, name: &str) {
         self.requests.forget(name);
         // An error only means that the series is already gone.
         drop(self.healthy.remove_label_values(&[name]));
@@ -406,7 +408,7 @@ impl Members {
 
     /// Sets the finalizer and the label with the cluster's own name in one write. A cluster that comes back gets its
     /// labels and taints with that write, before any placement can select it.
-    async fn ensure_marks(
+    async fn ensure_finalizer_and_labels(
         &self,
         cluster: Arc<MemberCluster>,
     ) -> Result<Arc<MemberCluster>, ApiError> {
@@ -416,7 +418,7 @@ impl Members {
             return Ok(cluster);
         }
         let mut changed = (*cluster).clone();
-        let former = self.recall(&cluster).await?;
+        let former = self.load_former_record(&cluster).await?;
         if let Some(former) = &former {
             former.restore(&mut changed);
         }
@@ -439,16 +441,16 @@ impl Members {
         Duration::from_secs(seconds.unsigned_abs().into()).min(self.policy.unhealthy_threshold / 3)
     }
 
-    fn until_probe(&self, cluster: &MemberCluster) -> Duration {
+    fn next_probe_delay(&self, cluster: &MemberCluster) -> Duration {
         let wait = clock::jitter(self.probe_period(cluster), 0.1);
-        batched(
+        align_probe_delay(
             wait,
             clock::monotonic().saturating_duration_since(self.started),
         )
     }
 
     /// Reconciles everything that depends on the cluster.
-    fn wake(&self, cluster: &str) {
+    fn wake_dependents(&self, cluster: &str) {
         self.world.triggers.health(cluster, &self.world.bindings);
     }
 
@@ -460,7 +462,7 @@ impl Members {
         // Leaving and migrating take several steps, and the status of each one triggers the next.
         let is_steady =
             cluster.metadata.deletion_timestamp.is_none() && self.changes_to(cluster).is_none();
-        let _own = is_steady.then(|| self.world.queues.own.write(cluster, &status));
+        let _own = is_steady.then(|| self.world.queues.own.begin_write(cluster, &status));
         let mut changed = cluster.clone();
         changed.status = Some(status);
         let live = self.writer.replace_status(&changed).await?;

@@ -17,7 +17,7 @@ use super::{DeliveryKind, Members};
 /// How long the first ResourcePlacement waits for the reports. A cluster without one counts as having every namespace.
 const FIRST_REPORTS: Duration = Duration::from_secs(5);
 
-fn has_reported(cluster: &MemberCluster) -> bool {
+fn has_reported_namespaces(cluster: &MemberCluster) -> bool {
     find(conditions_of(cluster), NAMESPACES_COLLECTED).is_some()
 }
 
@@ -35,7 +35,7 @@ impl Members {
             return None;
         }
         let mut awaited = self.world.clusters.list();
-        awaited.retain(|it| !has_reported(it) && self.reports_promptly(it));
+        awaited.retain(|it| !has_reported_namespaces(it) && self.reports_promptly(it));
         for cluster in awaited.iter().filter(|_| is_first) {
             self.world.queues.clusters.add(cluster.name_any());
         }
@@ -43,7 +43,11 @@ impl Members {
     }
 
     /// Whether the last report of a cluster lacks a namespace, and the next one would come at once.
-    pub(crate) fn may_yet_report(&self, cluster: &MemberCluster, namespace: &str) -> bool {
+    pub(crate) fn may_report_namespace_soon(
+        &self,
+        cluster: &MemberCluster,
+        namespace: &str,
+    ) -> bool {
         let reported = cluster.status.as_ref().map(Namespaces::of);
         matches!(reported, Some(Namespaces::Known(all)) if !all.contains_key(namespace))
             && self.reports_promptly(cluster)
@@ -58,11 +62,11 @@ impl Members {
 
     /// A list that was once reported must stay up to date.
     pub(super) fn wants_namespaces(&self, cluster: &MemberCluster) -> bool {
-        self.namespaces_asked.get().is_some() || has_reported(cluster)
+        self.namespaces_asked.get().is_some() || has_reported_namespaces(cluster)
     }
 
     /// Adds the state of the nodes to a status, and the namespaces if a placement needs them.
-    pub(super) fn add_hosting(
+    pub(super) fn add_nodes_and_namespaces(
         &self,
         cluster: &MemberCluster,
         next: &mut MemberClusterStatus,

@@ -28,15 +28,19 @@ use crate::pull::abandon::abandon;
 impl Members {
     /// Why nothing is delivered to or removed from a member, if it is the hub's own cluster. This costs one list per
     /// process, and one request for each member whose KubeFleet agent applies its first Work after that.
-    pub(crate) async fn own_cluster(&self, name: &str) -> Result<Option<Elsewhere>, ApiError> {
+    pub(crate) async fn detect_hub_cluster(
+        &self,
+        name: &str,
+    ) -> Result<Option<Elsewhere>, ApiError> {
         let Some(cluster) = self.world.cluster(name) else {
             return Ok(None);
         };
-        let is_own = self.is_marked_as_own(&cluster) || self.has_agent_here(&cluster).await?;
+        let is_own =
+            self.is_marked_as_hub_cluster(&cluster) || self.has_agent_on_hub(&cluster).await?;
         Ok(is_own.then(|| Elsewhere::the_hub(name)))
     }
 
-    pub(super) fn is_marked_as_own(&self, cluster: &MemberCluster) -> bool {
+    pub(super) fn is_marked_as_hub_cluster(&self, cluster: &MemberCluster) -> bool {
         let recorded = cluster.annotations().get(labels::CLUSTER_UID);
         self.identity
             .get()
@@ -44,7 +48,7 @@ impl Members {
     }
 
     /// Tells the agent which cluster it must run on, and which one is the hub's. Returns whether that has changed.
-    pub(super) fn note_uids(
+    pub(super) fn set_cluster_uids(
         &self,
         cluster: &MemberCluster,
         instructions: &mut InternalMemberCluster,
@@ -71,38 +75,39 @@ impl Members {
 
     /// Whether the member's agent applies its Works to the hub's cluster. KubeFleet's agent does not report where it
     /// runs, so this is known only after it has applied a Work.
-    async fn has_agent_here(&self, cluster: &MemberCluster) -> Result<bool, ApiError> {
+    async fn has_agent_on_hub(&self, cluster: &MemberCluster) -> Result<bool, ApiError> {
         let name = cluster.name_any();
         if let Some(reported) = self.reported_uid(&name) {
             // With the annotation, an agent on any other cluster applies nothing, and its last report is outdated.
             let is_open = !cluster.annotations().contains_key(labels::CLUSTER_UID);
             return Ok(is_open && self.identity.get().is_some_and(|(uid, _)| *uid == reported));
         }
-        if let Some(known) = self.known_place(cluster) {
+        if let Some(known) = self.cached_agent_on_hub(cluster) {
             return Ok(known);
         }
-        let Some(work) = self.applied_work(&name) else {
+        let Some(work) = self.reported_work_name(&name) else {
             return Ok(false);
         };
         self.agents_located
             .get_or_try_init(|| self.locate_agents())
             .await?;
-        if let Some(known) = self.known_place(cluster) {
+        if let Some(known) = self.cached_agent_on_hub(cluster) {
             return Ok(known);
         }
         let namespace = names::member_namespace(&name);
         // The hub may still run with the RBAC rules of an earlier release, which forbid this read.
         let applied = none_if_refused(self.writer.get::<AppliedWork>(None, &work).await)?.flatten();
         let is_here = applied.is_some_and(|applied| applied.spec.work_namespace == namespace);
-        self.note_place(cluster, is_here);
+        self.record_agent_on_hub(cluster, is_here);
         Ok(is_here)
     }
 
-    /// Answers [`Self::has_agent_here`] for all agents that have applied a Work, with one list.
+    /// Answers [`Self::has_agent_on_hub`] for all agents that have applied a Work, with one list.
     async fn locate_agents(&self) -> Result<(), ApiError> {
         // The list proves nothing about an agent that applies its first Work after the list request was sent.
         let clusters = self.world.clusters.list().into_iter();
-        let applied = clusters.filter_map(|it| Some((self.applied_work(&it.name_any())?, it)));
+        let applied =
+            clusters.filter_map(|it| Some((self.reported_work_name(&it.name_any())?, it)));
         let applied = Vec::from_iter(applied);
         let api = Api::<AppliedWork>::all(self.writer.client().clone());
         let here = match once::list(&api, None).await.and_then(Found::complete) {
@@ -118,25 +123,25 @@ impl Members {
         let here = BTreeSet::from_iter(here);
         for (work, cluster) in applied {
             let namespace = names::member_namespace(&cluster.name_any());
-            self.note_place(&cluster, here.contains(&(work, namespace)));
+            self.record_agent_on_hub(&cluster, here.contains(&(work, namespace)));
         }
         Ok(())
     }
 
     /// The name of a Work that a cluster's agent has reported on.
-    fn applied_work(&self, cluster: &str) -> Option<String> {
+    fn reported_work_name(&self, cluster: &str) -> Option<String> {
         let works = &self.world.pull.works;
         let works = works.in_namespace(&names::member_namespace(cluster));
         let reported = works.iter().filter(|work| has_report(work));
         reported.map(|work| work.name_any()).min()
     }
 
-    fn known_place(&self, cluster: &MemberCluster) -> Option<bool> {
+    fn cached_agent_on_hub(&self, cluster: &MemberCluster) -> Option<bool> {
         let known = self.agent_places.get(&cluster.name_any())?;
         (known.0 == cluster.metadata.uid).then_some(known.1)
     }
 
-    fn note_place(&self, cluster: &MemberCluster, is_here: bool) {
+    fn record_agent_on_hub(&self, cluster: &MemberCluster, is_here: bool) {
         let place = (cluster.uid(), is_here);
         self.agent_places.insert(cluster.name_any(), place);
         if is_here {
@@ -153,11 +158,11 @@ impl Members {
         let Some((uid, _)) = self.identity.get() else {
             return Ok(cluster);
         };
-        if !self.writer.gate().is_open() || self.own_cluster(&name).await?.is_none() {
+        if !self.writer.gate().is_open() || self.detect_hub_cluster(&name).await?.is_none() {
             return Ok(cluster);
         }
         // Set the annotation before deleting the Works, because they are the only other evidence.
-        if !self.is_marked_as_own(&cluster) {
+        if !self.is_marked_as_hub_cluster(&cluster) {
             let mut changed = (*cluster).clone();
             let key = labels::CLUSTER_UID.to_owned();
             changed.annotations_mut().insert(key, uid.clone());

@@ -10,7 +10,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::providers::TokenSource;
 use windlass_member::claim;
 
-use super::{Connection, Members};
+use super::{Members, PushConnection};
 use crate::heartbeat::KnownSince;
 
 /// Timeout of one probe.
@@ -29,7 +29,7 @@ pub(super) struct Liveness {
     pub awaits_token: bool,
     has_failed: bool,
     pub problem: String,
-    pub credentials: Standing,
+    pub credentials: CredentialProbeState,
     /// When a provider's user last had the hub's rights.
     pub had_rights: Option<Instant>,
     /// The version of the Secret in which `join` has last requested a test.
@@ -40,7 +40,7 @@ pub(super) struct Liveness {
 
 /// What probes have shown about the current credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum CredentialProbeState {
     Untested,
     Accepted,
     /// The text says why, and what to do.
@@ -48,7 +48,7 @@ pub(super) enum Standing {
 }
 
 /// Why a probe has no answer.
-enum Miss {
+enum ProbeFailure {
     Silence(String),
     Credentials(String),
     /// The provider's program has not finished, or waits for its turn.
@@ -64,7 +64,7 @@ impl Liveness {
             awaits_token: false,
             has_failed: false,
             problem: "it has not answered yet".to_owned(),
-            credentials: Standing::Untested,
+            credentials: CredentialProbeState::Untested,
             had_rights: None,
             test: None,
             version: None,
@@ -72,35 +72,35 @@ impl Liveness {
         }
     }
 
-    fn doubts_rights(&self) -> bool {
-        self.credentials != Standing::Accepted
+    fn needs_rights_check(&self) -> bool {
+        self.credentials != CredentialProbeState::Accepted
             || self
                 .had_rights
                 .is_none_or(|at| clock::monotonic() >= at + RIGHTS_PERIOD)
     }
 
-    fn record(&mut self, answer: Result<String, Miss>, threshold: Duration) {
+    fn record(&mut self, answer: Result<String, ProbeFailure>, threshold: Duration) {
         let now = clock::monotonic();
-        self.awaits_token = matches!(answer, Err(Miss::NoTokenYet));
+        self.awaits_token = matches!(answer, Err(ProbeFailure::NoTokenYet));
         match answer {
             Ok(version) => {
                 (self.answered, self.version) = (Some((now, clock::now())), Some(version));
-                (self.credentials, self.healthy) = (Standing::Accepted, Some(true));
+                (self.credentials, self.healthy) = (CredentialProbeState::Accepted, Some(true));
                 return;
             }
-            Err(Miss::NoTokenYet) => {
+            Err(ProbeFailure::NoTokenYet) => {
                 self.excused = Some(now);
                 "the hub waits for its credential provider".clone_into(&mut self.problem);
             }
-            Err(Miss::Credentials(why)) => {
+            Err(ProbeFailure::Credentials(why)) => {
                 self.problem.clone_from(&why);
-                self.credentials = Standing::Invalid(why);
+                self.credentials = CredentialProbeState::Invalid(why);
             }
-            Err(Miss::Silence(why)) => {
+            Err(ProbeFailure::Silence(why)) => {
                 self.problem = why;
                 // An earlier rejection must not keep a cluster that is now down from failing over.
-                if self.credentials != Standing::Accepted {
-                    self.credentials = Standing::Untested;
+                if self.credentials != CredentialProbeState::Accepted {
+                    self.credentials = CredentialProbeState::Untested;
                 }
             }
         }
@@ -114,8 +114,8 @@ impl Liveness {
 
 impl Members {
     /// Checks whether the cluster answers. Returns the error if it does not.
-    pub(super) async fn probe(&self, name: &str, connection: &Connection) -> Option<String> {
-        let answer = connection.ask(name).await;
+    pub(super) async fn probe(&self, name: &str, connection: &PushConnection) -> Option<String> {
+        let answer = connection.probe_version(name).await;
         let answers = answer.is_ok();
         let (was, state) = {
             let mut state = connection.state.lock();
@@ -128,18 +128,19 @@ impl Members {
         // A new connection counts as reachable, so a first probe that succeeds changes nothing.
         if was != state.healthy && state.has_failed {
             tracing::debug!(healthy = state.healthy, "the cluster's health has changed");
-            self.wake(name);
+            self.wake_dependents(name);
         }
         (!answers).then_some(state.problem)
     }
 }
 
-impl Connection {
+impl PushConnection {
     /// The cluster's version.
-    async fn ask(&self, name: &str) -> Result<String, Miss> {
+    async fn probe_version(&self, name: &str) -> Result<String, ProbeFailure> {
         self.await_token().await?;
-        let asked = timeout(PROBE_LIMIT, self.version(name)).await;
-        let late = |_| Miss::Silence(format!("no answer within {} s", PROBE_LIMIT.as_secs()));
+        let asked = timeout(PROBE_LIMIT, self.fetch_version(name)).await;
+        let late =
+            |_| ProbeFailure::Silence(format!("no answer within {} s", PROBE_LIMIT.as_secs()));
         let answer = asked.map_err(late).flatten();
         if answer.is_err() {
             // The token may have expired in between.
@@ -148,28 +149,28 @@ impl Connection {
         answer
     }
 
-    async fn await_token(&self) -> Result<(), Miss> {
+    async fn await_token(&self) -> Result<(), ProbeFailure> {
         let Some(tokens) = &self.tokens else {
             return Ok(());
         };
         let header = timeout(PROBE_LIMIT, tokens.header()).await;
-        let header = header.map_err(|_| Miss::NoTokenYet)?;
-        header.map(drop).map_err(Miss::Credentials)
+        let header = header.map_err(|_| ProbeFailure::NoTokenYet)?;
+        header.map(drop).map_err(ProbeFailure::Credentials)
     }
 
-    async fn version(&self, name: &str) -> Result<String, Miss> {
+    async fn fetch_version(&self, name: &str) -> Result<String, ProbeFailure> {
         let provider = self.tokens.as_ref().map(TokenSource::provider);
         let join = || format!("run windlass join {name} --member-context CONTEXT");
         let miss = |error: kube::Error| match (ApiError::from_kube(error), provider) {
-            (ApiError::Unauthorized(_), None) => Miss::Credentials(format!(
+            (ApiError::Unauthorized(_), None) => ProbeFailure::Credentials(format!(
                 "the cluster no longer accepts the hub's credentials; {}",
                 join()
             )),
-            (ApiError::Unauthorized(_), Some(provider)) => Miss::Credentials(format!(
+            (ApiError::Unauthorized(_), Some(provider)) => ProbeFailure::Credentials(format!(
                 "the cluster does not accept the token of credential provider {provider}; give the hub's identity \
                  access to the cluster"
             )),
-            (error, _) => Miss::Silence(error.message().to_owned()),
+            (error, _) => ProbeFailure::Silence(error.message().to_owned()),
         };
         let version = self
             .client
@@ -178,19 +179,21 @@ impl Connection {
             .map_err(miss)?
             .git_version;
         // Every user may read the version, so that does not show whether a provider's user is the one with the rights.
-        let Some(provider) = provider.filter(|_| self.state.lock().doubts_rights()) else {
+        let Some(provider) = provider.filter(|_| self.state.lock().needs_rights_check()) else {
             return Ok(version);
         };
         match kube::Api::<AppliedWork>::all(self.client.clone())
             .get_metadata_opt(claim::NAME)
             .await
         {
-            Err(kube::Error::Api(status)) if status.code == 403 => Err(Miss::Credentials(format!(
-                "the user of credential provider {provider} has no rights on the cluster: {}; {} \
+            Err(kube::Error::Api(status)) if status.code == 403 => {
+                Err(ProbeFailure::Credentials(format!(
+                    "the user of credential provider {provider} has no rights on the cluster: {}; {} \
                  --credential-provider {provider} --subject USER",
-                ApiError::from_status(&status).message(),
-                join()
-            ))),
+                    ApiError::from_status(&status).message(),
+                    join()
+                )))
+            }
             answer => {
                 answer.map_err(miss)?;
                 self.state.lock().had_rights = Some(clock::monotonic());

@@ -27,7 +27,7 @@ use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_cluster::providers::ENV_EXTENSION;
 use windlass_status::conditions::{NewCondition, find, is_true, set, status};
 
-use super::status::{CA_DATA, COLLECTED, ENTRYPOINT, VERSION, agent_of, conditions_of};
+use super::status::{CA_DATA, COLLECTED, ENTRYPOINT, VERSION, conditions_of, member_agent_status};
 
 /// The CRD's limits for a property.
 const LONGEST_NAME: usize = 253;
@@ -69,12 +69,12 @@ pub fn desired(cluster: &MemberCluster, live: Option<&ClusterProfile>) -> Option
             owners.push(owner);
         }
     }
-    note_properties(cluster, &mut next);
+    record_owned_properties(cluster, &mut next);
     (live != Some(&next)).then_some(next)
 }
 
 /// How the hub reaches a cluster in push mode.
-pub(super) struct Route {
+pub(super) struct ClusterAccessRoute {
     /// The cluster in the stored kubeconfig.
     pub cluster: Cluster,
     pub provider: Option<String>,
@@ -89,25 +89,25 @@ pub fn desired_status(
     silent: bool,
     now: Timestamp,
 ) -> Option<ClusterProfileStatus> {
-    desired_status_with(cluster, live, None, silent, now)
+    desired_status_with_route(cluster, live, None, silent, now)
 }
 
 /// As [`desired_status`], with what the hub knows about the way to the cluster.
-pub(super) fn desired_status_with(
+pub(super) fn desired_status_with_route(
     cluster: &MemberCluster,
     live: &ClusterProfile,
-    route: Option<&Route>,
+    route: Option<&ClusterAccessRoute>,
     silent: bool,
     now: Timestamp,
 ) -> Option<ClusterProfileStatus> {
     let previous = live.status.clone().unwrap_or_default();
     let mut next = previous.clone();
     if is_true(conditions_of(cluster), COLLECTED) {
-        facts(cluster, &mut next);
-        properties(cluster, live, &mut next);
-        access(route, &mut next);
+        set_version_and_provider(cluster, &mut next);
+        set_properties(cluster, live, &mut next);
+        set_access_providers(route, &mut next);
     }
-    let (health, reason, message) = health(cluster, silent);
+    let (health, reason, message) = health_condition(cluster, silent);
     let new = NewCondition {
         type_: CONTROL_PLANE_HEALTHY,
         status: health,
@@ -129,7 +129,7 @@ pub(super) fn desired_status_with(
     (next != previous).then_some(next)
 }
 
-fn facts(cluster: &MemberCluster, next: &mut ClusterProfileStatus) {
+fn set_version_and_provider(cluster: &MemberCluster, next: &mut ClusterProfileStatus) {
     let properties = cluster
         .status
         .as_ref()
@@ -160,7 +160,9 @@ fn facts(cluster: &MemberCluster, next: &mut ClusterProfileStatus) {
 }
 
 /// The properties that have no field of their own, and that the CRD accepts.
-fn publishable(cluster: &MemberCluster) -> impl Iterator<Item = (&String, &PropertyValue)> {
+fn publishable_properties(
+    cluster: &MemberCluster,
+) -> impl Iterator<Item = (&String, &PropertyValue)> {
     let all = cluster
         .status
         .iter()
@@ -186,13 +188,13 @@ fn is_own_property(profile: &ClusterProfile, name: &Value) -> bool {
 }
 
 /// Records a property before the status has it, and until the status has lost it.
-fn note_properties(cluster: &MemberCluster, next: &mut ClusterProfile) {
+fn record_owned_properties(cluster: &MemberCluster, next: &mut ClusterProfile) {
     let listed = listed_properties(next).iter().map(|it| &it["name"]);
     let listed = listed
         .filter(|name| is_own_property(next, name))
         .filter_map(Value::as_str);
     let mut names = BTreeSet::new();
-    names.extend(listed.chain(publishable(cluster).map(|(name, _)| name.as_str())));
+    names.extend(listed.chain(publishable_properties(cluster).map(|(name, _)| name.as_str())));
     let names = Vec::from_iter(names).join(",");
     match names.is_empty() {
         true => next.annotations_mut().remove(keys::PUBLISHED_PROPERTIES),
@@ -204,13 +206,13 @@ fn note_properties(cluster: &MemberCluster, next: &mut ClusterProfile) {
 }
 
 /// The properties of others stay. An unchanged value keeps its time, so that an idle cluster causes no write.
-fn properties(cluster: &MemberCluster, live: &ClusterProfile, next: &mut ClusterProfileStatus) {
+fn set_properties(cluster: &MemberCluster, live: &ClusterProfile, next: &mut ClusterProfileStatus) {
     let mut entries = listed_properties(live).to_vec();
     entries.retain(|it| {
         !is_own_property(live, &it["name"])
-            || publishable(cluster).any(|(name, _)| it["name"] == **name)
+            || publishable_properties(cluster).any(|(name, _)| it["name"] == **name)
     });
-    for (name, property) in publishable(cluster) {
+    for (name, property) in publishable_properties(cluster) {
         let new = json!({ "name": name, "value": property.value, "lastObservedTime": property.observation_time });
         match entries.iter_mut().find(|it| it["name"] == **name) {
             Some(old) if old["value"] == new["value"] => {}
@@ -226,7 +228,7 @@ fn properties(cluster: &MemberCluster, live: &ClusterProfile, next: &mut Cluster
 
 /// Completes the fleet's entry, and repeats it under the name of the cluster's credential provider. A consumer with
 /// the same file of providers then finds its program.
-fn access(route: Option<&Route>, next: &mut ClusterProfileStatus) {
+fn set_access_providers(route: Option<&ClusterAccessRoute>, next: &mut ClusterProfileStatus) {
     let providers = next.access_providers.get_or_insert_default();
     let own = providers.iter_mut().find(|it| it.name == CLUSTER_MANAGER);
     let Some(own) = own.and_then(|it| it.cluster.as_mut()) else {
@@ -279,8 +281,8 @@ fn access(route: Option<&Route>, next: &mut ClusterProfileStatus) {
     }
 }
 
-fn health(cluster: &MemberCluster, silent: bool) -> (Status, &'static str, &'static str) {
-    let Some(agent) = agent_of(cluster) else {
+fn health_condition(cluster: &MemberCluster, silent: bool) -> (Status, &'static str, &'static str) {
+    let Some(agent) = member_agent_status(cluster) else {
         return (
             Status::Unknown,
             reasons::MEMBER_AGENT_REPORTED_NO_STATUS,

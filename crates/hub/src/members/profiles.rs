@@ -21,7 +21,7 @@ use windlass_plan::cluster::is_push;
 use windlass_status::digest::Digest;
 
 use super::{Members, profile};
-use crate::caches::options;
+use crate::caches::unindexed_options;
 use crate::world::World;
 
 /// How often the hub retries to write a profile.
@@ -35,7 +35,7 @@ pub struct Profiles {
     world: World,
     writer: Writer,
     /// The watch of ClusterProfiles, which exists while their CRD is installed.
-    watch: Arc<Mutex<Option<Watch>>>,
+    watch: Arc<Mutex<Option<ProfileWatch>>>,
     /// The watch of the ClusterProfile CRD, or `None` if profiles are turned off.
     crds: Option<Cache<Crd>>,
     /// What was last sent for a cluster, and the resulting resourceVersion. An older CRD drops unknown fields, and
@@ -43,7 +43,7 @@ pub struct Profiles {
     sent: Arc<DashMap<String, (Digest, Option<String>)>>,
 }
 
-struct Watch {
+struct ProfileWatch {
     profiles: Cache<ClusterProfile>,
     notifier: JoinHandle<()>,
 }
@@ -52,7 +52,7 @@ impl Profiles {
     /// Starts to watch whether the CRD is installed, if profiles are turned on.
     #[must_use]
     pub fn start(world: World, writer: Writer, wanted: bool) -> Self {
-        let watch: Arc<Mutex<Option<Watch>>> = Arc::default();
+        let watch: Arc<Mutex<Option<ProfileWatch>>> = Arc::default();
         let crds = wanted.then(|| watch_crd(&world, &writer, &watch));
         Self {
             world,
@@ -78,7 +78,9 @@ impl Profiles {
             return match cluster
                 .filter(|cluster| gone && cluster.metadata.deletion_timestamp.is_some())
             {
-                Some(cluster) => again(self.unblock(&cluster).await),
+                Some(cluster) => {
+                    retry_delay_on_error(self.remove_profile_finalizer(&cluster).await)
+                }
                 None => None,
             };
         };
@@ -89,10 +91,10 @@ impl Profiles {
         let Some(cluster) = cluster.filter(|cluster| cluster.metadata.deletion_timestamp.is_none())
         else {
             self.sent.remove(name);
-            return again(self.remove(name, live.as_deref(), &profiles).await);
+            return retry_delay_on_error(self.remove(name, live.as_deref(), &profiles).await);
         };
         let written = self.write(&cluster, live.as_deref(), silent, &profiles);
-        again(written.await)
+        retry_delay_on_error(written.await)
     }
 
     async fn write(
@@ -114,9 +116,14 @@ impl Profiles {
             (None, None) => return Ok(()),
         };
         profiles.observe(live.clone());
-        let route = self.route(cluster);
-        let status =
-            profile::desired_status_with(cluster, &live, route.as_ref(), silent, clock::now());
+        let route = self.access_route(cluster);
+        let status = profile::desired_status_with_route(
+            cluster,
+            &live,
+            route.as_ref(),
+            silent,
+            clock::now(),
+        );
         let Some(status) = status else {
             return Ok(());
         };
@@ -126,7 +133,7 @@ impl Profiles {
         if known == Some((digest, live.resource_version())) {
             return Ok(());
         }
-        let _own = self.world.queues.own.write(&live, &status);
+        let _own = self.world.queues.own.begin_write(&live, &status);
         let next = ClusterProfile {
             status: Some(status),
             ..live
@@ -137,11 +144,11 @@ impl Profiles {
         Ok(())
     }
 
-    fn route(&self, cluster: &MemberCluster) -> Option<profile::Route> {
+    fn access_route(&self, cluster: &MemberCluster) -> Option<profile::ClusterAccessRoute> {
         let key = ObjectKey::namespaced(HUB_NAMESPACE, credentials_secret(&cluster.name_any()));
         let secret = self.world.secrets.get(&key).filter(|_| is_push(cluster))?;
         let bytes = secret.data.as_ref()?.get(credentials::KUBECONFIG_KEY)?;
-        Some(profile::Route {
+        Some(profile::ClusterAccessRoute {
             cluster: current_cluster(&parse_stored_kubeconfig(&bytes.0).ok()?)?.clone(),
             provider: credentials::provider(&secret),
         })
@@ -160,13 +167,13 @@ impl Profiles {
             profiles.observe_deleted(live);
         }
         match self.world.cluster(name) {
-            Some(cluster) => self.unblock(&cluster).await,
+            Some(cluster) => self.remove_profile_finalizer(&cluster).await,
             None => Ok(()),
         }
     }
 
     /// Removes the finalizer with which another implementation waits for the deletion of the profile.
-    async fn unblock(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
+    async fn remove_profile_finalizer(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
         if !finalizers::has(cluster, labels::PROFILE_FINALIZER) || !self.writer.gate().is_open() {
             return Ok(());
         }
@@ -180,7 +187,7 @@ impl Profiles {
 
 impl Members {
     /// Updates the profile of a cluster. Returns when to retry after a failure.
-    pub(super) async fn show_profile(&self, name: &str) -> Option<Duration> {
+    pub(super) async fn sync_profile(&self, name: &str) -> Option<Duration> {
         self.profiles.sync(name, self.is_unreachable(name)).await
     }
 
@@ -190,9 +197,9 @@ impl Members {
     }
 }
 
-impl Watch {
+impl ProfileWatch {
     fn start(world: &World, client: kube::Client) -> Self {
-        let options = options(world.triggers.profile());
+        let options = unindexed_options(world.triggers.profile());
         let api = Api::namespaced(client, HUB_NAMESPACE);
         let profiles = Cache::start("cluster profiles", api, watcher::Config::default(), options);
         let (listed, world) = (profiles.clone(), world.clone());
@@ -212,14 +219,18 @@ impl Watch {
 }
 
 /// Watches whether the CRD exists, and its objects while it does.
-fn watch_crd(world: &World, writer: &Writer, watch: &Arc<Mutex<Option<Watch>>>) -> Cache<Crd> {
+fn watch_crd(
+    world: &World,
+    writer: &Writer,
+    watch: &Arc<Mutex<Option<ProfileWatch>>>,
+) -> Cache<Crd> {
     let (shared, around, client) = (Arc::clone(watch), world.clone(), writer.client().clone());
     let on_change = Arc::new(move |change: &Change<Crd>| {
         let mut watch = shared.lock();
         match (&change.new, watch.is_some()) {
             (Some(_), false) => {
                 tracing::info!("ClusterProfile is installed; the hub creates one for each member");
-                *watch = Some(Watch::start(&around, client.clone()));
+                *watch = Some(ProfileWatch::start(&around, client.clone()));
             }
             (None, true) => {
                 tracing::info!("ClusterProfile is no longer installed");
@@ -231,7 +242,7 @@ fn watch_crd(world: &World, writer: &Writer, watch: &Arc<Mutex<Option<Watch>>>) 
         }
     });
     let only = watcher::Config::default().fields(&format!("metadata.name={CLUSTER_PROFILE_CRD}"));
-    let options = options(on_change);
+    let options = unindexed_options(on_change);
     let crds = Cache::start(
         "cluster profile CRD",
         Api::all(writer.client().clone()),
@@ -250,7 +261,7 @@ fn watch_crd(world: &World, writer: &Writer, watch: &Arc<Mutex<Option<Watch>>>) 
     crds
 }
 
-fn again(result: Result<(), ApiError>) -> Option<Duration> {
+fn retry_delay_on_error(result: Result<(), ApiError>) -> Option<Duration> {
     let error = result.err()?;
     // The change that caused a conflict triggers the next attempt.
     if !matches!(error, ApiError::Conflict(_) | ApiError::AlreadyExists(_)) {

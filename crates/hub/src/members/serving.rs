@@ -16,9 +16,16 @@ use crate::caches::BY_CLUSTER;
 
 impl Members {
     /// Adds to a status whether the cluster serves.
-    pub(super) fn add_serving(&self, cluster: &MemberCluster, next: &mut MemberClusterStatus) {
+    pub(super) fn set_serving_condition(
+        &self,
+        cluster: &MemberCluster,
+        next: &mut MemberClusterStatus,
+    ) {
         let (name, lacks_nodes) = (cluster.name_any(), lacks_nodes(next));
-        self.world.queues.failovers.note_nodes(&name, lacks_nodes);
+        self.world
+            .queues
+            .failovers
+            .set_lacks_nodes(&name, lacks_nodes);
         let bindings = || self.world.bindings.by_index(BY_CLUSTER, &name);
         let list = next.conditions.get_or_insert_default();
         let was_reported = find(list, condition_types::SERVING).is_some();

@@ -25,7 +25,7 @@ const NOT_READY: (&str, &str) = (
 
 /// Where the hub's credentials for a cluster come from.
 #[derive(Clone, Copy)]
-pub(super) enum Source<'a> {
+pub(super) enum MemberCredentialSource<'a> {
     Token,
     UnlimitedToken,
     Provider(&'a str),
@@ -110,11 +110,14 @@ pub fn desired(
     facts: &Facts,
     now: Timestamp,
 ) -> Option<MemberClusterStatus> {
-    if_changed(cluster, desired_with(cluster, facts, Source::Token, now))
+    status_if_changed(
+        cluster,
+        desired_status_with_source(cluster, facts, MemberCredentialSource::Token, now),
+    )
 }
 
 /// A status, unless the cluster has it already.
-pub(super) fn if_changed(
+pub(super) fn status_if_changed(
     cluster: &MemberCluster,
     next: MemberClusterStatus,
 ) -> Option<MemberClusterStatus> {
@@ -122,20 +125,20 @@ pub(super) fn if_changed(
 }
 
 /// The status that the cluster should have, for any source of credentials.
-pub(super) fn desired_with(
+pub(super) fn desired_status_with_source(
     cluster: &MemberCluster,
     facts: &Facts,
-    source: Source<'_>,
+    source: MemberCredentialSource<'_>,
     now: Timestamp,
 ) -> MemberClusterStatus {
     let mut next = cluster.status.clone().unwrap_or_default();
     let generation = cluster.metadata.generation;
-    cluster_conditions(&mut next, facts, source, generation, now);
-    agent_conditions(&mut next, facts, generation, now);
-    properties(&mut next, facts, now);
-    usage(&mut next, facts, now);
+    set_cluster_conditions(&mut next, facts, source, generation, now);
+    set_agent_conditions(&mut next, facts, generation, now);
+    set_properties(&mut next, facts, now);
+    set_resource_usage(&mut next, facts, now);
     // The heartbeat has its own interval, and is also written with any other change.
-    let stale = agent_of(cluster)
+    let stale = member_agent_status(cluster)
         .and_then(|agent| agent.last_received_heartbeat.as_ref())
         .is_none_or(|last| {
             let age =
@@ -146,7 +149,8 @@ pub(super) fn desired_with(
                     .is_some_and(|contact| contact.duration_since(last.0) >= age)
         });
     if (stale || cluster.status.as_ref() != Some(&next))
-        && let (Some(contact), Some(agent)) = (facts.last_contact, agent_mut(&mut next))
+        && let (Some(contact), Some(agent)) =
+            (facts.last_contact, member_agent_status_mut(&mut next))
     {
         agent.last_received_heartbeat = Some(Time(contact));
     }
@@ -154,7 +158,7 @@ pub(super) fn desired_with(
 }
 
 /// Adds the custom properties to a status.
-pub(super) fn add_custom(
+pub(super) fn add_custom_properties(
     cluster: &MemberCluster,
     next: &mut MemberClusterStatus,
     custom: &Custom,
@@ -187,10 +191,10 @@ pub(crate) fn condition_setter(
     }
 }
 
-fn cluster_conditions(
+fn set_cluster_conditions(
     next: &mut MemberClusterStatus,
     facts: &Facts,
-    source: Source<'_>,
+    source: MemberCredentialSource<'_>,
     generation: Option<i64>,
     now: Timestamp,
 ) {
@@ -203,7 +207,7 @@ fn cluster_conditions(
         reasons::MEMBER_CLUSTER_READY_TO_JOIN,
         "The hub is ready for the cluster",
     );
-    let (status, reason, message) = validity(&facts.credentials, source, now);
+    let (status, reason, message) = credentials_condition(&facts.credentials, source, now);
     put(condition_types::CREDENTIALS_VALID, status, reason, &message);
     let collection = match &facts.collection {
         Collection::Pending => None,
@@ -249,28 +253,31 @@ fn cluster_conditions(
 }
 
 /// The status, reason and message of `CredentialsValid`.
-fn validity(
+fn credentials_condition(
     credentials: &Credentials,
-    source: Source<'_>,
+    source: MemberCredentialSource<'_>,
     now: Timestamp,
 ) -> (Status, &'static str, String) {
     let expiry = match (credentials, source) {
         (Credentials::Invalid(why), _) => {
             return (Status::False, reasons::CREDENTIALS_INVALID, why.clone());
         }
-        (_, Source::Provider(name)) => {
+        (_, MemberCredentialSource::Provider(name)) => {
             let message = format!("The cluster accepts the tokens of credential provider {name}");
             return (Status::True, reasons::PROVIDER_TOKEN_ACCEPTED, message);
         }
-        (_, Source::UntestedProvider(name)) => {
+        (_, MemberCredentialSource::UntestedProvider(name)) => {
             let message =
                 format!("The cluster has not yet seen a token of credential provider {name}");
             return (Status::Unknown, reasons::PROVIDER_TOKEN_UNTESTED, message);
         }
-        (_, Source::UnlimitedToken) => "the token never expires".to_owned(),
+        (_, MemberCredentialSource::UnlimitedToken) => "the token never expires".to_owned(),
         (Credentials::Valid(None), _) => "their expiry date is unknown".to_owned(),
         (Credentials::Valid(Some(until)), _) => {
-            format!("the token expires at {until}{}", shortness(*until, now))
+            format!(
+                "the token expires at {until}{}",
+                expiry_warning(*until, now)
+            )
         }
     };
     let message = format!("The cluster accepts the credentials; {expiry}");
@@ -278,23 +285,25 @@ fn validity(
 }
 
 /// A warning for a token that expires within a month. The hub renews it in time, but only while it runs.
-fn shortness(until: Timestamp, now: Timestamp) -> &'static str {
+fn expiry_warning(until: Timestamp, now: Timestamp) -> &'static str {
     if until.duration_since(now) >= MONTH {
         return "";
     }
     "; if the hub does not run until then, the cluster must join again"
 }
 
-pub(super) fn agent_in(agents: Option<&[AgentStatus]>) -> Option<&AgentStatus> {
+pub(super) fn find_member_agent(agents: Option<&[AgentStatus]>) -> Option<&AgentStatus> {
     agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)
 }
 
 /// The entry of the member agent, which has the cluster's health and last heartbeat.
-pub(crate) fn agent_of(cluster: &MemberCluster) -> Option<&AgentStatus> {
-    agent_in(cluster.status.as_ref()?.agent_status.as_deref())
+pub(crate) fn member_agent_status(cluster: &MemberCluster) -> Option<&AgentStatus> {
+    find_member_agent(cluster.status.as_ref()?.agent_status.as_deref())
 }
 
-pub(crate) fn agent_mut(status: &mut MemberClusterStatus) -> Option<&mut AgentStatus> {
+pub(crate) fn member_agent_status_mut(
+    status: &mut MemberClusterStatus,
+) -> Option<&mut AgentStatus> {
     let mut agents = status.agent_status.iter_mut().flatten();
     agents.find(|agent| agent.type_ == MEMBER_AGENT)
 }
@@ -307,13 +316,13 @@ pub(crate) fn conditions_of(cluster: &MemberCluster) -> &[Condition] {
 }
 
 /// The conditions that the scheduler reads, in the form in which an agent would report them.
-fn agent_conditions(
+fn set_agent_conditions(
     next: &mut MemberClusterStatus,
     facts: &Facts,
     generation: Option<i64>,
     now: Timestamp,
 ) {
-    if facts.healthy.is_none() && agent_in(next.agent_status.as_deref()).is_none() {
+    if facts.healthy.is_none() && find_member_agent(next.agent_status.as_deref()).is_none() {
         return;
     }
     let agents = next.agent_status.get_or_insert_default();
@@ -357,7 +366,7 @@ fn agent_conditions(
     }
 }
 
-fn properties(next: &mut MemberClusterStatus, facts: &Facts, now: Timestamp) {
+fn set_properties(next: &mut MemberClusterStatus, facts: &Facts, now: Timestamp) {
     let mut put = |name: &str, value: &str| set_value(&mut next.properties, name, value, now);
     if let Some(version) = &facts.version {
         put(VERSION, version);
@@ -373,7 +382,7 @@ fn properties(next: &mut MemberClusterStatus, facts: &Facts, now: Timestamp) {
     }
 }
 
-fn usage(next: &mut MemberClusterStatus, facts: &Facts, now: Timestamp) {
+fn set_resource_usage(next: &mut MemberClusterStatus, facts: &Facts, now: Timestamp) {
     let Some(usage) = &facts.usage else { return };
     let fresh = usage.observed(now);
     let moved = match &next.resource_usage {

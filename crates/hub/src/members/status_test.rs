@@ -84,7 +84,7 @@ fn unchanged_cluster_status_is_written_once_per_heartbeat_interval() {
     assert_eq!(desired(&known, &restarted, at(160)), None);
     let next = desired(&known, &due, at(160)).unwrap();
     assert_eq!(
-        agent_in(next.agent_status.as_deref())
+        find_member_agent(next.agent_status.as_deref())
             .unwrap()
             .last_received_heartbeat,
         Some(Time(at(160)))

@@ -7,7 +7,7 @@ use windlass_cluster::{ApiError, clock};
 use windlass_member::credentials;
 use windlass_member::lifetime::Lifetime;
 
-use super::{Connection, Members};
+use super::{Members, PushConnection};
 
 /// A cluster has a series only in the metrics that apply to its token.
 #[derive(Clone)]
@@ -59,10 +59,10 @@ impl TokenSeries {
 
 impl Members {
     /// Renews the hub's token for a cluster if it is due.
-    pub(super) async fn renew(
+    pub(super) async fn renew_token_if_due(
         &self,
         cluster: &MemberCluster,
-        connection: &Connection,
+        connection: &PushConnection,
     ) -> Result<(), ApiError> {
         let name = cluster.name_any();
         let secret = self

@@ -11,25 +11,25 @@ use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, Writer};
 use windlass_member::object::FIELD_MANAGER;
 
-use super::{Connection, Members};
+use super::{Members, PushConnection};
 
 impl Members {
     /// The Secret of a cluster, if `join` waits for a test. Call this before connecting.
-    pub(super) fn test_request(&self, name: &str) -> Option<Arc<Secret>> {
+    pub(super) fn pending_provider_test(&self, name: &str) -> Option<Arc<Secret>> {
         let secret = self.secret_of(name);
         secret.filter(|it| it.annotations().contains_key(keys::TEST_REQUESTED))
     }
 
     /// Tells `join` the result of the probe that followed its request. The write fails if the Secret has changed since.
-    pub(super) async fn answer_test(
+    pub(super) async fn write_provider_test_result(
         &self,
         request: &Secret,
-        connection: Option<&Connection>,
+        connection: Option<&PushConnection>,
         failure: Option<String>,
     ) -> Result<(), ApiError> {
         let failure = match (connection, failure) {
             (Some(connection), _) if connection.state.lock().awaits_token => return Ok(()),
-            (Some(connection), None) => connection.lacking_right().await,
+            (Some(connection), None) => connection.find_missing_permission().await,
             (_, failure) => failure,
         };
         let mut answered = request.clone();
@@ -43,9 +43,9 @@ impl Members {
     }
 }
 
-impl Connection {
+impl PushConnection {
     /// Keeps the next probe from relying on what was known before the request.
-    pub(super) fn begin_test(&self, request: &Secret) {
+    pub(super) fn begin_provider_test(&self, request: &Secret) {
         let mut state = self.state.lock();
         if state.test != request.metadata.resource_version {
             (state.test, state.had_rights) = (request.resource_version(), None);
@@ -56,7 +56,7 @@ impl Connection {
     }
 
     /// A probe only reads, which a user may be allowed to do without the hub's role.
-    async fn lacking_right(&self) -> Option<String> {
+    async fn find_missing_permission(&self) -> Option<String> {
         let mut review = SelfSubjectAccessReview::default();
         review.spec.resource_attributes = Some(ResourceAttributes {
             group: Some(PLACEMENT_GROUP.to_owned()),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// What happened when an item was added.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Added<T> {
+pub enum EnqueueOutcome<T> {
     /// The receiver has no task, so the caller must start one.
     First,
     /// The receiver's task will take the item.
@@ -27,14 +27,16 @@ impl<T> Queues<T> {
         }
     }
 
-    pub fn add(&mut self, receiver: &str, item: T) -> Added<T> {
+    pub fn add(&mut self, receiver: &str, item: T) -> EnqueueOutcome<T> {
         let Some(queue) = self.waiting.get_mut(receiver) else {
             self.waiting.insert(receiver.to_owned(), [item].into());
-            return Added::First;
+            return EnqueueOutcome::First;
         };
         queue.push_back(item);
         let oldest = (queue.len() > self.capacity).then(|| queue.pop_front());
-        oldest.flatten().map_or(Added::Behind, Added::Displaced)
+        oldest
+            .flatten()
+            .map_or(EnqueueOutcome::Behind, EnqueueOutcome::Displaced)
     }
 
     /// The next item for a receiver's task. If there is none, the task must end.
@@ -47,7 +49,7 @@ impl<T> Queues<T> {
     }
 
     /// The receivers that have a task, and the number of their items, including the one that the task has taken.
-    pub fn unfinished(&self) -> impl Iterator<Item = (&str, usize)> {
+    pub fn pending_counts(&self) -> impl Iterator<Item = (&str, usize)> {
         let all = self.waiting.iter();
         all.map(|(receiver, queue)| (receiver.as_str(), queue.len() + 1))
     }
@@ -60,10 +62,10 @@ mod tests {
     #[test]
     fn a_full_queue_loses_its_oldest_item_and_affects_no_other_receiver() {
         let mut queues = Queues::new(2);
-        assert_eq!(queues.add("dead", 1), Added::First);
-        assert_eq!(queues.add("dead", 2), Added::Behind);
-        assert_eq!(queues.add("dead", 3), Added::Displaced(1));
-        assert_eq!(queues.add("chat", 4), Added::First);
+        assert_eq!(queues.add("dead", 1), EnqueueOutcome::First);
+        assert_eq!(queues.add("dead", 2), EnqueueOutcome::Behind);
+        assert_eq!(queues.add("dead", 3), EnqueueOutcome::Displaced(1));
+        assert_eq!(queues.add("chat", 4), EnqueueOutcome::First);
         assert_eq!(queues.next("chat"), Some(4));
         let left: Vec<_> = std::iter::from_fn(|| queues.next("dead")).collect();
         assert_eq!(left, [2, 3]);
@@ -72,12 +74,12 @@ mod tests {
     #[test]
     fn a_receiver_gets_a_new_task_only_after_the_previous_one_has_ended() {
         let mut queues = Queues::new(2);
-        assert_eq!(queues.add("chat", 1), Added::First);
+        assert_eq!(queues.add("chat", 1), EnqueueOutcome::First);
         assert_eq!(queues.next("chat"), Some(1));
-        assert_eq!(queues.add("chat", 2), Added::Behind);
-        assert_eq!(queues.unfinished().collect::<Vec<_>>(), [("chat", 2)]);
+        assert_eq!(queues.add("chat", 2), EnqueueOutcome::Behind);
+        assert_eq!(queues.pending_counts().collect::<Vec<_>>(), [("chat", 2)]);
         assert_eq!((queues.next("chat"), queues.next("chat")), (Some(2), None));
-        assert_eq!(queues.unfinished().count(), 0);
-        assert_eq!(queues.add("chat", 3), Added::First);
+        assert_eq!(queues.pending_counts().count(), 0);
+        assert_eq!(queues.add("chat", 3), EnqueueOutcome::First);
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use url::Url;
 
-use crate::endpoint::Access;
+use crate::endpoint::EndpointClient;
 
 /// Errors after which Slack's documentation advises another attempt.
 const TEMPORARY: [&str; 6] = [
@@ -28,13 +28,20 @@ pub fn is_api(url: &Url) -> bool {
 }
 
 /// Adds the Secret's `channel` and `username` to a message. The class's channel takes precedence.
-pub fn addressed(json: &str, access: &Access, url: &Url) -> Result<String, &'static str> {
+pub fn add_channel_and_username(
+    json: &str,
+    access: &EndpointClient,
+    url: &Url,
+) -> Result<String, &'static str> {
     let mut message: Value = serde_json::from_str(json).unwrap_or_default();
     // With a password, the name is for logging in.
     let name = access
-        .text("username")
-        .filter(|_| access.value("password").is_none());
-    for (key, value) in [("channel", access.text("channel")), ("username", name)] {
+        .secret_text("username")
+        .filter(|_| access.secret_value("password").is_none());
+    for (key, value) in [
+        ("channel", access.secret_text("channel")),
+        ("username", name),
+    ] {
         if let Some(value) = value.filter(|_| message[key].is_null()) {
             message[key] = value.into();
         }
@@ -48,7 +55,7 @@ pub fn addressed(json: &str, access: &Access, url: &Url) -> Result<String, &'sta
 }
 
 /// Reads an answer. It is an error if the answer has no field `ok`.
-pub fn refusal(answer: &[u8]) -> Result<Option<Refusal>, &'static str> {
+pub fn parse_api_error(answer: &[u8]) -> Result<Option<Refusal>, &'static str> {
     let answer: Value = serde_json::from_slice(answer).unwrap_or_default();
     if answer["ok"]
         .as_bool()
@@ -106,7 +113,7 @@ mod tests {
                 "the answer is not from Slack's API; check the URL",
             ),
         ] {
-            let found = match refusal(answer.as_bytes()) {
+            let found = match parse_api_error(answer.as_bytes()) {
                 Ok(None) => "sent".to_owned(),
                 Ok(Some(it)) => format!("{}: {}", it.is_temporary, it.why),
                 Err(why) => why.to_owned(),

@@ -12,14 +12,14 @@ use windlass_gates::Class;
 use windlass_gates::notification::{Body, Notice};
 
 use super::webhook;
-use crate::endpoint::{SecretError, access_of};
+use crate::endpoint::{SecretError, client_from_secret};
 
 /// The domains of Microsoft's workflows. They accept any body, and fail later if it is no card.
 const WORKFLOWS: [&str; 2] = [".logic.azure.com", ".powerplatform.com"];
 
 /// What became of the test event at one receiver.
 #[derive(Serialize)]
-pub struct Trial {
+pub struct ReceiverTestResult {
     /// The name of the receiver's Secret.
     pub secret: String,
     pub format: NotificationFormat,
@@ -28,7 +28,10 @@ pub struct Trial {
 }
 
 /// Sends the event once to each receiver, as the hub would.
-pub async fn test_receivers(hub: &Writer, mut class: PlacementClass) -> Result<Vec<Trial>, String> {
+pub async fn test_receivers(
+    hub: &Writer,
+    mut class: PlacementClass,
+) -> Result<Vec<ReceiverTestResult>, String> {
     // A mistake elsewhere in the class does not keep its receivers from being tested.
     class.spec.notifications = std::mem::take(&mut class.spec).notifications;
     let class = &Class::new(Arc::new(class)).map_err(|problem| problem.message)?;
@@ -44,7 +47,7 @@ pub async fn test_receivers(hub: &Writer, mut class: PlacementClass) -> Result<V
         .into_iter()
         .map(|(secret, body)| async move {
             let result = send(hub, secret, &body).await;
-            Trial {
+            ReceiverTestResult {
                 secret: secret.to_owned(),
                 format: body.format,
                 sent: result.is_ok(),
@@ -59,8 +62,8 @@ async fn send(hub: &Writer, name: &str, body: &Body) -> Result<&'static str, Str
     let secret =
         secret.map_err(|error| format!("reading the Secret failed: {}", error.message()))?;
     let secret = secret.ok_or_else(|| SecretError::Missing(name.to_owned()).to_string())?;
-    let access =
-        access_of(secret).map_err(|why| SecretError::Unusable(name.to_owned(), why).to_string())?;
+    let access = client_from_secret(secret)
+        .map_err(|why| SecretError::Unusable(name.to_owned(), why).to_string())?;
     webhook::post(&access, body)
         .await
         .map_err(|failure| failure.why)?;

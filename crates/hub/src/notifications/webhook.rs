@@ -12,7 +12,10 @@ use windlass_api::class::NotificationFormat;
 use windlass_gates::notification::{Body, retry};
 
 use super::slack;
-use crate::endpoint::{Access, EndpointError, Expected, Request, SecretError, sensitive};
+use crate::endpoint::{
+    EndpointClient, EndpointError, EndpointRequest, ExpectedBody, SecretError,
+    sensitive_header_value,
+};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_ANSWER: usize = 1 << 16;
@@ -20,15 +23,15 @@ const SIGNATURE: &str = "x-signature";
 
 /// Why an attempt has failed.
 #[derive(Debug)]
-pub struct Failure {
+pub struct WebhookFailure {
     /// Contains neither the URL nor text from the answer.
     pub why: String,
     pub is_temporary: bool,
     pub retry_after: Option<Duration>,
 }
 
-impl Failure {
-    fn lasting(why: &str) -> Self {
+impl WebhookFailure {
+    fn permanent(why: &str) -> Self {
         Self {
             why: why.to_owned(),
             is_temporary: false,
@@ -37,17 +40,17 @@ impl Failure {
     }
 }
 
-impl From<SecretError> for Failure {
+impl From<SecretError> for WebhookFailure {
     fn from(error: SecretError) -> Self {
         Self {
             // A Secret often arrives shortly after the class that names it.
             is_temporary: !matches!(error, SecretError::Unusable(..)),
-            ..Self::lasting(&error.to_string())
+            ..Self::permanent(&error.to_string())
         }
     }
 }
 
-impl From<EndpointError> for Failure {
+impl From<EndpointError> for WebhookFailure {
     fn from(error: EndpointError) -> Self {
         use EndpointError::{InvalidUrl, LinkLocal, NoClient, Status};
         let (is_temporary, retry_after) = match error {
@@ -64,19 +67,18 @@ impl From<EndpointError> for Failure {
 }
 
 /// Sends a body to the webhook in a Secret.
-pub async fn post(access: &Access, body: &Body) -> Result<(), Failure> {
+pub async fn post(access: &EndpointClient, body: &Body) -> Result<(), WebhookFailure> {
     let mut url = url_of(access)?;
     let receiver = if slack::is_api(&url) {
-        Receiver::SlackApi
+        ReceiverKind::SlackApi
     } else {
-        Receiver::Webhook
+        ReceiverKind::Webhook
     };
     let json = match (body.format, receiver) {
-        (NotificationFormat::Slack, _) => {
-            slack::addressed(&body.json, access, &url).map_err(Failure::lasting)?
-        }
-        (_, Receiver::SlackApi) => {
-            return Err(Failure::lasting(
+        (NotificationFormat::Slack, _) => slack::add_channel_and_username(&body.json, access, &url)
+            .map_err(WebhookFailure::permanent)?,
+        (_, ReceiverKind::SlackApi) => {
+            return Err(WebhookFailure::permanent(
                 "Slack's API needs the format Slack; set it in the class",
             ));
         }
@@ -88,15 +90,15 @@ pub async fn post(access: &Access, body: &Body) -> Result<(), Failure> {
     {
         url.query_pairs_mut().append_pair("wait", "true");
     }
-    let request = Request {
+    let request = EndpointRequest {
         method: Method::POST,
         url,
         headers: headers(access, receiver, body.content_type, json.as_bytes())?,
         body: json.into_bytes(),
         timeout: TIMEOUT,
         answer: match receiver {
-            Receiver::SlackApi => Expected::Whole(MAX_ANSWER),
-            Receiver::Webhook => Expected::Start(MAX_ANSWER),
+            ReceiverKind::SlackApi => ExpectedBody::Whole(MAX_ANSWER),
+            ReceiverKind::Webhook => ExpectedBody::Start(MAX_ANSWER),
         },
     };
     // The HTTP libraries log where they connect to.
@@ -104,57 +106,60 @@ pub async fn post(access: &Access, body: &Body) -> Result<(), Failure> {
         .send(request)
         .with_subscriber(Dispatch::none())
         .await?;
-    match slack::refusal(&answer) {
-        Ok(Some(refusal)) => Err(Failure {
+    match slack::parse_api_error(&answer) {
+        Ok(Some(refusal)) => Err(WebhookFailure {
             is_temporary: refusal.is_temporary,
-            ..Failure::lasting(&refusal.why)
+            ..WebhookFailure::permanent(&refusal.why)
         }),
-        Err(why) if receiver == Receiver::SlackApi => Err(Failure::lasting(why)),
+        Err(why) if receiver == ReceiverKind::SlackApi => Err(WebhookFailure::permanent(why)),
         Ok(None) | Err(_) => Ok(()),
     }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Receiver {
+enum ReceiverKind {
     Webhook,
     SlackApi,
 }
 
 /// The keys `address` and `token` are those of Flux's providers.
-pub fn url_of(access: &Access) -> Result<Url, Failure> {
-    let value = access.value("url").or_else(|| access.value("address"));
-    let value = value.ok_or_else(|| Failure::lasting("the Secret has no key url; add it"))?;
+pub fn url_of(access: &EndpointClient) -> Result<Url, WebhookFailure> {
+    let value = access
+        .secret_value("url")
+        .or_else(|| access.secret_value("address"));
+    let value =
+        value.ok_or_else(|| WebhookFailure::permanent("the Secret has no key url; add it"))?;
     let text = std::str::from_utf8(value).ok();
     let url = text.and_then(|text| Url::parse(text.trim()).ok());
-    url.ok_or_else(|| Failure::lasting("the Secret's url is not a valid URL; correct it"))
+    url.ok_or_else(|| WebhookFailure::permanent("the Secret's url is not a valid URL; correct it"))
 }
 
 /// As in Flux, `token` is a bot's token for Slack's API, and otherwise a signing key, which must never be sent.
 fn headers(
-    access: &Access,
-    receiver: Receiver,
+    access: &EndpointClient,
+    receiver: ReceiverKind,
     content_type: &'static str,
     body: &[u8],
-) -> Result<HeaderMap, Failure> {
+) -> Result<HeaderMap, WebhookFailure> {
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
     let (bearer, key) = match receiver {
-        Receiver::SlackApi => (access.text("token"), None),
-        Receiver::Webhook => (None, access.value("token")),
+        ReceiverKind::SlackApi => (access.secret_text("token"), None),
+        ReceiverKind::Webhook => (None, access.secret_value("token")),
     };
-    if let Some(token) = access.text("bearerToken").or(bearer) {
-        let value = sensitive(&format!("Bearer {token}"));
+    if let Some(token) = access.secret_text("bearerToken").or(bearer) {
+        let value = sensitive_header_value(&format!("Bearer {token}"));
         let value = value.ok_or_else(|| {
-            Failure::lasting("the Secret's token must be on one line; correct it")
+            WebhookFailure::permanent("the Secret's token must be on one line; correct it")
         })?;
         headers.insert(AUTHORIZATION, value);
-    } else if access.value("password").is_some() {
+    } else if access.secret_value("password").is_some() {
         let basic = access
             .authorization()
-            .map_err(|why| Failure::lasting(&why))?;
+            .map_err(|why| WebhookFailure::permanent(&why))?;
         headers.extend(basic.map(|value| (AUTHORIZATION, value)));
     }
-    let key = access.value("signingKey").or(key);
+    let key = access.secret_value("signingKey").or(key);
     // A signature is ASCII, so it is always a valid value.
     if let Some(Ok(value)) = key.map(|key| HeaderValue::try_from(signature(key, body))) {
         headers.insert(SIGNATURE, value);
@@ -174,9 +179,9 @@ mod tests {
 
     use super::*;
 
-    fn access(data: &[(&str, &str)]) -> Access {
+    fn access(data: &[(&str, &str)]) -> EndpointClient {
         let entry = |(key, value): &(&str, &str)| ((*key).to_owned(), value.as_bytes().to_vec());
-        Access::new(data.iter().map(entry).collect()).unwrap()
+        EndpointClient::new(data.iter().map(entry).collect()).unwrap()
     }
 
     #[test]
@@ -193,8 +198,13 @@ mod tests {
             (&[], None),
         ];
         for (data, expected) in rows {
-            let headers =
-                headers(&access(data), Receiver::Webhook, "application/json", body).unwrap();
+            let headers = headers(
+                &access(data),
+                ReceiverKind::Webhook,
+                "application/json",
+                body,
+            )
+            .unwrap();
             let found = headers.get(SIGNATURE).map(|value| value.to_str().unwrap());
             assert_eq!(found, expected, "{data:?}");
         }
@@ -202,7 +212,7 @@ mod tests {
 
     #[test]
     fn a_token_is_sent_only_to_slacks_api() {
-        use Receiver::{SlackApi, Webhook};
+        use ReceiverKind::{SlackApi, Webhook};
         let rows: [(&[(&str, &str)], _, _); 6] = [
             (&[("token", "a\n")], SlackApi, Some("Bearer a")),
             (&[("token", "a")], Webhook, None),
@@ -256,7 +266,7 @@ mod tests {
     #[test]
     fn only_failures_that_can_pass_by_themselves_are_retried() {
         let status = |code| {
-            Failure::from(EndpointError::Status {
+            WebhookFailure::from(EndpointError::Status {
                 code: StatusCode::from_u16(code).unwrap(),
                 retry_after: None,
             })

@@ -9,9 +9,9 @@ use prometheus::{
 use windlass_api::registry::reasons;
 use windlass_api::scoped::Scope;
 
-static ACTORS: LazyLock<Result<Actors, prometheus::Error>> = LazyLock::new(Actors::new);
+static ACTORS: LazyLock<Result<ActorMetrics, prometheus::Error>> = LazyLock::new(ActorMetrics::new);
 
-struct Actors {
+struct ActorMetrics {
     duration: HistogramVec,
     errors: IntCounterVec,
     skipped: IntCounterVec,
@@ -21,7 +21,7 @@ struct Actors {
     kept: IntCounterVec,
 }
 
-impl Actors {
+impl ActorMetrics {
     fn new() -> Result<Self, prometheus::Error> {
         let counters = |name: &str, help: &str, label: &str| {
             IntCounterVec::new(Opts::new(name, help), &[label])

@@ -14,20 +14,20 @@ use windlass_api::{Condition, Time};
 use windlass_cluster::Change;
 use windlass_status::conditions::is_true;
 
-use super::collector::gauges;
+use super::collector::new_gauge_vec;
 
 /// Records the state of repositories and Addons. Clones share their state.
 #[derive(Clone, Default)]
-pub struct AddonObserver(Arc<Mutex<AddonFigures>>);
+pub struct AddonObserver(Arc<Mutex<AddonMetricValues>>);
 
 #[derive(Default)]
-struct AddonFigures {
-    repositories: BTreeMap<String, Repository>,
+struct AddonMetricValues {
+    repositories: BTreeMap<String, RepositoryMetricValues>,
     /// Whether each Addon is ready, and the name of its placement.
     addons: BTreeMap<String, (bool, Option<String>)>,
 }
 
-struct Repository {
+struct RepositoryMetricValues {
     is_ready: bool,
     is_synced: bool,
     failures: i64,
@@ -48,7 +48,7 @@ impl AddonObserver {
     }
 
     /// Updates the metrics of a repository that has changed.
-    pub fn repository(&self, change: &Change<AddonRepository>) {
+    pub fn on_repository_change(&self, change: &Change<AddonRepository>) {
         let name = change.key.name.clone();
         let Some(new) = &change.new else {
             self.0.lock().repositories.remove(&name);
@@ -56,19 +56,19 @@ impl AddonObserver {
         };
         let status = new.status.clone().unwrap_or_default();
         let conditions = status.conditions.as_deref().unwrap_or_default();
-        let facts = Repository {
+        let facts = RepositoryMetricValues {
             is_ready: is_true(conditions, condition_types::READY),
             is_synced: is_true(conditions, condition_types::SYNCED),
             failures: status.consecutive_fetch_failures.unwrap_or(0).into(),
             charts: status.chart_count.map(i64::from),
-            last: status.last_successful_sync_time.as_ref().map(seconds),
-            next: status.next_sync_time.as_ref().map(seconds),
+            last: status.last_successful_sync_time.as_ref().map(unix_seconds),
+            next: status.next_sync_time.as_ref().map(unix_seconds),
         };
         self.0.lock().repositories.insert(name, facts);
     }
 
     /// Updates the metrics of an Addon that has changed.
-    pub fn addon(&self, change: &Change<Addon>) {
+    pub fn on_addon_change(&self, change: &Change<Addon>) {
         let name = change.key.name.clone();
         let mut known = self.0.lock();
         match change.new.as_deref() {
@@ -89,7 +89,7 @@ fn conditions_of(addon: &Addon) -> &[Condition] {
         .unwrap_or_default()
 }
 
-fn seconds(time: &Time) -> i64 {
+fn unix_seconds(time: &Time) -> i64 {
     time.0.as_second()
 }
 
@@ -109,7 +109,7 @@ struct AddonCollector {
 
 impl AddonCollector {
     fn new(known: AddonObserver, leads: Arc<AtomicBool>) -> Result<Self, prometheus::Error> {
-        let of = |name: &str, help: &str| gauges(name, help, &["repository"]);
+        let of = |name: &str, help: &str| new_gauge_vec(name, help, &["repository"]);
         Ok(Self {
             known,
             leads,
@@ -137,12 +137,12 @@ impl AddonCollector {
                 "windlass_addon_repository_next_sync_timestamp_seconds",
                 "Unix time of the next attempt; absent if none is planned.",
             )?,
-            addons: gauges(
+            addons: new_gauge_vec(
                 "windlass_addon_ready",
                 "1 if the Addon is rendered and available on all its clusters, else 0.",
                 &["addon"],
             )?,
-            placements: gauges(
+            placements: new_gauge_vec(
                 "windlass_addon_placement_info",
                 "1 for the placement of an Addon; absent until it has one.",
                 &["addon", "placement"],
@@ -150,7 +150,7 @@ impl AddonCollector {
         })
     }
 
-    fn all(&self) -> [&IntGaugeVec; 8] {
+    fn all_gauges(&self) -> [&IntGaugeVec; 8] {
         [
             &self.ready,
             &self.synced,
@@ -166,14 +166,14 @@ impl AddonCollector {
 
 impl Collector for AddonCollector {
     fn desc(&self) -> Vec<&Desc> {
-        self.all()
+        self.all_gauges()
             .into_iter()
             .flat_map(|gauge| gauge.desc())
             .collect()
     }
 
     fn collect(&self) -> Vec<MetricFamily> {
-        for gauge in self.all() {
+        for gauge in self.all_gauges() {
             gauge.reset();
         }
         if self.leads.load(Ordering::Relaxed) {
@@ -205,7 +205,7 @@ impl Collector for AddonCollector {
                 }
             }
         }
-        self.all()
+        self.all_gauges()
             .into_iter()
             .flat_map(Collector::collect)
             .collect()

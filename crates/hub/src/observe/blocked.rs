@@ -16,11 +16,11 @@ use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 use windlass_status::transitions::{Transition, failing_entry};
 
-use super::collector::{gauges, set};
+use super::collector::{new_gauge_vec, set_gauge};
 
 /// What was last reported about one placement.
 #[derive(Default)]
-struct Reported {
+struct ReportedBlockers {
     causes: BTreeMap<Cause, usize>,
     /// The causes for which an event was sent.
     announced: BTreeSet<Cause>,
@@ -28,14 +28,14 @@ struct Reported {
 
 /// Reports blocked rollouts. Clones share their state. Only the leader reconciles, so a standby has no series.
 #[derive(Clone)]
-pub struct Blocked {
+pub struct BlockedRolloutObserver {
     clusters: IntGaugeVec,
-    reported: Arc<Mutex<HashMap<ObjectKey, Reported>>>,
+    reported: Arc<Mutex<HashMap<ObjectKey, ReportedBlockers>>>,
 }
 
-impl Blocked {
+impl BlockedRolloutObserver {
     pub fn new(registry: &Registry) -> Result<Self, prometheus::Error> {
-        let clusters = gauges(
+        let clusters = new_gauge_vec(
             "windlass_placement_blocked_clusters",
             "Clusters that keep a placement from being ready, by cause.",
             &["placement", "cause"],
@@ -54,13 +54,15 @@ impl Blocked {
         new: &PlacementStatus,
         summary: &Summary,
     ) -> Option<Transition> {
-        let now = Reported {
+        let now = ReportedBlockers {
             causes: summary.causes(),
             announced: summary.blocking().collect(),
         };
-        let before = self.replace(&ObjectKey::of(old), Some(now));
+        let before = self.replace_series(&ObjectKey::of(old), Some(now));
         // After a restart, don't repeat the event that the previous process sent.
-        if before.is_none() && (old.status.as_ref() == Some(new) || is_in_status(old, new)) {
+        if before.is_none()
+            && (old.status.as_ref() == Some(new) || are_problems_in_status(old, new))
+        {
             return None;
         }
         let announced = before.unwrap_or_default().announced;
@@ -81,10 +83,14 @@ impl Blocked {
 
     /// Deletes the series of a placement.
     pub fn forget(&self, placement: &ObjectKey) {
-        self.replace(placement, None);
+        self.replace_series(placement, None);
     }
 
-    fn replace(&self, key: &ObjectKey, now: Option<Reported>) -> Option<Reported> {
+    fn replace_series(
+        &self,
+        key: &ObjectKey,
+        now: Option<ReportedBlockers>,
+    ) -> Option<ReportedBlockers> {
         let name = key.to_string();
         let mut reported = self.reported.lock();
         let before = reported.remove(key);
@@ -98,7 +104,7 @@ impl Blocked {
             }
         }
         for (cause, clusters) in now.iter().flat_map(|now| &now.causes) {
-            set(&self.clusters, &[&name, cause.as_str()], *clusters);
+            set_gauge(&self.clusters, &[&name, cause.as_str()], *clusters);
         }
         reported.extend(now.map(|now| (key.clone(), now)));
         before
@@ -106,14 +112,18 @@ impl Blocked {
 }
 
 /// Whether the stored status already has every problem of the new one.
-fn is_in_status(old: &Placement, new: &PlacementStatus) -> bool {
-    let known = old.status.as_ref().map(problems).unwrap_or_default();
-    let now = problems(new);
+fn are_problems_in_status(old: &Placement, new: &PlacementStatus) -> bool {
+    let known = old
+        .status
+        .as_ref()
+        .map(problem_conditions)
+        .unwrap_or_default();
+    let now = problem_conditions(new);
     !now.is_empty() && now.is_subset(&known)
 }
 
 /// The cluster, the type and the reason of each condition that reports a problem.
-fn problems(status: &PlacementStatus) -> HashSet<[&str; 3]> {
+fn problem_conditions(status: &PlacementStatus) -> HashSet<[&str; 3]> {
     let mut all = HashSet::new();
     for entry in status.placement_statuses.iter().flatten() {
         let cluster = entry.cluster_name.as_deref().unwrap_or_default();

@@ -60,7 +60,7 @@ impl CheckMetrics {
     }
 
     /// Creates all series of a check at once, because `increase` misses the first value of a series.
-    pub fn of(&self, class: &str, check: &str) -> CheckSeries {
+    pub fn series_for(&self, class: &str, check: &str) -> CheckSeries {
         let counter = |outcome| {
             self.measurements
                 .with_label_values(&[class, check, outcome])
@@ -83,7 +83,7 @@ impl CheckSeries {
     }
 
     /// Counts the last measurement of a status.
-    pub fn measured(&self, status: &MetricCheckStatus) {
+    pub fn record_measurement(&self, status: &MetricCheckStatus) {
         let last = status.measurements.last().map(|last| last.outcome);
         let mut counters = self.measurements.iter();
         if let Some((_, counter)) = counters.find(|(outcome, _)| Some(*outcome) == last) {
@@ -94,7 +94,7 @@ impl CheckSeries {
 
 impl Observer {
     /// Reports on its run that a check has just failed or was skipped. Other phases have no event.
-    pub(crate) fn check_phase(&self, run: &UpdateRun, check: &MetricCheck) {
+    pub(crate) fn report_check_phase(&self, run: &UpdateRun, check: &MetricCheck) {
         let Some(status) = &check.status else { return };
         let (name, stage) = (&check.spec.check_name, &check.spec.stage_name);
         let message = &status.message;

@@ -24,13 +24,13 @@ pub struct FleetCollector {
     tally: Arc<Mutex<Tally>>,
     leads: Arc<AtomicBool>,
     queues: Queues,
-    series: Mutex<Series>,
+    series: Mutex<FleetSeries>,
     /// Copies of the series, so that their descriptions can be borrowed.
-    described: Series,
+    described: FleetSeries,
 }
 
 #[derive(Clone)]
-struct Series {
+struct FleetSeries {
     scheduled: IntGaugeVec,
     clusters: IntGaugeVec,
     by_index: IntGaugeVec,
@@ -42,36 +42,36 @@ struct Series {
     tasks: IntGauge,
 }
 
-impl Series {
+impl FleetSeries {
     fn new() -> Result<Self, prometheus::Error> {
         Ok(Self {
-            scheduled: gauges(
+            scheduled: new_gauge_vec(
                 "windlass_placement_scheduled",
                 "1 if the scheduler found all clusters that the placement requires, else 0.",
                 &["placement"],
             )?,
-            clusters: gauges(
+            clusters: new_gauge_vec(
                 "windlass_placement_clusters",
                 "Clusters of a placement by condition and status.",
                 &["placement", "condition", "status"],
             )?,
-            by_index: gauges(
+            by_index: new_gauge_vec(
                 "windlass_placement_clusters_by_index",
                 "Clusters of a placement by the index of the resource snapshot that they last reported: the newest \
                  indexes, `older` or `none`.",
                 &["placement", "index"],
             )?,
-            failed: gauges(
+            failed: new_gauge_vec(
                 "windlass_cluster_failed_placements",
                 "Placements that have failed on a cluster.",
                 &["cluster"],
             )?,
-            lagging: gauges(
+            lagging: new_gauge_vec(
                 "windlass_cluster_lagging_placements",
                 "Placements for which a cluster has not reported the desired index or digest yet.",
                 &["cluster"],
             )?,
-            failing: gauges(
+            failing: new_gauge_vec(
                 "windlass_failing",
                 "1 if a placement has failed on a cluster, with the first condition that failed.",
                 &["placement", "cluster", "condition"],
@@ -80,7 +80,7 @@ impl Series {
                 "windlass_failing_dropped",
                 "Failing pairs of placement and cluster that windlass_failing omits.",
             )?,
-            queue_depth: gauges(
+            queue_depth: new_gauge_vec(
                 "windlass_queue_depth",
                 "Keys in the queue that wait for a worker.",
                 &["queue"],
@@ -89,7 +89,7 @@ impl Series {
         })
     }
 
-    fn all(&self) -> [&dyn Collector; 9] {
+    fn all_collectors(&self) -> [&dyn Collector; 9] {
         [
             &self.scheduled,
             &self.clusters,
@@ -118,15 +118,15 @@ impl FleetCollector {
             tally,
             leads,
             queues,
-            series: Mutex::new(Series::new()?),
-            described: Series::new()?,
+            series: Mutex::new(FleetSeries::new()?),
+            described: FleetSeries::new()?,
         })
     }
 }
 
 impl Collector for FleetCollector {
     fn desc(&self) -> Vec<&Desc> {
-        let all = self.described.all();
+        let all = self.described.all_collectors();
         all.into_iter().flat_map(Collector::desc).collect()
     }
 
@@ -144,48 +144,48 @@ impl Collector for FleetCollector {
         }
         if self.leads.load(Ordering::Relaxed) {
             let tally = self.tally.lock();
-            fill(&series, &tally);
+            fill_series(&series, &tally);
         }
         for (name, depth) in [
             ("placements", self.queues.placements.len()),
             ("bindings", self.queues.bindings.len()),
             ("clusters", self.queues.clusters.len()),
         ] {
-            set(&series.queue_depth, &[name], depth);
+            set_gauge(&series.queue_depth, &[name], depth);
         }
-        series.tasks.set(number(clock::running_tasks()));
-        let all = series.all();
+        series.tasks.set(gauge_value(clock::running_tasks()));
+        let all = series.all_collectors();
         all.into_iter().flat_map(Collector::collect).collect()
     }
 }
 
-fn fill(series: &Series, tally: &Tally) {
+fn fill_series(series: &FleetSeries, tally: &Tally) {
     for (name, facts, placement) in tally.placements() {
         for ((stage, status), clusters) in &placement.by_stage {
             let labels = [name, stage.as_str(), status.as_str()];
-            set(&series.clusters, &labels, *clusters);
+            set_gauge(&series.clusters, &labels, *clusters);
         }
         let is_scheduled = usize::from(facts.is_scheduled);
-        set(&series.scheduled, &[name], is_scheduled);
-        for (index, clusters) in by_index(placement) {
-            set(&series.by_index, &[name, &index], clusters);
+        set_gauge(&series.scheduled, &[name], is_scheduled);
+        for (index, clusters) in clusters_by_snapshot_index(placement) {
+            set_gauge(&series.by_index, &[name, &index], clusters);
         }
     }
     for (name, cluster) in tally.clusters() {
-        set(&series.failed, &[name], cluster.failed);
-        set(&series.lagging, &[name], cluster.lagging);
+        set_gauge(&series.failed, &[name], cluster.failed);
+        set_gauge(&series.lagging, &[name], cluster.lagging);
     }
     let (failing, all) = tally.failing();
     for (placement, cluster, stage) in failing.take(FAILING_SERIES) {
-        set(&series.failing, &[placement, cluster, stage.as_str()], 1);
+        set_gauge(&series.failing, &[placement, cluster, stage.as_str()], 1);
     }
     series
         .failing_dropped
-        .set(number(all.saturating_sub(FAILING_SERIES)));
+        .set(gauge_value(all.saturating_sub(FAILING_SERIES)));
 }
 
 /// Cluster counts by snapshot index: the newest indexes, then all older ones together, then unreported clusters.
-fn by_index(placement: &PlacementTally) -> Vec<(String, usize)> {
+fn clusters_by_snapshot_index(placement: &PlacementTally) -> Vec<(String, usize)> {
     let mut shown = Vec::new();
     let mut older = 0;
     let known = placement.by_index.iter().rev();
@@ -205,14 +205,18 @@ fn by_index(placement: &PlacementTally) -> Vec<(String, usize)> {
     shown
 }
 
-pub(super) fn gauges(name: &str, help: &str, labels: &[&str]) -> prometheus::Result<IntGaugeVec> {
+pub(super) fn new_gauge_vec(
+    name: &str,
+    help: &str,
+    labels: &[&str],
+) -> prometheus::Result<IntGaugeVec> {
     IntGaugeVec::new(Opts::new(name, help), labels)
 }
 
-pub(super) fn set(gauges: &IntGaugeVec, labels: &[&str], value: usize) {
-    gauges.with_label_values(labels).set(number(value));
+pub(super) fn set_gauge(gauges: &IntGaugeVec, labels: &[&str], value: usize) {
+    gauges.with_label_values(labels).set(gauge_value(value));
 }
 
-fn number(value: usize) -> i64 {
+fn gauge_value(value: usize) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }

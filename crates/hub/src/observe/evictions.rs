@@ -13,7 +13,7 @@ use windlass_api::conditions::{EvictionCondition, Status};
 use windlass_api::eviction::ClusterResourcePlacementEviction;
 use windlass_status::conditions::{find, status};
 
-use super::collector::{gauges, set};
+use super::collector::{new_gauge_vec, set_gauge};
 
 /// The state of an eviction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -110,7 +110,7 @@ impl EvictionCollector {
         Ok(Self {
             tally,
             leads,
-            states: gauges(
+            states: new_gauge_vec(
                 "windlass_evictions",
                 "Evictions by state: pending, waiting, executed, blocked or invalid.",
                 &["state"],
@@ -135,7 +135,7 @@ impl Collector for EvictionCollector {
             let known = self.tally.0.lock();
             for state in State::ALL {
                 let number = known.values().filter(|(is, _)| *is == state).count();
-                set(&self.states, &[state.label()], number);
+                set_gauge(&self.states, &[state.label()], number);
             }
             let open = |state: State| matches!(state, State::Pending | State::Waiting);
             let made = known

@@ -12,24 +12,24 @@ use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
 use windlass_api::scoped::Placement;
 
-use super::collector::{gauges, set};
-use super::tally::held_by;
+use super::collector::{new_gauge_vec, set_gauge};
+use super::tally::blocking_gate_reasons;
 
 /// Records why placements are held back. Other placements have no entry. Clones share their state.
 #[derive(Clone)]
-pub(super) struct Held {
+pub(super) struct HeldPlacementMetrics {
     reasons: Arc<Mutex<BTreeMap<ObjectKey, Vec<GateReason>>>>,
     leads: Arc<AtomicBool>,
     series: IntGaugeVec,
 }
 
-impl Held {
+impl HeldPlacementMetrics {
     /// Adds its metric to a registry.
     pub fn new(registry: &Registry, leads: Arc<AtomicBool>) -> Result<Self, prometheus::Error> {
         let this = Self {
             reasons: Arc::default(),
             leads,
-            series: gauges(
+            series: new_gauge_vec(
                 "windlass_placement_held",
                 "1 for each reason why a placement's class or dependencies hold it back.",
                 &["placement", "reason"],
@@ -42,7 +42,7 @@ impl Held {
     /// Records the current state of a placement; none if it was deleted.
     pub fn record(&self, key: &ObjectKey, placement: Option<&Placement>) {
         let conditions = placement.and_then(|it| it.status.as_ref()?.conditions.as_deref());
-        let reasons: Vec<_> = held_by(conditions.unwrap_or_default()).collect();
+        let reasons: Vec<_> = blocking_gate_reasons(conditions.unwrap_or_default()).collect();
         let mut all = self.reasons.lock();
         match reasons.is_empty() {
             true => all.remove(key),
@@ -51,7 +51,7 @@ impl Held {
     }
 }
 
-impl Collector for Held {
+impl Collector for HeldPlacementMetrics {
     fn desc(&self) -> Vec<&Desc> {
         self.series.desc()
     }
@@ -63,7 +63,7 @@ impl Collector for Held {
         if self.leads.load(Ordering::Relaxed) {
             for (key, reasons) in all.iter() {
                 for reason in reasons {
-                    set(&self.series, &[&key.to_string(), reason.as_str()], 1);
+                    set_gauge(&self.series, &[&key.to_string(), reason.as_str()], 1);
                 }
             }
         }

@@ -50,10 +50,10 @@ use windlass_status::transitions::{NAMED, Transition, of_member, of_placement};
 
 pub use self::actors::{Skipped, rolled_up, selects, skipped};
 use self::addons::AddonObserver;
-use self::blocked::Blocked;
+use self::blocked::BlockedRolloutObserver;
 use self::collector::FleetCollector;
 use self::evictions::{EvictionCollector, EvictionTally, State};
-use self::held::Held;
+use self::held::HeldPlacementMetrics;
 use self::moves::MoveMetrics;
 use self::notifications::NotificationCounts;
 use self::retained::RetainedObjects;
@@ -75,8 +75,8 @@ pub struct Observer {
     events: Events,
     runs: RunObserver,
     addons: AddonObserver,
-    blocked: Blocked,
-    held: Held,
+    blocked: BlockedRolloutObserver,
+    held: HeldPlacementMetrics,
     retained: RetainedObjects,
     moves: MoveMetrics,
     /// When the last events about joining clusters were sent.
@@ -104,8 +104,8 @@ impl Observer {
         let shown = EvictionCollector::new(evictions.clone(), Arc::clone(&leads))?;
         registry.register(Box::new(shown))?;
         let addons = AddonObserver::new(registry, Arc::clone(&leads))?;
-        let blocked = Blocked::new(registry)?;
-        let held = Held::new(registry, Arc::clone(&leads))?;
+        let blocked = BlockedRolloutObserver::new(registry)?;
+        let held = HeldPlacementMetrics::new(registry, Arc::clone(&leads))?;
         let retained = RetainedObjects::new(registry, Arc::clone(&leads))?;
         actors::register(registry)?;
         Ok(Self {
@@ -138,7 +138,7 @@ impl Observer {
         let mut tally = self.tally.lock();
         let Some(new) = &change.new else {
             tally.placement_gone(&name);
-            self.rollout_ended(&change.key);
+            self.forget_rollout(&change.key);
             self.traces.end(&change.key, "Deleted");
             return;
         };
@@ -208,7 +208,7 @@ impl Observer {
 
     /// Reports what blocks a placement's rollout, from the summary of its new status. Returns whether a new cause
     /// blocks it.
-    pub(crate) fn rollout(
+    pub(crate) fn report_rollout_blockers(
         &self,
         old: &Placement,
         new: &PlacementStatus,
@@ -222,7 +222,7 @@ impl Observer {
     }
 
     /// Stops reporting on the rollout of a placement that is being deleted or is gone.
-    pub(crate) fn rollout_ended(&self, placement: &ObjectKey) {
+    pub(crate) fn forget_rollout(&self, placement: &ObjectKey) {
         self.blocked.forget(placement);
     }
 
@@ -230,7 +230,7 @@ impl Observer {
     pub fn cluster_status(&self, old: &MemberCluster, new: Option<&MemberClusterStatus>) {
         let Some(new) = new else { return };
         for transition in of_member(old.status.as_ref(), new) {
-            if transition.action == "Join" && !self.has_room_for_join() {
+            if transition.action == "Join" && !self.admit_join_event() {
                 tracing::info!(reason = transition.reason, "{}", transition.note);
             } else {
                 self.record_event(old, transition);
@@ -240,7 +240,7 @@ impl Observer {
 
     /// Limits the events about joins. When a whole fleet joins, an event per cluster would add a sixth to the writes.
     /// The log has every join.
-    fn has_room_for_join(&self) -> bool {
+    fn admit_join_event(&self) -> bool {
         let (mut joins, now) = (self.joins.lock(), clock::monotonic());
         joins.retain(|at| now.saturating_duration_since(*at) < Duration::from_secs(60));
         let has_room = joins.len() < NAMED;
@@ -250,13 +250,13 @@ impl Observer {
 
     /// Updates the metrics after an update run has changed.
     pub fn run_changed(&self, change: &Change<UpdateRun>) {
-        self.runs.changed(change);
+        self.runs.on_run_change(change);
     }
 
     /// Reports the transitions from an update run's old status to its new one.
     pub fn run_status(&self, old: &UpdateRun, new: Option<&UpdateRunStatus>) {
         let Some(new) = new else { return };
-        self.runs.written(old.status.as_ref(), new);
+        self.runs.record_step_durations(old.status.as_ref(), new);
         for transition in of_run(old.status.as_ref(), new) {
             self.record_event(old, transition);
         }
@@ -264,7 +264,7 @@ impl Observer {
 
     /// Updates the metrics after an add-on repository has changed.
     pub fn repository_changed(&self, change: &Change<AddonRepository>) {
-        self.addons.repository(change);
+        self.addons.on_repository_change(change);
     }
 
     /// Reports the transitions from an add-on repository's old status to its new one.
@@ -281,19 +281,19 @@ impl Observer {
 
     /// Updates the metrics after an Addon has changed.
     pub fn addon_changed(&self, change: &Change<Addon>) {
-        self.addons.addon(change);
+        self.addons.on_addon_change(change);
     }
 
     /// Reports the transitions from an Addon's old status to its new one.
     pub fn addon_status(&self, old: &Addon, new: &AddonStatus) {
-        fn parts(status: &AddonStatus) -> (&[Condition], Option<&str>) {
+        fn conditions_and_digest(status: &AddonStatus) -> (&[Condition], Option<&str>) {
             (
                 status.conditions.as_deref().unwrap_or_default(),
                 status.render_digest.as_deref(),
             )
         }
         let before = old.status.clone().unwrap_or_default();
-        for transition in of_addon(parts(&before), parts(new)) {
+        for transition in of_addon(conditions_and_digest(&before), conditions_and_digest(new)) {
             self.record_event(old, transition);
         }
     }
@@ -311,7 +311,7 @@ impl Observer {
     }
 
     /// Sends the event for a deleted PersistentVolumeClaim with this UID, on its placement if that still exists.
-    pub(crate) fn claim_deleted(
+    pub(crate) fn report_pvc_deleted(
         &self,
         placement: Option<&Placement>,
         binding: &Binding,

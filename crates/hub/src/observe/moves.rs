@@ -42,7 +42,7 @@ impl MoveMetrics {
 
 impl Observer {
     /// Reports a step of a move, after its binding was written.
-    pub(crate) fn moved(&self, placement: &Placement, step: &Step) {
+    pub(crate) fn report_move_step(&self, placement: &Placement, step: &Step) {
         let (reason, phase) = (step.reason.as_str(), step.phase.as_str());
         self.moves.moves.with_label_values(&[reason, phase]).inc();
         let transition = Transition {
@@ -54,7 +54,7 @@ impl Observer {
     }
 
     /// Reports the state of the brake if it has changed.
-    pub(crate) fn brake_changed(&self, brake: Brake) {
+    pub(crate) fn report_failover_limit(&self, brake: Brake) {
         let (gauge, engaged) = (&self.moves.brake, i64::from(brake.is_engaged()));
         if gauge.get() == engaged {
             return;

@@ -9,7 +9,7 @@ use super::Observer;
 
 /// What became of a notification.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum NotificationOutcome {
     Sent,
     /// The last attempt has failed.
     Failed,
@@ -17,7 +17,7 @@ pub(crate) enum Fate {
     Dropped,
 }
 
-impl Fate {
+impl NotificationOutcome {
     const ALL: [Self; 3] = [Self::Sent, Self::Failed, Self::Dropped];
 
     const fn as_str(self) -> &'static str {
@@ -44,7 +44,7 @@ impl NotificationCounts {
         Ok(Self(counters))
     }
 
-    pub fn count(&self, class: &str, receiver: &str, fate: Fate) {
+    pub fn increment(&self, class: &str, receiver: &str, fate: NotificationOutcome) {
         let labels = [class, receiver, fate.as_str()];
         self.0.with_label_values(&labels).inc();
     }
@@ -57,7 +57,7 @@ impl NotificationCounts {
         new: Option<&PlacementClass>,
     ) {
         let (old, new) = (receivers(old), receivers(new));
-        for fate in Fate::ALL {
+        for fate in NotificationOutcome::ALL {
             let labels = |receiver| [name, receiver, fate.as_str()];
             for receiver in old.iter().filter(|receiver| !new.contains(receiver)) {
                 drop(self.0.remove_label_values(&labels(receiver)));
@@ -76,17 +76,17 @@ fn receivers(class: Option<&PlacementClass>) -> Vec<&str> {
 
 impl Observer {
     /// Reports that the hub has given up a notification.
-    pub(crate) fn notification_lost(
+    pub(crate) fn report_lost_notification(
         &self,
         class: &PlacementClass,
         receiver: &str,
-        fate: Fate,
+        fate: NotificationOutcome,
         note: String,
     ) {
         let name = class.metadata.name.as_deref().unwrap_or_default();
-        self.notifications.count(name, receiver, fate);
+        self.notifications.increment(name, receiver, fate);
         let reason = match fate {
-            Fate::Dropped => reasons::NOTIFICATION_DROPPED,
+            NotificationOutcome::Dropped => reasons::NOTIFICATION_DROPPED,
             _ => reasons::NOTIFICATION_FAILED,
         };
         let transition = Transition {

@@ -15,7 +15,7 @@ use windlass_api::scoped::Binding;
 use windlass_plan::owner::placement_of;
 use windlass_render::data::DataRecord;
 
-use super::collector::{gauges, set};
+use super::collector::{new_gauge_vec, set_gauge};
 
 /// Maximum number of deadlines with their own series. One mistake can retain many objects on each of 5,000 clusters.
 const DEADLINES: usize = 500;
@@ -55,13 +55,13 @@ impl RetainedObjects {
         let this = Self {
             bindings: Arc::default(),
             leads,
-            deadlines: gauges(
+            deadlines: new_gauge_vec(
                 "windlass_retained_deadline_timestamp_seconds",
                 "When a retained object is deleted on a cluster, with its data. In a large fleet, each object has \
                  only its next deadlines.",
                 &["placement", "cluster", "object"],
             )?,
-            counts: gauges(
+            counts: new_gauge_vec(
                 "windlass_placement_retained_objects",
                 "Objects that a placement's clusters retain because they hold data, counted once per cluster.",
                 &["placement"],
@@ -81,7 +81,7 @@ impl RetainedObjects {
         };
     }
 
-    fn fill(&self, bindings: &BTreeMap<ObjectKey, RetainedByBinding>) {
+    fn fill_gauges(&self, bindings: &BTreeMap<ObjectKey, RetainedByBinding>) {
         let mut objects: BTreeMap<(&str, &str), Vec<(Timestamp, &str)>> = BTreeMap::new();
         let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
         for entry in bindings.values() {
@@ -92,7 +92,7 @@ impl RetainedObjects {
             }
         }
         for (placement, count) in counts {
-            set(&self.counts, &[placement], count);
+            set_gauge(&self.counts, &[placement], count);
         }
         // Every object gets its first series before any gets a second, so that a large placement hides no other.
         let mut ranked = Vec::new();
@@ -122,7 +122,7 @@ impl Collector for RetainedObjects {
         self.deadlines.reset();
         self.counts.reset();
         if self.leads.load(Ordering::Relaxed) {
-            self.fill(&bindings);
+            self.fill_gauges(&bindings);
         }
         [self.deadlines.collect(), self.counts.collect()].concat()
     }

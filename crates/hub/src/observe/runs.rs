@@ -20,18 +20,18 @@ use windlass_rollout::run::is_over;
 use windlass_status::conditions::status;
 use windlass_status::runs::{clusters_in, find, tasks};
 
-use super::collector::{gauges, set};
+use super::collector::{new_gauge_vec, set_gauge};
 
 /// Records the state of runs. Clones share their state.
 #[derive(Clone)]
 pub struct RunObserver {
-    known: Arc<Mutex<BTreeMap<ObjectKey, RunFigures>>>,
+    known: Arc<Mutex<BTreeMap<ObjectKey, RunMetricValues>>>,
     approvals: Histogram,
     stages: Histogram,
 }
 
 /// The values of an update run that the metrics expose.
-struct RunFigures {
+struct RunMetricValues {
     placement: String,
     created: Option<Time>,
     is_over: bool,
@@ -73,49 +73,50 @@ impl RunObserver {
     }
 
     /// Updates the metrics of a run that has changed.
-    pub fn changed(&self, change: &Change<UpdateRun>) {
+    pub fn on_run_change(&self, change: &Change<UpdateRun>) {
         let mut known = self.known.lock();
         match &change.new {
-            Some(run) => known.insert(change.key.clone(), RunFigures::of(run)),
+            Some(run) => known.insert(change.key.clone(), RunMetricValues::of(run)),
             None => known.remove(&change.key),
         };
     }
 
     /// Records the durations of the steps that finished between a run's old and new status.
-    pub fn written(&self, old: Option<&UpdateRunStatus>, new: &UpdateRunStatus) {
+    pub fn record_step_durations(&self, old: Option<&UpdateRunStatus>, new: &UpdateRunStatus) {
         let before = old.and_then(|old| old.stages_status.as_deref());
         for (at, stage) in new.stages_status.iter().flatten().enumerate() {
             let was = before.and_then(|before| before.get(at));
             let is_new = was.is_none_or(|was| was.end_time.is_none());
             if let (true, Some(begin), Some(end)) = (is_new, &stage.start_time, &stage.end_time) {
-                self.stages.observe(seconds(begin, end));
+                self.stages.observe(seconds_between(begin, end));
             }
             for (at, task) in tasks(stage).enumerate() {
-                let was = was.and_then(|was| approved(tasks(was).nth(at)?));
+                let was = was.and_then(|was| approval_condition(tasks(was).nth(at)?));
                 let asked = find(&task.conditions, RunCondition::ApprovalRequestCreated);
-                if let (None, Some(asked), Some(approved)) = (was, asked, approved(task)) {
+                if let (None, Some(asked), Some(approved)) = (was, asked, approval_condition(task))
+                {
                     let (from, to) = (&asked.last_transition_time, &approved.last_transition_time);
-                    self.approvals.observe(seconds(from, to));
+                    self.approvals.observe(seconds_between(from, to));
                 }
             }
         }
     }
 }
 
-fn approved(task: &TaskStatus) -> Option<&Condition> {
+fn approval_condition(task: &TaskStatus) -> Option<&Condition> {
     find(&task.conditions, RunCondition::ApprovalRequestApproved)
 }
 
-fn seconds(from: &Time, to: &Time) -> f64 {
+fn seconds_between(from: &Time, to: &Time) -> f64 {
     to.0.duration_since(from.0).as_secs_f64().max(0.0)
 }
 
-impl RunFigures {
+impl RunMetricValues {
     fn of(run: &UpdateRun) -> Self {
         let empty = UpdateRunStatus::default();
         let reported = run.status.as_ref().unwrap_or(&empty);
         let progressing = find(&reported.conditions, RunCondition::Progressing);
-        let state = state(reported, progressing);
+        let state = state_label(reported, progressing);
         Self {
             placement: placement_of_run(run).to_string(),
             created: run.metadata.creation_timestamp.clone(),
@@ -123,19 +124,21 @@ impl RunFigures {
             state,
             waits_since: progressing
                 .filter(|_| state == "waiting")
-                .map(|since| asked_at(reported).unwrap_or(since.last_transition_time.0))
+                .map(|since| {
+                    approval_requested_at(reported).unwrap_or(since.last_transition_time.0)
+                })
                 .map(jiff::Timestamp::as_second),
-            clusters: clusters(reported),
+            clusters: cluster_counts_by_result(reported),
         }
     }
 }
 
 /// When the pending approval was requested, if there is one.
-fn asked_at(reported: &UpdateRunStatus) -> Option<jiff::Timestamp> {
+fn approval_requested_at(reported: &UpdateRunStatus) -> Option<jiff::Timestamp> {
     let stages = reported.stages_status.iter().flatten();
     let open = stages
         .flat_map(tasks)
-        .filter(|task| approved(task).is_none());
+        .filter(|task| approval_condition(task).is_none());
     let asked =
         open.filter_map(|task| find(&task.conditions, RunCondition::ApprovalRequestCreated));
     asked.map(|asked| asked.last_transition_time.0).min()
@@ -149,7 +152,7 @@ fn is_aborted(reported: &UpdateRunStatus) -> bool {
 }
 
 /// A run's state in one word.
-fn state(reported: &UpdateRunStatus, progressing: Option<&Condition>) -> &'static str {
+fn state_label(reported: &UpdateRunStatus, progressing: Option<&Condition>) -> &'static str {
     let status_of = |type_| find(&reported.conditions, type_).map(status);
     match (
         status_of(RunCondition::Initialized),
@@ -175,7 +178,7 @@ fn state(reported: &UpdateRunStatus, progressing: Option<&Condition>) -> &'stati
 }
 
 /// The number of a run's clusters with each result.
-fn clusters(reported: &UpdateRunStatus) -> [(&'static str, usize); 5] {
+fn cluster_counts_by_result(reported: &UpdateRunStatus) -> [(&'static str, usize); 5] {
     let mut counts = [
         ("waiting", 0),
         ("updating", 0),
@@ -184,12 +187,12 @@ fn clusters(reported: &UpdateRunStatus) -> [(&'static str, usize); 5] {
         ("skipped", 0),
     ];
     for cluster in clusters_in(reported) {
-        counts[class(cluster)].1 += 1;
+        counts[result_index(cluster)].1 += 1;
     }
     counts
 }
 
-fn class(cluster: &ClusterStatus) -> usize {
+fn result_index(cluster: &ClusterStatus) -> usize {
     let status_of = |type_| find(&cluster.conditions, type_).map(status);
     match status_of(RunCondition::Succeeded) {
         Some(Status::True) => 2,
@@ -200,26 +203,26 @@ fn class(cluster: &ClusterStatus) -> usize {
 }
 
 #[derive(Clone)]
-struct Series {
+struct RunSeries {
     state: IntGaugeVec,
     waits: IntGaugeVec,
     clusters: IntGaugeVec,
 }
 
-impl Series {
+impl RunSeries {
     fn new() -> Result<Self, prometheus::Error> {
         Ok(Self {
-            state: gauges(
+            state: new_gauge_vec(
                 "windlass_update_run_state",
                 "1 for the current state of an update run.",
                 &["placement", "run", "state"],
             )?,
-            waits: gauges(
+            waits: new_gauge_vec(
                 "windlass_update_run_waiting_since_timestamp_seconds",
                 "Unix time since which an update run has been waiting for an approval or a wait time.",
                 &["placement", "run"],
             )?,
-            clusters: gauges(
+            clusters: new_gauge_vec(
                 "windlass_update_run_clusters",
                 "Clusters of an update run by result.",
                 &["placement", "run", "outcome"],
@@ -227,51 +230,51 @@ impl Series {
         })
     }
 
-    fn all(&self) -> [&IntGaugeVec; 3] {
+    fn all_gauges(&self) -> [&IntGaugeVec; 3] {
         [&self.state, &self.waits, &self.clusters]
     }
 }
 
 struct RunCollector {
-    known: Arc<Mutex<BTreeMap<ObjectKey, RunFigures>>>,
+    known: Arc<Mutex<BTreeMap<ObjectKey, RunMetricValues>>>,
     leads: Arc<AtomicBool>,
-    series: Mutex<Series>,
+    series: Mutex<RunSeries>,
     /// Copies of the series, so that their descriptions can be borrowed.
-    described: Series,
+    described: RunSeries,
 }
 
 impl RunCollector {
     fn new(
-        known: Arc<Mutex<BTreeMap<ObjectKey, RunFigures>>>,
+        known: Arc<Mutex<BTreeMap<ObjectKey, RunMetricValues>>>,
         leads: Arc<AtomicBool>,
     ) -> Result<Self, prometheus::Error> {
         Ok(Self {
             known,
             leads,
-            series: Mutex::new(Series::new()?),
-            described: Series::new()?,
+            series: Mutex::new(RunSeries::new()?),
+            described: RunSeries::new()?,
         })
     }
 }
 
 impl Collector for RunCollector {
     fn desc(&self) -> Vec<&Desc> {
-        let all = self.described.all();
+        let all = self.described.all_gauges();
         all.into_iter().flat_map(Collector::desc).collect()
     }
 
     fn collect(&self) -> Vec<MetricFamily> {
         let series = self.series.lock();
-        series.all().into_iter().for_each(IntGaugeVec::reset);
+        series.all_gauges().into_iter().for_each(IntGaugeVec::reset);
         if self.leads.load(Ordering::Relaxed) {
-            fill(&series, &self.known.lock());
+            fill_series(&series, &self.known.lock());
         }
-        let all = series.all();
+        let all = series.all_gauges();
         all.into_iter().flat_map(Collector::collect).collect()
     }
 }
 
-fn fill(series: &Series, known: &BTreeMap<ObjectKey, RunFigures>) {
+fn fill_series(series: &RunSeries, known: &BTreeMap<ObjectKey, RunMetricValues>) {
     let mut last: BTreeMap<&str, (&Option<Time>, &ObjectKey)> = BTreeMap::new();
     for (key, facts) in known {
         let newest = last
@@ -297,7 +300,7 @@ fn fill(series: &Series, known: &BTreeMap<ObjectKey, RunFigures>) {
         }
         for (outcome, count) in facts.clusters {
             if count > 0 {
-                set(&series.clusters, &[placement, run, outcome], count);
+                set_gauge(&series.clusters, &[placement, run, outcome], count);
             }
         }
     }

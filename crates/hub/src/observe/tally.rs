@@ -16,7 +16,7 @@ use windlass_status::defaults::rollout_type;
 use super::summary::Summary;
 
 /// The reasons of the gate conditions that are False.
-pub(super) fn held_by(conditions: &[Condition]) -> impl Iterator<Item = GateReason> {
+pub(super) fn blocking_gate_reasons(conditions: &[Condition]) -> impl Iterator<Item = GateReason> {
     let is_closed_gate =
         |it: &&Condition| GateCondition::parse(&it.type_).is_some() && status(it) == Status::False;
     let closed = conditions.iter().filter(is_closed_gate);
@@ -52,7 +52,8 @@ impl PlacementFacts {
         let scope = Scope::of(placement);
         let conditions = stated.conditions.as_deref().unwrap_or_default();
         let is_true = |type_: &str| is_true(conditions, type_);
-        let is_closed = held_by(conditions).any(|reason| reason == GateReason::WindowClosed);
+        let is_closed =
+            blocking_gate_reasons(conditions).any(|reason| reason == GateReason::WindowClosed);
         Self {
             index,
             latest: index.filter(|_| strategy == RolloutStrategyType::RollingUpdate && !is_closed),
@@ -107,12 +108,12 @@ impl Tally {
         if let Some((name, owner)) = self.owners.remove_entry(name) {
             let tally = self.placements.entry(Arc::clone(&owner)).or_default();
             if let Some(old) = tally.bindings.remove(&name) {
-                self.count(&old, Count::Out);
+                self.adjust_counts(&old, CountDelta::Out);
             }
             self.drop_unused(&owner);
         }
         let Some(new) = new else { return };
-        self.count(&new, Count::In);
+        self.adjust_counts(&new, CountDelta::In);
         let (name, owner): (Arc<str>, _) = (name.into(), Arc::clone(&new.placement));
         self.owners.insert(Arc::clone(&name), Arc::clone(&owner));
         let tally = self.placements.entry(owner).or_default();
@@ -147,7 +148,7 @@ impl Tally {
         let done = new.is_complete && new.index.is_some();
         let took = tally.began.take_if(|_| done);
         if known.latest != new.latest {
-            self.desire(&key, known.latest, new.latest);
+            self.update_desired_index(&key, known.latest, new.latest);
         }
         took.map(|began| now.saturating_duration_since(began))
     }
@@ -159,7 +160,7 @@ impl Tally {
         };
         let latest = tally.facts.take().and_then(|facts| facts.latest);
         tally.began = None;
-        self.desire(name, latest, None);
+        self.update_desired_index(name, latest, None);
         self.drop_unused(name);
     }
 
@@ -199,31 +200,31 @@ impl Tally {
             && self.owners.is_empty()
     }
 
-    fn count(&mut self, summary: &Summary, count: Count) {
+    fn adjust_counts(&mut self, summary: &Summary, count: CountDelta) {
         let tally = self
             .placements
             .entry(Arc::clone(&summary.placement))
             .or_default();
         for stage_state in &summary.stages {
-            count.apply(&mut tally.by_stage, stage_state);
+            count.apply_to_key(&mut tally.by_stage, stage_state);
         }
-        count.apply(&mut tally.by_index, &summary.index);
+        count.apply_to_key(&mut tally.by_index, &summary.index);
         let latest = tally.facts.as_ref().and_then(|facts| facts.latest);
         let cluster = self
             .clusters
             .entry(Arc::clone(&summary.cluster))
             .or_default();
         if is_lagging(summary, latest) {
-            count.step(&mut cluster.lagging);
+            count.apply_to_number(&mut cluster.lagging);
         }
         if let Some(stage) = summary.failing {
-            count.step(&mut cluster.failed);
+            count.apply_to_number(&mut cluster.failed);
             let pair = (
                 Arc::clone(&summary.placement),
                 Arc::clone(&summary.cluster),
                 stage,
             );
-            count.apply(&mut self.failing, &pair);
+            count.apply_to_key(&mut self.failing, &pair);
         }
         if *cluster == ClusterTally::default() {
             self.clusters.remove(&summary.cluster);
@@ -232,7 +233,7 @@ impl Tally {
 
     /// Recounts the lagging clusters when the desired index changes. This visits all clusters, but only once per
     /// snapshot.
-    fn desire(&mut self, placement: &str, old: Option<u64>, new: Option<u64>) {
+    fn update_desired_index(&mut self, placement: &str, old: Option<u64>, new: Option<u64>) {
         let Some(tally) = self.placements.get(placement) else {
             return;
         };
@@ -243,7 +244,7 @@ impl Tally {
                     .clusters
                     .entry(Arc::clone(&summary.cluster))
                     .or_default();
-                Count::of(is).step(&mut cluster.lagging);
+                CountDelta::of(is).apply_to_number(&mut cluster.lagging);
             }
         }
     }
@@ -261,17 +262,17 @@ fn is_lagging(summary: &Summary, latest: Option<u64>) -> bool {
 }
 
 #[derive(Clone, Copy)]
-enum Count {
+enum CountDelta {
     In,
     Out,
 }
 
-impl Count {
+impl CountDelta {
     fn of(is_in: bool) -> Self {
         if is_in { Self::In } else { Self::Out }
     }
 
-    fn step(self, number: &mut usize) {
+    fn apply_to_number(self, number: &mut usize) {
         *number = match self {
             Self::In => *number + 1,
             Self::Out => number.saturating_sub(1),
@@ -279,9 +280,9 @@ impl Count {
     }
 
     /// Adds to the count of a key. A key whose count is zero is removed.
-    fn apply<K: Ord + Clone>(self, counts: &mut BTreeMap<K, usize>, key: &K) {
+    fn apply_to_key<K: Ord + Clone>(self, counts: &mut BTreeMap<K, usize>, key: &K) {
         let number = counts.entry(key.clone()).or_default();
-        self.step(number);
+        self.apply_to_number(number);
         if *number == 0 {
             counts.remove(key);
         }

@@ -32,7 +32,7 @@ struct Trace {
 }
 
 /// A span in a placement's trace. It ends when it is dropped.
-pub struct Step(Option<BoxedSpan>);
+pub struct TraceSpan(Option<BoxedSpan>);
 
 impl Traces {
     /// Starts the trace for a version of a placement, unless that version already has one.
@@ -43,7 +43,7 @@ impl Traces {
             return;
         }
         self.end(&key, "Superseded");
-        let mut span = start("rollout", since, &Context::new());
+        let mut span = start_span_at("rollout", since, &Context::new());
         // A trace that is not sampled is stored, too. Otherwise, the next reconcile would sample it again, halfway.
         if span.span_context().is_valid() {
             span.set_attributes([
@@ -64,14 +64,19 @@ impl Traces {
     }
 
     /// Starts a span if the placement has an open trace.
-    pub fn step(&self, placement: &ObjectKey, name: &'static str, since: Timestamp) -> Step {
+    pub fn start_span(
+        &self,
+        placement: &ObjectKey,
+        name: &'static str,
+        since: Timestamp,
+    ) -> TraceSpan {
         let open = self
             .0
             .get(placement)
             .map(|open| (open.root.clone(), open.began));
-        Step(open.and_then(|(root, began)| {
+        TraceSpan(open.and_then(|(root, began)| {
             if clock::monotonic() - began < LONGEST {
-                return Some(start(name, since, &root));
+                return Some(start_span_at(name, since, &root));
             }
             self.end(placement, "Unfinished");
             None
@@ -79,7 +84,7 @@ impl Traces {
     }
 
     /// Ends the trace if the status that was just written has a result.
-    pub fn reported(&self, placement: &ObjectKey, readiness: impl FnOnce() -> Readiness) {
+    pub fn end_if_finished(&self, placement: &ObjectKey, readiness: impl FnOnce() -> Readiness) {
         let Some(root) = self.0.get(placement).map(|open| open.root.clone()) else {
             return;
         };
@@ -103,9 +108,9 @@ impl Traces {
     }
 }
 
-impl Step {
+impl TraceSpan {
     /// Names the cluster that the step is about.
-    pub fn on(mut self, cluster: &str) -> Self {
+    pub fn with_cluster(mut self, cluster: &str) -> Self {
         if let Some(span) = &mut self.0 {
             span.set_attribute(KeyValue::new("windlass.cluster", cluster.to_owned()));
         }
@@ -121,7 +126,7 @@ impl Step {
     }
 }
 
-fn start(name: &'static str, since: Timestamp, parent: &Context) -> BoxedSpan {
+fn start_span_at(name: &'static str, since: Timestamp, parent: &Context) -> BoxedSpan {
     let span = SpanBuilder::from_name(name).with_start_time(since);
     global::tracer("windlass").build_with_context(span, parent)
 }
@@ -146,7 +151,7 @@ mod tests {
             global::set_tracer_provider(provider.build());
             let now = Timestamp::UNIX_EPOCH;
             traces.begin(&placement, index, now);
-            let step = traces.step(&ObjectKey::of(&placement), "reconcile", now);
+            let step = traces.start_span(&ObjectKey::of(&placement), "reconcile", now);
             assert_eq!(
                 step.0.is_some_and(|span| span.is_recording()),
                 is_recorded,

@@ -15,9 +15,9 @@ use windlass_plan::selection::rules::ApiFilter;
 
 use super::debounce::Debounce;
 use super::deleted_overrides::DeletedOverrides;
-use super::pacing::Pacing;
+use super::pacing::StatusPacing;
 use crate::contents::Contents;
-use crate::fleet_changes::Counts;
+use crate::fleet_changes::FleetChangeCounts;
 use crate::members::Members;
 use crate::notifications::Notifier;
 use crate::select::Resources;
@@ -28,11 +28,11 @@ pub(super) const REFUSED_RETRY: Duration = Duration::from_secs(30);
 
 /// The state that an actor keeps between two reconciles. It is safe to lose.
 #[derive(Default)]
-pub(super) struct Memory {
+pub(super) struct PlacementMemory {
     /// When the next status may be written.
-    pub(super) pacing: Option<Pacing>,
+    pub(super) pacing: Option<StatusPacing>,
     /// The last whole-fleet plan's result for clusters without bindings, with the change counts at that time.
-    pub(super) others: Option<(Counts, Arc<OtherClusters>)>,
+    pub(super) others: Option<(FleetChangeCounts, Arc<OtherClusters>)>,
     /// When the numbers in the messages of waiting evictions may be updated again.
     pub(super) numbers_from: Option<Instant>,
     /// Limits how often snapshots are created.
@@ -72,7 +72,7 @@ pub struct Actor {
     pub(crate) notifier: Notifier,
     pub(super) status_form: StatusForm,
     pub(super) filter: Arc<ApiFilter>,
-    pub(super) memory: Arc<DashMap<ObjectKey, Memory>>,
+    pub(super) memory: Arc<DashMap<ObjectKey, PlacementMemory>>,
 }
 
 impl Actor {
@@ -101,7 +101,7 @@ impl Actor {
     }
 }
 
-pub(super) fn until(at: jiff::Timestamp, now: jiff::Timestamp) -> Duration {
+pub(super) fn duration_until(at: jiff::Timestamp, now: jiff::Timestamp) -> Duration {
     // Add one second, because API timestamps have whole seconds.
     Duration::try_from(at.duration_since(now)).unwrap_or_default() + Duration::from_secs(1)
 }

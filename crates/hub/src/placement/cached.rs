@@ -16,10 +16,10 @@ use windlass_plan::planner::reader::PictureSource;
 use windlass_plan::snapshots::Groups;
 
 use super::actor::Actor;
-use super::clusters::Clusters;
+use super::clusters::ClusterReadScope;
 use crate::caches::BY_PLACEMENT;
 
-pub(super) struct CachedPicture<'a> {
+pub(super) struct CachedStateSource<'a> {
     actor: &'a Actor,
     key: ObjectKey,
     bindings: Vec<Arc<Binding>>,
@@ -28,7 +28,7 @@ pub(super) struct CachedPicture<'a> {
     pub(super) timers: Vec<Duration>,
 }
 
-impl<'a> CachedPicture<'a> {
+impl<'a> CachedStateSource<'a> {
     pub(super) fn new(actor: &'a Actor, key: ObjectKey) -> Self {
         let (bindings, extensions) =
             BindingExtensions::split(actor.world.extended_bindings_of(&key));
@@ -42,8 +42,8 @@ impl<'a> CachedPicture<'a> {
     }
 }
 
-impl PictureSource for CachedPicture<'_> {
-    type Extent = Clusters;
+impl PictureSource for CachedStateSource<'_> {
+    type Extent = ClusterReadScope;
 
     fn groups(&self) -> Groups {
         self.actor.world.groups_of(&self.key)
@@ -70,7 +70,7 @@ impl PictureSource for CachedPicture<'_> {
     }
 
     fn postpones_evictions(&mut self, picture: &Picture) -> bool {
-        let wait = self.actor.evictions_wait(picture);
+        let wait = self.actor.eviction_decision_delay(picture);
         self.timers.extend(wait);
         wait.is_some()
     }
@@ -93,7 +93,7 @@ impl PictureSource for CachedPicture<'_> {
     }
 
     fn unanswered(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
-        self.actor.unanswered(bindings)
+        self.actor.unconfirmed_clusters(bindings)
     }
 
     fn is_current(&self) -> Option<bool> {
@@ -103,7 +103,7 @@ impl PictureSource for CachedPicture<'_> {
 
     fn status_waits(&mut self, placement: &Placement) -> bool {
         self.actor.expect_reports(placement);
-        let wait = self.actor.status_held(&self.key);
+        let wait = self.actor.status_write_delay(&self.key);
         self.timers.extend(wait);
         wait.is_some()
     }

@@ -11,17 +11,17 @@ use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::scheduling::ineligible;
 
 use super::actor::Actor;
-use crate::fleet_changes::Counts;
+use crate::fleet_changes::FleetChangeCounts;
 
 /// The clusters in a picture.
-pub(super) enum Clusters {
+pub(super) enum ClusterReadScope {
     /// The whole fleet, as of these change counts.
-    Fleet(Counts),
+    Fleet(FleetChangeCounts),
     /// Only the clusters that have bindings.
     Bound(Arc<OtherClusters>),
 }
 
-impl Clusters {
+impl ClusterReadScope {
     pub(super) fn others(&self) -> Option<&OtherClusters> {
         match self {
             Self::Fleet(_) => None,
@@ -32,33 +32,38 @@ impl Clusters {
 
 impl Actor {
     /// The clusters for a picture that has its bindings, runs and evictions.
-    pub(super) fn read_clusters(&self, picture: &Picture) -> (Vec<Arc<MemberCluster>>, Clusters) {
+    pub(super) fn read_clusters(
+        &self,
+        picture: &Picture,
+    ) -> (Vec<Arc<MemberCluster>>, ClusterReadScope) {
         let (key, cache) = (picture.key(), &self.world.clusters);
         let counts = self.world.queues.fleet_changes.counts();
         let known = self.memory.get(&key).and_then(|known| known.others.clone());
         let is_namespaced = !key.namespace.is_empty();
         if let Some((then, others)) = known
-            && !counts.since(then).to(picture.policy(), is_namespaced)
+            && !counts
+                .change_since(then)
+                .to(picture.policy(), is_namespaced)
             && let Some(needed) = others.needed(picture)
         {
             let get = |name: &str| cache.get(&ObjectKey::cluster(name));
             let bound = needed.into_iter().filter_map(get).collect();
-            return (bound, Clusters::Bound(others));
+            return (bound, ClusterReadScope::Bound(others));
         }
-        (cache.list(), Clusters::Fleet(counts))
+        (cache.list(), ClusterReadScope::Fleet(counts))
     }
 
     /// Returns the clusters that the placement may select later. Remembers what a plan for the whole fleet has found.
-    pub(super) fn note_clusters(
+    pub(super) fn update_candidate_clusters(
         &self,
         picture: &Picture,
-        clusters: &Clusters,
+        clusters: &ClusterReadScope,
         plan: &PlacementPlan,
     ) -> BTreeSet<String> {
         let mut later = ineligible(picture);
         match clusters {
-            Clusters::Bound(others) => later.extend(others.ineligible().iter().cloned()),
-            Clusters::Fleet(counts) => {
+            ClusterReadScope::Bound(others) => later.extend(others.ineligible().iter().cloned()),
+            ClusterReadScope::Fleet(counts) => {
                 let others = OtherClusters::of(picture, plan, &later);
                 let mut memory = self.memory.entry(picture.key()).or_default();
                 memory.others = others.map(|others| (*counts, Arc::new(others)));

@@ -27,7 +27,7 @@ use crate::caches::BY_NAME;
 const FAILED_RETRY: Duration = Duration::from_secs(2);
 
 /// The result of an attempt to copy, and when the next one is due.
-fn outcome(
+fn copy_condition_and_retry(
     key: &ObjectKey,
     result: &Result<(), ApiError>,
     generation: Option<i64>,
@@ -68,7 +68,7 @@ fn extended_content(status: &Extended<PlacementStatus>) -> Extended<PlacementSta
 
 impl Actor {
     /// The namespace that has a copy of the placement's status.
-    pub(super) fn copied_to(&self, placement: &Placement) -> Option<String> {
+    pub(super) fn status_copy_namespace(&self, placement: &Placement) -> Option<String> {
         let copies = self.world.copies.by_index(BY_NAME, &placement.name_any());
         let ours = copies.iter().find(|copy| {
             let mut owners = copy.owner_references().iter();
@@ -78,24 +78,24 @@ impl Actor {
     }
 
     /// The key of the copy of a placement's status, whether it exists or not.
-    fn copy_key(&self, placement: &Placement) -> Option<ObjectKey> {
+    fn status_copy_key(&self, placement: &Placement) -> Option<ObjectKey> {
         let wanted = match target(placement) {
             Target::None => return None,
             Target::Namespace(name) => Some(name.to_owned()),
             Target::Unclear => None,
         };
-        let namespace = self.copied_to(placement).or(wanted)?;
+        let namespace = self.status_copy_namespace(placement).or(wanted)?;
         let reserved = self.filter.is_reserved(&namespace);
         (!reserved).then(|| ObjectKey::namespaced(namespace, placement.name_any()))
     }
 
     /// Whether the copy matches the status, if there should be a copy.
-    pub(super) fn is_copied(
+    pub(super) fn is_status_copy_current(
         &self,
         placement: &Placement,
         status: &Extended<PlacementStatus>,
     ) -> bool {
-        let Some(key) = self.copy_key(placement) else {
+        let Some(key) = self.status_copy_key(placement) else {
             return true;
         };
         let copy = self.world.copies.get_extended(&key);
@@ -111,8 +111,8 @@ impl Actor {
         placement: &Placement,
         status: &mut Extended<PlacementStatus>,
     ) -> Option<Duration> {
-        let key = self.copy_key(placement)?;
-        let result = if self.is_copied(placement, status) {
+        let key = self.status_copy_key(placement)?;
+        let result = if self.is_status_copy_current(placement, status) {
             Ok(())
         } else {
             self.write_copy(placement, &key, extended_content(status))
@@ -121,7 +121,7 @@ impl Actor {
         if let Err(error) = &result {
             tracing::warn!(copy = %key, error = error.message(), "a status can't be copied");
         }
-        let (new, again) = outcome(&key, &result, placement.metadata.generation);
+        let (new, again) = copy_condition_and_retry(&key, &result, placement.metadata.generation);
         set(
             status.released.conditions.get_or_insert_default(),
             new,
@@ -155,7 +155,7 @@ impl Actor {
                     source_status: PlacementStatus::default(),
                     last_updated_time: now.clone(),
                 });
-        let _own = self.world.queues.own.write(&copy, &content.released);
+        let _own = self.world.queues.own.begin_write(&copy, &content.released);
         copy.source_status = content.released;
         copy.last_updated_time = now;
         copy.metadata.owner_references = Some(vec![owner]);
@@ -196,7 +196,7 @@ mod tests {
                 Some(FAILED_RETRY),
             ),
         ] {
-            let (condition, when) = outcome(&key, &result, Some(3));
+            let (condition, when) = copy_condition_and_retry(&key, &result, Some(3));
             assert_eq!((condition.status, when), (status, again), "{result:?}");
             assert_eq!(condition.observed_generation, Some(3));
             assert_eq!(condition.message.contains("why"), result.is_err());

@@ -14,12 +14,12 @@ use windlass_plan::planner::policy::decided_generation;
 use windlass_plan::selection::error::SelectError;
 
 use super::actor::Actor;
-use super::state::State;
-use crate::decisions::Decision;
+use super::state::PlacementReconcileState;
+use crate::decisions::ReconcileDecision;
 
 impl Actor {
     /// Publishes the decision of a reconcile. Call this after the bindings are written.
-    pub(super) fn publish(&self, state: &State, plan: &PlacementPlan) {
+    pub(super) fn publish_decision(&self, state: &PlacementReconcileState, plan: &PlacementPlan) {
         let picture = &state.picture;
         let selected = match &picture.unselected {
             None => Selected::Known,
@@ -27,7 +27,7 @@ impl Actor {
             Some(SelectError::User(_)) => Selected::Invalid,
             Some(SelectError::Unwritten(_) | SelectError::Api { .. }) => Selected::Failing,
         };
-        let mut later = self.note_clusters(picture, &state.clusters, plan);
+        let mut later = self.update_candidate_clusters(picture, &state.clusters, plan);
         if picture.writes != Writes::Expected {
             let clusters = plan.schedule.selected.iter();
             later.extend(clusters.map(|decision| decision.cluster_name.clone()));
@@ -36,26 +36,28 @@ impl Actor {
             .selected
             .as_ref()
             .filter(|_| selected == Selected::Known);
-        let decision = Decision {
+        let decision = ReconcileDecision {
             selected,
             selection: selection.map(|selected| Arc::clone(&selected.selection)),
             is_new: decided_generation(&picture.policies) != picture.placement.metadata.generation,
             later,
             held: plan.bindings.held.clone(),
-            ..failed(&picture.placement)
+            ..failed_decision(&picture.placement)
         };
-        self.world.decisions.decide(&picture.key(), decision);
+        self.world.decisions.publish(&picture.key(), decision);
     }
 
     /// Publishes that the reconcile failed before it could select anything.
     pub(super) fn publish_failure(&self, placement: &Placement) {
         let key = ObjectKey::of(placement);
-        self.world.decisions.decide(&key, failed(placement));
+        self.world
+            .decisions
+            .publish(&key, failed_decision(placement));
     }
 }
 
-fn failed(placement: &Placement) -> Decision {
-    Decision {
+fn failed_decision(placement: &Placement) -> ReconcileDecision {
+    ReconcileDecision {
         of: (placement.uid(), placement.metadata.generation),
         selected: Selected::Failing,
         since: clock::monotonic(),

@@ -16,12 +16,12 @@ pub(super) struct DeletedOverrides {
     /// The objects that the last selection has held. Their overrides stay with them.
     pub(super) held: Vec<Arc<Manifest>>,
     /// The other deleted overrides that bindings still name.
-    pub(super) states: BTreeMap<ObjectKey, Deletion>,
+    pub(super) states: BTreeMap<ObjectKey, OverrideDeletion>,
 }
 
 /// Whether an override was deleted alone or together with other objects.
 #[derive(Clone, Copy)]
-pub(super) enum Deletion {
+pub(super) enum OverrideDeletion {
     /// The override was just deleted. Related deletions may follow until this time.
     Recent(Instant),
     /// The override's Namespace is deleted, too. The hub checks again at this time.
@@ -32,8 +32,8 @@ pub(super) enum Deletion {
     Unguarded,
 }
 
-impl Deletion {
-    pub(super) const fn until(self) -> Option<Instant> {
+impl OverrideDeletion {
+    pub(super) const fn deadline(self) -> Option<Instant> {
         match self {
             Self::Recent(until) | Self::WithNamespace(until) => Some(until),
             Self::Alone | Self::Unguarded => None,
@@ -43,11 +43,11 @@ impl Deletion {
 
 impl DeletedOverrides {
     /// How long until the next check.
-    pub(super) fn wait(&self) -> Option<Duration> {
+    pub(super) fn next_check_delay(&self) -> Option<Duration> {
         let next = self
             .states
             .values()
-            .filter_map(|state| state.until())
+            .filter_map(|state| state.deadline())
             .min()?;
         Some(
             next.saturating_duration_since(clock::monotonic())

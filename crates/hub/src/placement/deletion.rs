@@ -44,7 +44,7 @@ use crate::worker::Next;
 const FINALIZERS: [&str; 2] = [labels::PLACEMENT_FINALIZER, labels::SCHEDULER_FINALIZER];
 impl Actor {
     /// Takes the next step in deleting a placement. Every step is safe to repeat.
-    pub(super) async fn delete(&self, placement: &Placement) -> Result<Next, ApiError> {
+    pub(super) async fn advance_deletion(&self, placement: &Placement) -> Result<Next, ApiError> {
         let key = ObjectKey::of(placement);
         self.forget_content(&key);
         if !placement
@@ -58,22 +58,24 @@ impl Actor {
         if !bindings.is_empty()
             && !removal::is_confirmed(placement)
             && !is_hold_reported(placement)
-            && let Some(transition) = self.unproven(placement, bindings.len()).await?
+            && let Some(transition) = self
+                .unproven_deletion_warning(placement, bindings.len())
+                .await?
         {
-            self.leave_all(&bindings).await?;
-            let next = self.release(placement).await?;
+            self.mark_bindings_abandoned(&bindings).await?;
+            let next = self.remove_finalizers(placement).await?;
             kept(&transition.reason);
             self.world.observer.record_event(placement, transition);
             return Ok(next);
         }
         if is_protected(placement) && !bindings.is_empty() {
-            self.let_leave(&key).await?;
-            let placement = &self.note_orphaning(placement).await?;
+            self.unbind_leaving_clusters(&key).await?;
+            let placement = &self.record_orphan_cascade(placement).await?;
             let held = self.report_wait_reason(placement, &bindings).await?;
             return Ok(held.map_or(Next::Event, Next::After));
         }
         if !bindings.is_empty() {
-            let placement = &self.confirm(placement).await?;
+            let placement = &self.confirm_deletion(placement).await?;
             self.delete_bindings(&bindings).await?;
             let held = self.report_wait_reason(placement, &bindings).await?;
             return Ok(held.map_or(Next::Event, Next::After));
@@ -86,19 +88,19 @@ impl Actor {
             self.writer.delete(&*policy).await?;
             self.world.policies.observe_deleted(&policy);
         }
-        self.release(placement).await
+        self.remove_finalizers(placement).await
     }
 
     /// A warning if the hub has no record that somebody requested the deletion.
-    async fn unproven(
+    async fn unproven_deletion_warning(
         &self,
         placement: &Placement,
         clusters: usize,
     ) -> Result<Option<Transition>, ApiError> {
         if is_kind_deleted(&self.writer, &crd_of::<Placement>(&Scope::of(placement))).await? {
-            return Ok(Some(left_by_kind(placement, clusters)));
+            return Ok(Some(crd_deleted_event(placement, clusters)));
         }
-        let Some(owner) = waits_for(placement) else {
+        let Some(owner) = addon_awaiting_confirmation(placement) else {
             return Ok(None);
         };
         // The watch of Addons may lag behind that of placements.
@@ -108,12 +110,12 @@ impl Actor {
                 .get::<Addon>(None, &owner.name)
                 .await?
                 .is_some_and(|addon| addon.uid().as_ref() == Some(&owner.uid));
-        Ok((!is_there).then(|| left_by_addon(&owner.name, clusters)))
+        Ok((!is_there).then(|| addon_missing_event(&owner.name, clusters)))
     }
 
     /// Records that somebody has deleted the placement. Before that, nothing is removed, even if somebody deletes the
     /// bindings.
-    async fn confirm(&self, placement: &Placement) -> Result<Placement, ApiError> {
+    async fn confirm_deletion(&self, placement: &Placement) -> Result<Placement, ApiError> {
         let mut changed = placement.clone();
         if removal::is_confirmed(placement) {
             return Ok(changed);
@@ -128,7 +130,7 @@ impl Actor {
     }
 
     /// Records `--cascade=orphan` on a placement whose deletion is held, so that its status says what would happen.
-    async fn note_orphaning(&self, placement: &Placement) -> Result<Placement, ApiError> {
+    async fn record_orphan_cascade(&self, placement: &Placement) -> Result<Placement, ApiError> {
         let mut changed = placement.clone();
         removal::note_orphaning(&mut changed);
         if changed.metadata == placement.metadata || !self.is_orphaning(placement).await? {
@@ -141,7 +143,11 @@ impl Actor {
 
     /// Restores the owner reference of the latest policy snapshot. A restore from a backup may drop it, which would
     /// later look like a deletion with `--cascade=orphan`.
-    pub(super) async fn own_policy(&self, key: &ObjectKey, policy: &str) -> Result<(), ApiError> {
+    pub(super) async fn ensure_policy_owner_reference(
+        &self,
+        key: &ObjectKey,
+        policy: &str,
+    ) -> Result<(), ApiError> {
         let policy = self
             .world
             .policies
@@ -189,13 +195,13 @@ impl Actor {
     }
 
     /// Removes the hub's and KubeFleet's finalizers.
-    async fn release(&self, placement: &Placement) -> Result<Next, ApiError> {
+    async fn remove_finalizers(&self, placement: &Placement) -> Result<Next, ApiError> {
         let released = self.writer.remove_finalizers(placement, &FINALIZERS).await;
         released.map(|_| Next::Event)
     }
 
     /// Records on the bindings that their objects stay if the bindings are deleted, too.
-    async fn leave_all(&self, bindings: &[Arc<Binding>]) -> Result<(), ApiError> {
+    async fn mark_bindings_abandoned(&self, bindings: &[Arc<Binding>]) -> Result<(), ApiError> {
         for binding in bindings {
             let mut changed = Binding::clone(binding);
             DELETE_STRATEGY.set(&mut changed, Some(&Abandon));
@@ -241,7 +247,7 @@ impl Actor {
         let differs = retention::report(placement, retained, list, clock::now());
         if set(list, waiting(placement, bindings), clock::now()) || drops || differs {
             let key = ObjectKey::of(placement);
-            if let Some(wait) = self.status_held(&key) {
+            if let Some(wait) = self.status_write_delay(&key) {
                 return Ok(Some(wait));
             }
             let size = serde_json::to_vec(&changed.status).map_or(0, |text| text.len());
@@ -249,13 +255,13 @@ impl Actor {
             let _own = changed
                 .status
                 .as_ref()
-                .map(|status| own.write(placement, status));
+                .map(|status| own.begin_write(placement, status));
             let changed = Extended::new(changed, self.world.placements.extension_of(placement));
             let live = self.writer.replace_status(&changed).await?;
             let new = live.released.status.as_ref();
             self.world.observer.placement_status(placement, new);
             self.world.placements.observe_extended(live);
-            self.hold_status(&key, size, Duration::ZERO);
+            self.record_status_write(&key, size, Duration::ZERO);
         }
         Ok(None)
     }
@@ -285,7 +291,7 @@ fn drop_leaving_clusters(
 }
 
 /// The Addon whose deletion must be confirmed before the deletion of its placement counts.
-fn waits_for(placement: &Placement) -> Option<&OwnerReference> {
+fn addon_awaiting_confirmation(placement: &Placement) -> Option<&OwnerReference> {
     let notes = placement.annotations();
     if !notes.contains_key(labels::DELETION_CONFIRMED) || removal::is_confirmed(placement) {
         return None;
@@ -295,7 +301,7 @@ fn waits_for(placement: &Placement) -> Option<&OwnerReference> {
 }
 
 /// The event that a placement is deleted together with its CustomResourceDefinition.
-fn left_by_kind(placement: &Placement, clusters: usize) -> Transition {
+fn crd_deleted_event(placement: &Placement, clusters: usize) -> Transition {
     let clusters = text::count(clusters, "cluster");
     let note = format!(
         "CustomResourceDefinition {} is being deleted, together with all its placements. The resources of this \
@@ -307,7 +313,7 @@ fn left_by_kind(placement: &Placement, clusters: usize) -> Transition {
 }
 
 /// The event that a placement is deleted because its Addon is missing.
-fn left_by_addon(addon: &str, clusters: usize) -> Transition {
+fn addon_missing_event(addon: &str, clusters: usize) -> Transition {
     let clusters = text::count(clusters, "cluster");
     let note = format!(
         "The placement belongs to Addon {addon}, which does not exist, and the hub has no record that somebody \

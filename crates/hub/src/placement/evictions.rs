@@ -24,7 +24,7 @@ use windlass_rollout::{EvictionPlan, Outcome, Verdict, is_over};
 use windlass_status::conditions::{find, status};
 
 use super::actor::Actor;
-use super::state::State;
+use super::state::PlacementReconcileState;
 
 /// How often the numbers in the message of a waiting eviction are updated.
 const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
@@ -35,7 +35,7 @@ impl Actor {
     /// before a budget that was created first.
     pub(super) async fn write_evictions(
         &self,
-        state: &mut State,
+        state: &mut PlacementReconcileState,
         plan: &mut PlacementPlan,
     ) -> Result<Option<Duration>, ApiError> {
         if evictions::is_final(&plan.evictions) {
@@ -43,8 +43,8 @@ impl Actor {
             let budget = self.writer.get::<Budget>(None, &picture.key().name).await?;
             picture.evictions.budget = budget.map(Arc::new);
             picture.now = clock::now();
-            self.refresh(state);
-            if let Some(wait) = self.evictions_wait(&state.picture) {
+            self.refresh_observed_state(state);
+            if let Some(wait) = self.eviction_decision_delay(&state.picture) {
                 return Ok(Some(wait));
             }
             let gates = self.read_gates(state, None);
@@ -52,34 +52,39 @@ impl Actor {
         }
         let picture = &state.picture;
         let open = &picture.evictions.all;
-        self.evict(&picture.key(), &plan.evictions, open, &picture.bindings)
+        self.execute_eviction_plan(&picture.key(), &plan.evictions, open, &picture.bindings)
             .await
     }
 
     /// Reports in the evictions of a placement that it is being deleted.
-    pub(super) async fn evict_deleted(
+    pub(super) async fn reject_evictions_on_deletion(
         &self,
         placement: &Arc<Placement>,
     ) -> Result<Option<Duration>, ApiError> {
         let mut picture = Picture::of(Arc::clone(placement), clock::now());
         picture.evictions.all = self.open_evictions(&picture.key());
         let plan = evictions::verdicts(&picture, &LatestSnapshot::default());
-        self.evict(&picture.key(), &plan, &picture.evictions.all, &[])
+        self.execute_eviction_plan(&picture.key(), &plan, &picture.evictions.all, &[])
             .await
     }
 
     /// Reports in the evictions of a placement that it does not exist, but only after the API server has confirmed
     /// that. The watch of evictions may be ahead of that of placements, which then triggers a reconcile.
-    pub(super) async fn refuse_evictions(&self, key: &ObjectKey) -> Result<(), ApiError> {
+    pub(super) async fn reject_evictions_if_missing(
+        &self,
+        key: &ObjectKey,
+    ) -> Result<(), ApiError> {
         let open = self.open_evictions(key);
         if open.is_empty() {
             return Ok(());
         }
-        if self.exists(key).await? {
+        if self.exists_on_server(key).await? {
             return Ok(());
         }
         let plan = evictions::of_missing(&open, clock::now());
-        self.evict(key, &plan, &open, &[]).await.map(drop)
+        self.execute_eviction_plan(key, &plan, &open, &[])
+            .await
+            .map(drop)
     }
 
     pub(super) fn open_evictions(&self, key: &ObjectKey) -> Vec<Arc<Eviction>> {
@@ -91,14 +96,14 @@ impl Actor {
     /// Carries out the decisions about evictions. Returns when to reconcile again even if nothing changes. If one
     /// eviction is rejected, the others are still carried out. The planner counts its binding as gone, which uses up the
     /// budget.
-    async fn evict(
+    async fn execute_eviction_plan(
         &self,
         key: &ObjectKey,
         plan: &EvictionPlan,
         open: &[Arc<Eviction>],
         bindings: &[Arc<Binding>],
     ) -> Result<Option<Duration>, ApiError> {
-        let hold = self.numbers_held(key);
+        let hold = self.eviction_message_delay(key);
         let (mut again, mut all) = (None, Ok(()));
         for verdict in &plan.verdicts {
             let Some(eviction) = open.iter().find(|e| e.name_any() == verdict.eviction) else {
@@ -109,11 +114,13 @@ impl Actor {
                     .iter()
                     .find(|b| b.metadata.uid.as_ref() == Some(uid))
                 {
-                    Some(binding) => self.take(eviction, verdict, binding).await,
+                    Some(binding) => self.execute_eviction(eviction, verdict, binding).await,
                     None => Ok(()),
                 },
-                Outcome::Waiting if hold.is_some() && waits(eviction) => {
-                    again = hold.filter(|_| differs(eviction, verdict)).or(again);
+                Outcome::Waiting if hold.is_some() && is_reported_as_waiting(eviction) => {
+                    again = hold
+                        .filter(|_| has_outdated_message(eviction, verdict))
+                        .or(again);
                     Ok(())
                 }
                 _ => self.write_verdict(eviction, verdict).await.map(drop),
@@ -124,7 +131,7 @@ impl Actor {
     }
 
     /// Executes an eviction: records the binding in its status, deletes the binding, and reports the result.
-    async fn take(
+    async fn execute_eviction(
         &self,
         eviction: &Eviction,
         verdict: &Verdict,
@@ -134,9 +141,11 @@ impl Actor {
         let Some(noted) = self.write_verdict(eviction, verdict).await? else {
             return Ok(());
         };
-        let marked = self.given_up(binding, Cause::Evicted).await?;
+        let marked = self
+            .mark_binding_for_removal(binding, Cause::Evicted)
+            .await?;
         self.writer.delete_unchanged(&marked).await?;
-        self.see_deletion(&marked).await;
+        self.observe_binding_deletion(&marked).await;
         let executed = Verdict {
             outcome: Outcome::Executed,
             ..verdict.clone()
@@ -168,10 +177,10 @@ impl Actor {
         if new == old {
             return Ok(Some(Arc::new(eviction.clone())));
         }
-        let Some(mut changed) = self.marked(eviction).await? else {
+        let Some(mut changed) = self.annotate_eviction_uid(eviction).await? else {
             return Ok(None);
         };
-        let _own = self.world.queues.own.write(&changed, &new);
+        let _own = self.world.queues.own.begin_write(&changed, &new);
         changed.status = Some(new);
         let live = match self.writer.replace_status(&changed).await {
             Ok(live) => live,
@@ -199,9 +208,12 @@ impl Actor {
 
     /// Annotates an eviction with its own UID, so that the hub recognizes it after a restore. Returns `None` if it no
     /// longer exists, and the unchanged eviction if the hub may not write the annotation.
-    async fn marked(&self, eviction: &Eviction) -> Result<Option<Eviction>, ApiError> {
+    async fn annotate_eviction_uid(
+        &self,
+        eviction: &Eviction,
+    ) -> Result<Option<Eviction>, ApiError> {
         let mut changed = eviction.clone();
-        let Some(uid) = eviction.uid().filter(|_| !is_marked(eviction)) else {
+        let Some(uid) = eviction.uid().filter(|_| !has_uid_annotation(eviction)) else {
             return Ok(Some(changed));
         };
         let mark = (labels::EVICTION_UID.to_owned(), uid);
@@ -221,28 +233,28 @@ impl Actor {
     }
 
     /// How long until the numbers in the messages of waiting evictions may be updated.
-    fn numbers_held(&self, placement: &ObjectKey) -> Option<Duration> {
+    fn eviction_message_delay(&self, placement: &ObjectKey) -> Option<Duration> {
         let from = self.memory.get(placement)?.numbers_from?;
         let wait = from.saturating_duration_since(clock::monotonic());
         (!wait.is_zero()).then_some(wait)
     }
 }
 
-fn is_marked(eviction: &Eviction) -> bool {
+fn has_uid_annotation(eviction: &Eviction) -> bool {
     eviction.annotations().contains_key(labels::EVICTION_UID)
 }
 
-fn executed(eviction: &Eviction) -> Option<&windlass_api::Condition> {
+fn executed_condition(eviction: &Eviction) -> Option<&windlass_api::Condition> {
     let conditions = eviction.status.as_ref()?.conditions.as_deref()?;
     find(conditions, EvictionCondition::Executed.as_str())
 }
 
 /// Whether the status of an eviction already reports that it waits.
-fn waits(eviction: &Eviction) -> bool {
+fn is_reported_as_waiting(eviction: &Eviction) -> bool {
     let noted = eviction.status.as_ref().and_then(|s| s.evicting.as_ref());
-    noted.is_none() && executed(eviction).is_some_and(|c| status(c) == Status::Unknown)
+    noted.is_none() && executed_condition(eviction).is_some_and(|c| status(c) == Status::Unknown)
 }
 
-fn differs(eviction: &Eviction, verdict: &Verdict) -> bool {
-    executed(eviction).is_none_or(|condition| condition.message != verdict.why.message)
+fn has_outdated_message(eviction: &Eviction, verdict: &Verdict) -> bool {
+    executed_condition(eviction).is_none_or(|condition| condition.message != verdict.why.message)
 }

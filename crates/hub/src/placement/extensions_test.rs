@@ -27,7 +27,7 @@ async fn field_without_a_reason_triggers_a_plan_and_reaches_its_input() {
     let actor = actor(&server, &Registry::new(), &caches);
     let (world, key) = (&actor.world, ObjectKey::cluster("web"));
     let placement = Arc::new(Placement::new("web", Default::default()));
-    let replicas_in = |state: &super::state::State| {
+    let replicas_in = |state: &super::state::PlacementReconcileState| {
         let gates = actor.read_gates(state, None);
         let extension = gates.extensions.of(&state.picture.bindings[0]);
         extension
@@ -39,21 +39,21 @@ async fn field_without_a_reason_triggers_a_plan_and_reaches_its_input() {
     let queue = &world.queues.placements;
     queue.done(&queue.next().await.unwrap());
     assert!(!queue.is_due(&key));
-    let mut state = actor.begin(&placement);
+    let mut state = actor.state_from_caches(&placement);
 
     world.bindings.observe_extended(binding(2, 20));
     assert!(queue.is_due(&key));
     assert_eq!(replicas_in(&state), Some(10), "as old as the picture");
-    actor.refresh(&mut state);
+    actor.refresh_observed_state(&mut state);
     assert_eq!(replicas_in(&state), Some(20));
 
     world.bindings.observe(binding(3, 0).released);
-    actor.refresh(&mut state);
+    actor.refresh_observed_state(&mut state);
     assert_eq!(replicas_in(&state), Some(20), "after a write of the spec");
 
     let awaited = binding(3, 30).map(|it| it.status.unwrap());
     world.awaited.set(&state.picture.bindings[0], &awaited);
-    actor.refresh(&mut state);
+    actor.refresh_observed_state(&mut state);
     assert_eq!(replicas_in(&state), Some(30), "while the agent is awaited");
     caches.stop();
 }

@@ -20,7 +20,7 @@ use windlass_plan::planner::picture::Picture;
 use windlass_plan::workloads::Workloads;
 
 use super::actor::Actor;
-use super::state::{ReadClass, State};
+use super::state::{ClassLookup, PlacementReconcileState};
 use crate::caches::scoped::get_live;
 use crate::world::{CachedPlacements, World};
 
@@ -28,10 +28,10 @@ use crate::world::{CachedPlacements, World};
 struct CachedGates<'a> {
     actor: &'a Actor,
     world: &'a World,
-    state: &'a State,
+    state: &'a PlacementReconcileState,
     key: &'a ObjectKey,
     /// A class that was read before. It wins over the cache.
-    class: Option<&'a ReadClass>,
+    class: Option<&'a ClassLookup>,
 }
 
 impl Placements for CachedGates<'_> {
@@ -55,7 +55,7 @@ impl GateSource for CachedGates<'_> {
         self.world
             .queues
             .dependents
-            .follow_bindings(self.key, placement);
+            .subscribe_to_bindings(self.key, placement);
         self.world.bindings_of(placement)
     }
 
@@ -80,7 +80,7 @@ impl GateSource for CachedGates<'_> {
     }
 
     fn last_valid_class(&self, name: &str) -> Option<Arc<Class>> {
-        self.world.classes.usable(name)
+        self.world.classes.last_valid_class(name)
     }
 
     fn lag(&self, placement: &ObjectKey) -> Arc<Lag> {
@@ -91,7 +91,7 @@ impl GateSource for CachedGates<'_> {
     }
 
     fn dependents(&self) -> Vec<ObjectKey> {
-        self.world.queues.dependents.follow_graph(self.key);
+        self.world.queues.dependents.subscribe_to_graph(self.key);
         let all = self.world.placements.list().into_iter();
         all.filter(|it| depends_on(it, self.key, self))
             .map(|it| ObjectKey::of(&*it))
@@ -107,11 +107,11 @@ impl GateSource for CachedGates<'_> {
     }
 
     fn brake(&self, _: &Picture) -> Brake {
-        self.world.queues.failovers.brake()
+        self.world.queues.failovers.failover_limit()
     }
 
     fn confirmed_failovers(&self) -> BTreeSet<String> {
-        self.world.queues.failovers.confirmed()
+        self.world.queues.failovers.confirmed_clusters()
     }
 
     fn open_evictions(&self, _: &Picture) -> Vec<Arc<Eviction>> {
@@ -137,10 +137,14 @@ impl GateSource for CachedGates<'_> {
 
 impl Actor {
     /// Reads the gates of a reconcile from the caches.
-    pub(super) fn read_gates(&self, state: &State, class: Option<&ReadClass>) -> Gates {
+    pub(super) fn read_gates(
+        &self,
+        state: &PlacementReconcileState,
+        class: Option<&ClassLookup>,
+    ) -> Gates {
         let key = &state.picture.key();
         if dependencies_of(&*state.picture.placement).next().is_some() {
-            self.world.queues.dependents.follow_graph(key);
+            self.world.queues.dependents.subscribe_to_graph(key);
         }
         let source = CachedGates {
             actor: self,
@@ -162,11 +166,11 @@ impl Actor {
         for dependent in plan
             .lag
             .iter()
-            .flat_map(|lag| queues.dependents.publish(&picture.key(), lag))
+            .flat_map(|lag| queues.dependents.publish_lag(&picture.key(), lag))
         {
-            self.world.triggers.binding_status(dependent);
+            self.world.triggers.on_binding_status_change(dependent);
         }
-        let written = self.send_gates(picture, plan).await;
+        let written = self.send_gate_writes(picture, plan).await;
         let mut memory = self.memory.entry(picture.key()).or_default();
         memory.due_run.clone_from(&plan.due);
         memory.gate_error = match &written {
@@ -176,7 +180,11 @@ impl Actor {
         written
     }
 
-    async fn send_gates(&self, picture: &mut Picture, plan: &GatePlan) -> Result<(), ApiError> {
+    async fn send_gate_writes(
+        &self,
+        picture: &mut Picture,
+        plan: &GatePlan,
+    ) -> Result<(), ApiError> {
         let (key, client) = (picture.key(), self.writer.client());
         let record = plan.record.clone().map(|record| (AUTO_RUN_RECORD, record));
         if record.is_some() || !plan.annotations.is_empty() {

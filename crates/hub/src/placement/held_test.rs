@@ -73,10 +73,10 @@ async fn status_is_not_computed_while_its_write_is_delayed() {
     .unwrap();
     let placement = Arc::new(placement);
     let key = ObjectKey::of(&*placement);
-    actor.hold_status(&key, 1024 * 1024, Duration::ZERO);
+    actor.record_status_write(&key, 1024 * 1024, Duration::ZERO);
     let before = rolled_up(&registry);
     for _ in 0..100 {
-        let mut state = actor.begin(&placement);
+        let mut state = actor.state_from_caches(&placement);
         let waits = |timer: &Duration| *timer > Duration::from_secs(3);
         assert!(state.timers.iter().any(waits));
         assert!(actor.plan(&mut state).await.status.is_none());
@@ -85,7 +85,7 @@ async fn status_is_not_computed_while_its_write_is_delayed() {
     }
     assert_eq!(rolled_up(&registry), before);
     clock::sleep(Duration::from_secs(4)).await;
-    let mut state = actor.begin(&placement);
+    let mut state = actor.state_from_caches(&placement);
     let status = actor.plan(&mut state).await.status.unwrap();
     let written = actor.write_status(&placement, status.into()).await;
     assert!(written.is_err(), "nobody takes it");

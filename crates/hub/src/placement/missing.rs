@@ -18,7 +18,10 @@ use crate::worker::Next;
 
 impl Actor {
     /// Reconciles the bindings of a placement that does not exist.
-    pub(super) async fn missing(&self, key: &ObjectKey) -> Result<Next, ApiError> {
+    pub(super) async fn reconcile_missing_placement(
+        &self,
+        key: &ObjectKey,
+    ) -> Result<Next, ApiError> {
         self.forget_content(key);
         self.world.queues.rate_limit.forget(key);
         self.world.confirmed.stop_waiting(key);
@@ -37,10 +40,10 @@ impl Actor {
         let mut again = None;
         let asks = !unreported.is_empty() || !self.world.runs.open(key).is_empty();
         // The watch of bindings may be ahead of that of placements.
-        if asks && !self.exists(key).await? {
-            again = self.end_orphans(key).await?;
+        if asks && !self.exists_on_server(key).await? {
+            again = self.end_orphaned_runs(key).await?;
             for binding in &unreported {
-                let transition = left(key, binding);
+                let transition = placement_missing_event(key, binding);
                 kept(&transition.reason);
                 self.world.observer.record_event(&**binding, transition);
             }
@@ -55,13 +58,14 @@ impl Actor {
         if !reported.is_empty() {
             self.memory.entry(key.clone()).or_default().reported = reported;
         }
-        self.delete_bindings(&self.of_leaving(&bindings)).await?;
-        self.refuse_evictions(key).await?;
+        self.delete_bindings(&self.bindings_of_leaving_clusters(&bindings))
+            .await?;
+        self.reject_evictions_if_missing(key).await?;
         Ok(again.map_or(Next::Event, Next::After))
     }
 
     /// Bindings of clusters that somebody has asked to leave. A cluster that does not exist may still be restored.
-    fn of_leaving(&self, bindings: &[Arc<Binding>]) -> Vec<Arc<Binding>> {
+    fn bindings_of_leaving_clusters(&self, bindings: &[Arc<Binding>]) -> Vec<Arc<Binding>> {
         let leaves = |binding: &&Arc<Binding>| {
             let cluster = self.world.cluster(&binding.spec.target_cluster);
             cluster.is_some_and(|cluster| cluster.metadata.deletion_timestamp.is_some())
@@ -71,7 +75,7 @@ impl Actor {
 }
 
 /// The event that a binding has no placement.
-fn left(placement: &ObjectKey, binding: &Binding) -> Transition {
+fn placement_missing_event(placement: &ObjectKey, binding: &Binding) -> Transition {
     let cluster = &binding.spec.target_cluster;
     let kind = Scope::of_namespace(Some(&placement.namespace));
     let kind = <Placement as kube::Resource>::kind(&kind);

@@ -16,8 +16,8 @@ use super::actor::Actor;
 
 impl Actor {
     /// Subscribes a placement that can move to what its moves depend on. Call this before reading its picture.
-    pub(super) fn follow_fleet(&self, placement: &Placement) {
-        let class = class_of(placement).and_then(|name| self.world.classes.usable(name));
+    pub(super) fn subscribe_to_fleet(&self, placement: &Placement) {
+        let class = class_of(placement).and_then(|name| self.world.classes.last_valid_class(name));
         let key = ObjectKey::of(placement);
         // The removal of an unhealthy copy outlasts the request for a rebalance.
         let mut conditions = placement
@@ -32,15 +32,22 @@ impl Actor {
                     || spec.replicas.is_some() && !self.open_evictions(&key).is_empty()
             });
         if can_move {
-            self.world.queues.failovers.follow(&key);
+            self.world.queues.failovers.subscribe(&key);
         }
     }
 
     /// Reports the steps whose bindings were written, and asks for what the plan waits for.
-    pub(super) fn note_moves(&self, picture: &Picture, plan: &MovePlan, failed: &BTreeSet<String>) {
+    pub(super) fn handle_move_plan(
+        &self,
+        picture: &Picture,
+        plan: &MovePlan,
+        failed: &BTreeSet<String>,
+    ) {
         for step in plan.steps.iter().filter(|it| !failed.contains(&it.binding)) {
-            self.world.observer.moved(&picture.placement, step);
-            self.notifier.moved(&picture.placement, step);
+            self.world
+                .observer
+                .report_move_step(&picture.placement, step);
+            self.notifier.notify_move_step(&picture.placement, step);
         }
         for cluster in &plan.unhealthy {
             self.members.request_failover(cluster);
@@ -52,7 +59,10 @@ impl Actor {
     }
 
     /// Removes the request for a rebalance. The write conflicts if a user has changed the request since the plan.
-    pub(super) async fn end_rebalance(&self, picture: &mut Picture) -> Result<(), ApiError> {
+    pub(super) async fn clear_rebalance_request(
+        &self,
+        picture: &mut Picture,
+    ) -> Result<(), ApiError> {
         let mut changed = Placement::clone(&picture.placement);
         if changed.annotations_mut().remove(REBALANCE).is_some() {
             let live = self.writer.replace(&changed).await?;

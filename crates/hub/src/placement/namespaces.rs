@@ -18,16 +18,16 @@ const REPORT: Duration = Duration::from_secs(15);
 
 impl Actor {
     /// The longest time that a placement still waits. Each report wakes it.
-    pub(super) fn namespaces_wait(&self, placement: &ObjectKey) -> Option<Duration> {
+    pub(super) fn namespace_report_delay(&self, placement: &ObjectKey) -> Option<Duration> {
         if placement.namespace.is_empty() {
             return None;
         }
         let first_reports = self.members.ask_for_namespaces();
-        if self.world.bindings.count_under(BY_PLACEMENT, placement) > 0 {
+        if self.world.bindings.count_by_parent(BY_PLACEMENT, placement) > 0 {
             return None;
         }
         first_reports.or_else(|| {
-            let is_unreported = self.is_unreported(&placement.namespace);
+            let is_unreported = self.is_namespace_unreported(&placement.namespace);
             let (now, mut memory) = (
                 clock::monotonic(),
                 self.memory.entry(placement.clone()).or_default(),
@@ -39,15 +39,15 @@ impl Actor {
     }
 
     /// Whether a placement has delivered a namespace to a cluster that has yet to report it.
-    fn is_unreported(&self, namespace: &str) -> bool {
-        let owners = self.resources.selecting_namespace(namespace);
+    fn is_namespace_unreported(&self, namespace: &str) -> bool {
+        let owners = self.resources.placements_selecting_namespace(namespace);
         owners.iter().any(|owner| {
             let bindings = self.world.bindings_of(owner);
             let latest = self.world.groups_of(owner).newest().unwrap_or_default();
             let applied = selected(&bindings)
                 .filter(|it| it.spec.resource_snapshot_name == latest.name && is_applied(it));
             let mut clusters = applied.filter_map(|it| self.world.cluster(&it.spec.target_cluster));
-            clusters.any(|it| self.members.may_yet_report(&it, namespace))
+            clusters.any(|it| self.members.may_report_namespace_soon(&it, namespace))
         })
     }
 }

@@ -12,7 +12,7 @@ use windlass_plan::removal::wants_abandon;
 use windlass_plan::selection::outcome::Selection;
 
 use super::actor::Actor;
-use super::deleted_overrides::Deletion;
+use super::deleted_overrides::OverrideDeletion;
 
 /// How long clusters wait after the deletion of an override for the deletions that may follow it.
 const GRACE: Duration = Duration::from_secs(5);
@@ -25,7 +25,7 @@ impl Actor {
     ///
     /// # Errors
     /// The hub's API server did not return the content of the earlier snapshot.
-    pub(super) async fn overrides(
+    pub(super) async fn resolve_overrides(
         &self,
         picture: &Picture,
         selection: Option<&Selection>,
@@ -60,20 +60,24 @@ impl Actor {
         };
         let mut resolved =
             overrides.resolve(placement, &objects, &picture.bindings, &picture.clusters);
-        self.keep_deleted(picture, &mut resolved).await?;
+        self.resolve_deleted_overrides(picture, &mut resolved)
+            .await?;
         let selected = selection.map_or(&[][..], |it| &it.manifests);
         Ok(resolved.with_variants(placement, &picture.groups, selected, &picture.clusters))
     }
 
     /// Decides about deleted overrides that bindings still name. `windlass_plan::overrides::resolved` has the table.
-    async fn keep_deleted(
+    async fn resolve_deleted_overrides(
         &self,
         picture: &Picture,
         resolved: &mut Resolved,
     ) -> Result<(), ApiError> {
         let (key, bindings) = (picture.key(), &picture.bindings);
         let is_protected = is_protected(&picture.placement);
-        let deleted = self.world.overrides.deleted(resolved, bindings);
+        let deleted = self
+            .world
+            .overrides
+            .deleted_but_referenced(resolved, bindings);
         let mut known = {
             let mut memory = self.memory.entry(key.clone()).or_default();
             let known = &mut memory.deleted_overrides;
@@ -97,13 +101,16 @@ impl Actor {
                 continue;
             }
             let state = match is_guarded {
-                true => self.state_of(parent, last, is_protected).await?,
-                false => Deletion::Unguarded,
+                true => {
+                    self.override_deletion_state(parent, last, is_protected)
+                        .await?
+                }
+                false => OverrideDeletion::Unguarded,
             };
             match state {
-                Deletion::Recent(_) => resolved.defer(parent, bindings),
-                Deletion::WithNamespace(_) => resolved.keep((parent, snapshot), bindings),
-                Deletion::Alone | Deletion::Unguarded => {}
+                OverrideDeletion::Recent(_) => resolved.defer(parent, bindings),
+                OverrideDeletion::WithNamespace(_) => resolved.keep((parent, snapshot), bindings),
+                OverrideDeletion::Alone | OverrideDeletion::Unguarded => {}
             }
             known.states.insert(parent.clone(), state);
         }
@@ -113,29 +120,29 @@ impl Actor {
 
     /// Determines the state of a deleted override. It reads the Namespace from the API server, because the placement
     /// may have no watch of it, or a slow one.
-    async fn state_of(
+    async fn override_deletion_state(
         &self,
         deleted: &ObjectKey,
-        last: Option<Deletion>,
+        last: Option<OverrideDeletion>,
         is_protected: bool,
-    ) -> Result<Deletion, ApiError> {
+    ) -> Result<OverrideDeletion, ApiError> {
         let now = clock::monotonic();
-        let Some(last) = last.filter(|it| !matches!(it, Deletion::Unguarded)) else {
-            return Ok(Deletion::Recent(now + GRACE));
+        let Some(last) = last.filter(|it| !matches!(it, OverrideDeletion::Unguarded)) else {
+            return Ok(OverrideDeletion::Recent(now + GRACE));
         };
-        if last.until().is_none_or(|until| now < until) {
+        if last.deadline().is_none_or(|until| now < until) {
             return Ok(last);
         }
         if !is_protected || deleted.namespace.is_empty() {
-            return Ok(Deletion::Alone);
+            return Ok(OverrideDeletion::Alone);
         }
         let namespace = self
             .writer
             .get::<Namespace>(None, &deleted.namespace)
             .await?;
         Ok(match namespace {
-            Some(stands) if stands.metadata.deletion_timestamp.is_none() => Deletion::Alone,
-            _ => Deletion::WithNamespace(now + RECHECK),
+            Some(stands) if stands.metadata.deletion_timestamp.is_none() => OverrideDeletion::Alone,
+            _ => OverrideDeletion::WithNamespace(now + RECHECK),
         })
     }
 }

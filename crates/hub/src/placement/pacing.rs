@@ -19,7 +19,7 @@ const MANY: usize = 64;
 
 /// The last status write of a placement, and the cluster reports since then.
 #[derive(Clone, Copy)]
-pub(super) struct Pacing {
+pub(super) struct StatusPacing {
     written: Instant,
     size: usize,
     took: Duration,
@@ -29,7 +29,7 @@ pub(super) struct Pacing {
     progressed: Instant,
 }
 
-impl Pacing {
+impl StatusPacing {
     /// Starts pacing after a write of `size` bytes that took `took`.
     pub(super) const fn after_write(size: usize, took: Duration, now: Instant) -> Self {
         Self {
@@ -43,7 +43,7 @@ impl Pacing {
     }
 
     /// Records how many clusters are about to report; 0 if the written status does not say that some are.
-    pub(super) fn expect(&mut self, unreported: usize, now: Instant) {
+    pub(super) fn expect_reports(&mut self, unreported: usize, now: Instant) {
         self.most_unreported = self.most_unreported.max(unreported);
         if std::mem::replace(&mut self.unreported, unreported) != unreported {
             self.progressed = now;
@@ -51,7 +51,7 @@ impl Pacing {
     }
 
     /// How long the next status must wait.
-    pub(super) fn wait(&self, now: Instant) -> Option<Duration> {
+    pub(super) fn next_write_delay(&self, now: Instant) -> Option<Duration> {
         if self.unreported == 0 && self.most_unreported >= MANY {
             return None;
         }
@@ -73,11 +73,11 @@ mod tests {
     /// Returns when the second status is written if a cluster reports every 10 ms. All times are in milliseconds.
     fn second_write(took: u64, clusters: usize, hanging: usize) -> u64 {
         let (start, millis) = (clock::monotonic(), Duration::from_millis);
-        let mut pacing = Pacing::after_write(0, millis(took), start);
+        let mut pacing = StatusPacing::after_write(0, millis(took), start);
         let is_due = |moment: &u64| {
             let left = clusters.saturating_sub(*moment as usize / 10);
-            pacing.expect(left + hanging, start + millis(*moment));
-            pacing.wait(start + millis(*moment)).is_none()
+            pacing.expect_reports(left + hanging, start + millis(*moment));
+            pacing.next_write_delay(start + millis(*moment)).is_none()
         };
         (0..).find(is_due).unwrap()
     }
@@ -86,10 +86,10 @@ mod tests {
     fn final_status_after_many_reports_is_written_without_delay() {
         let now = clock::monotonic();
         for (reports, wait) in [(1, Some(Duration::from_secs(4))), (MANY, None)] {
-            let mut pacing = Pacing::after_write(1 << 20, Duration::ZERO, now);
-            pacing.expect(reports, now);
-            pacing.expect(0, now);
-            assert_eq!(pacing.wait(now), wait, "{reports}");
+            let mut pacing = StatusPacing::after_write(1 << 20, Duration::ZERO, now);
+            pacing.expect_reports(reports, now);
+            pacing.expect_reports(0, now);
+            assert_eq!(pacing.next_write_delay(now), wait, "{reports}");
         }
     }
 

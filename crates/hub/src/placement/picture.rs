@@ -27,12 +27,12 @@ use windlass_plan::workloads::Workloads;
 use windlass_rollout::run::is_initialized;
 
 use super::actor::Actor;
-use super::cached::CachedPicture;
-use super::state::{ReadClass, State};
+use super::cached::CachedStateSource;
+use super::state::{ClassLookup, PlacementReconcileState};
 use crate::caches::scoped::get_live;
 use crate::observe::rolled_up;
-use crate::select::divided::Which;
-use crate::select::{Known, remembered, waiting_in};
+use crate::select::divided::DivisionScope;
+use crate::select::{Known, content_awaiting_next_version, previously_selected_objects};
 
 /// How often to check whether an unreadable object still exists, because no watch reports it.
 const UNREADABLE_RETRY: Duration = Duration::from_secs(60);
@@ -47,29 +47,33 @@ const LONGEST_LAG: Duration = Duration::from_secs(10);
 
 impl Actor {
     /// Reads the picture: all inputs for planning a placement.
-    pub(super) async fn read(&self, placement: &Arc<Placement>) -> State {
+    pub(super) async fn read_observed_state(
+        &self,
+        placement: &Arc<Placement>,
+    ) -> PlacementReconcileState {
         let key = ObjectKey::of(&**placement);
         if class_of(&**placement).is_some() {
             self.world.classes.start().await;
         }
         if let Some(message) = self.world.unreadable(&key) {
-            let mut state = self.begin(placement);
+            let mut state = self.state_from_caches(placement);
             // Some bindings may be missing, so the runs wait.
             hold_runs(&mut state.picture);
             state.timers.push(UNREADABLE_RETRY);
-            self.keep_decision(&mut state, lasting(message)).await;
+            self.keep_last_decision(&mut state, permanent_error(message))
+                .await;
             return state;
         }
-        if let Some(wait) = self.namespaces_wait(&key) {
-            let mut state = self.begin(placement);
+        if let Some(wait) = self.namespace_report_delay(&key) {
+            let mut state = self.state_from_caches(placement);
             state.timers.push(wait);
             let why = SelectError::Pending("the namespaces of the clusters".to_owned());
-            self.keep_decision(&mut state, why).await;
+            self.keep_last_decision(&mut state, why).await;
             return state;
         }
         // Selecting can take many requests. It comes first, so that the rest of the picture is recent.
-        let known = self.select(placement).await;
-        let mut state = self.begin(placement);
+        let known = self.select_resources(placement).await;
+        let mut state = self.state_from_caches(placement);
         self.read_new_runs(&mut state).await;
         if !matches!(known.outcome, Err(SelectError::Pending(_))) {
             state.timers.extend(known.wait());
@@ -77,7 +81,10 @@ impl Actor {
         let latest = state.picture.groups.latest().map(|(_, group)| group);
         let outcome = match known.outcome {
             Ok(found) => {
-                let settled = self.resources.settled(placement, latest, found).await;
+                let settled = self
+                    .resources
+                    .complete_selection_cached(placement, latest, found)
+                    .await;
                 let is_unread = matches!(settled, Err(SelectError::Api { .. }));
                 state.timers.extend(is_unread.then_some(CONTENT_RETRY));
                 settled
@@ -89,34 +96,35 @@ impl Actor {
                 if let Some(mut memory) = self.memory.get_mut(&key) {
                     memory.unwritten_since = None;
                 }
-                self.compare_generations(placement, &found);
-                if let Err(error) = self.add_or_hold(&mut state, found).await {
-                    self.abort(&mut state, error).await;
+                self.wake_on_generation_change(placement, &found);
+                if let Err(error) = self.add_selection_unless_held(&mut state, found).await {
+                    self.abort_decision(&mut state, error).await;
                 }
             }
             Err(error) => {
                 if matches!(error, SelectError::User(_)) {
-                    state.picture.kept = self.resources.held_while_stuck(placement);
+                    state.picture.kept = self.resources.stuck_selection_message(placement);
                 }
-                self.keep_decision(&mut state, error).await;
+                self.keep_last_decision(&mut state, error).await;
             }
         }
         let check = self
             .memory
             .get(&key)
-            .map(|memory| memory.deleted_overrides.wait());
+            .map(|memory| memory.deleted_overrides.next_check_delay());
         state.timers.extend(check.flatten());
         for name in contents_shown(&state.picture) {
-            self.add(&mut state, &Missing::Content(name)).await;
+            self.fetch_missing_input(&mut state, &Missing::Content(name))
+                .await;
         }
         state
     }
 
     /// Starts the picture with the data from the caches.
-    pub(super) fn begin(&self, placement: &Arc<Placement>) -> State {
-        let mut source = CachedPicture::new(self, ObjectKey::of(&**placement));
+    pub(super) fn state_from_caches(&self, placement: &Arc<Placement>) -> PlacementReconcileState {
+        let mut source = CachedStateSource::new(self, ObjectKey::of(&**placement));
         let (picture, clusters) = reader::read(Arc::clone(placement), &mut source, clock::now());
-        State {
+        PlacementReconcileState {
             clusters,
             picture,
             selected: None,
@@ -135,7 +143,7 @@ impl Actor {
     }
 
     /// Computes the plan. If the plan needs a fact that costs a request, reads that fact and plans again.
-    pub(super) async fn plan(&self, state: &mut State) -> PlacementPlan {
+    pub(super) async fn plan(&self, state: &mut PlacementReconcileState) -> PlacementPlan {
         loop {
             let gates = self.read_gates(state, state.class.as_ref());
             let input = Input::new(&state.picture, &gates).with_others(state.clusters.others());
@@ -149,16 +157,16 @@ impl Actor {
                 if let Some(snapshots) = &mut plan.snapshots {
                     let key = state.picture.key();
                     self.resources
-                        .record_definitions(&key, &mut snapshots.create);
+                        .record_crds_on_snapshots(&key, &mut snapshots.create);
                     related::record(&mut snapshots.create, &state.related);
                 }
                 return plan;
             };
-            self.add(state, missing).await;
+            self.fetch_missing_input(state, missing).await;
         }
     }
 
-    async fn add(&self, state: &mut State, missing: &Missing) {
+    async fn fetch_missing_input(&self, state: &mut PlacementReconcileState, missing: &Missing) {
         let key = state.picture.key();
         match missing {
             Missing::Content(name) => {
@@ -178,7 +186,7 @@ impl Actor {
                 let found = found.map(|selected| &selected.found.manifests[..]);
                 let is_current = self.resources.is_current(&key, found.unwrap_or_default());
                 let is_current = is_current.await.unwrap_or_else(|error| {
-                    state.fail("can't check whether the selection is up to date", error);
+                    state.record_failure("can't check whether the selection is up to date", error);
                     false
                 });
                 state.picture.is_current = Some(is_current);
@@ -188,10 +196,14 @@ impl Actor {
 
     /// Keeps the last decision in force when `why` prevents a new one. Adds the data that the status needs to report
     /// this.
-    pub(super) async fn keep_decision(&self, state: &mut State, why: SelectError) {
+    pub(super) async fn keep_last_decision(
+        &self,
+        state: &mut PlacementReconcileState,
+        why: SelectError,
+    ) {
         let picture = &mut state.picture;
         if matches!(why, SelectError::Unwritten(_))
-            && let Some(pause) = self.is_being_written(&picture.key())
+            && let Some(pause) = self.render_write_grace_period(&picture.key())
         {
             state.timers.push(pause);
             picture.status_waits = true;
@@ -204,7 +216,10 @@ impl Actor {
         let Some(latest) = picture.groups.newest() else {
             return;
         };
-        match self.overrides(picture, None, Some(&latest.name)).await {
+        match self
+            .resolve_overrides(picture, None, Some(&latest.name))
+            .await
+        {
             Ok(overrides) => picture.overrides = overrides,
             Err(error) => {
                 tracing::debug!(%error, "can't determine the current versions");
@@ -218,8 +233,12 @@ impl Actor {
 
     /// A request that the decision needs has failed, so the last decision stays in force. The status reports a
     /// rejection. After any other error, only evictions and leaving clusters continue until the retry.
-    pub(super) async fn abort(&self, state: &mut State, error: ApiError) {
-        let why = lasting(error.message().to_owned());
+    pub(super) async fn abort_decision(
+        &self,
+        state: &mut PlacementReconcileState,
+        error: ApiError,
+    ) {
+        let why = permanent_error(error.message().to_owned());
         if matches!(error, ApiError::Rejected(_)) {
             state.is_rejected = true;
         } else {
@@ -227,19 +246,26 @@ impl Actor {
             state.picture.runs.clear();
             state.aborted = Some(error);
         }
-        self.keep_decision(state, why).await;
+        self.keep_last_decision(state, why).await;
     }
 
     /// Adds the selection to the picture, unless it is empty because of an edit that is held.
-    async fn add_or_hold(&self, state: &mut State, found: Arc<Selection>) -> Result<(), ApiError> {
+    async fn add_selection_unless_held(
+        &self,
+        state: &mut PlacementReconcileState,
+        found: Arc<Selection>,
+    ) -> Result<(), ApiError> {
         let picture = &mut state.picture;
         let latest = picture.groups.latest().map(|(_, group)| group);
-        let held = self.resources.held_edit(&picture.placement, latest, &found);
+        let held = self
+            .resources
+            .held_edit_message(&picture.placement, latest, &found);
         let Some(message) = held.await? else {
             return self.add_selection(state, found).await;
         };
         picture.kept = Some(message.clone());
-        self.keep_decision(state, SelectError::User(message)).await;
+        self.keep_last_decision(state, SelectError::User(message))
+            .await;
         state.is_edit_held = true;
         Ok(())
     }
@@ -247,13 +273,15 @@ impl Actor {
     /// Adds the placement's selection to the picture, and whether its snapshots contain it.
     async fn add_selection(
         &self,
-        state: &mut State,
+        state: &mut PlacementReconcileState,
         found: Arc<Selection>,
     ) -> Result<(), ApiError> {
         let picture = &mut state.picture;
         let key = picture.key();
         let latest = picture.groups.latest().map(|(_, group)| group);
-        let selected = self.resources.with_held(&picture.placement, latest, found);
+        let selected =
+            self.resources
+                .selection_with_held_objects(&picture.placement, latest, found);
         let selected = selected.await?;
         self.memory
             .entry(key.clone())
@@ -261,32 +289,43 @@ impl Actor {
             .deleted_overrides
             .held = selected.held();
         state.class = class_of(&*picture.placement).map(|name| self.world.classes.get(name));
-        let divided = self.divided(picture, state.class.as_ref(), &selected.selection);
+        let divided =
+            self.split_divided_workloads(picture, state.class.as_ref(), &selected.selection);
         let (selection, workloads) = divided.await?;
         let stands = latest.and_then(Group::name);
         let hash = self.resources.hash_in(&key, latest, &selection).await?;
         let changed = latest.and_then(Group::hash) != Some(&hash.to_string());
-        let waiting = left_out::note(waiting_in(latest, &selection, hash).iter());
+        let waiting =
+            left_out::note(content_awaiting_next_version(latest, &selection, hash).iter());
         // If an update run needs the latest content, its snapshot does not wait.
         let mut runs = picture.runs.iter();
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
         let outdated = latest.filter(|_| changed && stands.is_some());
-        let pause = self.pause(&key).filter(|_| outdated.is_some() && !is_due);
+        let pause = self
+            .snapshot_debounce_delay(&key)
+            .filter(|_| outdated.is_some() && !is_due);
         let drops = match outdated.filter(|_| pause.is_none()) {
-            Some(latest) => self.resources.drops(&key, latest, &selected).await?,
+            Some(latest) => {
+                self.resources
+                    .selection_drops_objects(&key, latest, &selected)
+                    .await?
+            }
             None => false,
         };
         let unconfirmed = (drops && !is_due).then_some(&selected);
-        let wait = self.lag_wait(&key, unconfirmed).await?.or(pause);
+        let wait = self.watch_lag_delay(&key, unconfirmed).await?.or(pause);
         if drops && wait.is_none() && self.was_edited(&picture.placement).await? {
             let why = SelectError::Pending("the last edit of the placement".to_owned());
             state.timers.push(LONGEST_LAG);
-            self.keep_decision(state, why).await;
+            self.keep_last_decision(state, why).await;
             return Ok(());
         }
         let is_new = changed && wait.is_none();
         if is_new {
-            state.related = self.resources.related(&key, &selection).await?;
+            state.related = self
+                .resources
+                .find_related_objects(&key, &selection)
+                .await?;
         }
         let places = match latest {
             Some(group) if is_new && needs_places(&selection.manifests, group.parts.len()) => {
@@ -296,13 +335,15 @@ impl Actor {
         };
         let earlier = stands.as_deref().filter(|_| wait.is_some());
         let input = SelectionInput {
-            overrides: self.overrides(picture, Some(&selection), earlier).await?,
+            overrides: self
+                .resolve_overrides(picture, Some(&selection), earlier)
+                .await?,
             heartbeats: self.members.heartbeats(&picture.clusters),
             manifests: selection.manifests.clone(),
             idle: selection.idle.iter().cloned().chain(waiting).collect(),
             kept: selected.kept.clone(),
             snapshot_waits: wait.is_some(),
-            refused: self.refused(&key, None, wait.is_some()),
+            refused: self.update_refusal_reason(&key, None, wait.is_some()),
             hash,
             places,
         };
@@ -315,39 +356,44 @@ impl Actor {
 
     /// The selection as a snapshot stores it, and its divided workloads. A class that can't be used may still divide,
     /// so scaling makes no version until it is fixed.
-    async fn divided(
+    async fn split_divided_workloads(
         &self,
         picture: &Picture,
-        class: Option<&ReadClass>,
+        class: Option<&ClassLookup>,
         selection: &Arc<Selection>,
     ) -> Result<(Arc<Selection>, Arc<Workloads>), ApiError> {
         let selection = Arc::clone(selection);
-        let last_valid = || self.world.classes.usable(class_of(&*picture.placement)?);
+        let last_valid = || {
+            self.world
+                .classes
+                .last_valid_class(class_of(&*picture.placement)?)
+        };
         let may_have_rules = class.is_some_and(|class| {
             let class = class.clone().ok().or_else(last_valid);
             class.is_none_or(|class| class.spec().replicas.is_some())
         });
-        let Some(which) = Which::of(picture, may_have_rules) else {
+        let Some(which) = DivisionScope::of(picture, may_have_rules) else {
             return Ok((selection, Arc::default()));
         };
         let latest = picture.groups.latest().map(|(_, group)| group);
         let divided = self
             .resources
-            .divided(picture, latest, selection, which)
+            .split_divided_workloads(picture, latest, selection, which)
             .await?;
         Ok((divided.selection, divided.workloads))
     }
 
     /// Reads the parts of the picture that the writes of a reconcile change.
-    pub(super) fn refresh(&self, state: &mut State) {
-        let source = CachedPicture::new(self, state.picture.key());
+    pub(super) fn refresh_observed_state(&self, state: &mut PlacementReconcileState) {
+        let source = CachedStateSource::new(self, state.picture.key());
         reader::refresh(&mut state.picture, &source);
         state.extensions = source.extensions;
     }
 
     /// The resources that the placement selects, if its selectors are usable.
-    async fn select(&self, placement: &Placement) -> Known {
-        if let Some(message) = problem(placement, self.copied_to(placement).as_deref()) {
+    async fn select_resources(&self, placement: &Placement) -> Known {
+        if let Some(message) = problem(placement, self.status_copy_namespace(placement).as_deref())
+        {
             return Known {
                 outcome: Err(SelectError::User(message)),
                 again: None,
@@ -365,7 +411,7 @@ impl Actor {
             Ok(content.map_or_else(Vec::new, |content| content.identifiers()))
         };
         let extension = self.world.placements.extension_of(placement);
-        let before = match remembered(placement, &extension, stored).await {
+        let before = match previously_selected_objects(placement, &extension, stored).await {
             Ok(before) => before,
             Err(error) => {
                 return Known {
@@ -381,7 +427,7 @@ impl Actor {
 
     /// How long an Addon may still take to write its render before the status reports the wait. Returns `None` once
     /// that time is over.
-    fn is_being_written(&self, placement: &ObjectKey) -> Option<Duration> {
+    fn render_write_grace_period(&self, placement: &ObjectKey) -> Option<Duration> {
         let now = clock::monotonic();
         let mut memory = self.memory.entry(placement.clone()).or_default();
         let since = *memory.unwritten_since.get_or_insert(now);
@@ -395,7 +441,7 @@ impl Actor {
     /// The watches of two kinds can report a deletion before an edit that came first. A snapshot of that state would
     /// take an object away from a workload that still needs it. So the API server must confirm a selection that drops
     /// an object. The wait is limited, because objects that change all the time are never confirmed.
-    async fn lag_wait(
+    async fn watch_lag_delay(
         &self,
         placement: &ObjectKey,
         dropping: Option<&Protected>,
@@ -435,14 +481,14 @@ impl Actor {
     }
 
     /// How long a new snapshot must wait. If changes are rare, it is made at once (see [`Debounce`]).
-    pub(super) fn pause(&self, placement: &ObjectKey) -> Option<Duration> {
+    pub(super) fn snapshot_debounce_delay(&self, placement: &ObjectKey) -> Option<Duration> {
         let debounce = self.memory.get(placement)?.debounce?;
         debounce.wait(clock::monotonic())
     }
 }
 
 /// An error that an immediate retry does not fix.
-pub(super) const fn lasting(message: String) -> SelectError {
+pub(super) const fn permanent_error(message: String) -> SelectError {
     SelectError::Api {
         message,
         retry: false,

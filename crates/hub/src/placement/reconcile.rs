@@ -27,13 +27,13 @@ use windlass_plan::planner::picture::{Picture, Writes};
 use windlass_plan::planner::{readiness_after, summary_after};
 use windlass_rollout::run::is_initialized;
 
-use super::actor::{Actor, REFUSED_RETRY, until};
+use super::actor::{Actor, REFUSED_RETRY, duration_until};
 use super::debounce::Debounce;
-use super::picture::lasting;
-use super::state::State;
+use super::picture::permanent_error;
+use super::state::PlacementReconcileState;
 use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::api_in;
-use crate::worker::{Next, work};
+use crate::worker::{Next, run_worker};
 
 /// How often a placement that waits for its own watch looks at the cache again.
 const WATCH_RETRY: Duration = Duration::from_secs(1);
@@ -49,7 +49,7 @@ enum FailedWrite {
 }
 
 /// Whether a plan reacts to a new spec, to new content, or to anything else that changes a cluster.
-fn is_change(placement: &Placement, plan: &PlacementPlan) -> bool {
+fn is_reacting_to_change(placement: &Placement, plan: &PlacementPlan) -> bool {
     let mut conditions = placement
         .status
         .iter()
@@ -64,7 +64,7 @@ impl Actor {
     pub async fn work(self) {
         let queue = self.world.queues.placements.clone();
         let this = &self;
-        work(
+        run_worker(
             queue,
             "placement",
             |key| async move { this.process(&key).await },
@@ -81,28 +81,31 @@ impl Actor {
 
     async fn process(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         let placements = &self.world.placements;
-        if self.world.restores.holds(placements, key) && placements.get(key).is_some() {
+        if self.world.restores.blocks_planning(placements, key) && placements.get(key).is_some() {
             return Ok(Next::After(WATCH_RETRY));
         }
-        self.world.decisions.begin(key);
+        self.world.decisions.begin_reconcile(key);
         // A run that can't be released does not stop the reconcile.
-        if let Err(error) = self.release_runs(key).await {
+        if let Err(error) = self.remove_run_finalizers(key).await {
             tracing::warn!(
                 error = error.message(),
                 "can't release a deleted update run"
             );
         }
         let Some(placement) = self.world.placements.get(key) else {
-            return self.missing(key).await;
+            return self.reconcile_missing_placement(key).await;
         };
-        let bindings = self.world.bindings.count_under(BY_PLACEMENT, key);
-        self.world.queues.rate_limit.begins(key, bindings);
+        let bindings = self.world.bindings.count_by_parent(BY_PLACEMENT, key);
+        self.world
+            .queues
+            .rate_limit
+            .record_reconcile_start(key, bindings);
         if placement.metadata.deletion_timestamp.is_some() {
             self.world.decisions.forget(key);
             self.world.queues.dependents.forget(key);
-            self.world.observer.rollout_ended(key);
-            let next = self.remove(key, &placement).await;
-            let evicted = self.evict_deleted(&placement).await;
+            self.world.observer.forget_rollout(key);
+            let next = self.reconcile_deletion(key, &placement).await;
+            let evicted = self.reject_evictions_on_deletion(&placement).await;
             return Ok(next?.sooner(evicted?));
         }
         let held = self.ensure_finalizer(Arc::clone(&placement)).await;
@@ -111,29 +114,33 @@ impl Actor {
             memory.reported.clear();
         }
         let began = clock::precise_now();
-        self.follow_fleet(&placement);
-        let mut state = self.read(&placement).await;
+        self.subscribe_to_fleet(&placement);
+        let mut state = self.read_observed_state(&placement).await;
         let plan = self.write_decisions(&mut state).await;
         let traces = &self.world.observer.traces;
-        if is_change(&placement, &plan) {
+        if is_reacting_to_change(&placement, &plan) {
             traces.begin(&placement, plan.latest.index, began);
         }
-        let step = traces.step(key, "reconcile", began);
-        step.finish(self.carry_out(state, plan).await)
+        let step = traces.start_span(key, "reconcile", began);
+        step.finish(self.execute_plan(state, plan).await)
     }
 
-    async fn remove(&self, key: &ObjectKey, placement: &Placement) -> Result<Next, ApiError> {
+    async fn reconcile_deletion(
+        &self,
+        key: &ObjectKey,
+        placement: &Placement,
+    ) -> Result<Next, ApiError> {
         let why = format!("placement {} is being deleted", key.name);
         self.end_runs(key, &why).await?;
-        self.delete(placement).await
+        self.advance_deletion(placement).await
     }
 
     /// Computes the plan, and sends the writes that must precede the changes of bindings.
-    async fn write_decisions(&self, state: &mut State) -> PlacementPlan {
+    async fn write_decisions(&self, state: &mut PlacementReconcileState) -> PlacementPlan {
         let mut is_first = true;
         loop {
             let plan = self.plan(state).await;
-            let written = self.try_decisions(state, &plan).await;
+            let written = self.try_write_decisions(state, &plan).await;
             // New runs take their first step at once, which saves one write of the placement's status.
             let is_new = |step: &RunStep| !is_initialized(&step.run);
             let has_started = std::mem::take(&mut is_first)
@@ -142,18 +149,18 @@ impl Actor {
             if written.is_ok() && !has_started {
                 return plan;
             }
-            self.refresh(state);
+            self.refresh_observed_state(state);
             self.refresh_runs(&mut state.picture);
             let Err(failed) = written else { continue };
             match failed {
                 FailedWrite::Snapshot(why) => {
                     if let Err(error) = self.keep_snapshot(state, why).await {
-                        self.abort(state, error).await;
+                        self.abort_decision(state, error).await;
                     }
                 }
-                FailedWrite::Decision(error) => self.abort(state, error).await,
+                FailedWrite::Decision(error) => self.abort_decision(state, error).await,
                 FailedWrite::Run(name, error) => {
-                    state.fail("an update run could not continue", error);
+                    state.record_failure("an update run could not continue", error);
                     let runs = state.picture.runs.iter_mut();
                     for open in runs.filter(|open| open.run.name_any() == name) {
                         open.is_stuck = true;
@@ -163,29 +170,32 @@ impl Actor {
         }
     }
 
-    async fn try_decisions(
+    async fn try_write_decisions(
         &self,
-        state: &mut State,
+        state: &mut PlacementReconcileState,
         plan: &PlacementPlan,
     ) -> Result<(), FailedWrite> {
         let key = state.picture.key();
         if state.picture.unselected.is_none() {
             // A rejected snapshot is not sent again.
             if state.picture.refused.is_none() || !state.picture.snapshot_waits {
-                self.store(&key, state, plan).await?;
+                self.store_resource_snapshots(&key, state, plan).await?;
             }
             let policy = self.write_policy(&key, &plan.policy).await;
             let policy = self.escalate_write_failure(&key, policy).await;
             policy.map_err(FailedWrite::Decision)?;
-            if let Err(error) = self.own_policy(&key, &plan.policy.latest).await {
-                state.fail("can't set the owner of the policy snapshot", error);
+            if let Err(error) = self
+                .ensure_policy_owner_reference(&key, &plan.policy.latest)
+                .await
+            {
+                state.record_failure("can't set the owner of the policy snapshot", error);
             }
         }
         for step in &plan.runs.steps {
             let name = step.run.name_any();
             if let Err(error) = self.write_run(&state.picture, step).await {
                 self.refresh_runs(&mut state.picture);
-                self.hold_successor(state, step, &error).await;
+                self.report_successor_blocked(state, step, &error).await;
                 return Err(FailedWrite::Run(name, error));
             }
         }
@@ -193,17 +203,17 @@ impl Actor {
     }
 
     /// Writes the resource snapshots.
-    async fn store(
+    async fn store_resource_snapshots(
         &self,
         key: &ObjectKey,
-        state: &State,
+        state: &PlacementReconcileState,
         plan: &PlacementPlan,
     ) -> Result<(), FailedWrite> {
         let Some(snapshots) = plan.snapshots.as_ref().filter(|plan| !plan.is_empty()) else {
             return Ok(());
         };
         if plan.creates_snapshot() {
-            self.note_snapshot(key);
+            self.record_snapshot_time(key);
         }
         let written = self.write_snapshots(snapshots).await;
         if written.is_ok() {
@@ -219,56 +229,64 @@ impl Actor {
     }
 
     /// Keeps the existing snapshot as the latest after the API server has rejected a new one.
-    async fn keep_snapshot(&self, state: &mut State, why: String) -> Result<(), ApiError> {
+    async fn keep_snapshot(
+        &self,
+        state: &mut PlacementReconcileState,
+        why: String,
+    ) -> Result<(), ApiError> {
         let picture = &mut state.picture;
         let key = picture.key();
         let latest = picture.groups.newest().unwrap_or_default();
         let selected = state.selected.as_ref();
         let selection = selected.map(|selected| &*selected.selection);
-        let overrides = self.overrides(picture, selection, Some(&latest.name));
+        let overrides = self.resolve_overrides(picture, selection, Some(&latest.name));
         picture.overrides = overrides.await?;
         picture.snapshot_waits = true;
-        picture.refused = self.refused(&key, Some(why), true);
+        picture.refused = self.update_refusal_reason(&key, Some(why), true);
         state.timers.push(self.retry_after_refusal(&key));
         Ok(())
     }
 
     /// Writes bindings and status, and carries out evictions. Returns when to continue.
-    async fn carry_out(&self, mut state: State, mut plan: PlacementPlan) -> Result<Next, ApiError> {
+    async fn execute_plan(
+        &self,
+        mut state: PlacementReconcileState,
+        mut plan: PlacementPlan,
+    ) -> Result<Next, ApiError> {
         let key = state.picture.key();
         if plan.runs.continues {
             self.world.triggers.run_continues(&key);
         }
         // If one binding is rejected, the others are still written.
         let (failed, written) = self.write_bindings(&plan.bindings).await;
-        self.note_moves(&state.picture, &state.gated.moves, &failed);
+        self.handle_move_plan(&state.picture, &state.gated.moves, &failed);
         let written = self.escalate_write_failure(&key, written).await;
         if let Err(error) = self.write_gates(&mut state.picture, &state.gated).await {
-            state.fail("can't write an automatic run or a metric check", error);
+            state.record_failure("can't write an automatic run or a metric check", error);
         }
         if written.is_ok()
             && state.gated.moves.ends_rebalance
-            && let Err(error) = self.end_rebalance(&mut state.picture).await
+            && let Err(error) = self.clear_rebalance_request(&mut state.picture).await
         {
-            state.fail("can't remove the request for a rebalance", error);
+            state.record_failure("can't remove the request for a rebalance", error);
         }
         if let Err(error) = written {
-            self.refresh(&mut state);
+            self.refresh_observed_state(&mut state);
             self.refresh_runs(&mut state.picture);
             state.picture.writes = match &error {
                 ApiError::Rejected(why) => Writes::Rejected(why.clone()),
                 _ => Writes::Failed,
             };
-            state.fail("some bindings could not be written", error);
+            state.record_failure("some bindings could not be written", error);
             plan = self.plan(&mut state).await;
         }
-        self.note_waiting(&state.picture, &plan.bindings.held);
-        self.publish(&state, &plan);
+        self.update_confirmation_wait(&state.picture, &plan.bindings.held);
+        self.publish_decision(&state, &plan);
         self.free_contents(&state.picture, &plan);
         let is_decided = state.picture.unselected.is_none();
-        let reported = self.report(&mut state, &plan).await;
+        let reported = self.report_status(&mut state, &plan).await;
         if reported.is_ok() {
-            self.observe(&state, &plan);
+            self.record_status_telemetry(&state, &plan);
         }
         let evicted = self.write_evictions(&mut state, &mut plan).await;
         if let Some(error) = state.aborted {
@@ -279,12 +297,12 @@ impl Actor {
         let wake_at = sooner(plan.wake_at(), state.gated.wake_at);
         state
             .timers
-            .extend(wake_at.map(|at| until(at, state.picture.now)));
+            .extend(wake_at.map(|at| duration_until(at, state.picture.now)));
         // A snapshot that is delayed by the debounce has not been written yet.
-        if is_decided && state.failure.is_none() && self.pause(&key).is_none() {
+        if is_decided && state.failure.is_none() && self.snapshot_debounce_delay(&key).is_none() {
             self.reset_write_failures(&key);
         }
-        Ok(self.next(&key, &state))
+        Ok(self.next_requeue(&key, &state))
     }
 
     /// Frees the content of snapshots that neither a cluster nor the next plan needs.
@@ -293,7 +311,7 @@ impl Actor {
         if !plan.bindings.is_empty() {
             return;
         }
-        self.contents.keep_only(&picture.key(), |name| {
+        self.contents.retain_used(&picture.key(), |name| {
             let mut bindings = picture.bindings.iter();
             name == plan.latest.name
                 || picture.contents.contains_key(name)
@@ -302,18 +320,19 @@ impl Actor {
     }
 
     /// Records a written status in traces, metrics and events.
-    fn observe(&self, state: &State, plan: &PlacementPlan) {
+    fn record_status_telemetry(&self, state: &PlacementReconcileState, plan: &PlacementPlan) {
         let Some(status) = &plan.status else { return };
         let (observer, picture) = (&self.world.observer, &state.picture);
         let result = || readiness_after(picture, plan, &state.gated);
-        observer.traces.reported(&picture.key(), result);
+        observer.traces.end_if_finished(&picture.key(), result);
         let (placement, summary) = (&picture.placement, summary_after(picture, plan));
-        if observer.rollout(placement, status, &summary) {
-            self.notifier.blocked(placement, &summary.to_string());
+        if observer.report_rollout_blockers(placement, status, &summary) {
+            self.notifier
+                .notify_rollout_blocked(placement, &summary.to_string());
         }
     }
 
-    fn next(&self, key: &ObjectKey, state: &State) -> Next {
+    fn next_requeue(&self, key: &ObjectKey, state: &PlacementReconcileState) -> Next {
         let timer = state.timers.iter().min().copied();
         match &state.failure {
             Some(error) => Next::Backoff(error.retry_after()),
@@ -327,9 +346,9 @@ impl Actor {
 
     /// Writes the status. If the API server rejects it, the decisions have still been carried out: only a part of the
     /// report is missing.
-    async fn report(
+    async fn report_status(
         &self,
-        state: &mut State,
+        state: &mut PlacementReconcileState,
         plan: &PlacementPlan,
     ) -> Result<Option<Duration>, ApiError> {
         let Some(status) = plan.status.clone() else {
@@ -346,9 +365,9 @@ impl Actor {
             Err(ApiError::Rejected(why)) if state.picture.unselected.is_none() => why,
             other => return other,
         };
-        self.refresh(state);
+        self.refresh_observed_state(state);
         self.refresh_runs(&mut state.picture);
-        self.keep_decision(state, lasting(why)).await;
+        self.keep_last_decision(state, permanent_error(why)).await;
         let again = match self.plan(state).await.status {
             Some(status) => {
                 let status = Extended::new(status, state.gated.status_extension.clone());
@@ -361,20 +380,23 @@ impl Actor {
 
     /// Deletes the bindings of leaving clusters even if nothing else can be decided for the placement. Otherwise
     /// anybody who can edit the placement could stop a cluster from leaving.
-    pub(super) async fn let_leave(&self, placement: &ObjectKey) -> Result<(), ApiError> {
+    pub(super) async fn unbind_leaving_clusters(
+        &self,
+        placement: &ObjectKey,
+    ) -> Result<(), ApiError> {
         let mut members = bindings::staying(&self.world.clusters.list());
         let unreadable = self.world.clusters.unreadable().into_iter();
         members.extend(unreadable.map(|cluster| cluster.key.name));
         let leaving = bindings::of_leaving(&self.world.bindings_of(placement), &members);
         let deleted = self.delete_bindings(&leaving).await;
         for binding in &leaving {
-            self.see_deletion(binding).await;
+            self.observe_binding_deletion(binding).await;
         }
         deleted
     }
 
     /// Whether the API server has a placement.
-    pub(super) async fn exists(&self, key: &ObjectKey) -> Result<bool, ApiError> {
+    pub(super) async fn exists_on_server(&self, key: &ObjectKey) -> Result<bool, ApiError> {
         if !is_name(&key.name) {
             return Ok(false);
         }
@@ -396,7 +418,7 @@ impl Actor {
     }
 
     /// Records that a snapshot is made now.
-    fn note_snapshot(&self, placement: &ObjectKey) {
+    fn record_snapshot_time(&self, placement: &ObjectKey) {
         let now = clock::monotonic();
         let mut memory = self.memory.entry(placement.clone()).or_default();
         memory.debounce = Some(match memory.debounce {

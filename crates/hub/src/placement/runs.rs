@@ -20,23 +20,23 @@ use windlass_plan::planner::runs::{ended, grace, named_index, request, with_labe
 use windlass_rollout::run::{available_since, is_initialized, may_be_compressed};
 use windlass_status::conditions::NewCondition;
 
-use super::actor::{Actor, until};
-use super::state::State;
-use crate::caches::runs::strategy_of;
+use super::actor::{Actor, duration_until};
+use super::state::PlacementReconcileState;
+use crate::caches::runs::fetch_strategy;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, missing_field};
-use crate::queues::Checks;
+use crate::queues::CheckQueueKey;
 
 impl Actor {
     /// Reads the inputs of new update runs. If a read fails, that run takes no step, and the others continue.
-    pub(super) async fn read_new_runs(&self, state: &mut State) {
+    pub(super) async fn read_new_runs(&self, state: &mut PlacementReconcileState) {
         let mut runs = std::mem::take(&mut state.picture.runs);
         for open in runs.iter_mut().filter(|open| !is_initialized(&open.run)) {
-            match self.read_run(&state.picture, &open.run).await {
+            match self.read_run_inputs(&state.picture, &open.run).await {
                 Ok(read) => (open.strategy, open.overrides) = read,
                 Err(error) => {
                     open.is_stuck = true;
-                    state.fail("can't read what an update run needs", error);
+                    state.record_failure("can't read what an update run needs", error);
                 }
             }
         }
@@ -44,18 +44,18 @@ impl Actor {
     }
 
     /// Reads the strategy of a new run, and the effect of overrides on the snapshot that it names.
-    async fn read_run(
+    async fn read_run_inputs(
         &self,
         picture: &Picture,
         run: &UpdateRun,
     ) -> Result<(Option<UpdateStrategy>, Option<Resolved>), ApiError> {
-        let strategy = strategy_of(self.writer.client(), &picture.placement, run).await?;
+        let strategy = fetch_strategy(self.writer.client(), &picture.placement, run).await?;
         let index = named_index(run).and_then(|index| index.parse().ok());
         let index = index.filter(|index| picture.groups.complete().contains(index));
         let overrides = match index {
             Some(index) => {
                 let name = master_snapshot(&picture.key().name, index);
-                let current = self.overrides(picture, None, Some(&name)).await?;
+                let current = self.resolve_overrides(picture, None, Some(&name)).await?;
                 let runs = self.world.runs.of(&picture.key());
                 let runs = runs.iter().map(|run| &**run).collect();
                 let find = |key: &ObjectKey| self.world.overrides.version(key);
@@ -88,7 +88,7 @@ impl Actor {
         step: &RunStep,
     ) -> Result<(), ApiError> {
         let RunStep { run, plan, .. } = step;
-        self.check_storage(picture, step).await?;
+        self.check_crd_can_store_run(picture, step).await?;
         let open = picture
             .runs
             .iter()
@@ -128,7 +128,7 @@ impl Actor {
             let _own = accepted
                 .status
                 .as_ref()
-                .map(|status| own.write(&accepted, status));
+                .map(|status| own.begin_write(&accepted, status));
             let live = self.writer.replace_status(&accepted).await?;
             self.world.runs.observe_request(live);
         }
@@ -142,7 +142,11 @@ impl Actor {
 
     /// Checks that the installed CRD can store the run. With the CRD of an earlier release, a large run could not
     /// record its later steps, so it must not start.
-    async fn check_storage(&self, picture: &Picture, step: &RunStep) -> Result<(), ApiError> {
+    async fn check_crd_can_store_run(
+        &self,
+        picture: &Picture,
+        step: &RunStep,
+    ) -> Result<(), ApiError> {
         let run = &*step.run;
         let specs = picture.bindings.iter().map(|binding| &binding.spec);
         let has = || {
@@ -176,14 +180,14 @@ impl Actor {
         if run.status.as_ref() == Some(&status) {
             return Ok(());
         }
-        let _own = self.world.queues.own.write(run, &status);
+        let _own = self.world.queues.own.begin_write(run, &status);
         let mut changed = run.clone();
         changed.status = Some(status);
         // The CRD of an earlier release would drop the compressed clusters.
         let writer = self.writer.clone().with_strict_fields();
         let live = writer.replace_status(&changed).await?;
         self.world.observer.run_status(run, live.status.as_ref());
-        self.notifier.run_status(run, live.status.as_ref());
+        self.notifier.notify_run_status(run, live.status.as_ref());
         let has_finished_stage = finished_stages(&live) != finished_stages(run);
         self.world.runs.observe(live);
         // A check that has measured the first clusters of the stage starts again with all of them.
@@ -197,7 +201,7 @@ impl Actor {
             self.world
                 .queues
                 .checks
-                .add(Checks::One(ObjectKey::of(&**check)));
+                .add(CheckQueueKey::One(ObjectKey::of(&**check)));
         }
         Ok(())
     }
@@ -212,7 +216,7 @@ impl Actor {
     }
 
     /// Ends the runs of a missing placement. A new run gets a few seconds of grace; returns the remaining time.
-    pub(super) async fn end_orphans(
+    pub(super) async fn end_orphaned_runs(
         &self,
         placement: &ObjectKey,
     ) -> Result<Option<Duration>, ApiError> {
@@ -231,11 +235,16 @@ impl Actor {
             };
             self.put_run_status(&run, status).await?;
         }
-        Ok(again.map(|at| until(at, now)))
+        Ok(again.map(|at| duration_until(at, now)))
     }
 
     /// Reports in the run that should take over why it does not start.
-    pub(super) async fn hold_successor(&self, state: &State, step: &RunStep, error: &ApiError) {
+    pub(super) async fn report_successor_blocked(
+        &self,
+        state: &PlacementReconcileState,
+        step: &RunStep,
+        error: &ApiError,
+    ) {
         let successor = state.picture.runs.iter().find(|open| {
             let name = open.run.metadata.name.as_ref();
             name.is_some() && name == step.taken_over_by.as_ref()
@@ -256,7 +265,10 @@ impl Actor {
     }
 
     /// Releases runs that are being deleted, with their approval requests. Their changes stay.
-    pub(super) async fn release_runs(&self, placement: &ObjectKey) -> Result<(), ApiError> {
+    pub(super) async fn remove_run_finalizers(
+        &self,
+        placement: &ObjectKey,
+    ) -> Result<(), ApiError> {
         for run in self.world.runs.of(placement) {
             let is_held = finalizers::has(&*run, labels::RUN_FINALIZER);
             if run.metadata.deletion_timestamp.is_none() || !is_held {

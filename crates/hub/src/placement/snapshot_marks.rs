@@ -44,7 +44,7 @@ pub async fn relabel(
     snapshot: &SnapshotMeta,
     latest: bool,
 ) -> Result<SnapshotMeta, ApiError> {
-    mark(
+    patch_snapshot_mark(
         writer,
         snapshot,
         "labels",
@@ -62,10 +62,10 @@ pub async fn note_rolled_out(
     writer: &Writer,
     snapshot: &SnapshotMeta,
 ) -> Result<SnapshotMeta, ApiError> {
-    mark(writer, snapshot, "annotations", labels::ROLLED_OUT, true).await
+    patch_snapshot_mark(writer, snapshot, "annotations", labels::ROLLED_OUT, true).await
 }
 
-async fn mark(
+async fn patch_snapshot_mark(
     writer: &Writer,
     snapshot: &SnapshotMeta,
     field: &str,

@@ -12,17 +12,17 @@ use windlass_plan::planner::protection::Protected;
 use windlass_plan::workloads::Workloads;
 use windlass_render::manifest::ManifestId;
 
-use super::clusters::Clusters;
+use super::clusters::ClusterReadScope;
 
 /// A placement's class, or why it can't be used.
-pub(super) type ReadClass = Result<Arc<Class>, Problem>;
+pub(super) type ClassLookup = Result<Arc<Class>, Problem>;
 
 /// The picture of a reconcile, and when the next one is due.
-pub(super) struct State {
+pub(super) struct PlacementReconcileState {
     pub(super) picture: Picture,
     /// Those of the picture's bindings.
     pub(super) extensions: BindingExtensions,
-    pub(super) clusters: Clusters,
+    pub(super) clusters: ClusterReadScope,
     /// The selected objects, including those that protection adds; `None` if the selection is unknown.
     pub(super) selected: Option<Protected>,
     /// The selected workloads whose replicas the clusters share; `None` if the selection is unknown.
@@ -30,7 +30,7 @@ pub(super) struct State {
     /// The objects that belong to the app of a new version, and that it lacks.
     pub(super) related: Vec<ManifestId>,
     /// The class for which the selection was prepared. A plan with a newer one could drop or miss counts.
-    pub(super) class: Option<ReadClass>,
+    pub(super) class: Option<ClassLookup>,
     /// What the last plan has decided for the placement's class.
     pub(super) gated: GatePlan,
     /// When to reconcile again even if nothing changes, for each reason.
@@ -47,9 +47,9 @@ pub(super) struct State {
     pub(super) is_edit_held: bool,
 }
 
-impl State {
+impl PlacementReconcileState {
     /// Records a failed request. The reconcile continues without its result, and is then retried.
-    pub(super) fn fail(&mut self, what: &str, error: ApiError) {
+    pub(super) fn record_failure(&mut self, what: &str, error: ApiError) {
         tracing::warn!(error = error.message(), "{what}");
         self.failure.get_or_insert(error);
     }

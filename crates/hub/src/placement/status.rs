@@ -16,12 +16,12 @@ use windlass_status::freshness::is_unreported;
 use windlass_status::transitions::failing;
 
 use super::actor::Actor;
-use super::pacing::Pacing;
+use super::pacing::StatusPacing;
 use crate::caches::BY_PLACEMENT;
 use crate::observe::{Skipped, skipped};
 
 /// Whether the written status is about the current spec, and says that the rollout has not finished.
-fn is_rolling(placement: &Placement) -> bool {
+fn is_rolling_out(placement: &Placement) -> bool {
     let (scope, status) = (Scope::of(placement), placement.status.as_ref());
     let list = status.and_then(|status| status.conditions.as_deref());
     let list = list.unwrap_or_default();
@@ -41,34 +41,37 @@ impl Actor {
             .any(|it| status.is_stored_as(it, &extension))
     }
 
-    /// Writes a status that does not have to wait ([`Self::status_held`]), if it differs. Returns when to continue if
+    /// Writes a status that does not have to wait ([`Self::status_write_delay`]), if it differs. Returns when to continue if
     /// the report is incomplete.
     pub(super) async fn write_status(
         &self,
         placement: &Placement,
         status: Extended<PlacementStatus>,
     ) -> Result<Option<Duration>, ApiError> {
-        if self.has_status(placement, &status) && self.is_copied(placement, &status) {
+        if self.has_status(placement, &status) && self.is_status_copy_current(placement, &status) {
             skipped(Skipped::Placement(Scope::of(placement)));
             return Ok(None);
         }
         let key = ObjectKey::of(placement);
         let began = clock::monotonic();
         let (size, again) = self.put_status(placement, status).await?;
-        self.hold_status(&key, size, clock::monotonic() - began);
+        self.record_status_write(&key, size, clock::monotonic() - began);
         Ok(again)
     }
 
     /// How long the next status of a placement must wait.
-    pub(super) fn status_held(&self, placement: &ObjectKey) -> Option<Duration> {
-        self.memory.get(placement)?.pacing?.wait(clock::monotonic())
+    pub(super) fn status_write_delay(&self, placement: &ObjectKey) -> Option<Duration> {
+        self.memory
+            .get(placement)?
+            .pacing?
+            .next_write_delay(clock::monotonic())
     }
 
     /// Records how many clusters are about to report. A failure, a new spec and the start of a rollout don't wait for
     /// them.
     pub(super) fn expect_reports(&self, placement: &Placement) {
         let key = ObjectKey::of(placement);
-        let bindings = match is_rolling(placement) {
+        let bindings = match is_rolling_out(placement) {
             // Use the stored statuses, not the in-memory ones that wait for an agent.
             true => self.world.bindings.under(BY_PLACEMENT, &key),
             false => Vec::new(),
@@ -87,18 +90,18 @@ impl Actor {
         if let Some(mut memory) = self.memory.get_mut(&key)
             && let Some(pacing) = &mut memory.pacing
         {
-            pacing.expect(unreported, clock::monotonic());
+            pacing.expect_reports(unreported, clock::monotonic());
         }
     }
 
     /// Records that a status of that size was written.
-    pub(super) fn hold_status(&self, placement: &ObjectKey, size: usize, took: Duration) {
+    pub(super) fn record_status_write(&self, placement: &ObjectKey, size: usize, took: Duration) {
         let mut memory = self.memory.entry(placement.clone()).or_default();
-        memory.pacing = Some(Pacing::after_write(size, took, clock::monotonic()));
+        memory.pacing = Some(StatusPacing::after_write(size, took, clock::monotonic()));
     }
 
     /// Wakes the bindings if a selected object's generation changed, because mirrored statuses contain it.
-    pub(super) fn compare_generations(&self, placement: &Placement, selection: &Selection) {
+    pub(super) fn wake_on_generation_change(&self, placement: &Placement, selection: &Selection) {
         if report_back::mode_of(placement) != ReportBackMode::Mirror {
             return;
         }
@@ -123,14 +126,18 @@ impl Actor {
         let again = self.copy_status(placement, &mut status).await;
         let size = serde_json::to_vec(&status).map_or(0, |text| text.len());
         if !self.has_status(placement, &status) {
-            let _own = self.world.queues.own.write(placement, &status.released);
+            let _own = self
+                .world
+                .queues
+                .own
+                .begin_write(placement, &status.released);
             let changed = status.map(|status| Placement {
                 metadata: placement.metadata.clone(),
                 spec: placement.spec.clone(),
                 status: Some(status),
             });
             let traces = &self.world.observer.traces;
-            let step = traces.step(
+            let step = traces.start_span(
                 &ObjectKey::of(placement),
                 "write status",
                 clock::precise_now(),
@@ -138,7 +145,7 @@ impl Actor {
             let live = step.finish(self.writer.replace_status(&changed).await)?;
             let new = live.released.status.as_ref();
             self.world.observer.placement_status(placement, new);
-            self.notifier.placement_status(placement, new);
+            self.notifier.notify_placement_status(placement, new);
             self.world.placements.observe_extended(live);
         }
         Ok((size, again))

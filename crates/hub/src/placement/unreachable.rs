@@ -21,8 +21,8 @@ const EVICTIONS_WAIT: Duration = Duration::from_secs(60);
 impl Actor {
     /// Clusters of a placement's bindings that have not answered this process yet. For a cluster in pull mode, the hub
     /// knows only what its agent has written.
-    pub(super) fn unanswered(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
-        let mut missing = self.world.confirmed.missing(bindings);
+    pub(super) fn unconfirmed_clusters(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String> {
+        let mut missing = self.world.confirmed.unconfirmed_clusters(bindings);
         missing.retain(|cluster| {
             let cluster = self.world.cluster(cluster);
             cluster.is_some_and(|cluster| is_push(&cluster))
@@ -31,23 +31,23 @@ impl Actor {
     }
 
     /// Lets the answers of clusters wake the placement only while a rollout, an eviction or a move may wait for them.
-    pub(super) fn note_waiting(&self, picture: &Picture, held: &BTreeSet<String>) {
-        if !picture.unanswered.is_empty() && self.needs_answers(picture, held) {
-            self.await_answers(picture);
+    pub(super) fn update_confirmation_wait(&self, picture: &Picture, held: &BTreeSet<String>) {
+        if !picture.unanswered.is_empty() && self.needs_confirmations(picture, held) {
+            self.subscribe_to_confirmations(picture);
         } else {
             self.world.confirmed.stop_waiting(&picture.key());
         }
     }
 
-    fn await_answers(&self, picture: &Picture) {
-        self.world.confirmed.wait(&picture.key());
+    fn subscribe_to_confirmations(&self, picture: &Picture) {
+        self.world.confirmed.start_waiting(&picture.key());
         // An answer since the picture was read has woken nobody.
-        if self.unanswered(&picture.bindings) != picture.unanswered {
+        if self.unconfirmed_clusters(&picture.bindings) != picture.unanswered {
             self.world.triggers.answered(picture.key());
         }
     }
 
-    fn needs_answers(&self, picture: &Picture, held: &BTreeSet<String>) -> bool {
+    fn needs_confirmations(&self, picture: &Picture, held: &BTreeSet<String>) -> bool {
         let is_unscheduled =
             |binding: &Arc<Binding>| binding.spec.state == BindingState::Unscheduled;
         let may_move =
@@ -63,7 +63,7 @@ impl Actor {
 
     /// How long the decision about evictions is postponed. A rejected eviction is final, so clusters get time to
     /// answer first.
-    pub(super) fn evictions_wait(&self, picture: &Picture) -> Option<Duration> {
+    pub(super) fn eviction_decision_delay(&self, picture: &Picture) -> Option<Duration> {
         let now = clock::monotonic();
         let mut memory = self.memory.entry(picture.key()).or_default();
         if picture.unanswered.is_empty() {
@@ -72,7 +72,7 @@ impl Actor {
         }
         let since = *memory.unanswered_since.get_or_insert(now);
         drop(memory);
-        self.await_answers(picture);
+        self.subscribe_to_confirmations(picture);
         let left = EVICTIONS_WAIT.saturating_sub(now.saturating_duration_since(since));
         (!left.is_zero()).then_some(left)
     }

@@ -48,7 +48,7 @@ impl Actor {
                 .iter()
                 .for_each(|it| self.world.queues.bindings.add(ObjectKey::of(&**it)));
         }
-        self.contents.keep(created).await?;
+        self.contents.cache_created_snapshots(created).await?;
         for (snapshot, latest) in &plan.relabel {
             let live = snapshot_marks::relabel(&self.writer, snapshot, *latest).await?;
             self.world.snapshots.observe(live);
@@ -93,7 +93,7 @@ impl Actor {
             ApiError::transient(format!("policy snapshot {name} is not in the cache"))
         })?;
         if latest.status.as_ref() != Some(status) {
-            let _own = self.world.queues.own.write(&*latest, status);
+            let _own = self.world.queues.own.begin_write(&*latest, status);
             let mut changed = (*latest).clone();
             changed.status = Some(status.clone());
             let live = self.writer.replace_status(&changed).await?;
@@ -108,15 +108,19 @@ impl Actor {
         &self,
         plan: &BindingPlan,
     ) -> (BTreeSet<String>, Result<(), ApiError>) {
-        let creates = plan.create.iter().map(Write::Create);
-        let replaces = plan.replace.iter().map(Write::Replace);
-        let deletes = plan.delete.iter().map(|binding| Write::Delete(binding));
+        let creates = plan.create.iter().map(BindingWriteOp::Create);
+        let replaces = plan.replace.iter().map(BindingWriteOp::Replace);
+        let deletes = plan
+            .delete
+            .iter()
+            .map(|binding| BindingWriteOp::Delete(binding));
         let writes: Vec<_> = creates
             .chain(replaces)
             .chain(deletes)
             .map(|write| {
-                let (Write::Create(binding) | Write::Replace(binding) | Write::Delete(binding)) =
-                    write;
+                let (BindingWriteOp::Create(binding)
+                | BindingWriteOp::Replace(binding)
+                | BindingWriteOp::Delete(binding)) = write;
                 self.write_binding(write)
                     .map(move |result| (binding, result))
                     .boxed()
@@ -134,20 +138,22 @@ impl Actor {
         )
     }
 
-    async fn write_binding(&self, write: Write<'_>) -> Result<(), ApiError> {
+    async fn write_binding(&self, write: BindingWriteOp<'_>) -> Result<(), ApiError> {
         match write {
-            Write::Create(binding) => self
+            BindingWriteOp::Create(binding) => self
                 .world
                 .bindings
                 .observe(self.writer.create(binding).await?),
-            Write::Replace(binding) => self
+            BindingWriteOp::Replace(binding) => self
                 .world
                 .bindings
                 .observe(self.writer.replace_untracked(binding.clone()).await?),
-            Write::Delete(binding) => {
-                let marked = self.given_up(binding, Cause::Deselected).await?;
+            BindingWriteOp::Delete(binding) => {
+                let marked = self
+                    .mark_binding_for_removal(binding, Cause::Deselected)
+                    .await?;
                 self.writer.delete(&marked).await?;
-                self.see_deletion(&marked).await;
+                self.observe_binding_deletion(&marked).await;
             }
         }
         Ok(())
@@ -155,7 +161,7 @@ impl Actor {
 
     /// Marks a binding so that its objects are removed with it. A binding of a cluster that leaves or no longer exists
     /// needs no mark.
-    pub(super) async fn given_up(
+    pub(super) async fn mark_binding_for_removal(
         &self,
         binding: &Binding,
         cause: Cause,
@@ -177,7 +183,7 @@ impl Actor {
 
     /// Updates the cache with a deletion before anything else is decided, because a binding that is being deleted no
     /// longer counts as available.
-    pub(super) async fn see_deletion(&self, binding: &Binding) {
+    pub(super) async fn observe_binding_deletion(&self, binding: &Binding) {
         let namespace = binding.metadata.namespace.as_deref().unwrap_or_default();
         let api: Api<Extended<Binding>> = api_in(self.writer.client().clone(), namespace);
         match api.get_opt(&binding.name_any()).await {
@@ -192,7 +198,7 @@ impl Actor {
     }
 }
 
-enum Write<'a> {
+enum BindingWriteOp<'a> {
     Create(&'a Binding),
     Replace(&'a Binding),
     Delete(&'a Binding),

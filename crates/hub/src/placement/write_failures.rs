@@ -68,7 +68,7 @@ impl Actor {
 
     /// Why the selected resources are not stored: the new reason, or the previous one while the next attempt is
     /// delayed.
-    pub(super) fn refused(
+    pub(super) fn update_refusal_reason(
         &self,
         placement: &ObjectKey,
         now: Option<String>,

@@ -8,14 +8,14 @@ use windlass_plan::planner::picture::Picture;
 use windlass_scheduler::Schedule;
 
 use super::HubState;
-use super::division::{self, Records};
+use super::division::{self, ReplicaCountsByCluster};
 use super::gates::GateState;
 use super::moves::{self, Moves};
 use super::runs::{self, RunStep};
 use super::simulate::{self, Broken, Rollout};
 
 /// The parts of a preview that gates can change.
-pub(super) struct Course {
+pub(super) struct ChangeForecast {
     pub rollout: Rollout,
     pub update_runs: Vec<RunStep>,
     /// The placement's conditions after the rollout, if every cluster becomes ready. Update runs don't advance.
@@ -23,15 +23,15 @@ pub(super) struct Course {
     pub forecast: Forecast,
     pub moves: Moves,
     /// The selected clusters and their shares of replicas at the end, if the placement can move.
-    pub end: Option<(Schedule, Records)>,
+    pub end: Option<(Schedule, ReplicaCountsByCluster)>,
 }
 
-impl Course {
+impl ChangeForecast {
     pub fn of(live: &HubState, broken: &Broken, source: &GateState) -> Self {
         let gates = Gates::from_source(&live.picture, source);
-        let ended = simulate::gated_rollout(live, broken, &gates);
+        let ended = simulate::simulate_gated_rollout(live, broken, &gates);
         let moves = Moves {
-            replicas: moves::replicas(
+            replicas: moves::replica_changes(
                 &live.picture.bindings,
                 &ended.picture.bindings,
                 &ended.picture.unreachable,
@@ -39,7 +39,7 @@ impl Course {
             moves: ended.moves,
         };
         let next = forecast::settle(live.picture.clone(), source);
-        let end = forecast::settle(without_runs(ended.picture), source);
+        let end = forecast::settle(state_without_runs(ended.picture), source);
         // A run starts from the present state. A rolling update continues until a gate stops it.
         let decisive = if live.picture.is_external() {
             &next
@@ -52,21 +52,24 @@ impl Course {
             end: forecast::can_move(&live.picture, &gates).then(|| {
                 let (picture, plan) = (end.picture(), end.plan());
                 let bindings = plan.bindings.after(&picture.bindings, picture.now);
-                (plan.schedule.clone(), division::records(&bindings))
+                (
+                    plan.schedule.clone(),
+                    division::current_replica_counts(&bindings),
+                )
             }),
-            update_runs: runs::next(next.picture(), &next.plan().runs),
-            conditions: conditions(end.plan()),
+            update_runs: runs::next_run_steps(next.picture(), &next.plan().runs),
+            conditions: planned_conditions(end.plan()),
             forecast: decisive.forecast(),
         }
     }
 }
 
-fn without_runs(mut picture: Picture) -> Picture {
+fn state_without_runs(mut picture: Picture) -> Picture {
     picture.runs.clear();
     picture
 }
 
-fn conditions(plan: &PlacementPlan) -> Vec<Condition> {
+fn planned_conditions(plan: &PlacementPlan) -> Vec<Condition> {
     let conditions = plan.status.as_ref().and_then(|it| it.conditions.clone());
     conditions.unwrap_or_default()
 }

@@ -15,7 +15,7 @@ use windlass_plan::removal;
 use windlass_plan::removal::Fate;
 
 use super::HubState;
-use super::simulate::holds;
+use super::simulate::places_resources;
 
 /// The deletion of a placement.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -62,7 +62,7 @@ pub enum Outcome {
 }
 
 /// The effect of deleting the placement; none if it is not being deleted.
-pub(super) fn of(live: &HubState, now: jiff::Timestamp) -> Option<Deleting> {
+pub(super) fn preview_deletion(live: &HubState, now: jiff::Timestamp) -> Option<Deleting> {
     let placement = &live.picture.placement;
     let since = placement.metadata.deletion_timestamp.clone()?;
     let conditions = placement
@@ -80,7 +80,7 @@ pub(super) fn of(live: &HubState, now: jiff::Timestamp) -> Option<Deleting> {
         .collect_map();
     let bindings = live.picture.bindings.iter();
     let mut clusters: Vec<Leaving> = bindings
-        .map(|binding| leaving(live, &members, binding))
+        .map(|binding| preview_cluster_removal(live, &members, binding))
         .collect();
 
     clusters.stable_sort_by_key(|leaving| text::natural(&leaving.name));
@@ -100,7 +100,7 @@ pub(super) fn of(live: &HubState, now: jiff::Timestamp) -> Option<Deleting> {
     })
 }
 
-fn leaving(
+fn preview_cluster_removal(
     live: &HubState,
     members: &BTreeMap<&str, &MemberCluster>,
     binding: &Binding,
@@ -108,7 +108,7 @@ fn leaving(
     let cluster = &binding.spec.target_cluster;
     let member = members.get(cluster.as_str()).copied();
     let outcome = match member {
-        _ if !holds(binding) => Outcome::Nothing,
+        _ if !places_resources(binding) => Outcome::Nothing,
         None => Outcome::Nothing,
         Some(member) => match removal::fate(member, Some(&live.picture.placement), binding) {
             Fate::Removed(RemovalMode::Placement | RemovalMode::Purge) => Outcome::Removed,

@@ -28,9 +28,9 @@ use windlass_render::deletion::{
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use self::dropped::{Dropped, Loss};
+use self::dropped::{ClusterDrops, DroppedObject};
 pub use self::read::read;
-use self::retention::Span;
+use self::retention::RetentionSpan;
 pub use crate::compat::deletions::*;
 
 /// The effect of a change on existing objects.
@@ -132,30 +132,34 @@ impl Effect {
 type Manifests = Arc<[Arc<Manifest>]>;
 
 /// Another placement, and the objects that it wants on each cluster.
-struct Other {
+struct OtherPlacement {
     key: ObjectKey,
     wanted: BTreeMap<String, Manifests>,
 }
 
 /// Identifies an object regardless of its API version.
-type Identity<'a> = (&'a str, &'a str, Option<&'a str>, &'a str);
+type VersionlessObjectId<'a> = (&'a str, &'a str, Option<&'a str>, &'a str);
 
-fn identity(id: &ManifestId) -> Identity<'_> {
+fn versionless_id(id: &ManifestId) -> VersionlessObjectId<'_> {
     (&id.group, &id.kind, id.namespace.as_deref(), &id.name)
 }
 
 /// The clusters on which an object has the same result.
 #[derive(Default)]
-struct Group<'a> {
+struct DeletionClusterGroup<'a> {
     clusters: BTreeSet<&'a String>,
     /// Deadlines differ by seconds between clusters, so they don't separate groups.
-    span: Option<Span>,
+    span: Option<RetentionSpan>,
 }
 
-impl<'a> Group<'a> {
-    fn add(&mut self, cluster: &'a String, span: Option<Span>) {
+impl<'a> DeletionClusterGroup<'a> {
+    fn add(&mut self, cluster: &'a String, span: Option<RetentionSpan>) {
         self.clusters.insert(cluster);
-        self.span = self.span.into_iter().chain(span).reduce(Span::with);
+        self.span = self
+            .span
+            .into_iter()
+            .chain(span)
+            .reduce(RetentionSpan::merge);
     }
 
     fn into_deletion(self, id: &ManifestId, mut effect: Effect) -> Deletion {
@@ -172,15 +176,19 @@ impl<'a> Group<'a> {
 }
 
 /// Decides about each dropped object. Clusters with the same result share an entry.
-fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Deletion> {
+fn decide_deletions(
+    placement: &Placement,
+    losses: &[ClusterDrops],
+    others: &[OtherPlacement],
+) -> Vec<Deletion> {
     let key = ObjectKey::of(placement);
-    let mut clusters: BTreeMap<(&ManifestId, Effect), Group<'_>> = BTreeMap::new();
+    let mut clusters: BTreeMap<(&ManifestId, Effect), DeletionClusterGroup<'_>> = BTreeMap::new();
     for loss in losses {
         let theirs = others
             .iter()
             .filter_map(|other| Some((&other.key, other.wanted.get(&loss.cluster)?)));
         let all: Vec<_> = theirs.chain([(&key, &loss.remaining)]).collect();
-        let wants = wants_by_object(&all);
+        let wants = references_by_object(&all);
         let (containers, objects): (Vec<_>, Vec<_>) = loss
             .dropped
             .iter()
@@ -190,7 +198,7 @@ fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Del
             let (manifest, id) = (&*dropped.manifest, &dropped.manifest.id);
             let hub = HubFacts {
                 cause: dropped.cause,
-                wants: wants.get(&identity(id)).cloned().unwrap_or_default(),
+                wants: wants.get(&versionless_id(id)).cloned().unwrap_or_default(),
                 is_kept: is_kept(&manifest.object),
                 // Only a cluster knows what was handed over, and no snapshot lists that.
                 keeps_inherited: false,
@@ -198,18 +206,18 @@ fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Del
                 is_deleted_on_hub: dropped.is_deleted_on_hub,
             };
             let contents = match is_container(id) {
-                true => contents(manifest, loss, &all),
+                true => container_contents(manifest, loss, &all),
                 false => Contents::Unknown,
             };
             let survey = SurveyFacts::assumed(loss.data.volumes(manifest, &staying), contents);
-            let facts = loss.data.facts(&key, manifest, hub, survey);
-            let (effect, span) = effect(dropped, &facts);
+            let facts = loss.data.deletion_facts(&key, manifest, hub, survey);
+            let (effect, span) = deletion_effect(dropped, &facts);
             staying.extend((effect.action != Action::Delete).then_some(id));
             let entry = clusters.entry((id, effect));
             entry.or_default().add(&loss.cluster, span);
         }
         for id in &loss.taken_back {
-            let entry = clusters.entry((id, taken_back()));
+            let entry = clusters.entry((id, reselected_effect()));
             entry.or_default().add(&loss.cluster, None);
         }
     }
@@ -226,11 +234,13 @@ fn verdicts(placement: &Placement, losses: &[Loss], others: &[Other]) -> Vec<Del
     all
 }
 
-fn wants_by_object<'a>(all: &[(&ObjectKey, &'a Manifests)]) -> BTreeMap<Identity<'a>, Vec<Want>> {
+fn references_by_object<'a>(
+    all: &[(&ObjectKey, &'a Manifests)],
+) -> BTreeMap<VersionlessObjectId<'a>, Vec<Want>> {
     let mut wants: BTreeMap<_, Vec<Want>> = BTreeMap::new();
     for (placement, manifests) in all {
         for manifest in manifests.iter() {
-            let of_object = wants.entry(identity(&manifest.id)).or_default();
+            let of_object = wants.entry(versionless_id(&manifest.id)).or_default();
             of_object.push(Want::Wanted((*placement).clone()));
         }
     }
@@ -238,7 +248,11 @@ fn wants_by_object<'a>(all: &[(&ObjectKey, &'a Manifests)]) -> BTreeMap<Identity
 }
 
 /// The known contents of a Namespace or CustomResourceDefinition.
-fn contents(container: &Manifest, loss: &Loss, wanted: &[(&ObjectKey, &Manifests)]) -> Contents {
+fn container_contents(
+    container: &Manifest,
+    loss: &ClusterDrops,
+    wanted: &[(&ObjectKey, &Manifests)],
+) -> Contents {
     let dropped = loss.dropped.iter().map(|dropped| &*dropped.manifest);
     let kept = dropped.clone().filter(|it| is_kept(&it.object));
     match expected_contents(container, kept, dropped, loss.data.delivery) {
@@ -253,7 +267,7 @@ fn contents(container: &Manifest, loss: &Loss, wanted: &[(&ObjectKey, &Manifests
     }
 }
 
-fn taken_back() -> Effect {
+fn reselected_effect() -> Effect {
     Effect {
         action: Action::TakeBack,
         cause: "selectedAgain",
@@ -264,8 +278,11 @@ fn taken_back() -> Effect {
     }
 }
 
-/// What happens to an object. For a retention, [`Span::explain`] completes the message.
-fn effect(dropped: &Dropped, facts: &DeletionFacts<'_>) -> (Effect, Option<Span>) {
+/// What happens to an object. For a retention, [`RetentionSpan::explain`] completes the message.
+fn deletion_effect(
+    dropped: &DroppedObject,
+    facts: &DeletionFacts<'_>,
+) -> (Effect, Option<RetentionSpan>) {
     let verdict = verdict(facts);
     let (action, detail) = match (&verdict, &dropped.waits) {
         (Verdict::Delete(_), _) if dropped.cause == Cause::Replaced => (Action::Recreate, None),
@@ -280,11 +297,11 @@ fn effect(dropped: &Dropped, facts: &DeletionFacts<'_>) -> (Effect, Option<Span>
             (Action::HandOver, Some(format!("placement {heir} wants it")))
         }
         (Verdict::Release, _) => (Action::Keep, Some(facts.why_released().to_owned())),
-        (Verdict::Hold(hold), _) => (Action::Hold, Some(why_held(hold, facts))),
+        (Verdict::Hold(hold), _) => (Action::Hold, Some(hold_message(hold, facts))),
         _ => (Action::Delete, None),
     };
-    let (cause, why) = words(dropped.cause, facts.object.id);
-    let span = Span::of(&verdict).filter(|_| action == Action::Retain);
+    let (cause, why) = cause_name_and_text(dropped.cause, facts.object.id);
+    let span = RetentionSpan::of(&verdict).filter(|_| action == Action::Retain);
     let effect = Effect {
         action,
         cause,
@@ -302,7 +319,7 @@ fn effect(dropped: &Dropped, facts: &DeletionFacts<'_>) -> (Effect, Option<Span>
 }
 
 /// The machine-readable name and the human-readable text of a cause.
-fn words(cause: Cause, id: &ManifestId) -> (&'static str, String) {
+fn cause_name_and_text(cause: Cause, id: &ManifestId) -> (&'static str, String) {
     let name = match cause {
         Cause::Replaced if is_job(id) => {
             let why = "its Pod template changes, which takes a new Job once this one has finished";
@@ -323,7 +340,7 @@ fn words(cause: Cause, id: &ManifestId) -> (&'static str, String) {
     (name, cause.to_string())
 }
 
-fn why_held(hold: &Hold, facts: &DeletionFacts<'_>) -> String {
+fn hold_message(hold: &Hold, facts: &DeletionFacts<'_>) -> String {
     match hold {
         // A placement wants an object that it drops only if its selection holds the object.
         Hold::Wanted if facts.protection == Protection::Off => {

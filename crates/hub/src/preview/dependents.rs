@@ -15,17 +15,17 @@ use windlass_gates::dependencies::{Placements, depends_on};
 use windlass_plan::planner::gates::clusters_with_a_version;
 
 use super::HubState;
-use super::listed::list;
-use crate::caches::addons::name_of;
+use super::listed::list_decodable;
+use crate::caches::addons::addon_placement_name;
 use crate::caches::scoped::api_in;
 
 #[derive(Default)]
-struct All {
+struct PlacementsAndAddons {
     placements: BTreeMap<ObjectKey, Arc<Placement>>,
     addons: Vec<Arc<Addon>>,
 }
 
-impl Placements for All {
+impl Placements for PlacementsAndAddons {
     fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
         self.placements.get(key).cloned()
     }
@@ -34,27 +34,33 @@ impl Placements for All {
         self.addons
             .iter()
             .find(|it| it.name_any() == addon)
-            .map(|it| name_of(it))
+            .map(|it| addon_placement_name(it))
     }
 }
 
 /// The placements that depend on this one, as far as the user may see them.
-pub(super) async fn of(client: &Client, key: &ObjectKey) -> Result<Vec<ObjectKey>, ApiError> {
+pub(super) async fn list_dependents(
+    client: &Client,
+    key: &ObjectKey,
+) -> Result<Vec<ObjectKey>, ApiError> {
     let mut found: Vec<Arc<Placement>> =
-        none_if_refused_or_missing(list(&api_in(client.clone(), ""), None).await)?
+        none_if_refused_or_missing(list_decodable(&api_in(client.clone(), ""), None).await)?
             .unwrap_or_default();
     let namespaced = match key.namespace.is_empty() {
         true => Api::all_with(client.clone(), &Scope::Namespaced),
         false => api_in(client.clone(), &key.namespace),
     };
-    found.extend(none_if_refused_or_missing(list(&namespaced, None).await)?.unwrap_or_default());
-    let mut all = All::default();
+    found.extend(
+        none_if_refused_or_missing(list_decodable(&namespaced, None).await)?.unwrap_or_default(),
+    );
+    let mut all = PlacementsAndAddons::default();
     if found
         .iter()
         .any(|it| dependencies_of(&**it).next().is_some())
     {
-        all.addons = none_if_refused_or_missing(list(&Api::all(client.clone()), None).await)?
-            .unwrap_or_default();
+        all.addons =
+            none_if_refused_or_missing(list_decodable(&Api::all(client.clone()), None).await)?
+                .unwrap_or_default();
         all.placements
             .extend(found.into_iter().map(|it| (ObjectKey::of(&*it), it)));
     }
@@ -69,16 +75,16 @@ pub(super) async fn of(client: &Client, key: &ObjectKey) -> Result<Vec<ObjectKey
 ///
 /// # Errors
 /// The hub did not answer.
-pub async fn warnings(
+pub async fn rebalance_warnings(
     client: &Client,
     key: &ObjectKey,
     routes: &[Route],
 ) -> Result<Vec<String>, ApiError> {
     let mut warnings = Vec::new();
-    for dependent in of(client, key).await? {
+    for dependent in list_dependents(client, key).await? {
         let label = format!("{}={}", labels::PARENT_PLACEMENT, dependent.name);
         let bindings: Vec<Arc<Binding>> = none_if_refused_or_missing(
-            list(&api_in(client.clone(), &dependent.namespace), Some(&label)).await,
+            list_decodable(&api_in(client.clone(), &dependent.namespace), Some(&label)).await,
         )?
         .unwrap_or_default();
         let runs_on = |cluster: &String| clusters_with_a_version(&bindings).any(|it| it == cluster);
@@ -91,7 +97,7 @@ pub async fn warnings(
 
 /// Whether a ClusterResourcePlacement selects a namespace by its name, or has selected it.
 #[must_use]
-pub fn may_place(placement: &Placement, namespace: &str) -> bool {
+pub fn may_place_namespace(placement: &Placement, namespace: &str) -> bool {
     let mut selectors = placement.spec.resource_selectors.iter();
     let mut selected = placement
         .status

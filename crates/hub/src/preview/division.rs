@@ -12,17 +12,17 @@ use windlass_plan::workloads::{Workloads, any_asks};
 
 use super::HubState;
 use crate::select::Resources;
-use crate::select::divided::Which;
+use crate::select::divided::DivisionScope;
 
 /// The counts of each cluster that has any.
-pub(super) type Records = BTreeMap<String, Counts>;
+pub(super) type ReplicaCountsByCluster = BTreeMap<String, Counts>;
 
 /// Finds the workloads of a placement whose class divides replicas. As on the hub, their scaling makes no new version
 /// in `live`. Returns none if the selection is unknown.
-pub(super) async fn read(
+pub(super) async fn read_divided_workloads(
     client: &Client,
     live: &mut HubState,
-    which: Which,
+    which: DivisionScope,
 ) -> Result<Option<Arc<Workloads>>, ApiError> {
     let Ok(selection) = &mut live.selection else {
         return Ok(None);
@@ -34,7 +34,9 @@ pub(super) async fn read(
     let resources = Resources::new(client.clone(), discovery, Arc::new(|_| {}));
     let latest = picture.groups.latest().map(|(_, group)| group);
     let found = Arc::new(selection.clone());
-    let divided = resources.divided(picture, latest, found, which).await?;
+    let divided = resources
+        .split_divided_workloads(picture, latest, found, which)
+        .await?;
     let key = picture.key();
     selection.hash = resources.hash_in(&key, latest, &divided.selection).await?;
     selection.manifests.clone_from(&divided.selection.manifests);
@@ -52,15 +54,18 @@ pub async fn ignore_scaling(
     client: &Client,
     live: &mut HubState,
 ) -> Result<Arc<Workloads>, ApiError> {
-    if records(&live.picture.bindings).is_empty() {
+    if current_replica_counts(&live.picture.bindings).is_empty() {
         return Ok(Arc::default());
     }
-    let which = class_of(&*live.picture.placement).map_or(Which::Counted, |_| Which::All);
-    Ok(read(client, live, which).await?.unwrap_or_default())
+    let which =
+        class_of(&*live.picture.placement).map_or(DivisionScope::Counted, |_| DivisionScope::All);
+    Ok(read_divided_workloads(client, live, which)
+        .await?
+        .unwrap_or_default())
 }
 
 /// The records that the clusters have now.
-pub(super) fn records(bindings: &[Arc<Binding>]) -> Records {
+pub(super) fn current_replica_counts(bindings: &[Arc<Binding>]) -> ReplicaCountsByCluster {
     let record = |binding: &Arc<Binding>| {
         let counts = REPLICAS.get(binding)?;
         let stays = binding.metadata.deletion_timestamp.is_none();

@@ -32,14 +32,14 @@ use windlass_plan::planner::gates::lag::Lag;
 use windlass_plan::planner::gates::{GateSource, Gates};
 use windlass_plan::workloads::Workloads;
 
-use super::listed::{Sight, list};
-use super::live::{Proposal, read_with};
+use super::listed::{UserReadScope, list_decodable};
+use super::live::{Proposal, read_live_state};
 use super::tenant::Visible;
 use super::{HubState, dependents, division, stored};
-use crate::addons::gates::copy;
-use crate::caches::addons::name_of;
+use crate::addons::gates::copy_gate_annotations;
+use crate::caches::addons::addon_placement_name;
 use crate::caches::scoped::api_in;
-use crate::select::divided::Which;
+use crate::select::divided::DivisionScope;
 
 /// The objects that are applied together with a placement.
 #[derive(Clone, Debug, Default)]
@@ -77,7 +77,7 @@ impl Proposed {
 
 /// Something that gates ask for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Item {
+enum GateInputKey {
     Class(String),
     /// The last valid form of the invalid class with this name.
     LastValidClass(String),
@@ -117,7 +117,7 @@ pub struct GateState {
     is_dependency: bool,
     is_edit_held: bool,
     /// What the gates have asked for.
-    asked: Mutex<BTreeSet<Item>>,
+    asked: Mutex<BTreeSet<GateInputKey>>,
     warnings: Vec<String>,
     hides_run: bool,
 }
@@ -138,22 +138,22 @@ pub async fn read(
 /// Reads the state of the hub for a proposed placement, and then its gates.
 ///
 /// # Errors
-/// As for [`read`].
+/// As for [`read_divided_workloads`].
 #[doc(hidden)]
 pub async fn read_with_state(
     client: &Client,
     proposal: Proposal,
     proposed: Proposed,
 ) -> Result<(HubState, GateState), ApiError> {
-    let mut live = read_with(client, proposal, Sight::Fleet).await?;
+    let mut live = read_live_state(client, proposal, UserReadScope::Fleet).await?;
     let gates = read_extended(client, &mut live.state, live.extensions, proposed).await?;
     Ok((live.state, gates))
 }
 
-/// As [`read`], with [`Visible::extensions`].
+/// As [`read_divided_workloads`], with [`Visible::extensions`].
 ///
 /// # Errors
-/// As for [`read`].
+/// As for [`read_divided_workloads`].
 #[doc(hidden)]
 pub async fn read_extended(
     client: &Client,
@@ -167,12 +167,12 @@ pub async fn read_extended(
         ..GateState::default()
     };
     let refused = state.fetch_all(client, live, &proposed).await?;
-    state.leave_out(live, &refused);
+    state.drop_unreadable_gates(live, &refused);
     state.read_workloads(client, live).await?;
     if forecast::can_move(&live.picture, &Gates::from_source(&live.picture, &state)) {
         state
             .warnings
-            .extend(stored::read_for_moves(client, live).await?);
+            .extend(stored::read_move_inputs(client, live).await?);
     }
     state.read_lags(client, live, &proposed).await?;
     Ok(state)
@@ -183,7 +183,7 @@ fn assume_namespace(live: &mut HubState, others: &[Placement]) {
     let namespace = live.picture.key().namespace;
     if others
         .iter()
-        .any(|it| dependents::may_place(it, &namespace))
+        .any(|it| dependents::may_place_namespace(it, &namespace))
     {
         dependents::add_namespace(live, &|_| true);
     }
@@ -203,7 +203,7 @@ pub struct VisibleGates {
 /// # Errors
 /// The hub did not answer.
 #[doc(hidden)]
-pub async fn read_visible(
+pub async fn read_visible_gates(
     client: &Client,
     visible: &mut Visible,
 ) -> Result<VisibleGates, ApiError> {
@@ -255,12 +255,12 @@ impl GateState {
         client: &Client,
         live: &HubState,
         proposed: &Proposed,
-    ) -> Result<BTreeMap<Item, String>, ApiError> {
+    ) -> Result<BTreeMap<GateInputKey, String>, ApiError> {
         let (mut done, mut refused) = (self.add_proposed(live, proposed), BTreeMap::new());
         loop {
             let _ = Gates::from_source(&live.picture, self);
             let asked = std::mem::take(self.asked.get_mut());
-            let missing: Vec<Item> = asked.difference(&done).cloned().collect();
+            let missing: Vec<GateInputKey> = asked.difference(&done).cloned().collect();
             if missing.is_empty() {
                 // An earlier round may have asked for an alternative that is not needed after all.
                 refused.retain(|item, _| asked.contains(item));
@@ -282,37 +282,38 @@ impl GateState {
         client: &Client,
         live: &mut HubState,
     ) -> Result<(), ApiError> {
-        self.workloads = match Which::of(&live.picture, self.may_divide(&live.picture.placement)) {
-            Some(which) => division::read(client, live, which).await?,
-            None => Some(Arc::default()),
-        };
+        self.workloads =
+            match DivisionScope::of(&live.picture, self.may_divide(&live.picture.placement)) {
+                Some(which) => division::read_divided_workloads(client, live, which).await?,
+                None => Some(Arc::default()),
+            };
         Ok(())
     }
 
     /// Adds the proposed objects. Returns the items that need no request.
-    fn add_proposed(&mut self, live: &HubState, proposed: &Proposed) -> BTreeSet<Item> {
+    fn add_proposed(&mut self, live: &HubState, proposed: &Proposed) -> BTreeSet<GateInputKey> {
         let mut done = BTreeSet::new();
         self.own = Some(live.picture.key());
         self.classes.clone_from(&proposed.classes);
-        done.extend(proposed.classes.keys().cloned().map(Item::Class));
+        done.extend(proposed.classes.keys().cloned().map(GateInputKey::Class));
         for strategy in &proposed.strategies {
             let key = ObjectKey::of(strategy);
             self.strategies
                 .insert(key.clone(), Arc::new(strategy.clone()));
-            done.insert(Item::Strategy(key));
+            done.insert(GateInputKey::Strategy(key));
         }
         for addon in &proposed.addons {
             self.addons.insert(addon.name_any(), addon.clone());
-            done.insert(Item::Addon(addon.name_any()));
+            done.insert(GateInputKey::Addon(addon.name_any()));
         }
         for placement in proposed.placements.iter().chain([&*live.picture.placement]) {
             let key = ObjectKey::of(placement);
             self.placements
                 .insert(key.clone(), Arc::new(placement.clone()));
-            done.insert(Item::Placement(key));
+            done.insert(GateInputKey::Placement(key));
         }
         if !live.exists {
-            done.insert(Item::Runs(live.picture.key()));
+            done.insert(GateInputKey::Runs(live.picture.key()));
         }
         done
     }
@@ -320,16 +321,16 @@ impl GateState {
     async fn fetch(
         &mut self,
         client: &Client,
-        item: &Item,
+        item: &GateInputKey,
         proposed: &Proposed,
     ) -> Result<(), ApiError> {
         let client = client.clone();
         match item {
-            Item::Class(name) => {
-                let class = class(client, name).await?;
+            GateInputKey::Class(name) => {
+                let class = fetch_class(client, name).await?;
                 self.classes.insert(name.clone(), class);
             }
-            Item::LastValidClass(name) => {
+            GateInputKey::LastValidClass(name) => {
                 // The class on the hub may be valid, because the mistake may be in a file.
                 let stored = get::<StoredClass>(&Api::all(client), name).await?;
                 let forms = stored
@@ -339,38 +340,40 @@ impl GateState {
                 self.last_valid_classes
                     .extend(valid.map(|it| (name.clone(), it)));
             }
-            Item::Placement(key) => {
+            GateInputKey::Placement(key) => {
                 let found = get(&api_in(client, &key.namespace), &key.name).await?;
-                let found = after_addons(key, found, &proposed.addons);
+                let found = placement_after_addons(key, found, &proposed.addons);
                 self.placements
                     .extend(found.map(|it| (key.clone(), Arc::new(it))));
             }
-            Item::Addon(name) => {
+            GateInputKey::Addon(name) => {
                 let found = get::<Addon>(&Api::all(client), name).await?;
                 self.addons.extend(found.map(|it| (name.clone(), it)));
             }
-            Item::Bindings(key) => {
+            GateInputKey::Bindings(key) => {
                 let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-                let found = list(&api_in(client, &key.namespace), Some(&label)).await?;
+                let found = list_decodable(&api_in(client, &key.namespace), Some(&label)).await?;
                 self.bindings.insert(key.clone(), found);
             }
-            Item::Dependents(key) => self.dependents = dependents::of(&client, key).await?,
-            Item::Runs(key) => {
-                self.runs = list(&api_in(client, &key.namespace), None).await?;
+            GateInputKey::Dependents(key) => {
+                self.dependents = dependents::list_dependents(&client, key).await?
+            }
+            GateInputKey::Runs(key) => {
+                self.runs = list_decodable(&api_in(client, &key.namespace), None).await?;
                 self.runs.retain(|run| placement_of_run(run) == *key);
             }
-            Item::Checks(run) => {
+            GateInputKey::Checks(run) => {
                 let label = format!("{}={}", labels::TARGET_RUN, run.name);
-                let found = list(&api_in(client, &run.namespace), Some(&label)).await?;
+                let found = list_decodable(&api_in(client, &run.namespace), Some(&label)).await?;
                 self.checks.insert(run.clone(), found);
             }
-            Item::Strategy(key) => {
+            GateInputKey::Strategy(key) => {
                 let found = get(&api_in(client, &key.namespace), &key.name).await?;
                 self.strategies
                     .extend(found.map(|it| (key.clone(), Arc::new(it))));
             }
-            Item::OverrideSnapshot(key) => {
-                let found = override_snapshot(client, key).await?;
+            GateInputKey::OverrideSnapshot(key) => {
+                let found = fetch_override_snapshot(client, key).await?;
                 self.override_snapshots
                     .extend(found.map(|it| (key.clone(), it)));
             }
@@ -379,7 +382,11 @@ impl GateState {
     }
 
     /// Turns refused reads into warnings, and drops the gates that depend on them.
-    fn leave_out(&mut self, live: &mut HubState, refused: &BTreeMap<Item, String>) {
+    fn drop_unreadable_gates(
+        &mut self,
+        live: &mut HubState,
+        refused: &BTreeMap<GateInputKey, String>,
+    ) {
         if refused.is_empty() {
             return;
         }
@@ -389,30 +396,36 @@ impl GateState {
             problem.is_some_and(|it| it.reason == GateReason::DependencyNotFound);
         for (item, why) in refused {
             let warning = match item {
-                Item::Class(name) => {
+                GateInputKey::Class(name) => {
                     placement.annotations_mut().remove(CLASS);
                     self.hides_run = true;
                     format!(
                         "can't read PlacementClass {name}, so this preview ignores its gates and automatic runs"
                     )
                 }
-                Item::LastValidClass(name) => format!(
+                GateInputKey::LastValidClass(name) => format!(
                     "can't read PlacementClass {name}, so this preview ignores its last valid spec"
                 ),
-                Item::Placement(_) | Item::Addon(_) if !lacks_dependency => continue,
-                Item::Placement(_) | Item::Addon(_) | Item::Bindings(_) => {
+                GateInputKey::Placement(_) | GateInputKey::Addon(_) if !lacks_dependency => {
+                    continue;
+                }
+                GateInputKey::Placement(_) | GateInputKey::Addon(_) | GateInputKey::Bindings(_) => {
                     if placement.annotations_mut().remove(DEPENDS_ON).is_none() {
                         continue;
                     }
                     "can't read the placement's dependencies, so this preview ignores them"
                         .to_owned()
                 }
-                Item::Dependents(_) => "can't read which placements depend on this one".to_owned(),
-                Item::Checks(run) => format!(
+                GateInputKey::Dependents(_) => {
+                    "can't read which placements depend on this one".to_owned()
+                }
+                GateInputKey::Checks(run) => format!(
                     "can't read the metric checks of update run {}, so this preview counts them as not measured",
                     run.name
                 ),
-                Item::Runs(_) | Item::Strategy(_) | Item::OverrideSnapshot(_) => {
+                GateInputKey::Runs(_)
+                | GateInputKey::Strategy(_)
+                | GateInputKey::OverrideSnapshot(_) => {
                     if std::mem::replace(&mut self.hides_run, true) {
                         continue;
                     }
@@ -437,7 +450,7 @@ impl GateState {
         class.is_some_and(|class| class.is_none_or(|it| it.spec().replicas.is_some()))
     }
 
-    fn ask(&self, item: Item) {
+    fn request_input(&self, item: GateInputKey) {
         self.asked.lock().insert(item);
     }
 }
@@ -449,7 +462,7 @@ pub(super) fn validate(class: PlacementClass) -> Result<Arc<Class>, Problem> {
     Ok(Arc::new(class))
 }
 
-async fn class(client: Client, name: &str) -> Result<Result<Arc<Class>, Problem>, ApiError> {
+async fn fetch_class(client: Client, name: &str) -> Result<Result<Arc<Class>, Problem>, ApiError> {
     let mut found = match is_object_name(name) {
         true => once::get::<PlacementClass>(&Api::all(client), name).await?,
         false => once::Found::default(),
@@ -462,19 +475,27 @@ async fn class(client: Client, name: &str) -> Result<Result<Arc<Class>, Problem>
 }
 
 /// A placement after the hub has created or updated it for one of these Addons.
-fn after_addons(key: &ObjectKey, live: Option<Placement>, addons: &[Addon]) -> Option<Placement> {
+fn placement_after_addons(
+    key: &ObjectKey,
+    live: Option<Placement>,
+    addons: &[Addon],
+) -> Option<Placement> {
     let is_owner = |addon: &&Addon| {
-        addon.spec.placement.inline.is_some() && ObjectKey::cluster(name_of(addon)) == *key
+        addon.spec.placement.inline.is_some()
+            && ObjectKey::cluster(addon_placement_name(addon)) == *key
     };
     let Some(addon) = addons.iter().find(is_owner) else {
         return live;
     };
     let mut placement = live.unwrap_or_else(|| Placement::new(&key.name, Default::default()));
-    copy(addon, &mut placement);
+    copy_gate_annotations(addon, &mut placement);
     Some(placement)
 }
 
-async fn override_snapshot(client: Client, key: &ObjectKey) -> Result<Option<Version>, ApiError> {
+async fn fetch_override_snapshot(
+    client: Client,
+    key: &ObjectKey,
+) -> Result<Option<Version>, ApiError> {
     if key.namespace.is_empty() {
         let found = get::<ClusterResourceOverrideSnapshot>(&Api::all(client), &key.name).await?;
         return Ok(found.map(|it| Version::Cluster(Arc::new(it))));

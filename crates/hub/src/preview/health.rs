@@ -14,13 +14,18 @@ use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::scheduling::ineligible;
 use windlass_status::conditions::is_true;
 
-use crate::members::status::{agent_mut, condition_setter, conditions_of};
+use crate::members::status::{condition_setter, conditions_of, member_agent_status_mut};
 
 /// Makes these clusters unhealthy from `now`. Those that already are keep their time.
-pub(super) fn fail(fleet: &mut [Arc<MemberCluster>], names: &BTreeSet<String>, now: Timestamp) {
+pub(super) fn mark_unhealthy(
+    fleet: &mut [Arc<MemberCluster>],
+    names: &BTreeSet<String>,
+    now: Timestamp,
+) {
     for cluster in fleet.iter_mut().filter(|it| names.contains(&it.name_any())) {
         let status = Arc::make_mut(cluster).status.get_or_insert_default();
-        let agent = agent_mut(status).map(|agent| agent.conditions.get_or_insert_default());
+        let agent =
+            member_agent_status_mut(status).map(|agent| agent.conditions.get_or_insert_default());
         let put = |list| {
             condition_setter(list, None, now)(
                 condition_types::HEALTHY,
@@ -41,13 +46,13 @@ pub(super) fn fail(fleet: &mut [Arc<MemberCluster>], names: &BTreeSet<String>, n
 }
 
 /// Lets no unhealthy cluster answer. The last report of a silent agent says that its cluster is healthy.
-pub(super) fn silence(picture: &mut Picture) {
+pub(super) fn mark_unhealthy_unreachable(picture: &mut Picture) {
     let unhealthy = unreachable(&picture.clusters).into_keys();
     picture.unreachable.extend(unhealthy.map(str::to_owned));
 }
 
 /// Allows failovers from these clusters, without a wait for their turn. Returns whether that changes anything.
-pub(super) fn permit(picture: &mut Picture, names: &BTreeSet<String>) -> bool {
+pub(super) fn allow_failovers(picture: &mut Picture, names: &BTreeSet<String>) -> bool {
     let mut has_changed = false;
     for cluster in picture.clusters.iter_mut().filter(|_| !names.is_empty()) {
         if names.contains(&cluster.name_any()) && !is_true(conditions_of(cluster), FAILOVER_ALLOWED)
@@ -67,7 +72,7 @@ pub(super) fn permit(picture: &mut Picture, names: &BTreeSet<String>) -> bool {
 }
 
 /// Lets time pass. The clusters that can get placements now keep sending heartbeats.
-pub(super) fn wait_until(picture: &mut Picture, at: Timestamp) {
+pub(super) fn advance_time_to(picture: &mut Picture, at: Timestamp) {
     let silent = ineligible(picture);
     let names = picture.clusters.iter().map(|cluster| cluster.name_any());
     let alive = names.filter(|name| !silent.contains(name) && !picture.unreachable.contains(name));

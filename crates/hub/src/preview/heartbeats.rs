@@ -10,7 +10,7 @@ use windlass_api::registry::condition_types;
 use windlass_plan::cluster::is_push;
 
 use crate::members::facts::heartbeat_every;
-use crate::members::status::{agent_mut, agent_of};
+use crate::members::status::{member_agent_status, member_agent_status_mut};
 
 /// The clusters, with the last heartbeats that the hub may know. The hub rarely writes heartbeats. So a healthy
 /// cluster may have sent one at any time until the next write is due, which takes longer after a restart of the hub.
@@ -21,13 +21,13 @@ pub fn with_assumed_heartbeats(
 ) -> Vec<Arc<MemberCluster>> {
     let updated = |cluster: &Arc<MemberCluster>| {
         let mut cluster = Arc::clone(cluster);
-        if !is_well(&cluster) {
+        if !is_reported_healthy(&cluster) {
             return cluster;
         }
         let every = heartbeat_every(&cluster, clusters.len());
         let every = SignedDuration::try_from(every).unwrap_or(SignedDuration::MAX);
         let status = Arc::make_mut(&mut cluster).status.as_mut();
-        let agent = status.and_then(agent_mut);
+        let agent = status.and_then(member_agent_status_mut);
         if let Some(Time(written)) = agent.and_then(|a| a.last_received_heartbeat.as_mut()) {
             let latest = written
                 .checked_add(every)
@@ -42,16 +42,16 @@ pub fn with_assumed_heartbeats(
 
 /// Whether a cluster answered when its status was written. The hub itself has newer information. An agent that has
 /// never reported does not count as silent. A cluster in push mode must be connected.
-pub(super) fn answers(cluster: &MemberCluster) -> bool {
-    match agent_of(cluster) {
+pub(super) fn was_reachable(cluster: &MemberCluster) -> bool {
+    match member_agent_status(cluster) {
         None => !is_push(cluster),
-        Some(_) => is_well(cluster),
+        Some(_) => is_reported_healthy(cluster),
     }
 }
 
 /// Whether the cluster is healthy, according to its status.
-fn is_well(cluster: &MemberCluster) -> bool {
-    let conditions = agent_of(cluster).and_then(|agent| agent.conditions.as_deref());
+fn is_reported_healthy(cluster: &MemberCluster) -> bool {
+    let conditions = member_agent_status(cluster).and_then(|agent| agent.conditions.as_deref());
     let conditions = conditions.unwrap_or_default();
     let mut healthy = conditions
         .iter()

@@ -14,7 +14,7 @@ use windlass_render::hooks::{Event, Hook, Phase, Trigger};
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
 
-use super::division::Records;
+use super::division::ReplicaCountsByCluster;
 use super::{HubState, variants};
 
 /// Clusters that would run the same hooks.
@@ -35,7 +35,7 @@ pub struct HookStep {
 /// The hooks of the clusters that get the latest version or lose the placement. The hub reads no cluster for this, so
 /// a cluster without a binding counts as empty.
 #[must_use]
-pub fn of(live: &HubState) -> Vec<HookGroup> {
+pub fn preview_hooks(live: &HubState) -> Vec<HookGroup> {
     let Ok(selection) = &live.selection else {
         return Vec::new();
     };
@@ -45,7 +45,7 @@ pub fn of(live: &HubState) -> Vec<HookGroup> {
     {
         return Vec::new();
     }
-    let content = variants::content(live, &goal.latest, selection);
+    let content = variants::snapshot_content(live, &goal.latest, selection);
     let is_deleted = picture.placement.metadata.deletion_timestamp.is_some();
     let wanted = goal.schedule.selected.iter().filter(|_| !is_deleted);
     let wanted = BTreeSet::from_iter(wanted.map(|it| it.cluster_name.as_str()));
@@ -68,7 +68,10 @@ pub fn of(live: &HubState) -> Vec<HookGroup> {
             || Lists::of(spec) != overrides.lists(spec)
             || overrides.has_other_labels(binding)
     };
-    let (inputs, mut groups) = (variants::inputs(live), BTreeMap::<_, Vec<String>>::new());
+    let (inputs, mut groups) = (
+        variants::render_inputs(live),
+        BTreeMap::<_, Vec<String>>::new(),
+    );
     for &cluster in wanted.union(&bound.keys().copied().collect()) {
         let event = match bound.get(cluster) {
             None => Some(Event::Install),
@@ -77,9 +80,17 @@ pub fn of(live: &HubState) -> Vec<HookGroup> {
             }
             Some(_) => runs_delete_hooks.then_some(Event::Delete),
         };
-        let manifests =
-            || variants::on_cluster(live, &content, &Records::new(), &inputs, cluster).ok();
-        let hooks = event.and_then(|event| Some(steps(&manifests()?, event)));
+        let manifests = || {
+            variants::render_for_cluster(
+                live,
+                &content,
+                &ReplicaCountsByCluster::new(),
+                &inputs,
+                cluster,
+            )
+            .ok()
+        };
+        let hooks = event.and_then(|event| Some(hook_steps(&manifests()?, event)));
         if let Some(hooks) = hooks.filter(|it| !it.is_empty()) {
             groups.entry(hooks).or_default().push(cluster.to_owned());
         }
@@ -91,7 +102,7 @@ pub fn of(live: &HubState) -> Vec<HookGroup> {
     )
 }
 
-fn steps(manifests: &[Arc<Manifest>], event: Event) -> Vec<HookStep> {
+fn hook_steps(manifests: &[Arc<Manifest>], event: Event) -> Vec<HookStep> {
     let mut hooks = Vec::from_iter(
         manifests
             .iter()

@@ -29,13 +29,13 @@ use windlass_plan::planner::reader::{PictureSource, unfinished};
 use windlass_plan::record::{EVICTED, EVICTING, REPLICAS};
 use windlass_plan::snapshots::{Groups, meta_of};
 
-use super::heartbeats::{answers, with_assumed_heartbeats};
-use crate::caches::runs::{request_names, run_of};
+use super::heartbeats::{was_reachable, with_assumed_heartbeats};
+use crate::caches::runs::{approval_request_names, run_of};
 use crate::caches::scoped::api_in;
 
 /// How much of the hub the user may read.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Sight {
+pub(super) enum UserReadScope {
     Fleet,
     /// Only the namespace of a ResourcePlacement. Placeholders replace its clusters.
     Namespace,
@@ -43,7 +43,7 @@ pub(super) enum Sight {
 
 /// The objects of a placement, and the clusters. A new placement has no objects.
 #[derive(Default)]
-pub(super) struct ListedPicture {
+pub(super) struct ListedStateSource {
     pub(super) groups: Groups,
     policies: Vec<Arc<PolicySnapshot>>,
     bindings: Vec<Arc<Binding>>,
@@ -55,7 +55,7 @@ pub(super) struct ListedPicture {
     evictions: Vec<Arc<Eviction>>,
 }
 
-impl ListedPicture {
+impl ListedStateSource {
     /// Lists the snapshots, policy snapshots and bindings.
     pub(super) async fn list_owned(
         &mut self,
@@ -63,8 +63,8 @@ impl ListedPicture {
         key: &ObjectKey,
     ) -> Result<(), ApiError> {
         let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-        self.groups = Groups::of(&snapshots(client, key, &label).await?);
-        self.policies = list_all(&api_in(client.clone(), &key.namespace), &label).await?;
+        self.groups = Groups::of(&list_snapshots(client, key, &label).await?);
+        self.policies = list_strict(&api_in(client.clone(), &key.namespace), &label).await?;
         let api: Api<Extended<Binding>> = api_in(client.clone(), &key.namespace);
         let bindings = once::list(&api, Some(&label)).await?.complete()?;
         (self.bindings, self.extensions) =
@@ -76,10 +76,10 @@ impl ListedPicture {
     pub(super) async fn list_clusters(
         &mut self,
         client: &Client,
-        sight: Sight,
+        sight: UserReadScope,
     ) -> Result<(), ApiError> {
-        if sight == Sight::Namespace {
-            self.clusters = stand_ins(&self.bindings, clock::now());
+        if sight == UserReadScope::Namespace {
+            self.clusters = placeholder_clusters(&self.bindings, clock::now());
             return Ok(());
         }
         let mut found = once::list::<MemberCluster>(&Api::all(client.clone()), None).await?;
@@ -105,11 +105,11 @@ impl ListedPicture {
         client: &Client,
         key: &ObjectKey,
     ) -> Result<(), ApiError> {
-        let runs = list(&api_in(client.clone(), &key.namespace), None).await;
+        let runs = list_decodable(&api_in(client.clone(), &key.namespace), None).await;
         self.runs = none_if_refused_or_missing(runs)?.unwrap_or_default();
         self.runs.retain(|run| placement_of_run(run) == *key);
         if !unfinished(self.runs.clone()).is_empty() {
-            let requests = list(&api_in(client.clone(), &key.namespace), None).await;
+            let requests = list_decodable(&api_in(client.clone(), &key.namespace), None).await;
             self.requests = none_if_refused_or_missing(requests)?.unwrap_or_default();
         }
         Ok(())
@@ -125,7 +125,7 @@ impl ListedPicture {
             |it: &Arc<Binding>| REPLICAS.is_set(it) || EVICTING.is_set(it) || EVICTED.is_set(it);
         if key.namespace.is_empty() && self.bindings.iter().any(may_be_affected) {
             self.evictions =
-                none_if_refused_or_missing(list(&Api::all(client.clone()), None).await)?
+                none_if_refused_or_missing(list_decodable(&Api::all(client.clone()), None).await)?
                     .unwrap_or_default();
             self.evictions
                 .retain(|it| it.spec.placement_name == key.name);
@@ -134,7 +134,7 @@ impl ListedPicture {
     }
 }
 
-impl PictureSource for ListedPicture {
+impl PictureSource for ListedStateSource {
     /// A preview has all clusters that its user may see.
     type Extent = ();
 
@@ -157,7 +157,7 @@ impl PictureSource for ListedPicture {
     fn approval_requests(&self, run: &UpdateRun) -> Vec<Arc<ApprovalRequest>> {
         let matters = |it: &&Arc<ApprovalRequest>| {
             run_of(it) == ObjectKey::of(run)
-                || request_names(run).any(|name| *name == it.name_any())
+                || approval_request_names(run).any(|name| *name == it.name_any())
         };
         self.requests.iter().filter(matters).cloned().collect()
     }
@@ -184,7 +184,10 @@ impl PictureSource for ListedPicture {
     }
 
     fn unreachable(&self, _: &[Arc<Binding>]) -> BTreeSet<String> {
-        let silent = self.clusters.iter().filter(|cluster| !answers(cluster));
+        let silent = self
+            .clusters
+            .iter()
+            .filter(|cluster| !was_reachable(cluster));
         silent.map(|cluster| cluster.name_any()).collect()
     }
 
@@ -209,7 +212,7 @@ impl PictureSource for ListedPicture {
 }
 
 /// Healthy clusters without labels, one for each binding.
-fn stand_ins(bindings: &[Arc<Binding>], now: Timestamp) -> Vec<Arc<MemberCluster>> {
+fn placeholder_clusters(bindings: &[Arc<Binding>], now: Timestamp) -> Vec<Arc<MemberCluster>> {
     let condition = |type_: &str| Condition {
         type_: type_.to_owned(),
         status: Status::True.as_str().to_owned(),
@@ -239,7 +242,10 @@ fn stand_ins(bindings: &[Arc<Binding>], now: Timestamp) -> Vec<Arc<MemberCluster
 }
 
 /// Lists objects, and skips those that can't be decoded, as the hub does.
-pub(super) async fn list<K>(api: &Api<K>, label: Option<&str>) -> Result<Vec<Arc<K>>, ApiError>
+pub(super) async fn list_decodable<K>(
+    api: &Api<K>,
+    label: Option<&str>,
+) -> Result<Vec<Arc<K>>, ApiError>
 where
     K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
 {
@@ -248,7 +254,7 @@ where
 }
 
 /// Lists objects that must all be readable, because the hub decides nothing without them.
-async fn list_all<K>(api: &Api<K>, label: &str) -> Result<Vec<Arc<K>>, ApiError>
+async fn list_strict<K>(api: &Api<K>, label: &str) -> Result<Vec<Arc<K>>, ApiError>
 where
     K: Resource + Clone + DeserializeOwned + Send + Sync + 'static,
 {
@@ -256,7 +262,7 @@ where
     Ok(all.into_iter().map(Arc::new).collect())
 }
 
-pub(super) async fn snapshots(
+pub(super) async fn list_snapshots(
     client: &Client,
     key: &ObjectKey,
     label: &str,
@@ -280,16 +286,16 @@ mod tests {
     }
 
     /// A source with the unfinished run `r`, which has this status.
-    fn with_run(status: &Value) -> ListedPicture {
+    fn with_run(status: &Value) -> ListedStateSource {
         let spec = json!({"placementName": "web", "stagedRolloutStrategyName": "s"});
         let run = json!({"metadata": {"name": "r"}, "spec": spec, "status": status});
-        ListedPicture {
+        ListedStateSource {
             runs: vec![parse(run)],
-            ..ListedPicture::default()
+            ..ListedStateSource::default()
         }
     }
 
-    fn picture(source: &mut ListedPicture) -> Picture {
+    fn picture(source: &mut ListedStateSource) -> Picture {
         let placement = Arc::new(Placement::new("web", Default::default()));
         reader::read(placement, source, Timestamp::UNIX_EPOCH).0
     }

@@ -36,12 +36,15 @@ use windlass_render::{Placed, placed};
 use windlass_rollout::run::is_initialized;
 
 use super::HubState;
-use super::listed::{ListedPicture, Sight, list, snapshots};
-use super::stored::content;
-use crate::caches::addons::name_of;
+use super::listed::{ListedStateSource, UserReadScope, list_decodable, list_snapshots};
+use super::stored::read_snapshot_content;
+use crate::caches::addons::addon_placement_name;
 use crate::caches::overrides::Overrides;
-use crate::caches::runs::strategy_of;
-use crate::select::{Reader, Resources, remembered, unanswered, waiting_in};
+use crate::caches::runs::fetch_strategy;
+use crate::select::{
+    Resources, SelectionCaller, content_awaiting_next_version, previously_selected_objects,
+    to_select_error,
+};
 
 /// How long to wait at most for the lists that the selectors need.
 const LONGEST: Duration = Duration::from_secs(30);
@@ -62,7 +65,9 @@ pub struct Proposal {
 /// # Errors
 /// The hub did not answer. A failed selection is part of the result.
 pub async fn read(client: &Client, proposal: Proposal) -> Result<HubState, ApiError> {
-    Ok(read_with(client, proposal, Sight::Fleet).await?.state)
+    Ok(read_live_state(client, proposal, UserReadScope::Fleet)
+        .await?
+        .state)
 }
 
 /// A [`HubState`], with what that released type has no field for.
@@ -73,12 +78,12 @@ pub(super) struct LiveState {
 }
 
 /// Why a preview has no selection.
-struct NoSelection {
+struct NoSelectionReason {
     error: SelectError,
     is_edit_held: bool,
 }
 
-impl From<SelectError> for NoSelection {
+impl From<SelectError> for NoSelectionReason {
     fn from(error: SelectError) -> Self {
         Self {
             error,
@@ -87,20 +92,20 @@ impl From<SelectError> for NoSelection {
     }
 }
 
-pub(super) async fn read_with(
+pub(super) async fn read_live_state(
     client: &Client,
     proposal: Proposal,
-    sight: Sight,
+    sight: UserReadScope,
 ) -> Result<LiveState, ApiError> {
     let placement = proposal.placement;
     let key = ObjectKey::of(&placement);
-    let mut source = ListedPicture::default();
+    let mut source = ListedStateSource::default();
     if proposal.exists {
         source.list_owned(client, &key).await?;
     }
     source.list_clusters(client, sight).await?;
-    let filter = with_renders(client, proposal.filter).await?;
-    let selected = selected(client, &key, &placement, filter.clone(), &source.groups).await?;
+    let filter = filter_with_addon_renders(client, proposal.filter).await?;
+    let selected = read_selection(client, &key, &placement, filter.clone(), &source.groups).await?;
     let is_edit_held = selected.as_ref().is_err_and(|it| it.is_edit_held);
     let selected = match selected {
         Ok(selected) => Ok((selected, read_overrides(client, sight, &key).await?)),
@@ -128,7 +133,7 @@ pub(super) async fn read_with(
             let mut runs = live.picture.runs.clone();
             for open in runs.iter_mut().filter(|open| !is_initialized(&open.run)) {
                 let current =
-                    named_overrides(client, &live, &open.run, overrides, selected).await?;
+                    overrides_for_run(client, &live, &open.run, overrides, selected).await?;
                 let all = source.runs.iter().map(|run| &**run).collect();
                 let find = |key: &ObjectKey| overrides.version(key);
                 open.overrides =
@@ -153,7 +158,7 @@ fn add_selection(live: &mut HubState, selected: &Protected, overrides: &Override
         live.picture.key(),
         &selected.selection.manifests,
     );
-    let (resolved, pending) = resolve(picture, overrides, manifests, selected);
+    let (resolved, pending) = resolve_overrides(picture, overrides, manifests, selected);
     live.pending = pending;
     live.meant = overrides.meant(&Placed {
         key: placement_key(&key),
@@ -184,14 +189,14 @@ async fn read_strategies(client: &Client, live: &mut HubState) -> Result<(), Api
         .iter_mut()
         .filter(|open| !is_initialized(&open.run))
     {
-        let strategy = strategy_of(client, &live.picture.placement, &open.run).await;
+        let strategy = fetch_strategy(client, &live.picture.placement, &open.run).await;
         open.strategy = none_if_refused(strategy)?.flatten();
     }
     Ok(())
 }
 
 /// The current overrides for the snapshot that a run names; none unless the user can read such a snapshot.
-async fn named_overrides(
+async fn overrides_for_run(
     client: &Client,
     live: &HubState,
     run: &UpdateRun,
@@ -204,14 +209,19 @@ async fn named_overrides(
     let Some((index, group)) = named.filter(|(_, group)| group.is_complete()) else {
         return Ok(None);
     };
-    let content = none_if_refused_or_missing(content(client, live, index, group).await)?;
-    let resolved = content.map(|it| resolve(picture, overrides, &it.manifests, selected).0);
+    let content =
+        none_if_refused_or_missing(read_snapshot_content(client, live, index, group).await)?;
+    let resolved =
+        content.map(|it| resolve_overrides(picture, overrides, &it.manifests, selected).0);
     Ok(resolved.map(|it| it.with_variants(&key, &picture.groups, &[], &picture.clusters)))
 }
 
 /// Adds the envelopes that the hub's Addons list, so that the preview selects them as the hub does.
-async fn with_renders(client: &Client, filter: ApiFilter) -> Result<ApiFilter, ApiError> {
-    let all = match list::<Addon>(&Api::all(client.clone()), None).await {
+async fn filter_with_addon_renders(
+    client: &Client,
+    filter: ApiFilter,
+) -> Result<ApiFilter, ApiError> {
+    let all = match list_decodable::<Addon>(&Api::all(client.clone()), None).await {
         Err(ApiError::Rejected(_)) => return Ok(filter.with_renders(Renders::hidden())),
         Err(ApiError::NotFound(_)) => Vec::new(),
         other => other?,
@@ -219,7 +229,7 @@ async fn with_renders(client: &Client, filter: ApiFilter) -> Result<ApiFilter, A
     let mut listings = filter.proposed().renders.clone();
     for addon in all {
         if listings.iter().all(|it| it.1.addon != addon.name_any()) {
-            listings.push((name_of(&addon), Listing::of(&addon)));
+            listings.push((addon_placement_name(&addon), Listing::of(&addon)));
         }
     }
     Ok(filter.with_renders(Renders::new(Arc::new(move |placement| {
@@ -231,7 +241,10 @@ async fn with_renders(client: &Client, filter: ApiFilter) -> Result<ApiFilter, A
 }
 
 /// The namespace that has a copy of the placement's status.
-async fn copied_to(client: &Client, placement: &Placement) -> Result<Option<String>, ApiError> {
+async fn status_copy_namespace(
+    client: &Client,
+    placement: &Placement,
+) -> Result<Option<String>, ApiError> {
     if placement.metadata.uid.is_none() || target(placement) == Target::None {
         return Ok(None);
     }
@@ -249,19 +262,19 @@ async fn copied_to(client: &Client, placement: &Placement) -> Result<Option<Stri
 }
 
 /// The resources that the placement selects, or why they are not read.
-async fn selected(
+async fn read_selection(
     client: &Client,
     key: &ObjectKey,
     placement: &Placement,
     filter: ApiFilter,
     groups: &Groups,
-) -> Result<Result<Protected, NoSelection>, ApiError> {
+) -> Result<Result<Protected, NoSelectionReason>, ApiError> {
     if placement.metadata.deletion_timestamp.is_some() {
         // The kinds of the selected resources may no longer exist.
         let message = "the placement is being deleted".to_owned();
         return Ok(Err(SelectError::User(message).into()));
     }
-    let copied_to = copied_to(client, placement).await?;
+    let copied_to = status_copy_namespace(client, placement).await?;
     Ok(match problem(placement, copied_to.as_deref()) {
         Some(message) => Err(SelectError::User(message).into()),
         None => select_or_hold(client, key, placement, filter, groups).await,
@@ -269,7 +282,7 @@ async fn selected(
 }
 
 /// The resources that the placement selects or holds. The watches for this end afterwards.
-pub(super) async fn select(
+pub(super) async fn select_resources(
     client: &Client,
     key: &ObjectKey,
     placement: &Placement,
@@ -286,18 +299,18 @@ async fn select_or_hold(
     placement: &Placement,
     filter: ApiFilter,
     groups: &Groups,
-) -> Result<Protected, NoSelection> {
-    let (resources, found, _) = find(client, key, placement, filter, groups).await?;
+) -> Result<Protected, NoSelectionReason> {
+    let (resources, found, _) = run_selectors(client, key, placement, filter, groups).await?;
     let latest = groups.latest().map(|(_, group)| group);
-    let held = resources.held_edit(placement, latest, &found).await;
-    if let Some(message) = held.map_err(|error| unanswered(&error))? {
-        return Err(NoSelection {
+    let held = resources.held_edit_message(placement, latest, &found).await;
+    if let Some(message) = held.map_err(|error| to_select_error(&error))? {
+        return Err(NoSelectionReason {
             error: SelectError::User(message),
             is_edit_held: true,
         });
     }
-    let completed = complete(&resources, placement, found, groups).await;
-    Ok(completed.map_err(|error| unanswered(&error))?.0)
+    let completed = add_held_objects(&resources, placement, found, groups).await;
+    Ok(completed.map_err(|error| to_select_error(&error))?.0)
 }
 
 /// The objects and fields that the selectors of a placement match and that clusters don't get, sorted by reason.
@@ -310,30 +323,41 @@ pub async fn left_out(
     filter: ApiFilter,
 ) -> Result<Vec<LeftOut>, SelectError> {
     let (key, failed) = (ObjectKey::of(placement), |error: ApiError| {
-        unanswered(&error)
+        to_select_error(&error)
     });
     let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
     let stored =
-        none_if_refused_or_missing(snapshots(client, &key, &label).await).map_err(failed)?;
+        none_if_refused_or_missing(list_snapshots(client, &key, &label).await).map_err(failed)?;
     let groups = Groups::of(&stored.unwrap_or_default());
-    let filter = with_renders(client, filter).await.map_err(failed)?;
-    let (resources, found, mut all) = find(client, &key, placement, filter, &groups).await?;
-    let related = resources.related(&key, &found).await.map_err(failed)?;
+    let filter = filter_with_addon_renders(client, filter)
+        .await
+        .map_err(failed)?;
+    let (resources, found, mut all) =
+        run_selectors(client, &key, placement, filter, &groups).await?;
+    let related = resources
+        .find_related_objects(&key, &found)
+        .await
+        .map_err(failed)?;
     all.extend(
         related
             .into_iter()
             .map(|id| LeftOut::object(id, Reason::NotSelected)),
     );
-    let completed = complete(&resources, placement, found, &groups).await;
+    let completed = add_held_objects(&resources, placement, found, &groups).await;
     all.extend(completed.map_err(failed)?.1);
-    all.extend(resources.of_excluded_kinds(&key).await.map_err(failed)?);
+    all.extend(
+        resources
+            .list_excluded_objects(&key)
+            .await
+            .map_err(failed)?,
+    );
     all.stable_sort_by(Ord::cmp);
     Ok(all)
 }
 
 /// Adds the held objects to the selection, as the latest or the next snapshot has them. Also returns the content that
 /// waits for the next snapshot.
-async fn complete(
+async fn add_held_objects(
     resources: &Resources,
     placement: &Placement,
     found: Selection,
@@ -344,10 +368,10 @@ async fn complete(
         groups.latest().map(|(_, group)| group),
     );
     let mut all = resources
-        .with_held(placement, latest, Arc::new(found))
+        .selection_with_held_objects(placement, latest, Arc::new(found))
         .await?;
     let hash = resources.hash_in(&key, latest, &all.selection).await?;
-    let waiting = waiting_in(latest, &all.selection, hash);
+    let waiting = content_awaiting_next_version(latest, &all.selection, hash);
     let selection = Arc::make_mut(&mut all.selection);
     selection.hash = hash;
     selection.idle.extend(note(waiting.iter()));
@@ -355,7 +379,7 @@ async fn complete(
 }
 
 /// The objects that the selectors find once the first lists have arrived, and those that the rules omit.
-async fn find(
+async fn run_selectors(
     client: &Client,
     key: &ObjectKey,
     placement: &Placement,
@@ -366,7 +390,7 @@ async fn find(
     let notifier = Arc::clone(&changed);
     let namespace = Some(key.namespace.clone()).filter(|namespace| !namespace.is_empty());
     let resources = Resources::with_reader(
-        Reader::Command { namespace },
+        SelectionCaller::Command { namespace },
         client.clone(),
         Discovery::new(client.clone()),
         filter,
@@ -376,17 +400,17 @@ async fn find(
         let Some((_, latest)) = groups.latest() else {
             return Ok(Vec::new());
         };
-        let parts = resources.read_parts(key, latest).await?;
+        let parts = resources.fetch_and_cache_parts(key, latest).await?;
         let objects = parts.iter().flat_map(|part| &part.spec.selected_resources);
         Ok(objects.map(|object| identifier_in(&object.0)).collect())
     };
     // A proposal has only the released type, so the number of omissions comes from its reason.
-    let before = remembered(placement, &Default::default(), stored).await?;
+    let before = previously_selected_objects(placement, &Default::default(), stored).await?;
     let selectors = &placement.spec.resource_selectors;
     let until = clock::monotonic() + LONGEST;
     loop {
         let found = resources
-            .select_and_list(key, selectors, &before, groups.renders())
+            .select_with_omissions(key, selectors, &before, groups.renders())
             .await;
         if resources.put_proposed(key) {
             continue;
@@ -395,7 +419,7 @@ async fn find(
             let (found, left_out) = found?;
             let latest = groups.latest().map(|(_, group)| group);
             let settled = resources
-                .settled(placement, latest, Arc::new(found))
+                .complete_selection_cached(placement, latest, Arc::new(found))
                 .await?;
             return Ok((resources, Arc::unwrap_or_clone(settled), left_out));
         };
@@ -415,18 +439,20 @@ async fn find(
 /// Lists the overrides that the user may read.
 async fn read_overrides(
     client: &Client,
-    sight: Sight,
+    sight: UserReadScope,
     key: &ObjectKey,
 ) -> Result<Overrides, ApiError> {
     let caches = CacheSet::default();
     let overrides = match sight {
-        Sight::Fleet => Overrides::read_only(client, &caches),
-        Sight::Namespace => Overrides::in_namespace(client, &caches, &key.namespace),
+        UserReadScope::Fleet => Overrides::read_only(client, &caches),
+        UserReadScope::Namespace => {
+            Overrides::read_only_in_namespace(client, &caches, &key.namespace)
+        }
     };
     let listed = tokio::select! {
         biased;
         () = caches.wait_synced() => Ok(()),
-        error = overrides.refusal() => Err(error),
+        error = overrides.wait_for_list_rejection() => Err(error),
         () = clock::sleep(LONGEST) => Err(ApiError::transient(caches.unsynced().join("; "))),
     };
     caches.stop();
@@ -434,7 +460,7 @@ async fn read_overrides(
 }
 
 /// The effect of overrides on these resources once each override has a snapshot, and which ones have none yet.
-fn resolve(
+fn resolve_overrides(
     picture: &Picture,
     overrides: &Overrides,
     manifests: &[Arc<Manifest>],
@@ -447,7 +473,7 @@ fn resolve(
     if is_protected(&picture.placement) {
         let held = selected.held();
         let held = placed(held.iter().map(|manifest| &manifest.object));
-        for (parent, snapshot) in &overrides.deleted(&resolved, bindings) {
+        for (parent, snapshot) in &overrides.deleted_but_referenced(&resolved, bindings) {
             if resolved.selects_any(snapshot, &held) {
                 resolved.keep((parent, snapshot), bindings);
             }

@@ -59,9 +59,9 @@ use windlass_render::{ObjectId, Placed};
 use windlass_scheduler::Schedule;
 use windlass_status::freshness::lag;
 
-use self::course::Course;
+use self::course::ChangeForecast;
 pub use self::deleting::{Deleting, Leaving, Outcome};
-use self::division::Records;
+use self::division::ReplicaCountsByCluster;
 pub use self::division::ignore_scaling;
 use self::gates::GateState;
 pub use self::heartbeats::with_assumed_heartbeats;
@@ -72,7 +72,7 @@ use self::simulate::Broken;
 pub use self::simulate::{Change, End, Kind, Rollout};
 #[doc(hidden)]
 pub use self::stored::latest_objects;
-pub use self::timing::depends_on_timing;
+pub use self::timing::timing_warning_with_gates;
 pub use self::variants::Rendered;
 use windlass_plan::planner::picture::Picture;
 
@@ -195,7 +195,7 @@ impl Fault {
     }
 
     /// Converts the fault to the type that delivery uses.
-    fn refusal(&self) -> Refusal {
+    fn to_refusal(&self) -> Refusal {
         match self.error_in {
             Blame::Overrides => Refusal::Override(self.error.clone()),
             Blame::Resources => Refusal::Content(self.error.clone()),
@@ -280,14 +280,14 @@ pub fn preview_moves(
         namespace: placement.namespace(),
         name: placement.name_any(),
         exists: live.exists,
-        deleting: deleting::of(live, now),
+        deleting: deleting::preview_deletion(live, now),
         scheduled: None,
         decided: None,
     };
     let scheduling = match &live.selection {
         _ if preview.deleting.is_some() => return (preview, None, Moves::default()),
         Ok(selection) => {
-            let (forecast, moves) = decide(live, selection, gates, &mut preview, now);
+            let (forecast, moves) = fill_preview(live, selection, gates, &mut preview, now);
             let has_gates =
                 class_of(placement).is_some() || dependencies_of(placement).next().is_some();
             return (preview, has_gates.then_some(forecast), moves);
@@ -299,7 +299,7 @@ pub fn preview_moves(
             | SelectError::Api { message, .. },
         ) => Scheduling::Undecided(message),
     };
-    preview.scheduled = scheduled(live, scheduling, now);
+    preview.scheduled = scheduled_condition(live, scheduling, now);
     (preview, None, Moves::default())
 }
 
@@ -319,7 +319,7 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
     let selection = live.selection.as_ref()?;
     let picture = &live.picture;
     let goal = Goal::of(picture);
-    let content = variants::content(live, &goal.latest, selection);
+    let content = variants::snapshot_content(live, &goal.latest, selection);
     let current = picture.active_bindings().filter(|binding| {
         let mut latest = binding.spec.clone();
         latest.resource_snapshot_name.clone_from(&goal.latest.name);
@@ -331,8 +331,8 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
     let current: BTreeMap<_, _> = current
         .map(|binding| (&binding.spec.target_cluster, binding))
         .collect_map();
-    let records = division::records(&picture.bindings);
-    let all = variants::by_cluster(live, &goal.schedule, &content, &records).map(
+    let records = division::current_replica_counts(&picture.bindings);
+    let all = variants::render_per_cluster(live, &goal.schedule, &content, &records).map(
         |(cluster, manifests)| {
             let status = current
                 .get(cluster)
@@ -343,7 +343,7 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
     Ok(all.collect_map())
 }
 
-fn decide(
+fn fill_preview(
     live: &HubState,
     selection: &Selection,
     gates: &GateState,
@@ -355,16 +355,16 @@ fn decide(
     let mut messages = vec![goal.schedule.message.clone()];
     messages.extend(selection.idle.iter().cloned());
     messages.extend(live.picture.idle_ignore_rules());
-    let content = variants::content(live, &goal.latest, selection);
-    messages.extend(rejections(&content));
+    let content = variants::snapshot_content(live, &goal.latest, selection);
+    messages.extend(rejection_messages(&content));
     messages.extend(goal.schedule.trouble.iter().cloned());
     let scheduling = Scheduling::Decided {
         fulfilled: goal.schedule.fulfilled,
         reason: reason.as_str(),
         message: &messages.join("; "),
     };
-    preview.scheduled = scheduled(live, scheduling, now);
-    let (course, schedule, variants) = follow(live, gates, &goal.schedule, &content);
+    preview.scheduled = scheduled_condition(live, scheduling, now);
+    let (course, schedule, variants) = simulate_change(live, gates, &goal.schedule, &content);
     let manifests = selection.manifests.iter();
     preview.decided = Some(Decided {
         snapshot: Version {
@@ -373,8 +373,8 @@ fn decide(
             new: goal.is_new,
         },
         resources: manifests.map(|manifest| identifier(manifest)).collect(),
-        idle_overrides: idle(live, &content, &schedule),
-        clusters: clusters(&schedule, &live.picture.bindings),
+        idle_overrides: ineffective_overrides(live, &content, &schedule),
+        clusters: cluster_previews(&schedule, &live.picture.bindings),
         variants,
         pending: live.pending.clone(),
         update_runs: course.update_runs,
@@ -385,30 +385,31 @@ fn decide(
 }
 
 /// Simulates the change. Returns its course, and the selected clusters and their manifests at the end.
-fn follow(
+fn simulate_change(
     live: &HubState,
     gates: &GateState,
     selected: &Schedule,
     content: &Content,
-) -> (Course, Schedule, Vec<Variant>) {
-    let first = variants::of(live, selected, content, &Records::new());
-    let known = broken(&first);
-    let mut course = Course::of(live, &known, gates);
+) -> (ChangeForecast, Schedule, Vec<Variant>) {
+    let first =
+        variants::group_into_variants(live, selected, content, &ReplicaCountsByCluster::new());
+    let known = refusals_by_cluster(&first);
+    let mut course = ChangeForecast::of(live, &known, gates);
     let Some((schedule, records)) = course.end.take() else {
         return (course, selected.clone(), first);
     };
     // The manifests for a replacement, or with a share of replicas, may have faults of their own.
-    let last = variants::of(live, &schedule, content, &records);
-    let all = broken(&last);
+    let last = variants::group_into_variants(live, &schedule, content, &records);
+    let all = refusals_by_cluster(&last);
     if all != known {
-        course = Course::of(live, &all, gates);
+        course = ChangeForecast::of(live, &all, gates);
     }
     (course, schedule, last)
 }
 
-fn broken(variants: &[Variant]) -> Broken {
+fn refusals_by_cluster(variants: &[Variant]) -> Broken {
     let broken = variants.iter().flat_map(|variant| {
-        let refusal = variant.fault.iter().map(Fault::refusal);
+        let refusal = variant.fault.iter().map(Fault::to_refusal);
         refusal.flat_map(|refusal| {
             let clusters = variant.clusters.iter().cloned();
             clusters.map(move |cluster| (cluster, refusal.clone()))
@@ -418,7 +419,7 @@ fn broken(variants: &[Variant]) -> Broken {
 }
 
 /// A message for each object that no cluster can apply.
-fn rejections(content: &Content) -> impl Iterator<Item = String> {
+fn rejection_messages(content: &Content) -> impl Iterator<Item = String> {
     content.manifests.iter().filter_map(|manifest| {
         let problem = &manifest.problem.as_ref()?.message;
         Some(format!("clusters will reject {}: {problem}", manifest.id))
@@ -426,7 +427,7 @@ fn rejections(content: &Content) -> impl Iterator<Item = String> {
 }
 
 /// The overrides that change nothing on the selected clusters.
-fn idle(live: &HubState, content: &Content, schedule: &Schedule) -> Vec<String> {
+fn ineffective_overrides(live: &HubState, content: &Content, schedule: &Schedule) -> Vec<String> {
     let key = live.picture.key();
     let objects = content
         .manifests
@@ -456,7 +457,11 @@ fn idle(live: &HubState, content: &Content, schedule: &Schedule) -> Vec<String> 
 }
 
 /// The Scheduled condition as it would appear in the status.
-fn scheduled(live: &HubState, scheduling: Scheduling<'_>, now: Timestamp) -> Option<Condition> {
+fn scheduled_condition(
+    live: &HubState,
+    scheduling: Scheduling<'_>,
+    now: Timestamp,
+) -> Option<Condition> {
     let status = standing(
         &live.picture.placement,
         scheduling,
@@ -466,7 +471,7 @@ fn scheduled(live: &HubState, scheduling: Scheduling<'_>, now: Timestamp) -> Opt
     status.conditions.into_iter().flatten().next()
 }
 
-fn clusters(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Cluster> {
+fn cluster_previews(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Cluster> {
     let held: BTreeSet<&str> = selected(bindings)
         .map(|binding| binding.spec.target_cluster.as_str())
         .collect();
@@ -482,7 +487,7 @@ fn clusters(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Cluster> {
         };
         known
             .entry(name)
-            .or_insert_with(|| of_decision(decision, fate));
+            .or_insert_with(|| cluster_from_decision(decision, fate));
     }
     for name in held {
         known.entry(name).or_insert_with(|| Cluster {
@@ -498,7 +503,7 @@ fn clusters(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Cluster> {
     all
 }
 
-fn of_decision(decision: &ClusterDecision, fate: Fate) -> Cluster {
+fn cluster_from_decision(decision: &ClusterDecision, fate: Fate) -> Cluster {
     Cluster {
         name: decision.cluster_name.clone(),
         fate,

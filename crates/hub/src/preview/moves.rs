@@ -89,7 +89,7 @@ impl Move {
 }
 
 /// The counts that a binding asks its cluster to run, by workload.
-pub(super) fn counts(binding: &Binding) -> BTreeMap<String, u32> {
+pub(super) fn replica_counts(binding: &Binding) -> BTreeMap<String, u32> {
     let runs = binding.metadata.deletion_timestamp.is_none()
         && !binding.spec.resource_snapshot_name.is_empty();
     let shares = shares_of(binding).filter(|_| runs);
@@ -98,7 +98,7 @@ pub(super) fn counts(binding: &Binding) -> BTreeMap<String, u32> {
 }
 
 /// Compares the shares in two states of a placement's bindings.
-pub(super) fn replicas(
+pub(super) fn replica_changes(
     before: &[Arc<Binding>],
     after: &[Arc<Binding>],
     unhealthy: &BTreeSet<String>,
@@ -107,7 +107,7 @@ pub(super) fn replicas(
     let earlier = before.iter().map(|binding| (binding, false));
     for (binding, is_after) in earlier.chain(after.iter().map(|binding| (binding, true))) {
         let cluster = &binding.spec.target_cluster;
-        for (workload, number) in counts(binding) {
+        for (workload, number) in replica_counts(binding) {
             let count = all.entry(workload).or_default().entry(cluster).or_default();
             count.name.clone_from(cluster);
             count.unhealthy = unhealthy.contains(cluster);
@@ -135,7 +135,7 @@ pub async fn rebalance(
     gates: &GateState,
     allow_volumes: bool,
 ) -> Result<Result<Vec<Route>, String>, ApiError> {
-    stored::read_for_moves(client, live).await?;
+    stored::read_move_inputs(client, live).await?;
     let gates = Gates::from_source(&live.picture, gates);
     Ok(moves::rebalance(&live.picture, &gates, allow_volumes))
 }

@@ -21,7 +21,7 @@ pub struct RunStep {
 }
 
 /// The next step of each run that is not over.
-pub(super) fn next(picture: &Picture, plan: &RunsPlan) -> Vec<RunStep> {
+pub(super) fn next_run_steps(picture: &Picture, plan: &RunsPlan) -> Vec<RunStep> {
     let cluster = |binding: &String| {
         let mut bindings = picture.bindings.iter();
         let binding = bindings.find(|known| known.name_any() == *binding)?;
@@ -31,7 +31,7 @@ pub(super) fn next(picture: &Picture, plan: &RunsPlan) -> Vec<RunStep> {
         let moved = step.plan.moves.iter().map(|change| &change.binding);
         RunStep {
             name: step.run.name_any(),
-            message: message_of(&step.plan.status),
+            message: progress_message(&step.plan.status),
             clusters: moved.filter_map(cluster).collect(),
         }
     };
@@ -40,7 +40,7 @@ pub(super) fn next(picture: &Picture, plan: &RunsPlan) -> Vec<RunStep> {
 
 /// The message of the first condition that is not True, which says what the run waits for. Otherwise that of the last
 /// condition, which shows its progress.
-fn message_of(status: &UpdateRunStatus) -> String {
+fn progress_message(status: &UpdateRunStatus) -> String {
     let conditions = status.conditions.as_deref().unwrap_or_default();
     let open = conditions
         .iter()

@@ -28,7 +28,7 @@ use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
-use super::moves::{Move, counts};
+use super::moves::{Move, replica_counts};
 use super::{HubState, health};
 pub use crate::compat::simulate::*;
 
@@ -97,16 +97,20 @@ pub enum End {
 }
 
 /// The result of a simulation.
-pub(crate) struct Ended {
+pub(crate) struct SimulatedRollout {
     pub rollout: Rollout,
     pub moves: Vec<Move>,
     pub picture: Picture,
 }
 
 /// Simulates the rollout. It ends where the placement's gates hold clusters back.
-pub(crate) fn gated_rollout(live: &HubState, broken: &Broken, gates: &Gates) -> Ended {
+pub(crate) fn simulate_gated_rollout(
+    live: &HubState,
+    broken: &Broken,
+    gates: &Gates,
+) -> SimulatedRollout {
     // The steps must not include what waits for a window.
-    until(
+    simulate_until(
         live,
         broken,
         gates,
@@ -114,13 +118,13 @@ pub(crate) fn gated_rollout(live: &HubState, broken: &Broken, gates: &Gates) -> 
     )
 }
 
-/// As [`gated_rollout`]. It waits only for the timers that end before `limit`.
-pub(super) fn until(
+/// As [`simulate_gated_rollout`]. It waits only for the timers that end before `limit`.
+pub(super) fn simulate_until(
     live: &HubState,
     broken: &Broken,
     gates: &Gates,
     limit: Option<Timestamp>,
-) -> Ended {
+) -> SimulatedRollout {
     let mut simulation = Simulation::of(live, gates);
     let (mut rollout, mut moves) = (Rollout::default(), Vec::new());
     rollout.end = End::Unknown;
@@ -132,7 +136,7 @@ pub(super) fn until(
             placement: plan,
             gates: gated,
         } = simulation.plan(gates);
-        let step = changes(&simulation.bindings, &plan);
+        let step = planned_changes(&simulation.bindings, &plan);
         if !step.is_empty() {
             rollout.steps.push(step);
         }
@@ -149,9 +153,12 @@ pub(super) fn until(
                 .map(|step| Move::of(step, delay)),
         );
         forecast::add_snapshots(&mut simulation.picture, &plan);
-        let moved = simulation.carry_out(&plan.bindings);
-        let settled = simulation.settle(live, &plan.latest, broken);
-        if moved || settled || health::permit(&mut simulation.picture, &gated.moves.unhealthy) {
+        let moved = simulation.apply_binding_plan(&plan.bindings);
+        let settled = simulation.converge_clusters(live, &plan.latest, broken);
+        if moved
+            || settled
+            || health::allow_failovers(&mut simulation.picture, &gated.moves.unhealthy)
+        {
             continue;
         }
         let wake_at = sooner(
@@ -161,16 +168,16 @@ pub(super) fn until(
         match wake_at
             .filter(|at| *at > simulation.picture.now && limit.is_none_or(|limit| *at < limit))
         {
-            Some(at) if simulation.can_move => health::wait_until(&mut simulation.picture, at),
+            Some(at) if simulation.can_move => health::advance_time_to(&mut simulation.picture, at),
             Some(at) => simulation.picture.now = at,
             None => {
-                rollout.end = simulation.end(live, &plan, broken);
+                rollout.end = simulation.end_reason(live, &plan, broken);
                 break;
             }
         }
     }
-    let picture = simulation.ended();
-    Ended {
+    let picture = simulation.into_observed_state();
+    SimulatedRollout {
         rollout,
         moves,
         picture,
@@ -178,37 +185,37 @@ pub(super) fn until(
 }
 
 /// The changes that a plan makes on clusters, in the order of its writes.
-fn changes(bindings: &Bindings, plan: &PlacementPlan) -> Vec<Change> {
+fn planned_changes(bindings: &BindingsByName, plan: &PlacementPlan) -> Vec<Change> {
     let change = |binding: &Binding, kind| Change {
         cluster: binding.spec.target_cluster.clone(),
         kind,
     };
     let mut step: BTreeSet<Change> = BTreeSet::new();
-    for new in plan.bindings.create.iter().filter(|b| holds(b)) {
+    for new in plan.bindings.create.iter().filter(|b| places_resources(b)) {
         step.insert(change(new, Kind::Add));
     }
-    for next in plan.bindings.replace.iter().filter(|b| holds(b)) {
+    for next in plan.bindings.replace.iter().filter(|b| places_resources(b)) {
         match bindings.get(&next.name_any()) {
-            Some(old) if !holds(old) => step.insert(change(next, Kind::Add)),
-            Some(old) if differs(old, next) => step.insert(change(next, Kind::Update)),
+            Some(old) if !places_resources(old) => step.insert(change(next, Kind::Add)),
+            Some(old) if has_binding_changed(old, next) => step.insert(change(next, Kind::Update)),
             _ => false,
         };
     }
-    for gone in plan.bindings.delete.iter().filter(|b| holds(b)) {
+    for gone in plan.bindings.delete.iter().filter(|b| places_resources(b)) {
         step.insert(change(gone, Kind::Remove));
     }
     step.into_iter().collect()
 }
 
 /// Bindings by name.
-type Bindings = BTreeMap<String, Arc<Binding>>;
+type BindingsByName = BTreeMap<String, Arc<Binding>>;
 
-fn by_name(binding: &Arc<Binding>) -> (String, Arc<Binding>) {
+fn binding_map_entry(binding: &Arc<Binding>) -> (String, Arc<Binding>) {
     (binding.name_any(), Arc::clone(binding))
 }
 
 /// Whether the cluster has the resources because of the binding, or will get them.
-pub(super) fn holds(binding: &Binding) -> bool {
+pub(super) fn places_resources(binding: &Binding) -> bool {
     !binding.spec.resource_snapshot_name.is_empty() && binding.spec.state != BindingState::Scheduled
 }
 
@@ -223,8 +230,8 @@ pub(super) fn is_in_progress(picture: &Picture, binding: &Binding, digest: Optio
     classify(&facts, picture.now) == Readiness::InProgress
 }
 
-fn differs(old: &Binding, next: &Binding) -> bool {
-    if counts(old) != counts(next) {
+fn has_binding_changed(old: &Binding, next: &Binding) -> bool {
+    if replica_counts(old) != replica_counts(next) {
         return true;
     }
     let (old, next) = (&old.spec, &next.spec);
@@ -236,7 +243,7 @@ fn differs(old: &Binding, next: &Binding) -> bool {
 struct Simulation {
     /// The current picture. Only its bindings change during the simulation.
     picture: Picture,
-    bindings: Bindings,
+    bindings: BindingsByName,
     /// Names of the bindings that have changed since the last check whether their clusters are ready.
     moved: BTreeSet<String>,
     digests: Digests,
@@ -250,7 +257,7 @@ impl Simulation {
             forecast::can_move(&live.picture, gates),
         );
         if can_move {
-            health::silence(&mut picture);
+            health::mark_unhealthy_unreachable(&mut picture);
         }
         // The simulation needs no status, and takes no step of an update run.
         picture.status_waits = true;
@@ -258,7 +265,7 @@ impl Simulation {
             open.is_stuck = true;
         }
         Self {
-            bindings: picture.bindings.iter().map(by_name).collect(),
+            bindings: picture.bindings.iter().map(binding_map_entry).collect(),
             moved: picture.bindings.iter().map(|b| b.name_any()).collect(),
             digests: Digests::default(),
             picture,
@@ -272,7 +279,7 @@ impl Simulation {
     }
 
     /// Carries out the writes of bindings. Returns whether there were any.
-    fn carry_out(&mut self, plan: &BindingPlan) -> bool {
+    fn apply_binding_plan(&mut self, plan: &BindingPlan) -> bool {
         for next in plan.create.iter().chain(&plan.replace) {
             let mut next = next.clone();
             let generation = next.metadata.generation.unwrap_or_default();
@@ -300,7 +307,12 @@ impl Simulation {
     }
 
     /// Lets every reachable cluster reach its desired state, unless it rejects the content. Returns whether any did.
-    fn settle(&mut self, live: &HubState, latest: &LatestSnapshot, broken: &Broken) -> bool {
+    fn converge_clusters(
+        &mut self,
+        live: &HubState,
+        latest: &LatestSnapshot,
+        broken: &Broken,
+    ) -> bool {
         let mut settled = false;
         for name in std::mem::take(&mut self.moved) {
             let Some(binding) = self.bindings.get_mut(&name) else {
@@ -314,7 +326,7 @@ impl Simulation {
             );
             // A replacement, or another share of replicas, may come with an earlier version.
             let snapshot = binding.spec.resource_snapshot_name.clone();
-            let on_its_way = holds(binding)
+            let on_its_way = places_resources(binding)
                 && (snapshot == latest.name || self.can_move && digest.is_some())
                 && is_in_progress(&self.picture, binding, digest);
             if on_its_way {
@@ -342,13 +354,13 @@ impl Simulation {
         settled
     }
 
-    fn ended(mut self) -> Picture {
+    fn into_observed_state(mut self) -> Picture {
         self.picture.bindings = self.bindings.into_values().collect();
         self.picture.status_waits = false;
         self.picture
     }
 
-    fn end(&self, live: &HubState, plan: &PlacementPlan, broken: &Broken) -> End {
+    fn end_reason(&self, live: &HubState, plan: &PlacementPlan, broken: &Broken) -> End {
         if live.picture.is_external() {
             return End::External;
         }
@@ -366,9 +378,14 @@ impl Simulation {
                 && !holds_deselected(&live.picture.placement, b)
         };
         let waiting = clusters(&|b| plan.bindings.held.contains(&b.name_any()) || unscheduled(b));
-        let silent =
-            clusters(&|b| holds(b) && self.picture.unreachable.contains(&b.spec.target_cluster));
-        let faulty = |b: &Binding| broken.get(&b.spec.target_cluster).filter(|_| holds(b));
+        let silent = clusters(&|b| {
+            places_resources(b) && self.picture.unreachable.contains(&b.spec.target_cluster)
+        });
+        let faulty = |b: &Binding| {
+            broken
+                .get(&b.spec.target_cluster)
+                .filter(|_| places_resources(b))
+        };
         let failing = clusters(&|b| matches!(faulty(b), Some(Refusal::Override(_))));
         let refusing = clusters(&|b| matches!(faulty(b), Some(Refusal::Content(_))));
         let lists = [&waiting, &silent, &failing, &refusing];

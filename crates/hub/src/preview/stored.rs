@@ -15,26 +15,28 @@ use windlass_plan::planner::Goal;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::snapshots::{Group, Groups};
 
-use super::listed::snapshots;
+use super::listed::list_snapshots;
 use super::{HubState, variants};
 use crate::caches::scoped::api_in;
 
 /// Adds what moves depend on: the versions on the clusters, which may have volumes, and the budget. Returns a warning
 /// for each of them that the user may not read.
-pub(super) async fn read_for_moves(
+pub(super) async fn read_move_inputs(
     client: &Client,
     live: &mut HubState,
 ) -> Result<Vec<String>, ApiError> {
     let mut warnings = Vec::new();
     if let Ok(selection) = &live.selection {
         let latest = Goal::of(&live.picture).latest;
-        let content = Arc::new(variants::content(live, &latest, selection));
+        let content = Arc::new(variants::snapshot_content(live, &latest, selection));
         live.picture.contents.insert(latest.name, Some(content));
     }
-    for name in on_clusters(live) {
+    for name in unread_cluster_snapshots(live) {
         let group = live.picture.groups.by_name(&name);
         let found = match group.filter(|(_, group)| group.is_complete()) {
-            Some((index, group)) => content(client, live, index, group).await.map(Some),
+            Some((index, group)) => read_snapshot_content(client, live, index, group)
+                .await
+                .map(Some),
             None => Ok(None),
         };
         let found = match found {
@@ -62,7 +64,7 @@ pub(super) async fn read_for_moves(
 }
 
 /// The snapshots that clusters have or are getting, and whose content the picture lacks.
-fn on_clusters(live: &HubState) -> BTreeSet<String> {
+fn unread_cluster_snapshots(live: &HubState) -> BTreeSet<String> {
     let names = live.picture.bindings.iter().flat_map(|binding| {
         let status = binding.status.as_ref();
         let runs = status.and_then(|it| it.observed_resource_snapshot_name.as_ref());
@@ -75,7 +77,7 @@ fn on_clusters(live: &HubState) -> BTreeSet<String> {
 }
 
 /// The content of a complete snapshot group.
-pub(super) async fn content(
+pub(super) async fn read_snapshot_content(
     client: &Client,
     live: &HubState,
     index: u64,
@@ -103,7 +105,7 @@ pub(super) async fn content(
 /// The hub did not answer, or refused.
 pub async fn latest_objects(client: &Client, key: &ObjectKey) -> Result<Vec<Value>, ApiError> {
     let label = format!("{}={}", labels::PARENT_PLACEMENT, key.name);
-    let groups = Groups::of(&snapshots(client, key, &label).await?);
+    let groups = Groups::of(&list_snapshots(client, key, &label).await?);
     let api: Api<Snapshot> = api_in(client.clone(), &key.namespace);
     let mut objects = Vec::new();
     for part in groups.latest().into_iter().flat_map(|it| it.1.objects()) {

@@ -19,8 +19,8 @@ use windlass_plan::removal::selected;
 use windlass_plan::selection::error::SelectError;
 use windlass_status::freshness::lag;
 
-use super::listed::Sight;
-use super::live::{LiveState, Proposal, read_with};
+use super::listed::UserReadScope;
+use super::live::{LiveState, Proposal, read_live_state};
 use super::{HubState, Target, Version, variants};
 
 /// The state of the hub, as far as the user can read it.
@@ -61,7 +61,7 @@ pub struct Outline {
 pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiError> {
     let namespace = proposal.placement.metadata.namespace.as_deref();
     let is_namespaced = namespace.is_some_and(|namespace| !namespace.is_empty());
-    let refusal = match read_with(client, proposal.clone(), Sight::Fleet).await {
+    let refusal = match read_live_state(client, proposal.clone(), UserReadScope::Fleet).await {
         Err(ApiError::Rejected(why)) if is_namespaced => Some(why),
         whole => {
             return whole.map(|live| Visible {
@@ -76,7 +76,7 @@ pub async fn read(client: &Client, proposal: Proposal) -> Result<Visible, ApiErr
         mut state,
         extensions,
         is_edit_held,
-    } = read_with(client, proposal, Sight::Namespace).await?;
+    } = read_live_state(client, proposal, UserReadScope::Namespace).await?;
     let policy = PlacementPolicy {
         placement_type: Some(PlacementType::PickFixed),
         cluster_names: Some(current_clusters(&state)),
@@ -138,8 +138,8 @@ pub fn is_status_current(state: &HubState) -> bool {
 pub fn outline(state: &HubState) -> Option<Outline> {
     let selection = state.selection.as_ref().ok()?;
     let goal = Goal::of(&state.picture);
-    let content = variants::content(state, &goal.latest, selection);
-    let refused = super::rejections(&content);
+    let content = variants::snapshot_content(state, &goal.latest, selection);
+    let refused = super::rejection_messages(&content);
     let objects = content
         .manifests
         .iter()

@@ -10,13 +10,17 @@ use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::{self, Input};
 
 use super::gates::GateState;
-use super::simulate::{holds, is_in_progress};
+use super::simulate::{is_in_progress, places_resources};
 use super::{End, HubState, Rollout};
 
 /// A warning if the hub may change other clusters than the simulated rollout does.
 #[doc(hidden)]
 #[must_use]
-pub fn depends_on_timing(live: &HubState, gates: &GateState, rollout: &Rollout) -> Option<String> {
+pub fn timing_warning_with_gates(
+    live: &HubState,
+    gates: &GateState,
+    rollout: &Rollout,
+) -> Option<String> {
     if !matches!(rollout.end, End::Stuck { .. }) {
         return None;
     }
@@ -26,7 +30,7 @@ pub fn depends_on_timing(live: &HubState, gates: &GateState, rollout: &Rollout) 
     let mut racing = Vec::new();
     for binding in &picture.bindings {
         let digest = digests.of(binding, &picture.groups, &plan.latest, &picture.overrides);
-        let waits = holds(binding) && plan.bindings.held.contains(&binding.name_any());
+        let waits = places_resources(binding) && plan.bindings.held.contains(&binding.name_any());
         if waits && is_in_progress(picture, binding, digest) {
             racing.push(binding.spec.target_cluster.as_str());
         }

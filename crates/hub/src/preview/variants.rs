@@ -22,19 +22,19 @@ use windlass_scheduler::Schedule;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::ResourceHashes;
 
-use super::division::Records;
+use super::division::ReplicaCountsByCluster;
 use super::{Fault, HubState, Resource, Variant};
 
 /// The digests of a cluster's manifests, or its error. Clusters with equal forms share a variant.
-type Form = Result<Vec<Digest>, Refusal>;
+type VariantFingerprint = Result<Vec<Digest>, Refusal>;
 
 /// The manifests for one cluster, or why it can't be updated.
 pub type Rendered = Result<Arc<[Arc<Manifest>]>, Refusal>;
 
 /// The labels and values of each cluster.
-pub(super) type Inputs<'a> = BTreeMap<String, Cow<'a, BTreeMap<String, String>>>;
+pub(super) type RenderInputsByCluster<'a> = BTreeMap<String, Cow<'a, BTreeMap<String, String>>>;
 
-pub(super) fn inputs(live: &HubState) -> Inputs<'_> {
+pub(super) fn render_inputs(live: &HubState) -> RenderInputsByCluster<'_> {
     let clusters = live.picture.clusters.iter();
     clusters
         .map(|cluster| (cluster.name_any(), values::labels_and_values(cluster)))
@@ -42,13 +42,13 @@ pub(super) fn inputs(live: &HubState) -> Inputs<'_> {
 }
 
 /// Renders the manifests for each selected cluster.
-pub(super) fn by_cluster<'a>(
+pub(super) fn render_per_cluster<'a>(
     live: &'a HubState,
     schedule: &'a Schedule,
     content: &'a Content,
-    records: &'a Records,
+    records: &'a ReplicaCountsByCluster,
 ) -> impl Iterator<Item = (&'a String, Rendered)> {
-    let inputs = inputs(live);
+    let inputs = render_inputs(live);
     let clusters = schedule
         .selected
         .iter()
@@ -56,17 +56,17 @@ pub(super) fn by_cluster<'a>(
     clusters.map(move |cluster| {
         (
             cluster,
-            on_cluster(live, content, records, &inputs, cluster),
+            render_for_cluster(live, content, records, &inputs, cluster),
         )
     })
 }
 
 /// Renders the manifests for one cluster, with the current overrides.
-pub(super) fn on_cluster(
+pub(super) fn render_for_cluster(
     live: &HubState,
     content: &Content,
-    records: &Records,
-    inputs: &Inputs<'_>,
+    records: &ReplicaCountsByCluster,
+    inputs: &RenderInputsByCluster<'_>,
     cluster: &str,
 ) -> Rendered {
     let mut spec = BindingSpec {
@@ -83,15 +83,15 @@ pub(super) fn on_cluster(
 }
 
 /// Groups the selected clusters by their rendered manifests. Groups are ordered by their first cluster.
-pub(super) fn of(
+pub(super) fn group_into_variants(
     live: &HubState,
     schedule: &Schedule,
     content: &Content,
-    records: &Records,
+    records: &ReplicaCountsByCluster,
 ) -> Vec<Variant> {
     let mut variants: Vec<Variant> = Vec::new();
-    let mut known: BTreeMap<Form, usize> = BTreeMap::new();
-    let (none, inputs) = (Records::new(), inputs(live));
+    let mut known: BTreeMap<VariantFingerprint, usize> = BTreeMap::new();
+    let (none, inputs) = (ReplicaCountsByCluster::new(), render_inputs(live));
     let before_overrides = |cluster: &str| {
         let chosen = inputs
             .get(cluster)
@@ -99,8 +99,8 @@ pub(super) fn of(
         chosen.unwrap_or_else(|| Arc::clone(&content.manifests))
     };
     let mut undivided =
-        by_cluster(live, schedule, content, &none).take_while(|_| !records.is_empty());
-    for (cluster, rendered) in by_cluster(live, schedule, content, records) {
+        render_per_cluster(live, schedule, content, &none).take_while(|_| !records.is_empty());
+    for (cluster, rendered) in render_per_cluster(live, schedule, content, records) {
         let overridden = undivided.next().and_then(|(_, manifests)| manifests.ok());
         let form = match &rendered {
             Ok(manifests) => Ok(manifests.iter().map(|manifest| manifest.digest).collect()),
@@ -109,7 +109,7 @@ pub(super) fn of(
         let at = *known.entry(form).or_insert(variants.len());
         match variants.get_mut(at) {
             Some(variant) => variant.clusters.push(cluster.clone()),
-            None => variants.push(variant(
+            None => variants.push(build_variant(
                 cluster,
                 &before_overrides(cluster),
                 rendered,
@@ -121,7 +121,11 @@ pub(super) fn of(
 }
 
 /// The content as the hub reads it from the snapshot, with envelopes opened.
-pub(super) fn content(live: &HubState, latest: &LatestSnapshot, selection: &Selection) -> Content {
+pub(super) fn snapshot_content(
+    live: &HubState,
+    latest: &LatestSnapshot,
+    selection: &Selection,
+) -> Content {
     let objects = selection.manifests.iter();
     let objects: Vec<_> = objects.map(|manifest| manifest.object.clone()).collect();
     let hashes = ResourceHashes::of(&objects);
@@ -148,7 +152,7 @@ pub(super) fn content(live: &HubState, latest: &LatestSnapshot, selection: &Sele
 }
 
 /// `overridden`: the manifests without the cluster's share of replicas, if it may have one.
-fn variant(
+fn build_variant(
     cluster: &str,
     before_overrides: &[Arc<Manifest>],
     rendered: Rendered,

@@ -23,7 +23,7 @@ use windlass_status::defaults::EffectiveApply;
 
 use super::gates::GateState;
 use super::moves::{self, Moves};
-use super::simulate::{self, Broken, holds};
+use super::simulate::{self, Broken, places_resources};
 use super::{HubState, dependents, health};
 
 /// The reason of a placement that has no failover settings.
@@ -64,21 +64,21 @@ pub struct Effect {
 /// A placement at the end of an outage.
 #[doc(hidden)]
 #[derive(Clone)]
-pub struct End {
+pub struct OutageEndState {
     /// What has happened to it.
     pub effect: Effect,
     bindings: Vec<Arc<Binding>>,
 }
 
-impl End {
+impl OutageEndState {
     /// Lets another placement see this one where it ends up: as its dependency, or as the source of its namespace.
-    pub fn show_to(&self, own: &Placement, live: &mut HubState, gates: &mut GateState) {
+    pub fn expose_to_placement(&self, own: &Placement, live: &mut HubState, gates: &mut GateState) {
         if let Some(known) = gates.bindings.get_mut(&ObjectKey::of(own)) {
             known.clone_from(&self.bindings);
             // The lag describes the bindings before the simulation.
             gates.lags.remove(&ObjectKey::of(own));
         }
-        if dependents::may_place(own, &live.picture.key().namespace) {
+        if dependents::may_place_namespace(own, &live.picture.key().namespace) {
             dependents::add_namespace(live, &|name| self.effect.copies.iter().any(|it| it == name));
         }
     }
@@ -96,7 +96,7 @@ impl Outage {
     #[must_use]
     pub fn of(fleet: &[Arc<MemberCluster>], failing: BTreeSet<String>, now: Timestamp) -> Self {
         let mut fleet = fleet.to_vec();
-        health::fail(&mut fleet, &failing, now);
+        health::mark_unhealthy(&mut fleet, &failing, now);
         Self {
             failing,
             unhealthy: fleet
@@ -117,7 +117,7 @@ impl Outage {
     /// Whether one of these bindings runs something on a failing cluster.
     #[must_use]
     pub fn hits(&self, bindings: &[Arc<Binding>]) -> bool {
-        let mut running = bindings.iter().filter(|binding| runs(binding));
+        let mut running = bindings.iter().filter(|binding| has_running_copy(binding));
         running.any(|binding| self.failing.contains(&binding.spec.target_cluster))
     }
 
@@ -136,9 +136,9 @@ impl Outage {
             message,
             moves: Moves {
                 moves: Vec::new(),
-                replicas: moves::replicas(bindings, bindings, &self.unhealthy),
+                replicas: moves::replica_changes(bindings, bindings, &self.unhealthy),
             },
-            copies: self.copies(bindings),
+            copies: self.serving_clusters(bindings),
         }
     }
 
@@ -146,29 +146,35 @@ impl Outage {
     /// rolled out first.
     #[must_use]
     pub fn simulate(&self, live: HubState, gates: &GateState, is_changed: bool) -> Option<Effect> {
-        self.end_of(live, gates, is_changed).map(|it| it.effect)
+        self.simulate_end_state(live, gates, is_changed)
+            .map(|it| it.effect)
     }
 
     /// As [`Self::simulate`], with what other placements need to know.
     #[doc(hidden)]
     #[must_use]
-    pub fn end_of(&self, mut live: HubState, gates: &GateState, is_changed: bool) -> Option<End> {
+    pub fn simulate_end_state(
+        &self,
+        mut live: HubState,
+        gates: &GateState,
+        is_changed: bool,
+    ) -> Option<OutageEndState> {
         let broken = Broken::new();
         if is_changed {
             let gates = Gates::from_source(&live.picture, gates);
-            live.picture = simulate::gated_rollout(&live, &broken, &gates).picture;
+            live.picture = simulate::simulate_gated_rollout(&live, &broken, &gates).picture;
         }
         if !self.hits(&live.picture.bindings) {
             return None;
         }
-        health::fail(&mut live.picture.clusters, &self.failing, live.picture.now);
-        health::silence(&mut live.picture);
+        health::mark_unhealthy(&mut live.picture.clusters, &self.failing, live.picture.now);
+        health::mark_unhealthy_unreachable(&mut live.picture);
         let gates = Gates::from_source(&live.picture, gates);
-        let ended = simulate::until(&live, &broken, &gates, None);
+        let ended = simulate::simulate_until(&live, &broken, &gates, None);
         let (before, after) = (&live.picture.bindings, &ended.picture.bindings);
         let mut effect = self.without_failover(&live.picture.placement, after);
         effect.moves = Moves {
-            replicas: moves::replicas(before, after, &self.unhealthy),
+            replicas: moves::replica_changes(before, after, &self.unhealthy),
             moves: ended.moves,
         };
         let status = planner::plan(Input::new(&ended.picture, &gates))
@@ -183,17 +189,22 @@ impl Outage {
             effect.message = condition.message.replace(&assumed, "is unhealthy");
         }
         let bindings = ended.picture.bindings;
-        Some(End { effect, bindings })
+        Some(OutageEndState { effect, bindings })
     }
 
-    fn copies(&self, bindings: &[Arc<Binding>]) -> Vec<String> {
-        let has_replicas =
-            |binding: &Binding| moves::counts(binding).values().any(|count| *count > 0);
+    fn serving_clusters(&self, bindings: &[Arc<Binding>]) -> Vec<String> {
+        let has_replicas = |binding: &Binding| {
+            moves::replica_counts(binding)
+                .values()
+                .any(|count| *count > 0)
+        };
         let is_scaled_to_zero = !bindings.iter().any(|binding| has_replicas(binding));
         let serves = |binding: &&Arc<Binding>| {
-            runs(binding)
+            has_running_copy(binding)
                 && !self.unhealthy.contains(&binding.spec.target_cluster)
-                && (is_scaled_to_zero || moves::counts(binding).is_empty() || has_replicas(binding))
+                && (is_scaled_to_zero
+                    || moves::replica_counts(binding).is_empty()
+                    || has_replicas(binding))
         };
         let serving = bindings.iter().filter(serves);
         let mut names: Vec<_> = serving.map(|it| it.spec.target_cluster.clone()).collect();
@@ -202,8 +213,8 @@ impl Outage {
     }
 }
 
-fn runs(binding: &Binding) -> bool {
-    holds(binding)
+fn has_running_copy(binding: &Binding) -> bool {
+    places_resources(binding)
         && binding.metadata.deletion_timestamp.is_none()
         && !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
 }

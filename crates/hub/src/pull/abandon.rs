@@ -23,7 +23,7 @@ pub async fn abandon(
 ) -> Result<(), ApiError> {
     let mut retry = ConflictRetry::immediate().with_max_attempts(ATTEMPTS);
     loop {
-        match abandon_once(writer, caches, work).await {
+        match try_abandon_work(writer, caches, work).await {
             Err(ApiError::Conflict(_)) if retry.next_attempt().await => {}
             Err(ApiError::Conflict(_)) => break,
             Err(ApiError::NotFound(_)) => {
@@ -41,7 +41,7 @@ pub async fn abandon(
 
 /// An agent removes the objects of a Work if it is deleted while it has the agent's finalizer. If the agent has
 /// restored the finalizer, the Work has changed, so the delete fails and the Work stays.
-async fn abandon_once(
+async fn try_abandon_work(
     writer: &Writer,
     caches: &PullCaches,
     work: &WorkMeta,

@@ -50,7 +50,7 @@ pub enum Removing {
 }
 
 /// Desired Works that drop no object of the existing Works without a permit for its deletion.
-pub(crate) struct Vetted {
+pub(crate) struct VettedWorks {
     pub desired: DesiredWorks,
     pub permits: Vec<Permit>,
 }
@@ -85,18 +85,18 @@ impl Pull {
         &self,
         key: &ObjectKey,
         cluster: &str,
-        vetted: &Vetted,
+        vetted: &VettedWorks,
     ) -> Result<Delivered, ApiError> {
-        self.write(
+        self.write_works(
             key,
             cluster,
             &vetted.desired,
-            only_compares(&vetted.desired),
+            is_report_diff(&vetted.desired),
         )
         .await
     }
 
-    pub(crate) async fn write(
+    pub(crate) async fn write_works(
         &self,
         key: &ObjectKey,
         cluster: &str,
@@ -111,16 +111,16 @@ impl Pull {
             return Ok(Delivered::Kept(kept));
         }
         if !plan.is_empty() {
-            self.execute(desired, &plan).await?;
+            self.execute_plan(desired, &plan).await?;
             self.expect_report(key);
         }
         // Reads the cache again, because the agent may have been faster than the answers to the hub's writes.
-        let reading = self.read(desired, &plan, report_diff);
+        let reading = self.read_work_statuses(desired, &plan, report_diff);
         if reading.is_complete {
-            self.has_reported(key);
+            self.end_report_wait(key);
             return Ok(Delivered::Reported(reading));
         }
-        match self.time_left(key) {
+        match self.remaining_report_wait(key) {
             Some(left) if reading.failed.is_empty() => Ok(Delivered::Waits(left)),
             _ => {
                 self.written.remove(key);
@@ -135,27 +135,27 @@ impl Pull {
     }
 
     /// How much longer the hub waits for a report before the status says so.
-    pub(crate) fn time_left(&self, binding: &ObjectKey) -> Option<Duration> {
+    pub(crate) fn remaining_report_wait(&self, binding: &ObjectKey) -> Option<Duration> {
         let waited = clock::monotonic().saturating_duration_since(*self.written.get(binding)?);
         let left = self.answer_timeout().checked_sub(waited);
         left.filter(|left| !left.is_zero())
     }
 
     /// Ends the wait for a report. Returns whether there was one.
-    pub(crate) fn has_reported(&self, binding: &ObjectKey) -> bool {
+    pub(crate) fn end_report_wait(&self, binding: &ObjectKey) -> bool {
         let Some((_, since)) = self.written.remove(binding) else {
             return false;
         };
         let waited = clock::monotonic().saturating_duration_since(since);
         // An outage says nothing about the usual response time.
         if waited < LATE_ANSWER {
-            self.note(waited);
+            self.record_response_time(waited);
         }
         true
     }
 
     /// Adds an agent's response time to the moving average.
-    fn note(&self, answer: Duration) {
+    fn record_response_time(&self, answer: Duration) {
         let old = self.usual.load(Ordering::Relaxed);
         let new = u64::try_from(answer.as_millis()).unwrap_or(u64::MAX / 8);
         // If two updates collide, one sample is lost, which does no harm.
@@ -173,18 +173,18 @@ impl Pull {
     pub fn plan(&self, cluster: &str, desired: &DesiredWorks) -> Plan {
         let existing = self.caches.works_of(cluster, &desired.placement);
         plan(desired, &existing, |name| {
-            self.find(&desired.namespace, name)
+            self.cached_work(&desired.namespace, name)
         })
     }
 
-    fn find(&self, namespace: &str, name: &str) -> Option<Arc<WorkMeta>> {
+    fn cached_work(&self, namespace: &str, name: &str) -> Option<Arc<WorkMeta>> {
         self.caches
             .works
             .get(&ObjectKey::namespaced(namespace, name))
     }
 
     /// Carries out a plan. It writes the desired Works before it deletes others.
-    async fn execute(&self, desired: &DesiredWorks, plan: &Plan) -> Result<(), ApiError> {
+    async fn execute_plan(&self, desired: &DesiredWorks, plan: &Plan) -> Result<(), ApiError> {
         for item in &plan.items {
             match item.act {
                 Act::Keep | Act::Wait => {}
@@ -192,16 +192,16 @@ impl Pull {
                     let live = self.writer.create(&build(desired, item)).await?;
                     self.caches.works.observe(live.into());
                 }
-                Act::Replace(_) => self.replace(desired, item).await?,
+                Act::Replace(_) => self.replace_work(desired, item).await?,
             }
         }
         for work in &plan.delete {
-            self.delete(work).await?;
+            self.delete_work(work).await?;
         }
         Ok(())
     }
 
-    async fn replace(&self, desired: &DesiredWorks, item: &Item) -> Result<(), ApiError> {
+    async fn replace_work(&self, desired: &DesiredWorks, item: &Item) -> Result<(), ApiError> {
         let mut live = self.writer.replace_untracked(build(desired, item)).await?;
         if !is_current(&meta_of(&live), item.digest) {
             // If the Work already had the desired content, the write did not change its generation.
@@ -215,7 +215,7 @@ impl Pull {
         Ok(())
     }
 
-    pub(crate) async fn delete(&self, work: &WorkMeta) -> Result<(), ApiError> {
+    pub(crate) async fn delete_work(&self, work: &WorkMeta) -> Result<(), ApiError> {
         self.writer.delete(work).await?;
         self.caches.works.observe_deleted(work);
         Ok(())
@@ -229,15 +229,20 @@ impl Pull {
             .items
             .iter()
             .filter(|item| matches!(item.act, Act::Keep));
-        kept.filter_map(|item| self.find(&desired.namespace, &item.name))
+        kept.filter_map(|item| self.cached_work(&desired.namespace, &item.name))
             .collect()
     }
 
-    fn read(&self, desired: &DesiredWorks, plan: &Plan, report_diff: bool) -> Reading {
+    fn read_work_statuses(
+        &self,
+        desired: &DesiredWorks,
+        plan: &Plan,
+        report_diff: bool,
+    ) -> Reading {
         let mut live: Vec<(&Item, Option<Arc<WorkMeta>>)> = plan
             .items
             .iter()
-            .map(|item| (item, self.find(&desired.namespace, &item.name)))
+            .map(|item| (item, self.cached_work(&desired.namespace, &item.name)))
             .collect();
         live.stable_sort_by(|a, b| a.0.name.cmp(&b.0.name));
         let seen: Vec<Seen<'_>> = live
@@ -255,7 +260,7 @@ impl Pull {
 
     /// The Works that a removal concerns. If their objects are removed, too, it omits those that were written for
     /// another placement of the same name, if the UID is known.
-    pub(crate) fn ending(
+    pub(crate) fn works_to_delete(
         &self,
         cluster: &str,
         placement: &ObjectKey,
@@ -279,7 +284,10 @@ impl Pull {
     }
 
     /// Reads the manifests of Works. Those that are being deleted, or are gone, are omitted.
-    pub(crate) async fn carried(&self, works: &[Arc<WorkMeta>]) -> Result<Vec<Carried>, ApiError> {
+    pub(crate) async fn read_work_manifests(
+        &self,
+        works: &[Arc<WorkMeta>],
+    ) -> Result<Vec<Carried>, ApiError> {
         let mut all = Vec::new();
         for work in works
             .iter()
@@ -316,7 +324,7 @@ impl Pull {
 }
 
 /// Whether the agent only compares the objects.
-pub(crate) fn only_compares(desired: &DesiredWorks) -> bool {
+pub(crate) fn is_report_diff(desired: &DesiredWorks) -> bool {
     EffectiveApply::of(desired.strategy.as_ref()).reports_diff()
 }
 

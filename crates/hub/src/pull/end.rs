@@ -2,7 +2,7 @@
 //!
 //! | the Work | steps |
 //! |---|---|
-//! | has objects that stay, or had some before ([`Left`]) | shrink it to those, wait for the agent, delete it without its objects |
+//! | has objects that stay, or had some before ([`LeftoverRecord`]) | shrink it to those, wait for the agent, delete it without its objects |
 //! | has a Namespace that must wait | shrink it to that and the objects that stay |
 //! | belongs to a placement that may select the cluster again | empty it, wait for the agent, delete it |
 //! | any other | delete it |
@@ -23,10 +23,10 @@ use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::abandon::abandon;
 use super::deliver::Pull;
-use super::left::Left;
+use super::left::LeftoverRecord;
 
 /// The verdicts about all objects of some Works. Only those with a permit are deleted.
-pub(crate) struct Ending<'a> {
+pub(crate) struct WorkTeardown<'a> {
     pub cluster: &'a str,
     pub cause: Cause,
     pub permits: &'a [Permit],
@@ -38,12 +38,14 @@ pub(crate) struct Ending<'a> {
     pub held: Vec<&'a ManifestId>,
 }
 
-impl Ending<'_> {
+impl WorkTeardown<'_> {
     /// Takes the next step in ending the Works: shrinks, empties or deletes them.
-    pub async fn step(&self, pull: &Pull, carried: &[Carried]) -> Result<(), ApiError> {
+    pub async fn run_next_step(&self, pull: &Pull, carried: &[Carried]) -> Result<(), ApiError> {
         let (caches, writer) = (&pull.caches, &pull.writer);
-        self.left(carried).record(pull, self.cluster).await?;
-        let recorded = Left::on(caches, self.cluster);
+        self.leftover_record(carried)
+            .persist(pull, self.cluster)
+            .await?;
+        let recorded = LeftoverRecord::read_for_cluster(caches, self.cluster);
         let may_return = matches!(self.cause, Cause::Deselected | Cause::Evicted);
         let permitted: HashSet<&ManifestId> = self.permits.iter().map(Permit::id).collect();
         let last = |manifest: &Arc<Manifest>| {
@@ -77,15 +79,15 @@ impl Ending<'_> {
             } else if !is_shrunk {
                 caches
                     .works
-                    .observe(shrink(writer, work, &left).await?.into());
+                    .observe(shrink_work(writer, work, &left).await?.into());
             }
         }
         Ok(())
     }
 
     /// The record of objects that stay. It is written first, because the object that keeps a Namespace may be deleted.
-    fn left(&self, carried: &[Carried]) -> Left {
-        let mut left = Left::default();
+    fn leftover_record(&self, carried: &[Carried]) -> LeftoverRecord {
+        let mut left = LeftoverRecord::default();
         for Carried {
             work, manifests, ..
         } in carried
@@ -106,7 +108,7 @@ impl Ending<'_> {
     }
 }
 
-async fn shrink(
+async fn shrink_work(
     writer: &Writer,
     work: &WorkMeta,
     left: &[Arc<Manifest>],

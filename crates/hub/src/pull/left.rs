@@ -15,10 +15,10 @@ use crate::caches::works::PullCaches;
 
 /// The names of the Works, and the Namespaces, in which objects were left on a cluster.
 #[derive(Default)]
-pub(crate) struct Left(BTreeSet<String>);
+pub(crate) struct LeftoverRecord(BTreeSet<String>);
 
-impl Left {
-    pub fn on(caches: &PullCaches, cluster: &str) -> Self {
+impl LeftoverRecord {
+    pub fn read_for_cluster(caches: &PullCaches, cluster: &str) -> Self {
         let namespace = caches
             .namespaces
             .get(&ObjectKey::cluster(names::member_namespace(cluster)));
@@ -50,9 +50,9 @@ impl Left {
     }
 
     /// Adds these entries to the record of a cluster.
-    pub async fn record(&self, pull: &Pull, cluster: &str) -> Result<(), ApiError> {
+    pub async fn persist(&self, pull: &Pull, cluster: &str) -> Result<(), ApiError> {
         let (caches, writer) = (&pull.caches, &pull.writer);
-        if self.0.is_subset(&Self::on(caches, cluster).0) {
+        if self.0.is_subset(&Self::read_for_cluster(caches, cluster).0) {
             return Ok(());
         }
         let Some(mut live) = writer

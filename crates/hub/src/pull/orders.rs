@@ -22,17 +22,17 @@ use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build_with};
 use windlass_render::pointer;
 
 use super::abandon::abandon;
-use super::packs::Packs;
+use super::packs::PackCache;
 use crate::caches::works::PullCaches;
 
 /// Writes the Works of placements on clusters with the Windlass agent.
-pub(crate) struct Orders<'a> {
+pub(crate) struct DesiredStateWriter<'a> {
     pub caches: &'a PullCaches,
     pub writer: &'a Writer,
-    pub packs: &'a Packs,
+    pub packs: &'a PackCache,
 }
 
-impl Orders<'_> {
+impl DesiredStateWriter<'_> {
     /// Writes the missing or outdated Works of a plan, and the order on the first. Returns whether it wrote anything.
     pub async fn write(
         &self,
@@ -65,7 +65,7 @@ impl Orders<'_> {
             (Act::Keep, Some(live))
                 if finalizers::has(&*live, labels::WORK_FINALIZER)
                     || live.mark(labels::PAUSED).is_some()
-                    || order.is_some_and(|order| !has_order(&live, order)) =>
+                    || order.is_some_and(|order| !is_desired_state_current(&live, order)) =>
             {
                 item.act = Act::Replace(live);
             }
@@ -81,10 +81,16 @@ impl Orders<'_> {
             work.annotations_mut().insert(key, order.to_owned());
         }
         let mut live = match item.act {
-            Act::Create => self.writer.create_dyn(&kind(), &convert(&work)?).await?,
+            Act::Create => {
+                self.writer
+                    .create_dyn(&work_api_resource(), &convert(&work)?)
+                    .await?
+            }
             _ => {
                 work.metadata.managed_fields = Some(vec![ManagedFieldsEntry::default()]);
-                self.writer.replace_dyn(&kind(), &convert(&work)?).await?
+                self.writer
+                    .replace_dyn(&work_api_resource(), &convert(&work)?)
+                    .await?
             }
         };
         let mut meta: WorkMeta = convert(&live)?;
@@ -93,52 +99,62 @@ impl Orders<'_> {
             let note = written(live.metadata.generation.unwrap_or_default(), item.digest);
             live.annotations_mut()
                 .insert(labels::WRITTEN.to_owned(), note);
-            meta = convert(&self.writer.replace_dyn(&kind(), &live).await?)?;
+            meta = convert(&self.writer.replace_dyn(&work_api_resource(), &live).await?)?;
         }
         self.caches.works.observe(meta);
         Ok(true)
     }
 
     /// Puts an order on an existing Work without changing its manifests. Reports on it then wake this binding.
-    pub async fn set_order(
+    pub async fn set_desired_state(
         &self,
         head: &WorkMeta,
         binding: &str,
         order: &str,
     ) -> Result<(), ApiError> {
-        if has_order(head, order) && head.mark(labels::PARENT_BINDING) == Some(binding) {
+        if is_desired_state_current(head, order)
+            && head.mark(labels::PARENT_BINDING) == Some(binding)
+        {
             return Ok(());
         }
-        let order = set("annotations", labels::ORDER, order);
+        let order = metadata_patch_op("annotations", labels::ORDER, order);
         self.patch(
             head,
-            vec![order, set("labels", labels::PARENT_BINDING, binding)],
+            vec![
+                order,
+                metadata_patch_op("labels", labels::PARENT_BINDING, binding),
+            ],
         )
         .await
     }
 
     /// Pauses or resumes the order on a Work.
-    pub async fn pause(&self, head: &WorkMeta, is_paused: bool) -> Result<(), ApiError> {
+    pub async fn set_paused(&self, head: &WorkMeta, is_paused: bool) -> Result<(), ApiError> {
         let order = head.order().filter(|_| is_paused);
         let step = match (
             order.map(|it| it.text.to_string()),
             head.mark(labels::PAUSED),
         ) {
             (wanted, live) if wanted.as_deref() == live => return Ok(()),
-            (Some(order), _) => set("annotations", labels::PAUSED, &order),
-            (None, _) => json!({ "op": "remove", "path": path("annotations", labels::PAUSED) }),
+            (Some(order), _) => metadata_patch_op("annotations", labels::PAUSED, &order),
+            (None, _) => {
+                json!({ "op": "remove", "path": metadata_patch_path("annotations", labels::PAUSED) })
+            }
         };
         self.patch(head, vec![step]).await
     }
 
     /// Answers the agent's question, unless the Work has that answer. Returns whether it wrote anything.
-    pub async fn answer(&self, head: &WorkMeta, answer: &Answer) -> Result<bool, ApiError> {
+    pub async fn write_answer(&self, head: &WorkMeta, answer: &Answer) -> Result<bool, ApiError> {
         let text = answer.text();
         if head.mark(labels::ANSWER) == Some(&text) {
             return Ok(false);
         }
-        self.patch(head, vec![set("annotations", labels::ANSWER, &text)])
-            .await?;
+        self.patch(
+            head,
+            vec![metadata_patch_op("annotations", labels::ANSWER, &text)],
+        )
+        .await?;
         Ok(true)
     }
 
@@ -157,7 +173,7 @@ impl Orders<'_> {
             json!({ "op": "replace", "path": "/metadata/resourceVersion", "value": version }),
         );
         let (namespace, name, patch) = (work.namespace(), work.name_any(), convert(&steps)?);
-        let kind = kind();
+        let kind = work_api_resource();
         let live = self
             .writer
             .json_patch_dyn(&kind, namespace.as_deref(), &name, &patch);
@@ -168,7 +184,7 @@ impl Orders<'_> {
 
 /// Whether a Work's order needs no update. A change of only the hub's snapshot records needs one only while the agent
 /// reports that it keeps an unknown version.
-fn has_order(head: &WorkMeta, order: &str) -> bool {
+fn is_desired_state_current(head: &WorkMeta, order: &str) -> bool {
     let (Some(live), Some(wanted)) = (head.order(), OrderId::of(order)) else {
         return false;
     };
@@ -180,16 +196,16 @@ fn has_order(head: &WorkMeta, order: &str) -> bool {
 }
 
 /// The step of a JSON patch that sets a label or an annotation.
-fn set(map: &str, key: &str, value: &str) -> Value {
-    json!({ "op": "add", "path": path(map, key), "value": value })
+fn metadata_patch_op(map: &str, key: &str, value: &str) -> Value {
+    json!({ "op": "add", "path": metadata_patch_path(map, key), "value": value })
 }
 
-fn path(map: &str, key: &str) -> String {
+fn metadata_patch_path(map: &str, key: &str) -> String {
     format!("/metadata/{map}/{}", pointer::escape(key))
 }
 
 /// Works are sent as dynamic objects, because the type [`Work`] would drop the report from the response.
-fn kind() -> ApiResource {
+fn work_api_resource() -> ApiResource {
     ApiResource::erase::<Work>(&())
 }
 

@@ -17,21 +17,21 @@ const MAX_BYTES: usize = 16 << 20;
 
 /// The recent packs. Clones share them.
 #[derive(Clone, Default)]
-pub(crate) struct Packs(Arc<Mutex<Recent>>);
+pub(crate) struct PackCache(Arc<Mutex<RecentPacks>>);
 
 #[derive(Default)]
-struct Recent {
+struct RecentPacks {
     by_digest: HashMap<Digest, Arc<OnceLock<Value>>>,
     bytes: usize,
 }
 
-impl Packs {
+impl PackCache {
     /// The pack of these manifests. `digest` is that of their Work.
     pub fn get(&self, digest: Digest, manifests: &[Arc<Manifest>]) -> Value {
         let known = {
             let mut recent = self.0.lock();
             if recent.bytes > MAX_BYTES {
-                *recent = Recent::default();
+                *recent = RecentPacks::default();
             }
             Arc::clone(recent.by_digest.entry(digest).or_default())
         };

@@ -16,7 +16,7 @@ use super::deliver::Pull;
 impl Pull {
     /// The manifests for the Works of a placement on a cluster. The cache has no specs, so the Works are read if any
     /// manifest is refused or has generated values. The inner error says why those can't be kept.
-    pub(crate) async fn with_placed(
+    pub(crate) async fn merge_with_placed_manifests(
         &self,
         cluster: &str,
         placement: &ObjectKey,

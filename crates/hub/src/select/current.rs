@@ -19,11 +19,11 @@ use windlass_plan::snapshots::Group;
 use windlass_render::manifest::Manifest;
 
 use super::Resources;
-use crate::caches::metadata::{is_seen, list_all};
+use crate::caches::metadata::{is_version_cached, list_all};
 
 impl Resources {
     /// Whether a selection lacks an object of the `latest` snapshot.
-    pub(crate) async fn drops(
+    pub(crate) async fn selection_drops_objects(
         &self,
         placement: &ObjectKey,
         latest: &Group,
@@ -65,11 +65,11 @@ impl Resources {
                     Some(namespace) => {
                         let api: Api<DynamicObject> =
                             Api::namespaced_with(client.clone(), namespace, &resource);
-                        is_list_seen(&api, &cache, &names).await?
+                        is_cache_current_by_list(&api, &cache, &names).await?
                     }
                     None => {
                         let api = Api::all_with(client.clone(), &resource);
-                        are_seen(&api, &cache, &names).await?
+                        is_cache_current_by_get(&api, &cache, &names).await?
                     }
                 };
                 if !is_seen {
@@ -77,11 +77,11 @@ impl Resources {
                 }
             }
         }
-        Ok(self.inner.kept.counts(placement))
+        Ok(self.inner.kept.is_valid(placement))
     }
 }
 
-async fn is_list_seen(
+async fn is_cache_current_by_list(
     api: &Api<DynamicObject>,
     cache: &Cache<Meta>,
     names: &BTreeSet<&str>,
@@ -89,11 +89,11 @@ async fn is_list_seen(
     let listed = list_all(api, ListParams::default()).await?;
     // An object that is no longer listed was deleted.
     let is_selected = |object: &&Meta| names.contains(object.name_any().as_str());
-    Ok(listed.iter().all(|it| is_seen(cache, it))
+    Ok(listed.iter().all(|it| is_version_cached(cache, it))
         && listed.iter().filter(is_selected).count() == names.len())
 }
 
-async fn are_seen(
+async fn is_cache_current_by_get(
     api: &Api<DynamicObject>,
     cache: &Cache<Meta>,
     names: &BTreeSet<&str>,
@@ -105,7 +105,7 @@ async fn are_seen(
             .map_err(ApiError::from_kube)?;
         let key = ObjectKey::cluster(*name);
         let is_seen = match live {
-            Some(object) => is_seen(cache, &object),
+            Some(object) => is_version_cached(cache, &object),
             None => cache.get(&key).is_none(),
         };
         if !is_seen {

@@ -20,7 +20,7 @@ use super::{Resources, crd_kind};
 
 /// A selection whose placement divides replicas.
 #[derive(Clone)]
-pub(crate) struct Divided {
+pub(crate) struct DividedSelection {
     /// The workloads, with their totals on the hub.
     pub workloads: Arc<Workloads>,
     /// The selection, with the counts of the latest snapshot.
@@ -29,13 +29,13 @@ pub(crate) struct Divided {
 
 /// Which of the workloads that ask for division are divided.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Which {
+pub(crate) enum DivisionScope {
     All,
     /// The placement has no rules, so only those that already have counts keep them.
     Counted,
 }
 
-impl Which {
+impl DivisionScope {
     /// None if nothing is divided. `may_have_rules`: the class has `replicas`, or can't be used.
     pub(crate) fn of(picture: &Picture, may_have_rules: bool) -> Option<Self> {
         match may_have_rules {
@@ -51,26 +51,26 @@ impl Which {
 
 /// The last result for each placement with such workloads. It is safe to lose.
 #[derive(Default)]
-pub(super) struct Divisions(Mutex<HashMap<ObjectKey, Last>>);
+pub(super) struct DivisionCache(Mutex<HashMap<ObjectKey, DivisionCacheEntry>>);
 
 #[derive(Clone)]
-struct Last {
+struct DivisionCacheEntry {
     /// Any change of a selected object or of its CRD makes a new selection.
     input: Arc<Selection>,
     /// The generation of the placement, the UID of its latest snapshot, and which workloads count.
-    basis: (Option<i64>, Option<String>, Which),
-    scales: HashMap<GroupVersionKind, Defined>,
-    result: Divided,
+    basis: (Option<i64>, Option<String>, DivisionScope),
+    scales: HashMap<GroupVersionKind, CrdScaleSubresource>,
+    result: DividedSelection,
 }
 
 /// The scale subresource of a kind, and the resourceVersion of the CRD that it was read from.
 #[derive(Clone)]
-struct Defined {
+struct CrdScaleSubresource {
     scale: Scale,
     version: Option<String>,
 }
 
-impl Divisions {
+impl DivisionCache {
     pub(super) fn forget(&self, placement: &ObjectKey) {
         self.0.lock().remove(placement);
     }
@@ -81,13 +81,13 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not answer. Then nothing may be decided.
-    pub(crate) async fn divided(
+    pub(crate) async fn split_divided_workloads(
         &self,
         picture: &Picture,
         latest: Option<&Group>,
         input: Arc<Selection>,
-        which: Which,
-    ) -> Result<Divided, ApiError> {
+        which: DivisionScope,
+    ) -> Result<DividedSelection, ApiError> {
         let placement = &*picture.placement;
         let (key, divisions) = (ObjectKey::of(placement), &self.inner.divisions);
         let snapshot = latest.and_then(|group| group.master.as_ref()?.uid());
@@ -99,7 +99,7 @@ impl Resources {
             }
             last => last.map(|last| last.scales).unwrap_or_default(),
         };
-        let mut result = Divided {
+        let mut result = DividedSelection {
             workloads: Arc::default(),
             selection: Arc::clone(&input),
         };
@@ -114,7 +114,10 @@ impl Resources {
         for kind in kinds {
             let before = known.get(&kind);
             if !scales.contains_key(&kind) {
-                scales.insert(kind.clone(), self.scale(&key, &kind, before).await?);
+                scales.insert(
+                    kind.clone(),
+                    self.scale_subresource(&key, &kind, before).await?,
+                );
             }
         }
         // A tenant's commands may not read CRDs, but the bindings record the path.
@@ -126,8 +129,8 @@ impl Resources {
         };
         let all = Workloads::of(placement, &input.manifests, &scale);
         result.workloads = Arc::new(match which {
-            Which::All => all,
-            Which::Counted => all.counted_in(&picture.bindings),
+            DivisionScope::All => all,
+            DivisionScope::Counted => all.counted_in(&picture.bindings),
         });
         if let Some(group) = latest {
             let stored = self.stored_objects(&key, group, &input).await?;
@@ -135,7 +138,7 @@ impl Resources {
                 result.selection = Arc::new(unscaled);
             }
         }
-        let last = Last {
+        let last = DivisionCacheEntry {
             input,
             basis,
             scales,
@@ -146,13 +149,13 @@ impl Resources {
     }
 
     /// The scale subresource of a kind: the `known` one, if the watch shows the same version of the CRD.
-    async fn scale(
+    async fn scale_subresource(
         &self,
         placement: &ObjectKey,
         kind: &GroupVersionKind,
-        known: Option<&Defined>,
-    ) -> Result<Defined, ApiError> {
-        let unread = |scale| Defined {
+        known: Option<&CrdScaleSubresource>,
+    ) -> Result<CrdScaleSubresource, ApiError> {
+        let unread = |scale| CrdScaleSubresource {
             scale,
             version: None,
         };
@@ -172,7 +175,7 @@ impl Resources {
         let resource = ApiResource::erase::<CustomResourceDefinition>(&());
         let api: Api<DynamicObject> = Api::all_with(self.inner.watches.client().clone(), &resource);
         match api.get_opt(&name).await.map_err(ApiError::from_kube) {
-            Ok(Some(found)) => Ok(Defined {
+            Ok(Some(found)) => Ok(CrdScaleSubresource {
                 scale: Scale::of(&found.data, &kind.version),
                 version: found.resource_version(),
             }),

@@ -22,7 +22,7 @@ use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::Group;
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use super::held::Watched;
+use super::held::PlacementWatches;
 use super::pass::kind_of;
 use super::{Resources, crd_kind};
 
@@ -31,11 +31,11 @@ const FIRST_LIST: Duration = Duration::from_secs(3);
 
 /// The kinds that each placement watches only because of such an edit.
 #[derive(Default)]
-pub(super) struct Earlier(Mutex<HashMap<ObjectKey, HashSet<GroupVersionKind>>>);
+pub(super) struct HeldEditKinds(Mutex<HashMap<ObjectKey, HashSet<GroupVersionKind>>>);
 
-impl Earlier {
+impl HeldEditKinds {
     /// The kinds that a placement must watch, if its selectors need the `selected` ones.
-    pub(super) fn besides(
+    pub(super) fn kinds_to_watch(
         &self,
         placement: &ObjectKey,
         mut selected: HashSet<GroupVersionKind>,
@@ -63,7 +63,7 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not answer. Then nothing may be decided.
-    pub(crate) async fn held_edit(
+    pub(crate) async fn held_edit_message(
         &self,
         placement: &Placement,
         latest: Option<&Group>,
@@ -71,7 +71,7 @@ impl Resources {
     ) -> Result<Option<String>, ApiError> {
         let key = ObjectKey::of(placement);
         let Some(group) = latest.filter(|_| found.manifests.is_empty()) else {
-            self.stop_watching_earlier(&key);
+            self.unwatch_held_edit_kinds(&key);
             return Ok(None);
         };
         let snapshot = &group.name().unwrap_or_default();
@@ -81,57 +81,57 @@ impl Resources {
         };
         let stored = self.stored_objects(&key, group, found).await?;
         if stored.is_empty() || edit.is_confirmed() {
-            self.stop_watching_earlier(&key);
+            self.unwatch_held_edit_kinds(&key);
             return Ok(None);
         }
         // Record the objects before reading the watches, so that every later change wakes the placement.
-        self.inner.holds.note_missing(&key, &stored);
-        let is_held = self.any_remains(placement, &stored).await?;
+        self.inner.holds.record_missing_objects(&key, &stored);
+        let is_held = self.any_object_remains(placement, &stored).await?;
         Ok(is_held.then(|| edit.message(&found.idle, &stored, level(placement))))
     }
 
-    fn stop_watching_earlier(&self, placement: &ObjectKey) {
+    fn unwatch_held_edit_kinds(&self, placement: &ObjectKey) {
         let watches = &self.inner.watches;
         if let Some(earlier) = self.inner.earlier.take(placement) {
             let used = watches.used_by(placement).into_iter();
             let kinds = used.map(|(kind, ..)| kind);
             let needed = kinds.filter(|kind| !earlier.contains(kind)).collect();
-            watches.keep_only(placement, &needed);
+            watches.leave_all_except(placement, &needed);
         }
     }
 
     /// Whether an object holds the edit. In doubt, one does.
-    async fn any_remains(
+    async fn any_object_remains(
         &self,
         placement: &Placement,
         stored: &[Arc<Manifest>],
     ) -> Result<bool, ApiError> {
         let (key, inner) = (ObjectKey::of(placement), &*self.inner);
         let terms = matcher::read(&placement.spec.resource_selectors).unwrap_or_default();
-        let vanished = inner.holds.vanished(&key);
+        let vanished = inner.holds.vanished_uids(&key);
         let judge = |undefined: &BTreeSet<ManifestId>| {
-            let watched = Watched::synced(inner.watches.used_by(&key));
+            let watched = PlacementWatches::only_synced(inner.watches.used_by(&key));
             let look = |id: &ManifestId| match undefined.contains(id) {
                 true => Sighting::Gone,
-                false => watched.look(id, &vanished),
+                false => watched.look_up_object(id, &vanished),
             };
             remains(&Judge::new((&key, &terms), &inner.filter, stored, &look))
         };
         let mut result = judge(&BTreeSet::new());
         if let Remains::Unknown(objects) = result {
-            result = judge(&self.watch_earlier(&key, objects).await?);
+            result = judge(&self.watch_held_edit_kinds(&key, objects).await?);
         }
         Ok(result != Remains::Nothing)
     }
 
     /// Watches the kinds of some objects, unless a flag excludes them. Returns the objects whose kinds no longer exist.
-    async fn watch_earlier(
+    async fn watch_held_edit_kinds(
         &self,
         placement: &ObjectKey,
         mut objects: BTreeSet<ManifestId>,
     ) -> Result<BTreeSet<ManifestId>, ApiError> {
         let inner = &*self.inner;
-        let watched = Watched::all(inner.watches.used_by(placement));
+        let watched = PlacementWatches::all(inner.watches.used_by(placement));
         let kinds = objects.iter().map(|id| (&id.group, &id.version, &id.kind));
         let (mut undefined, mut started) = (HashSet::new(), Vec::new());
         for (group, version, name) in kinds.collect::<BTreeSet<_>>() {
@@ -139,15 +139,15 @@ impl Resources {
             if !inner.filter.allows(&kind) {
                 continue;
             }
-            match self.served(&kind).await? {
+            match self.find_served_kind(&kind).await? {
                 // The watch has not listed the kind yet, and wakes the placement when it has.
-                Some(_) if watched.of(group, name).is_some() => {}
+                Some(_) if watched.watch_for_kind(group, name).is_some() => {}
                 Some(known) => {
                     let kind = kind_of(&known);
                     started.push(inner.watches.join(placement, &kind, &known.resource));
                     inner.earlier.add(placement, kind);
                 }
-                None if self.has_definition(&kind, &watched).await? => {}
+                None if self.has_crd(&kind, &watched).await? => {}
                 None => drop(undefined.insert(kind)),
             }
         }
@@ -158,7 +158,10 @@ impl Resources {
     }
 
     /// A kind in that version, or else in any version that the hub's API server serves.
-    async fn served(&self, kind: &GroupVersionKind) -> Result<Option<KnownKind>, ApiError> {
+    async fn find_served_kind(
+        &self,
+        kind: &GroupVersionKind,
+    ) -> Result<Option<KnownKind>, ApiError> {
         let discovery = &self.inner.discovery;
         if let Some(known) = discovery.kind(kind).await? {
             return Ok(Some(known));
@@ -168,20 +171,20 @@ impl Resources {
     }
 
     /// Whether a CRD defines a kind. An API server that has just started may not serve it yet.
-    async fn has_definition(
+    async fn has_crd(
         &self,
         kind: &GroupVersionKind,
-        watched: &Watched,
+        watched: &PlacementWatches,
     ) -> Result<bool, ApiError> {
         let crds = crd_kind();
-        let Some((_, crds)) = watched.of(&crds.group, &crds.kind) else {
+        let Some((_, crds)) = watched.watch_for_kind(&crds.group, &crds.kind) else {
             return Ok(true);
         };
         drop(tokio::time::timeout(FIRST_LIST, crds.wait_synced()).await);
         if !crds.is_synced() {
             return Ok(true);
         }
-        let defines = self.inner.store.any_defines(crds, kind).await;
+        let defines = self.inner.store.any_crd_defines_kind(crds, kind).await;
         defines.map_err(|error| ApiError::transient(error.to_string()))
     }
 }

@@ -16,7 +16,7 @@ use super::{Resources, id_of};
 impl Resources {
     /// Lists the objects of excluded kinds in the namespaces that the last selection found. It omits objects that
     /// controllers own, and kinds that the user may not list.
-    pub(crate) async fn of_excluded_kinds(
+    pub(crate) async fn list_excluded_objects(
         &self,
         placement: &ObjectKey,
     ) -> Result<Vec<LeftOut>, ApiError> {
@@ -29,7 +29,7 @@ impl Resources {
         }
         for known in inner.discovery.preferred().await? {
             let kind = kind_of(&known);
-            let is_listed = known.namespaced && known.watchable && is_part_of_apps(&kind);
+            let is_listed = known.namespaced && known.watchable && is_app_kind(&kind);
             if !is_listed || inner.filter.allows(&kind) {
                 continue;
             }
@@ -53,7 +53,7 @@ impl Resources {
 }
 
 /// Whether users may expect a kind on a cluster. They don't expect events, or the objects that control the hub.
-fn is_part_of_apps(kind: &GroupVersionKind) -> bool {
+fn is_app_kind(kind: &GroupVersionKind) -> bool {
     !matches!(
         (kind.group.as_str(), kind.kind.as_str()),
         ("" | "events.k8s.io", "Event") | (CLUSTER_GROUP | PLACEMENT_GROUP, _)

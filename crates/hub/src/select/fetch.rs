@@ -70,25 +70,25 @@ impl HubObject {
     }
 }
 
-pub(super) struct Store {
+pub(super) struct FetchedObjectStore {
     client: Client,
     filter: Arc<ApiFilter>,
-    state: Mutex<Fetched>,
+    state: Mutex<FetchedObjectStoreState>,
 }
 
 #[derive(Default)]
-struct Fetched {
+struct FetchedObjectStoreState {
     entries: HashMap<GroupVersionKind, HashMap<ObjectKey, Arc<FetchedObject>>>,
     /// The last selected objects of each placement.
     held: HashMap<ObjectKey, Vec<Arc<FetchedObject>>>,
 }
 
-enum Request<'a> {
+enum ObjectFetchRequest<'a> {
     Get(&'a Chosen, &'a Meta),
     List(&'a Chosen, HashMap<String, &'a Meta>),
 }
 
-impl Store {
+impl FetchedObjectStore {
     pub(super) fn new(client: Client, filter: Arc<ApiFilter>) -> Self {
         Self {
             client,
@@ -113,8 +113,8 @@ impl Store {
             let proposed: HashMap<_, _> = proposed.map(|it| (ObjectKey::of(it), it)).collect();
             for meta in &of_kind.metas {
                 let own = proposed.get(&ObjectKey::of(&**meta));
-                let own = own.map(|it| self.keep(&proposed::chosen(it), meta, it));
-                match own.or_else(|| self.known(of_kind, meta)) {
+                let own = own.map(|it| self.cache_object(&proposed::chosen(it), meta, it));
+                match own.or_else(|| self.cached_object(of_kind, meta)) {
                     Some(entry) => found.push(entry),
                     None => missing.push(&**meta),
                 }
@@ -125,9 +125,13 @@ impl Store {
                     .iter()
                     .map(|&meta| (meta.name_any(), meta))
                     .collect();
-                requests.push(Request::List(of_kind, names));
+                requests.push(ObjectFetchRequest::List(of_kind, names));
             } else {
-                requests.extend(missing.into_iter().map(|meta| Request::Get(of_kind, meta)));
+                requests.extend(
+                    missing
+                        .into_iter()
+                        .map(|meta| ObjectFetchRequest::Get(of_kind, meta)),
+                );
             }
         }
         // The futures are boxed because they borrow from the requests.
@@ -139,13 +143,13 @@ impl Store {
             .buffer_unordered(PARALLEL)
             .try_collect()
             .await
-            .inspect_err(|_| self.let_go(std::mem::take(&mut found)))?;
+            .inspect_err(|_| self.evict_unused(std::mem::take(&mut found)))?;
         found.extend(fetched.into_iter().flatten());
         Ok(found)
     }
 
     /// Keeps the selected objects of a placement, and frees those that nobody selects any more.
-    pub(super) fn hold(&self, placement: &ObjectKey, entries: Vec<Arc<FetchedObject>>) {
+    pub(super) fn set_selected(&self, placement: &ObjectKey, entries: Vec<Arc<FetchedObject>>) {
         let mut state = self.state.lock();
         let old = if entries.is_empty() {
             state.held.remove(placement)
@@ -170,7 +174,7 @@ impl Store {
     }
 
     /// The last selected objects of a placement.
-    pub(super) fn held(&self, placement: &ObjectKey) -> HashMap<ManifestId, HubObject> {
+    pub(super) fn selected_objects(&self, placement: &ObjectKey) -> HashMap<ManifestId, HubObject> {
         let state = self.state.lock();
         let held = || state.held.get(placement).into_iter().flatten();
         let manifests = held().filter_map(|entry| entry.manifest.as_deref());
@@ -194,7 +198,7 @@ impl Store {
     }
 
     /// The last selected workloads of a placement that have one replica only because nobody has set a count.
-    pub(super) fn with_default_count(&self, placement: &ObjectKey) -> HashSet<ManifestId> {
+    pub(super) fn default_replica_workloads(&self, placement: &ObjectKey) -> HashSet<ManifestId> {
         let state = self.state.lock();
         let held = state.held.get(placement).into_iter().flatten();
         let defaulted = held.filter(|it| it.has_default_count);
@@ -204,7 +208,7 @@ impl Store {
     }
 
     /// Drops `found`, and frees the fetched objects that no placement uses.
-    fn let_go(&self, found: Vec<Arc<FetchedObject>>) {
+    fn evict_unused(&self, found: Vec<Arc<FetchedObject>>) {
         drop(found);
         let mut state = self.state.lock();
         state.entries.retain(|_, of_kind| {
@@ -215,7 +219,11 @@ impl Store {
     }
 
     /// Whether a namespace has no object of a kind, according to the server.
-    pub(super) async fn is_empty(&self, resource: &ApiResource, namespace: &str) -> bool {
+    pub(super) async fn has_no_objects_on_server(
+        &self,
+        resource: &ApiResource,
+        namespace: &str,
+    ) -> bool {
         let api: Api<DynamicObject> =
             Api::namespaced_with(self.client.clone(), namespace, resource);
         let first = api.list_metadata(&ListParams::default().limit(1)).await;
@@ -223,7 +231,7 @@ impl Store {
     }
 
     /// Whether one of the CRDs defines the kind, and is not being deleted.
-    pub(super) async fn any_defines(
+    pub(super) async fn any_crd_defines_kind(
         &self,
         crds: &Cache<Meta>,
         kind: &GroupVersionKind,
@@ -235,7 +243,7 @@ impl Store {
                 .is_some_and(|(_, group)| group == kind.group);
             if of_group
                 && crd.metadata.deletion_timestamp.is_none()
-                && self.defines(&name, &kind.kind).await?
+                && self.crd_defines_kind(&name, &kind.kind).await?
             {
                 return Ok(true);
             }
@@ -244,13 +252,13 @@ impl Store {
     }
 
     /// Whether a CRD of that name defines the kind and is established.
-    async fn defines(&self, crd: &str, kind: &str) -> Result<bool, SelectError> {
+    async fn crd_defines_kind(&self, crd: &str, kind: &str) -> Result<bool, SelectError> {
         let resource = ApiResource::erase::<CustomResourceDefinition>(&());
         let api: Api<DynamicObject> = Api::all_with(self.client.clone(), &resource);
         let found = api
             .get_opt(crd)
             .await
-            .map_err(|error| refused(crd, error))?;
+            .map_err(|error| fetch_error(crd, error))?;
         Ok(found.is_some_and(|crd| {
             let conditions = crd.data["status"]["conditions"].as_array();
             crd.data["spec"]["names"]["kind"] == kind
@@ -266,35 +274,38 @@ impl Store {
         self.state.lock().entries.values().map(HashMap::len).sum()
     }
 
-    fn known(&self, chosen: &Chosen, meta: &Meta) -> Option<Arc<FetchedObject>> {
+    fn cached_object(&self, chosen: &Chosen, meta: &Meta) -> Option<Arc<FetchedObject>> {
         let state = self.state.lock();
         let entry = state
             .entries
             .get(&*chosen.kind)?
             .get(&ObjectKey::of(meta))?;
-        entry.covers(meta).then(|| Arc::clone(entry))
+        entry.is_up_to_date(meta).then(|| Arc::clone(entry))
     }
 
-    async fn send(&self, request: Request<'_>) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
+    async fn send(
+        &self,
+        request: ObjectFetchRequest<'_>,
+    ) -> Result<Vec<Arc<FetchedObject>>, SelectError> {
         match request {
-            Request::Get(chosen, meta) => {
+            ObjectFetchRequest::Get(chosen, meta) => {
                 let name = meta.name_any();
                 let live = self
                     .api(chosen)
                     .get_opt(&escape_name(&name))
                     .await
                     .map_err(|error| {
-                        refused(
+                        fetch_error(
                             &format!("{} {}", chosen.kind.kind, ObjectKey::of(meta)),
                             error,
                         )
                     })?;
                 Ok(live
-                    .map(|live| self.keep(chosen, meta, &live))
+                    .map(|live| self.cache_object(chosen, meta, &live))
                     .into_iter()
                     .collect())
             }
-            Request::List(chosen, names) => self.list(chosen, &names).await,
+            ObjectFetchRequest::List(chosen, names) => self.list(chosen, &names).await,
         }
     }
 
@@ -310,9 +321,10 @@ impl Store {
             let page = api
                 .list(&params)
                 .await
-                .map_err(|error| refused(&chosen.resource.plural, error))?;
-            let keep =
-                |live: &DynamicObject| Some(self.keep(chosen, names.get(&live.name_any())?, live));
+                .map_err(|error| fetch_error(&chosen.resource.plural, error))?;
+            let keep = |live: &DynamicObject| {
+                Some(self.cache_object(chosen, names.get(&live.name_any())?, live))
+            };
             entries.extend(page.items.iter().filter_map(keep));
             match page.metadata.continue_.filter(|token| !token.is_empty()) {
                 Some(token) => params = params.continue_token(&token),
@@ -330,7 +342,12 @@ impl Store {
         }
     }
 
-    fn keep(&self, chosen: &Chosen, meta: &Meta, live: &DynamicObject) -> Arc<FetchedObject> {
+    fn cache_object(
+        &self,
+        chosen: &Chosen,
+        meta: &Meta,
+        live: &DynamicObject,
+    ) -> Arc<FetchedObject> {
         let key = ObjectKey::of(live);
         let (uid, version) = (live.uid(), live.resource_version());
         // The object may have changed since its metadata was seen.
@@ -390,7 +407,7 @@ impl Store {
 impl FetchedObject {
     /// Whether this entry has the version in `meta`, or a later one that the watch has not reported yet. If the watch
     /// reports an earlier version than before, the server was restored, and the entry has content that it no longer has.
-    fn covers(&self, meta: &Meta) -> bool {
+    fn is_up_to_date(&self, meta: &Meta) -> bool {
         let theirs = &meta.metadata.resource_version;
         let number = |version: &Option<String>| version.as_ref()?.parse::<u64>().ok();
         let is_covered = match (number(&self.watched), number(theirs), number(&self.version)) {
@@ -402,7 +419,7 @@ impl FetchedObject {
 }
 
 /// UIDs of the chosen objects that were deleted, or were being deleted, when they were fetched.
-pub(super) fn vanished(chosen: &[Chosen], entries: &[Arc<FetchedObject>]) -> HashSet<String> {
+pub(super) fn vanished_uids(chosen: &[Chosen], entries: &[Arc<FetchedObject>]) -> HashSet<String> {
     let placed = entries.iter().filter(|entry| entry.manifest.is_some());
     let placed: HashSet<&String> = placed.filter_map(|entry| entry.uid.as_ref()).collect();
     let metas = chosen.iter().flat_map(|of_kind| &of_kind.metas);
@@ -410,7 +427,7 @@ pub(super) fn vanished(chosen: &[Chosen], entries: &[Arc<FetchedObject>]) -> Has
     uids.filter(|uid| !placed.contains(uid)).cloned().collect()
 }
 
-fn refused(what: &str, error: kube::Error) -> SelectError {
+fn fetch_error(what: &str, error: kube::Error) -> SelectError {
     let error = ApiError::from_kube(error);
     SelectError::Api {
         message: format!("can't read {what} on the hub: {}", error.message()),
@@ -451,7 +468,7 @@ mod tests {
                 left_out: Vec::new(),
             };
             let meta = json!({"metadata": {"uid": "u", "resourceVersion": now}});
-            let found = entry.covers(&serde_json::from_value(meta).unwrap());
+            let found = entry.is_up_to_date(&serde_json::from_value(meta).unwrap());
             assert_eq!(found, expected, "{watched} {fetched} {now}");
         }
     }

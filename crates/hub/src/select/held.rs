@@ -32,58 +32,70 @@ use super::{Resources, crd_kind};
 
 /// The state for holding each placement's missing objects. It is safe to lose, because the latest snapshot records it.
 #[derive(Default)]
-pub(super) struct Holds {
-    slots: Mutex<HashMap<ObjectKey, Slot>>,
+pub(super) struct HeldObjectTracker {
+    slots: Mutex<HashMap<ObjectKey, HeldObjectsEntry>>,
     /// The missing objects of the placements that have any.
     missing: Mutex<HashMap<ObjectKey, HashSet<ManifestId>>>,
 }
 
 #[derive(Default)]
-struct Slot {
+struct HeldObjectsEntry {
     /// The objects of the latest snapshot and of the next one, by hash.
     contents: BTreeMap<String, Arc<[Arc<Manifest>]>>,
     /// The CRDs of custom objects.
-    definitions: HashMap<ManifestId, Defined>,
+    definitions: HashMap<ManifestId, ObjectAndCrdUids>,
     /// UIDs of objects that the watches still showed when the last selection found them deleted.
     vanished: HashSet<String>,
     /// The kind that the last selection has failed to find.
     unserved: Option<GroupVersionKind>,
     /// The last result, and what it depends on besides the selection.
-    last: Option<(Basis, Protected)>,
+    last: Option<(HoldInputs, Protected)>,
 }
 
 /// An object and its CRD, each by the start of its UID.
-struct Defined {
+struct ObjectAndCrdUids {
     object: Option<String>,
     definition: String,
 }
 
 #[derive(PartialEq)]
-struct Basis {
+struct HoldInputs {
     snapshot: Option<String>,
     is_protected: bool,
     confirmation: Option<String>,
 }
 
-impl Holds {
-    fn with<T>(&self, placement: &ObjectKey, use_it: impl FnOnce(&mut Slot) -> T) -> T {
+impl HeldObjectTracker {
+    fn with_entry<T>(
+        &self,
+        placement: &ObjectKey,
+        use_it: impl FnOnce(&mut HeldObjectsEntry) -> T,
+    ) -> T {
         use_it(self.slots.lock().entry(placement.clone()).or_default())
     }
 
-    pub(super) fn note_vanished(&self, placement: &ObjectKey, uids: HashSet<String>) {
-        self.with(placement, |slot| slot.vanished = uids);
+    pub(super) fn record_vanished_uids(&self, placement: &ObjectKey, uids: HashSet<String>) {
+        self.with_entry(placement, |slot| slot.vanished = uids);
     }
 
-    pub(super) fn vanished(&self, placement: &ObjectKey) -> HashSet<String> {
-        self.with(placement, |slot| slot.vanished.clone())
+    pub(super) fn vanished_uids(&self, placement: &ObjectKey) -> HashSet<String> {
+        self.with_entry(placement, |slot| slot.vanished.clone())
     }
 
-    pub(super) fn note_unserved(&self, placement: &ObjectKey, kind: Option<GroupVersionKind>) {
-        self.with(placement, |slot| slot.unserved = kind);
+    pub(super) fn record_unserved_kind(
+        &self,
+        placement: &ObjectKey,
+        kind: Option<GroupVersionKind>,
+    ) {
+        self.with_entry(placement, |slot| slot.unserved = kind);
     }
 
     /// The placements whose selection lacks this object. Its changes matter to them even if the rules skip it.
-    pub(super) fn missed_by(&self, kind: &GroupVersionKind, key: &ObjectKey) -> Vec<ObjectKey> {
+    pub(super) fn placements_missing_object(
+        &self,
+        kind: &GroupVersionKind,
+        key: &ObjectKey,
+    ) -> Vec<ObjectKey> {
         let missing = self.missing.lock();
         if missing.is_empty() {
             return Vec::new();
@@ -99,7 +111,7 @@ impl Holds {
         missing.map(|(placement, _)| placement.clone()).collect()
     }
 
-    pub(super) fn note_missing(&self, placement: &ObjectKey, objects: &[Arc<Manifest>]) {
+    pub(super) fn record_missing_objects(&self, placement: &ObjectKey, objects: &[Arc<Manifest>]) {
         let mut missing = self.missing.lock();
         if objects.is_empty() {
             missing.remove(placement);
@@ -116,42 +128,46 @@ impl Holds {
 }
 
 /// The watches of a placement.
-pub(super) struct Watched(Vec<Watch>);
+pub(super) struct PlacementWatches(Vec<WatchedKindCache>);
 
-type Watch = (GroupVersionKind, ApiResource, Cache<Meta>);
+type WatchedKindCache = (GroupVersionKind, ApiResource, Cache<Meta>);
 
-impl Watched {
-    pub(super) const fn all(watches: Vec<Watch>) -> Self {
+impl PlacementWatches {
+    pub(super) const fn all(watches: Vec<WatchedKindCache>) -> Self {
         Self(watches)
     }
 
     /// Only the watches whose first list is complete, because the others don't show that an object is gone.
-    pub(super) fn synced(mut watches: Vec<Watch>) -> Self {
+    pub(super) fn only_synced(mut watches: Vec<WatchedKindCache>) -> Self {
         watches.retain(|(.., cache)| cache.is_synced());
         Self(watches)
     }
 
     /// The watch of a kind, in any version.
-    pub(super) fn of(&self, group: &str, kind: &str) -> Option<(&ApiResource, &Cache<Meta>)> {
+    pub(super) fn watch_for_kind(
+        &self,
+        group: &str,
+        kind: &str,
+    ) -> Option<(&ApiResource, &Cache<Meta>)> {
         let mut all = self.0.iter();
         let found = all.find(|(known, ..)| known.group == group && known.kind == kind);
         found.map(|(_, resource, cache)| (resource, cache))
     }
 
-    fn definitions(&self) -> Option<(&ApiResource, &Cache<Meta>)> {
+    fn crd_watch(&self) -> Option<(&ApiResource, &Cache<Meta>)> {
         let kind = crd_kind();
-        self.of(&kind.group, &kind.kind)
+        self.watch_for_kind(&kind.group, &kind.kind)
     }
 
     /// The CRD of an object, as far as the watch has reported it.
-    fn definition(&self, id: &ManifestId) -> Option<Arc<Meta>> {
-        let (resource, _) = self.of(&id.group, &id.kind)?;
-        let key = ObjectKey::cluster(definition_name(resource));
-        self.definitions()?.1.get(&key)
+    fn crd_of(&self, id: &ManifestId) -> Option<Arc<Meta>> {
+        let (resource, _) = self.watch_for_kind(&id.group, &id.kind)?;
+        let key = ObjectKey::cluster(crd_name(resource));
+        self.crd_watch()?.1.get(&key)
     }
 
-    pub(super) fn look(&self, id: &ManifestId, vanished: &HashSet<String>) -> Sighting {
-        let Some((_, cache)) = self.of(&id.group, &id.kind) else {
+    pub(super) fn look_up_object(&self, id: &ManifestId, vanished: &HashSet<String>) -> Sighting {
+        let Some((_, cache)) = self.watch_for_kind(&id.group, &id.kind) else {
             return Sighting::Unwatched;
         };
         let key = ObjectKey::namespaced(id.namespace.as_deref().unwrap_or_default(), &id.name);
@@ -164,12 +180,12 @@ impl Watched {
     }
 }
 
-fn definition_name(resource: &ApiResource) -> String {
+fn crd_name(resource: &ApiResource) -> String {
     format!("{}.{}", resource.plural, resource.group)
 }
 
 /// The state of a kind's CRD, according to the API server.
-enum Definition {
+enum CrdState {
     Found(Arc<Meta>),
     /// The CRD does not exist, and no other server provides the kind.
     Gone,
@@ -183,48 +199,48 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not answer. Then nothing may be decided.
-    pub(crate) async fn with_held(
+    pub(crate) async fn selection_with_held_objects(
         &self,
         placement: &Placement,
         latest: Option<&Group>,
         found: Arc<Selection>,
     ) -> Result<Protected, ApiError> {
         let (key, holds) = (ObjectKey::of(placement), &self.inner.holds);
-        let basis = Basis {
+        let basis = HoldInputs {
             snapshot: latest.and_then(|group| group.master.as_ref()?.uid()),
             is_protected: is_protected(placement),
             confirmation: placement.annotations().get(held::DELETE_HELD).cloned(),
         };
-        let known = holds.with(&key, |slot| {
+        let known = holds.with_entry(&key, |slot| {
             let (then, last) = slot.last.as_ref()?;
             (*then == basis && Arc::ptr_eq(&last.found, &found)).then(|| last.clone())
         });
         if let Some(known) = known {
             return Ok(known);
         }
-        let watched = Watched::all(self.inner.watches.used_by(&key));
-        holds.with(&key, |slot| slot.note_definitions(&found, &watched));
+        let watched = PlacementWatches::all(self.inner.watches.used_by(&key));
+        holds.with_entry(&key, |slot| slot.record_crds(&found, &watched));
         let stored = match latest {
             Some(group) => self.stored_objects(&key, group, &found).await?,
             None => Arc::default(),
         };
         let result = match latest {
             Some(group) if !basis.is_protected => {
-                self.hold(placement, group, &stored, &watched, found)
+                self.hold_missing_objects(placement, group, &stored, &watched, found)
                     .await?
             }
             _ => Protected::of(found, &stored),
         };
-        holds.with(&key, |slot| {
-            slot.keep_only(latest.and_then(Group::hash), &result.selection);
+        holds.with_entry(&key, |slot| {
+            slot.retain_latest_and_next(latest.and_then(Group::hash), &result.selection);
             slot.last = Some((basis, result.clone()));
         });
         Ok(result)
     }
 
     /// Records the CRDs of custom objects on new snapshots, for later decisions about holding those objects.
-    pub(crate) fn record_definitions(&self, placement: &ObjectKey, parts: &mut [Snapshot]) {
-        self.inner.holds.with(placement, |slot| {
+    pub(crate) fn record_crds_on_snapshots(&self, placement: &ObjectKey, parts: &mut [Snapshot]) {
+        self.inner.holds.with_entry(placement, |slot| {
             let known = &slot.definitions;
             for part in parts.iter_mut().filter(|_| !known.is_empty()) {
                 held::record_definitions(part, |id| Some(known.get(id)?.definition.as_str()));
@@ -233,9 +249,12 @@ impl Resources {
     }
 
     /// A message about the objects that stay on clusters while a flag or a deleted CRD makes the selectors unusable.
-    pub(crate) fn held_while_stuck(&self, placement: &Placement) -> Option<String> {
+    pub(crate) fn stuck_selection_message(&self, placement: &Placement) -> Option<String> {
         let key = ObjectKey::of(placement);
-        let unserved = self.inner.holds.with(&key, |slot| slot.unserved.clone());
+        let unserved = self
+            .inner
+            .holds
+            .with_entry(&key, |slot| slot.unserved.clone());
         let placed = selected_before(placement);
         held::message_while_stuck(&key, placed, &self.inner.filter, unserved.as_ref())
     }
@@ -248,41 +267,43 @@ impl Resources {
         found: &Selection,
     ) -> Result<Arc<[Arc<Manifest>]>, ApiError> {
         let (holds, hash) = (&self.inner.holds, group.hash().unwrap_or_default());
-        if let Some(known) = holds.with(placement, |slot| slot.contents.get(hash).cloned()) {
+        if let Some(known) = holds.with_entry(placement, |slot| slot.contents.get(hash).cloned()) {
             return Ok(known);
         }
         let objects: Arc<[_]> = if hash.parse().is_ok_and(|hash| is_hash_of(hash, found)) {
             found.manifests.as_slice().into()
         } else {
-            let parts = self.read_parts(placement, group).await?;
+            let parts = self.fetch_and_cache_parts(placement, group).await?;
             let edition = Edition::of(group.master.as_deref());
             holds
-                .with(placement, |slot| slot.open(parts, edition, found))
+                .with_entry(placement, |slot| {
+                    slot.unpack_snapshot(parts, edition, found)
+                })
                 .into()
         };
-        holds.with(placement, |slot| {
+        holds.with_entry(placement, |slot| {
             slot.contents.insert(hash.to_owned(), Arc::clone(&objects));
         });
         Ok(objects)
     }
 
     /// Adds the missing objects that nobody has deleted or deselected.
-    async fn hold(
+    async fn hold_missing_objects(
         &self,
         placement: &Placement,
         group: &Group,
         stored: &[Arc<Manifest>],
-        watched: &Watched,
+        watched: &PlacementWatches,
         found: Arc<Selection>,
     ) -> Result<Protected, ApiError> {
         let (key, holds) = (ObjectKey::of(placement), &self.inner.holds);
         let missing = missing(&found.manifests, stored);
         // Record the missing objects before reading the watches, so that every later change wakes the placement.
-        holds.note_missing(&key, &missing);
+        holds.record_missing_objects(&key, &missing);
         let verdicts: Vec<Verdict> = {
             let terms = matcher::read(&placement.spec.resource_selectors).unwrap_or_default();
-            let vanished = holds.vanished(&key);
-            let look = |id: &ManifestId| watched.look(id, &vanished);
+            let vanished = holds.vanished_uids(&key);
+            let look = |id: &ManifestId| watched.look_up_object(id, &vanished);
             let judge = Judge::new((&key, &terms), &self.inner.filter, stored, &look);
             missing.iter().map(|object| judge.verdict(object)).collect()
         };
@@ -291,14 +312,14 @@ impl Resources {
             let why = match verdict {
                 Verdict::Stays(why) => Some(why),
                 Verdict::AskDefinition => self
-                    .went_with_definition(&key, group, &object.id, watched, &mut asked)
+                    .was_deleted_with_crd(&key, group, &object.id, watched, &mut asked)
                     .await?
                     .then_some(Why::Definition),
                 _ => None,
             };
             let Some(why) = why else { continue };
             if why == Why::Definition {
-                holds.with(&key, |slot| slot.note_lost_definition(&object.id));
+                holds.with_entry(&key, |slot| slot.record_lost_crd(&object.id));
             }
             reasons.push((object.id.clone(), why));
             kept.push(object);
@@ -311,15 +332,15 @@ impl Resources {
     }
 
     /// Whether an object was deleted together with its CRD. `asked` caches the API server's answers by CRD name.
-    async fn went_with_definition(
+    async fn was_deleted_with_crd(
         &self,
         placement: &ObjectKey,
         group: &Group,
         id: &ManifestId,
-        watched: &Watched,
-        asked: &mut HashMap<String, Definition>,
+        watched: &PlacementWatches,
+        asked: &mut HashMap<String, CrdState>,
     ) -> Result<bool, ApiError> {
-        let recorded = self.inner.holds.with(placement, |slot| {
+        let recorded = self.inner.holds.with_entry(placement, |slot| {
             let known = slot.definitions.get(&id.any_version());
             known.map(|known| known.definition.clone())
         });
@@ -327,41 +348,41 @@ impl Resources {
         let stored_at = master.and_then(|master| master.metadata.creation_timestamp.as_ref());
         let went =
             |crd: &Meta| held::went_with_definition(&crd.metadata, recorded.as_deref(), stored_at);
-        let seen = watched.definition(id);
-        let Some((resource, _)) = watched.of(&id.group, &id.kind) else {
+        let seen = watched.crd_of(id);
+        let Some((resource, _)) = watched.watch_for_kind(&id.group, &id.kind) else {
             return Ok(true);
         };
         if seen.is_some_and(|crd| went(&crd)) {
             return Ok(true);
         }
-        let name = definition_name(resource);
+        let name = crd_name(resource);
         if !asked.contains_key(&name) {
-            let answer = self.ask_definition(resource, id, recorded.is_some());
+            let answer = self.fetch_crd_state(resource, id, recorded.is_some());
             asked.insert(name.clone(), answer.await?);
         }
         Ok(match asked.get(&name) {
-            Some(Definition::Found(crd)) => went(crd),
-            Some(Definition::Served) => false,
-            Some(Definition::Gone) | None => true,
+            Some(CrdState::Found(crd)) => went(crd),
+            Some(CrdState::Served) => false,
+            Some(CrdState::Gone) | None => true,
         })
     }
 
-    async fn ask_definition(
+    async fn fetch_crd_state(
         &self,
         resource: &ApiResource,
         id: &ManifestId,
         had_one: bool,
-    ) -> Result<Definition, ApiError> {
+    ) -> Result<CrdState, ApiError> {
         let client = self.inner.watches.client();
         let crds = ApiResource::from_gvk(&crd_kind());
         let crds: Api<DynamicObject> = Api::all_with(client.clone(), &crds);
-        let crd = crds.get_metadata(&definition_name(resource)).await;
+        let crd = crds.get_metadata(&crd_name(resource)).await;
         let crd = crd.map_err(ApiError::from_kube);
         if had_one && matches!(crd, Err(ApiError::NotFound(_))) {
-            return Ok(Definition::Gone);
+            return Ok(CrdState::Gone);
         }
         if let Some(crd) = none_if_refused_or_missing(crd)? {
-            return Ok(Definition::Found(Arc::new(crd)));
+            return Ok(CrdState::Found(Arc::new(crd)));
         }
         let objects: Api<DynamicObject> = match &id.namespace {
             Some(namespace) => Api::namespaced_with(client.clone(), namespace, resource),
@@ -369,17 +390,17 @@ impl Resources {
         };
         let first = objects.list_metadata(&ListParams::default().limit(1)).await;
         match first.map_err(ApiError::from_kube) {
-            Ok(_) => Ok(Definition::Served),
-            Err(ApiError::NotFound(_)) => Ok(Definition::Gone),
+            Ok(_) => Ok(CrdState::Served),
+            Err(ApiError::NotFound(_)) => Ok(CrdState::Gone),
             Err(error) => Err(error),
         }
     }
 }
 
-impl Slot {
+impl HeldObjectsEntry {
     /// An object keeps the CRD under which it was first seen: the watch of CRDs may show a new one while the watch of
     /// the kind still shows the old objects.
-    fn note_definitions(&mut self, found: &Selection, watched: &Watched) {
+    fn record_crds(&mut self, found: &Selection, watched: &PlacementWatches) {
         let manifests = found.manifests.iter();
         for manifest in manifests.filter(|manifest| held::may_be_custom(&manifest.id)) {
             let id = manifest.id.any_version();
@@ -388,17 +409,19 @@ impl Slot {
             if known.is_some_and(|known| known.object == object) {
                 continue;
             }
-            let crd = watched.definition(&id);
+            let crd = watched.crd_of(&id);
             match crd.and_then(|crd| held::definition_uid(&crd.metadata)) {
-                Some(definition) => self.definitions.insert(id, Defined { object, definition }),
+                Some(definition) => self
+                    .definitions
+                    .insert(id, ObjectAndCrdUids { object, definition }),
                 None => self.definitions.remove(&id),
             };
         }
     }
 
     /// Without a record, the next snapshot would be younger than a new CRD, and the object would count as deleted.
-    fn note_lost_definition(&mut self, id: &ManifestId) {
-        let lost = || Defined {
+    fn record_lost_crd(&mut self, id: &ManifestId) {
+        let lost = || ObjectAndCrdUids {
             object: None,
             definition: held::LOST_DEFINITION.to_owned(),
         };
@@ -408,7 +431,7 @@ impl Slot {
     }
 
     /// The objects in the parts of a snapshot. Those that have not changed are shared with the selection.
-    fn open(
+    fn unpack_snapshot(
         &mut self,
         parts: Vec<Snapshot>,
         edition: Edition,
@@ -432,7 +455,7 @@ impl Slot {
                 if let (Some(definition), None) = (definition, now) {
                     let object = manifest.source.as_ref().map(|source| source.uid.clone());
                     let entry = self.definitions.entry(manifest.id.any_version());
-                    entry.or_insert(Defined { object, definition });
+                    entry.or_insert(ObjectAndCrdUids { object, definition });
                 }
                 let same = now.filter(|now| now.digest == manifest.digest);
                 objects.push(same.map_or_else(|| Arc::new(manifest), |same| Arc::clone(same)));
@@ -442,7 +465,7 @@ impl Slot {
     }
 
     /// Forgets everything that is neither in the latest snapshot nor in the next one.
-    fn keep_only(&mut self, latest: Option<&str>, next: &Selection) {
+    fn retain_latest_and_next(&mut self, latest: Option<&str>, next: &Selection) {
         self.contents.retain(|hash, _| Some(&**hash) == latest);
         let known = self.contents.entry(next.hash.to_string());
         known.or_insert_with(|| next.manifests.as_slice().into());

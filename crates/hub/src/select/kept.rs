@@ -5,7 +5,7 @@
 //!
 //! | change | how the hub detects it |
 //! |---|---|
-//! | a relevant object, namespace or CRD, or the state of a watch, has changed | the code that wakes the placement for it calls [`Kept::outdate`] first |
+//! | a relevant object, namespace or CRD, or the state of a watch, has changed | the code that wakes the placement for it calls [`SelectionCache::invalidate`] first |
 //! | the selectors have changed | comparison |
 //! | the known kinds have changed | [`Discovery::generation`](windlass_cluster::Discovery::generation) has increased |
 //! | a change that no watch reports, or the selection has failed | the selection expires |
@@ -48,34 +48,39 @@ impl Known {
 
 /// The inputs that a cached selection depends on, besides the changes that watches report.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Basis {
+pub(super) struct SelectionCacheInputs {
     pub(super) selectors: Vec<ResourceSelectorTerm>,
     pub(super) discovery_generation: u64,
 }
 
 #[derive(Default)]
-pub(super) struct Kept {
-    slots: Mutex<HashMap<ObjectKey, Slot>>,
+pub(super) struct SelectionCache {
+    slots: Mutex<HashMap<ObjectKey, SelectionCacheEntry>>,
 }
 
 #[derive(Default)]
-struct Slot {
+struct SelectionCacheEntry {
     outdated: bool,
     /// Number of consecutive failures.
     failures: u32,
-    last: Option<Last>,
+    last: Option<CachedSelection>,
 }
 
-struct Last {
-    basis: Basis,
+struct CachedSelection {
+    basis: SelectionCacheInputs,
     known: Known,
     /// The result is not valid after this time.
     until: Option<Instant>,
 }
 
-impl Kept {
+impl SelectionCache {
     /// The last selection, if it is still valid.
-    pub(super) fn get(&self, placement: &ObjectKey, basis: &Basis, now: Instant) -> Option<Known> {
+    pub(super) fn get(
+        &self,
+        placement: &ObjectKey,
+        basis: &SelectionCacheInputs,
+        now: Instant,
+    ) -> Option<Known> {
         let slots = self.slots.lock();
         let slot = slots.get(placement).filter(|slot| !slot.outdated)?;
         let last = slot.last.as_ref()?;
@@ -84,13 +89,17 @@ impl Kept {
     }
 
     /// Whether the last selection is still valid: no change was reported that can affect it.
-    pub(super) fn counts(&self, placement: &ObjectKey) -> bool {
+    pub(super) fn is_valid(&self, placement: &ObjectKey) -> bool {
         let slots = self.slots.lock();
         slots.get(placement).is_some_and(|slot| !slot.outdated)
     }
 
     /// Whether the last attempt could determine what a placement selects, with the kinds that are currently known.
-    pub(super) fn is_known(&self, placement: &ObjectKey, discovery_generation: u64) -> bool {
+    pub(super) fn is_selection_known(
+        &self,
+        placement: &ObjectKey,
+        discovery_generation: u64,
+    ) -> bool {
         let slots = self.slots.lock();
         let last = slots.get(placement).and_then(|slot| slot.last.as_ref());
         last.is_some_and(|last| {
@@ -99,7 +108,7 @@ impl Kept {
     }
 
     /// Records that a selection starts. It may or may not see changes from now on.
-    pub(super) fn begin(&self, placement: &ObjectKey) {
+    pub(super) fn begin_selection(&self, placement: &ObjectKey) {
         let mut slots = self.slots.lock();
         let slot = slots.entry(placement.clone()).or_default();
         slot.outdated = false;
@@ -107,10 +116,10 @@ impl Kept {
     }
 
     /// Stores the result of a selection.
-    pub(super) fn keep(
+    pub(super) fn store_result(
         &self,
         placement: &ObjectKey,
-        basis: Basis,
+        basis: SelectionCacheInputs,
         outcome: Result<Arc<Selection>, SelectError>,
         now: Instant,
     ) -> Known {
@@ -126,7 +135,7 @@ impl Kept {
             // Don't cache these errors. A completed list wakes the placement without invalidating its selection.
             Err(SelectError::Pending(_) | SelectError::Unwritten(_)) => (None, Some(now)),
             Err(SelectError::Api { retry, .. }) => {
-                let again = now + pause(slot.failures, *retry);
+                let again = now + retry_delay(slot.failures, *retry);
                 (Some(again), Some(again))
             }
         };
@@ -135,7 +144,7 @@ impl Kept {
             _ => 0,
         };
         let known = Known { outcome, again };
-        slot.last = Some(Last {
+        slot.last = Some(CachedSelection {
             basis,
             known: known.clone(),
             until,
@@ -144,7 +153,7 @@ impl Kept {
     }
 
     /// Invalidates the last selection of these placements, because a change can affect it.
-    pub(super) fn outdate(&self, placements: &BTreeSet<ObjectKey>) {
+    pub(super) fn invalidate(&self, placements: &BTreeSet<ObjectKey>) {
         let mut slots = self.slots.lock();
         for placement in placements {
             if let Some(slot) = slots.get_mut(placement) {
@@ -160,7 +169,7 @@ impl Kept {
     }
 }
 
-fn pause(failures: u32, retry: bool) -> Duration {
+fn retry_delay(failures: u32, retry: bool) -> Duration {
     if !retry {
         return REFUSED_RETRY;
     }
@@ -173,12 +182,12 @@ mod tests {
 
     use super::*;
 
-    fn basis(kind: &str, discovery_generation: u64) -> Basis {
+    fn basis(kind: &str, discovery_generation: u64) -> SelectionCacheInputs {
         let selector = ResourceSelectorTerm {
             kind: kind.to_owned(),
             ..Default::default()
         };
-        Basis {
+        SelectionCacheInputs {
             selectors: vec![selector],
             discovery_generation,
         }
@@ -232,9 +241,9 @@ mod tests {
             ("a refusal", failed(false), 29_999, basis("a", 1), true),
             ("not so soon", failed(false), 30_000, basis("a", 1), false),
         ] {
-            let (kept, now) = (Kept::default(), clock::monotonic());
-            kept.begin(&p);
-            kept.keep(&p, own.clone(), outcome, now);
+            let (kept, now) = (SelectionCache::default(), clock::monotonic());
+            kept.begin_selection(&p);
+            kept.store_result(&p, own.clone(), outcome, now);
             let later = now + Duration::from_millis(after);
             assert_eq!(kept.get(&p, &with, later).is_some(), counts, "{what}");
         }
@@ -242,10 +251,14 @@ mod tests {
 
     #[test]
     fn consecutive_failures_back_off_exponentially() {
-        let (p, kept, now) = (ObjectKey::cluster("p"), Kept::default(), clock::monotonic());
+        let (p, kept, now) = (
+            ObjectKey::cluster("p"),
+            SelectionCache::default(),
+            clock::monotonic(),
+        );
         let keep = |outcome| {
-            kept.begin(&p);
-            let known = kept.keep(&p, basis("a", 1), outcome, now);
+            kept.begin_selection(&p);
+            let known = kept.store_result(&p, basis("a", 1), outcome, now);
             known.again.map(|at| at.saturating_duration_since(now))
         };
         for (at, most) in (0..14).zip([60, 120, 240, 480, 960, 1920, 3840, 7680, 15_360, 30_720]) {
@@ -266,22 +279,22 @@ mod tests {
         let reported = BTreeSet::from([p.clone()]);
         let own = basis("a", 1);
         for at in 0..4 {
-            let kept = Kept::default();
+            let kept = SelectionCache::default();
             let counts = || {
-                kept.begin(&p);
+                kept.begin_selection(&p);
                 if at == 0 {
-                    kept.outdate(&reported);
+                    kept.invalidate(&reported);
                 }
-                kept.keep(&p, own.clone(), selection(None), now);
+                kept.store_result(&p, own.clone(), selection(None), now);
                 match at {
-                    1 => kept.outdate(&reported),
-                    2 => kept.begin(&p),
+                    1 => kept.invalidate(&reported),
+                    2 => kept.begin_selection(&p),
                     _ => {}
                 }
                 kept.get(&p, &own, now).is_some()
             };
             assert_eq!(counts(), at == 3, "{at}");
-            kept.outdate(&BTreeSet::from([ObjectKey::cluster("q")]));
+            kept.invalidate(&BTreeSet::from([ObjectKey::cluster("q")]));
             assert_eq!(kept.get(&p, &own, now).is_some(), at == 3, "{at}");
             kept.forget(&p);
             assert!(kept.get(&p, &own, now).is_none());

@@ -66,19 +66,19 @@ use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::selection::{listed, matcher, order, renders};
 use windlass_render::manifest::ManifestId;
 
-use self::divided::Divisions;
-use self::emptied::Earlier;
+use self::divided::DivisionCache;
+use self::emptied::HeldEditKinds;
+use self::fetch::FetchedObjectStore;
 pub use self::fetch::HubObject;
-use self::fetch::Store;
-use self::held::Holds;
+use self::held::HeldObjectTracker;
 pub use self::kept::Known;
-use self::kept::{Basis, Kept};
-use self::pass::Pass;
-pub(crate) use self::remembered::remembered;
-use self::settled::Settled;
-use self::stored::Stored;
-pub(crate) use self::stored::waiting_in;
-use self::watches::Watches;
+use self::kept::{SelectionCache, SelectionCacheInputs};
+use self::pass::SelectionAttempt;
+pub(crate) use self::remembered::previously_selected_objects;
+use self::settled::CompletedSelectionCache;
+use self::stored::SnapshotCheckCache;
+pub(crate) use self::stored::content_awaiting_next_version;
+use self::watches::SelectionWatches;
 
 /// Pauses between the checks after a CRD or an APIService has changed. A server serves a new kind a moment after its
 /// CRD is established, and its replicas do so some seconds later. Nothing reports when.
@@ -95,7 +95,7 @@ const AUTOMANAGED: &str = "kube-aggregator.kubernetes.io/automanaged";
 const BLIND: Duration = Duration::from_secs(30);
 
 /// Converts an outage or a rejection of the API server to a selection error.
-pub(crate) fn unanswered(error: &ApiError) -> SelectError {
+pub(crate) fn to_select_error(error: &ApiError) -> SelectError {
     SelectError::Api {
         message: error.message().to_owned(),
         retry: error.is_transient(),
@@ -106,11 +106,11 @@ pub(crate) fn unanswered(error: &ApiError) -> SelectError {
 /// the last clone is dropped.
 #[derive(Clone)]
 pub struct Resources {
-    inner: Arc<Inner>,
+    inner: Arc<ResourcesInner>,
 }
 
 /// Who selects.
-pub(crate) enum Reader {
+pub(crate) enum SelectionCaller {
     Hub,
     /// A command, which selects once with a discovery of its own. With a namespace, it selects only for
     /// ResourcePlacements in it, and needs no rights in other namespaces.
@@ -119,7 +119,7 @@ pub(crate) enum Reader {
     },
 }
 
-impl Reader {
+impl SelectionCaller {
     fn namespace(&self) -> Option<String> {
         match self {
             Self::Hub => None,
@@ -128,21 +128,21 @@ impl Reader {
     }
 }
 
-struct Inner {
-    reader: Reader,
+struct ResourcesInner {
+    reader: SelectionCaller,
     discovery: Discovery,
     filter: Arc<ApiFilter>,
     on_change: Arc<dyn Fn(&ObjectKey) + Send + Sync>,
     interests: Mutex<Interests>,
-    watches: Watches,
-    store: Store,
-    kept: Kept,
-    stored: Stored,
-    holds: Holds,
-    earlier: Earlier,
-    divisions: Divisions,
-    settled: Settled,
-    settling: Mutex<Settling>,
+    watches: SelectionWatches,
+    store: FetchedObjectStore,
+    kept: SelectionCache,
+    stored: SnapshotCheckCache,
+    holds: HeldObjectTracker,
+    earlier: HeldEditKinds,
+    divisions: DivisionCache,
+    settled: CompletedSelectionCache,
+    settling: Mutex<PendingGroupRechecks>,
     /// Number of selections so far.
     #[cfg(test)]
     selection_count: std::sync::atomic::AtomicUsize,
@@ -150,7 +150,7 @@ struct Inner {
 
 /// API groups whose kinds may be about to change.
 #[derive(Default)]
-struct Settling {
+struct PendingGroupRechecks {
     groups: BTreeSet<String>,
     /// Number of changes so far. Only the task of the last change may end the settling period.
     changes: u64,
@@ -178,26 +178,26 @@ impl Resources {
         filter: ApiFilter,
         on_change: Arc<dyn Fn(&ObjectKey) + Send + Sync>,
     ) -> Self {
-        Self::with_reader(Reader::Hub, client, discovery, filter, on_change)
+        Self::with_reader(SelectionCaller::Hub, client, discovery, filter, on_change)
     }
 
     /// As [`Self::with_filter`], for any reader.
     pub(crate) fn with_reader(
-        reader: Reader,
+        reader: SelectionCaller,
         client: Client,
         discovery: Discovery,
         filter: ApiFilter,
         on_change: Arc<dyn Fn(&ObjectKey) + Send + Sync>,
     ) -> Self {
         let filter = Arc::new(filter);
-        let inner = Arc::new_cyclic(|weak: &Weak<Inner>| {
+        let inner = Arc::new_cyclic(|weak: &Weak<ResourcesInner>| {
             let (changed, health_changed) = (weak.clone(), weak.clone());
-            let watches = Watches::new(
+            let watches = SelectionWatches::new(
                 client.clone(),
                 reader.namespace(),
                 Arc::new(move |kind, change| {
                     if let Some(inner) = changed.upgrade() {
-                        inner.changed(kind, change);
+                        inner.on_object_change(kind, change);
                     }
                 }),
                 Arc::new(move |kind| {
@@ -206,20 +206,20 @@ impl Resources {
                     }
                 }),
             );
-            Inner {
+            ResourcesInner {
                 reader,
                 discovery,
                 filter: Arc::clone(&filter),
                 on_change,
                 interests: Mutex::default(),
                 watches,
-                store: Store::new(client, filter),
-                kept: Kept::default(),
-                stored: Stored::default(),
-                holds: Holds::default(),
-                earlier: Earlier::default(),
-                divisions: Divisions::default(),
-                settled: Settled::default(),
+                store: FetchedObjectStore::new(client, filter),
+                kept: SelectionCache::default(),
+                stored: SnapshotCheckCache::default(),
+                holds: HeldObjectTracker::default(),
+                earlier: HeldEditKinds::default(),
+                divisions: DivisionCache::default(),
+                settled: CompletedSelectionCache::default(),
                 settling: Mutex::default(),
                 #[cfg(test)]
                 selection_count: Default::default(),
@@ -231,7 +231,7 @@ impl Resources {
     /// The last selected objects of a placement, in their form on the hub.
     #[must_use]
     pub fn hub_objects(&self, placement: &ObjectKey) -> HashMap<ManifestId, HubObject> {
-        self.inner.store.held(placement)
+        self.inner.store.selected_objects(placement)
     }
 
     /// A placement's selection: the cached one, unless it may have changed. See [`Self::select`].
@@ -244,7 +244,7 @@ impl Resources {
     ) -> Known {
         let kept = &self.inner.kept;
         let discovery_generation = || self.inner.discovery.generation();
-        let mut basis = Basis {
+        let mut basis = SelectionCacheInputs {
             selectors: selectors.to_vec(),
             discovery_generation: discovery_generation(),
         };
@@ -255,14 +255,14 @@ impl Resources {
         {
             return known;
         }
-        kept.begin(placement);
+        kept.begin_selection(placement);
         let selection = self.select(placement, selectors, remembered, placed).await;
         if selection.is_err() {
             // The selection may itself have refreshed the discovery. The placement then selects again anyway.
             basis.discovery_generation = discovery_generation();
         }
         let outcome = selection.map(Arc::new);
-        kept.keep(placement, basis, outcome, clock::monotonic())
+        kept.store_result(placement, basis, outcome, clock::monotonic())
     }
 
     /// What a placement selects now. Call it only once at a time for each placement. `remembered`: the earlier
@@ -279,12 +279,12 @@ impl Resources {
         remembered: &[ResourceIdentifier],
         placed: Option<&str>,
     ) -> Result<Selection, SelectError> {
-        let found = self.select_and_list(placement, selectors, remembered, placed);
+        let found = self.select_with_omissions(placement, selectors, remembered, placed);
         Ok(found.await?.0)
     }
 
     /// Like [`Self::select`], but also lists what the selectors match and the rules omit.
-    pub(crate) async fn select_and_list(
+    pub(crate) async fn select_with_omissions(
         &self,
         placement: &ObjectKey,
         selectors: &[ResourceSelectorTerm],
@@ -297,32 +297,34 @@ impl Resources {
         inner
             .selection_count
             .fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-        inner.holds.note_unserved(placement, None);
+        inner.holds.record_unserved_kind(placement, None);
         let terms = matcher::read(selectors).map_err(|why| {
-            inner.watches.keep_only(placement, &HashSet::new());
+            inner.watches.leave_all_except(placement, &HashSet::new());
             SelectError::User(why)
         })?;
-        let mut pass = Pass::new(inner, placement, remembered);
-        let chosen = pass.choose(&terms).await.inspect_err(|error| {
+        let mut pass = SelectionAttempt::new(inner, placement, remembered);
+        let chosen = pass.choose_objects(&terms).await.inspect_err(|error| {
             if let (SelectError::User(_), Some(kinds)) = (error, pass.kinds_to_keep(&terms)) {
-                inner.watches.keep_only(placement, &kinds);
+                inner.watches.leave_all_except(placement, &kinds);
             }
         })?;
         let entries = inner.store.fetch(&chosen).await?;
-        let vanished = fetch::vanished(&chosen, &entries);
-        inner.holds.note_vanished(placement, vanished);
-        let kinds = inner.earlier.besides(placement, pass.kinds());
-        inner.watches.keep_only(placement, &kinds);
-        let (found, former) = pass.placed(&entries);
-        inner.store.hold(placement, entries);
+        let vanished = fetch::vanished_uids(&chosen, &entries);
+        inner.holds.record_vanished_uids(placement, vanished);
+        let kinds = inner
+            .earlier
+            .kinds_to_watch(placement, pass.watched_kinds());
+        inner.watches.leave_all_except(placement, &kinds);
+        let (found, former) = pass.manifests_to_place(&entries);
+        inner.store.set_selected(placement, entries);
         let renders = inner.filter.renders();
         let manifests = renders::settle(placement, found.clone(), renders)?;
         let mut manifests = listed::settle(selectors, manifests, &inner.filter)?;
         renders.none_lost(placement, placed)?;
-        pass.note_unlisted(&found, &manifests);
+        pass.record_unlisted_envelopes(&found, &manifests);
         manifests.stable_sort_by_key(|manifest| order::key(&manifest.id));
-        let again = pass.is_blind().then_some(BLIND);
-        let (idle, left_out) = pass.finish();
+        let again = pass.needs_polling().then_some(BLIND);
+        let (idle, left_out) = pass.into_notes_and_omissions();
         let selection = Selection {
             hash: hash_of(&manifests),
             manifests,
@@ -348,7 +350,7 @@ impl Resources {
     }
 
     /// The placements that select a Namespace of the hub.
-    pub(crate) fn selecting_namespace(&self, name: &str) -> BTreeSet<ObjectKey> {
+    pub(crate) fn placements_selecting_namespace(&self, name: &str) -> BTreeSet<ObjectKey> {
         let kind = GroupVersionKind::gvk("", "v1", "Namespace");
         let Some(meta) = self.inner.watches.get(&kind, &ObjectKey::cluster(name)) else {
             return BTreeSet::new();
@@ -370,14 +372,16 @@ impl Resources {
         self.inner.divisions.forget(placement);
         self.inner.settled.forget(placement);
         self.inner.interests.lock().remove(placement);
-        self.inner.watches.keep_only(placement, &HashSet::new());
-        self.inner.store.hold(placement, Vec::new());
+        self.inner
+            .watches
+            .leave_all_except(placement, &HashSet::new());
+        self.inner.store.set_selected(placement, Vec::new());
     }
 }
 
-impl Inner {
+impl ResourcesInner {
     /// Wakes the placements that selected an object before the change or select it now.
-    fn changed(self: &Arc<Self>, kind: &GroupVersionKind, change: &Change<Meta>) {
+    fn on_object_change(self: &Arc<Self>, kind: &GroupVersionKind, change: &Change<Meta>) {
         let mut woken = BTreeSet::new();
         {
             let interests = self.interests.lock();
@@ -394,27 +398,27 @@ impl Inner {
                 }
             }
         }
-        woken.extend(self.holds.missed_by(kind, &change.key));
+        woken.extend(self.holds.placements_missing_object(kind, &change.key));
         self.watches.retain_users(kind, &mut woken);
         // A command has fetched the kinds just before its first list. Each CRD in that list would discard them again.
-        let is_known = change.initial && matches!(self.reader, Reader::Command { .. });
-        if let Some(group) = group_of(kind, change).filter(|_| !is_known) {
+        let is_known = change.initial && matches!(self.reader, SelectionCaller::Command { .. });
+        if let Some(group) = affected_api_group(kind, change).filter(|_| !is_known) {
             self.discovery.invalidate();
             woken.extend(self.interests.lock().of_group(group));
-            self.settle(group);
+            self.schedule_group_recheck(group);
         }
         self.wake(woken);
     }
 
     fn wake(&self, placements: BTreeSet<ObjectKey>) {
-        self.kept.outdate(&placements);
+        self.kept.invalidate(&placements);
         for placement in placements {
             (self.on_change)(&placement);
         }
     }
 
     /// Checks an API group again in a while, together with the other groups that are still to be checked.
-    fn settle(self: &Arc<Self>, group: &str) {
+    fn schedule_group_recheck(self: &Arc<Self>, group: &str) {
         let mut settling = self.settling.lock();
         settling.groups.insert(group.to_owned());
         settling.changes += 1;
@@ -450,7 +454,11 @@ impl Inner {
             .flat_map(|group| interests.of_group(group))
             .collect();
         drop(interests);
-        woken.retain(|placement| !self.kept.is_known(placement, discovery_generation));
+        woken.retain(|placement| {
+            !self
+                .kept
+                .is_selection_known(placement, discovery_generation)
+        });
         self.wake(woken);
     }
 }
@@ -458,7 +466,7 @@ impl Inner {
 /// The API group whose kinds may appear, change or disappear with this object: the group of a CRD, or of another API
 /// server to which the hub's API server forwards requests. APIServices that the API server creates for CRDs itself
 /// add no information to those CRDs.
-fn group_of<'a>(kind: &GroupVersionKind, change: &'a Change<Meta>) -> Option<&'a str> {
+fn affected_api_group<'a>(kind: &GroupVersionKind, change: &'a Change<Meta>) -> Option<&'a str> {
     let either = change.new.as_ref().or(change.old.as_ref())?;
     let defines_kinds = *kind == crd_kind()
         || (*kind == api_service_kind() && !either.labels().contains_key(AUTOMANAGED));

@@ -18,16 +18,16 @@ use windlass_plan::selection::rules::is_endpoints;
 use windlass_render::manifest::ManifestId;
 use windlass_render::way_into;
 
-use super::watches::Reliability;
-use super::{Inner, api_service_kind, crd_kind};
-use crate::select::unanswered;
+use super::watches::WatchReliability;
+use super::{ResourcesInner, api_service_kind, crd_kind};
+use crate::select::to_select_error;
 
 mod catch_up;
 mod failing;
 mod pick;
 
-pub(super) struct Pass<'a> {
-    inner: &'a Inner,
+pub(super) struct SelectionAttempt<'a> {
+    inner: &'a ResourcesInner,
     placement: &'a ObjectKey,
     used: HashMap<GroupVersionKind, Cache<Meta>>,
     /// Which selector chose an object. The key has group and kind, because the object is the same in any version.
@@ -56,14 +56,14 @@ struct DiscoveredSelector {
 
 /// The namespaces from which selectors choose.
 #[derive(Default)]
-struct Namespaces {
+struct SelectedNamespaces {
     whole: BTreeMap<String, Term>,
     bound: Option<String>,
 }
 
-impl<'a> Pass<'a> {
+impl<'a> SelectionAttempt<'a> {
     pub(super) fn new(
-        inner: &'a Inner,
+        inner: &'a ResourcesInner,
         placement: &'a ObjectKey,
         remembered: &'a [ResourceIdentifier],
     ) -> Self {
@@ -83,7 +83,7 @@ impl<'a> Pass<'a> {
     }
 
     /// Whether some relevant change has no watch, so that the hub must select again periodically.
-    pub(super) fn is_blind(&self) -> bool {
+    pub(super) fn needs_polling(&self) -> bool {
         !self.absent.is_empty()
     }
 
@@ -93,7 +93,7 @@ impl<'a> Pass<'a> {
     }
 
     /// The kinds whose watches were needed.
-    pub(super) fn kinds(&self) -> HashSet<GroupVersionKind> {
+    pub(super) fn watched_kinds(&self) -> HashSet<GroupVersionKind> {
         self.used.keys().cloned().collect()
     }
 
@@ -104,7 +104,7 @@ impl<'a> Pass<'a> {
         if terms.iter().any(|term| term.scope == whole) {
             return None;
         }
-        let mut kinds = self.kinds();
+        let mut kinds = self.watched_kinds();
         kinds.extend(terms.iter().map(|term| term.kind.clone()));
         if terms.iter().any(|term| is_endpoints(&term.kind)) {
             kinds.insert(service_kind());
@@ -114,7 +114,10 @@ impl<'a> Pass<'a> {
 
     /// The selected objects. Interest is registered before a watch is joined, and a watch is joined before it is
     /// read. So every change is either seen here or wakes the placement.
-    pub(super) async fn choose(&mut self, terms: &[Term]) -> Result<Vec<Chosen>, SelectError> {
+    pub(super) async fn choose_objects(
+        &mut self,
+        terms: &[Term],
+    ) -> Result<Vec<Chosen>, SelectError> {
         if let Some(own) = self.own_namespace()
             && self.inner.filter.is_reserved(own)
         {
@@ -129,26 +132,27 @@ impl<'a> Pass<'a> {
             .partition(|term| self.inner.filter.allows(&term.kind));
         let refusal = |term: &Term| format!("{term}: objects of this kind can't be placed");
         self.idle = denied.iter().map(refusal).collect();
-        self.register(&terms, None);
-        let crds = self.known(&crd_kind()).await?;
-        self.join(&crd_kind(), &crds);
+        self.register_interest(&terms, None);
+        let crds = self.discover_kind(&crd_kind()).await?;
+        self.join_watch(&crd_kind(), &crds);
         // APIServices exist on every API server that supports aggregation.
         if let Some(servers) = self.inner.discovery.known(&api_service_kind()) {
-            self.join(&api_service_kind(), &servers);
+            self.join_watch(&api_service_kind(), &servers);
         }
-        let found = self.resolve(terms).await?;
+        let found = self.resolve_selectors(terms).await?;
         for DiscoveredSelector { term, known } in &found {
-            self.join(&term.kind, known);
+            self.join_watch(&term.kind, known);
         }
-        self.join_services().await?;
+        self.join_service_watch().await?;
         self.inner.watches.await_first_lists(self.placement).await;
         self.require_synced(false)?;
         self.catch_up_with_cluster_scope(&found).await;
-        let namespaces = self.namespaces(&found)?;
+        let namespaces = self.select_namespaces(&found)?;
         let terms: Vec<Term> = found.iter().map(|found| found.term.clone()).collect();
-        self.register(&terms, Some(&namespaces));
+        self.register_interest(&terms, Some(&namespaces));
         let namespaced = found.iter().map(|it| &it.known).filter(|it| it.namespaced);
-        self.catch_up_in(&namespaces, namespaced.collect()).await;
+        self.catch_up_in_namespaces(&namespaces, namespaced.collect())
+            .await;
         let mut chosen = Vec::new();
         for DiscoveredSelector { term, known } in &found {
             let namespace = if known.namespaced {
@@ -156,24 +160,24 @@ impl<'a> Pass<'a> {
             } else {
                 None
             };
-            let picked = self.pick(known, namespace, term, &term.choice);
+            let picked = self.pick_objects(known, namespace, term, &term.choice);
             if picked.is_none() {
                 self.idle.push(format!("{term} matches nothing"));
             }
             chosen.extend(picked);
         }
         if !namespaces.whole.is_empty() {
-            chosen.extend(self.contents(&namespaces).await?);
+            chosen.extend(self.select_namespace_contents(&namespaces).await?);
         }
-        self.note_stale();
+        self.report_stale_kinds();
         match self.twice.first() {
             Some(message) => Err(SelectError::User(message.clone())),
-            None => Ok(self.without_created(chosen)),
+            None => Ok(self.omit_generated_objects(chosen)),
         }
     }
 
     /// Registers the changes that must wake the placement. Without `namespaces`, the earlier ones still apply.
-    fn register(&self, terms: &[Term], namespaces: Option<&Namespaces>) {
+    fn register_interest(&self, terms: &[Term], namespaces: Option<&SelectedNamespaces>) {
         let mut terms = terms.to_vec();
         // Whether Endpoints are skipped depends on the Services in the same namespace.
         if terms.iter().any(|term| is_endpoints(&term.kind)) {
@@ -199,7 +203,7 @@ impl<'a> Pass<'a> {
         interests.set(self.placement, interest);
     }
 
-    fn join(&mut self, kind: &GroupVersionKind, known: &KnownKind) {
+    fn join_watch(&mut self, kind: &GroupVersionKind, known: &KnownKind) {
         let cache = self
             .inner
             .watches
@@ -207,47 +211,50 @@ impl<'a> Pass<'a> {
         self.used.insert(kind.clone(), cache);
     }
 
-    async fn join_services(&mut self) -> Result<(), SelectError> {
+    async fn join_service_watch(&mut self) -> Result<(), SelectError> {
         if self.used.keys().any(is_endpoints) && !self.used.contains_key(&service_kind()) {
-            let known = self.known(&service_kind()).await?;
-            self.join(&service_kind(), &known);
+            let known = self.discover_kind(&service_kind()).await?;
+            self.join_watch(&service_kind(), &known);
         }
         Ok(())
     }
 
-    async fn known(&self, kind: &GroupVersionKind) -> Result<KnownKind, SelectError> {
+    async fn discover_kind(&self, kind: &GroupVersionKind) -> Result<KnownKind, SelectError> {
         if let Some(known) = self
             .inner
             .discovery
             .kind(kind)
             .await
-            .map_err(|error| unanswered(&error))?
+            .map_err(|error| to_select_error(&error))?
         {
             return Ok(known);
         }
         let holds = &self.inner.holds;
-        holds.note_unserved(self.placement, Some(kind.clone()));
-        let mut others = self.inner.watches.end(kind);
+        holds.record_unserved_kind(self.placement, Some(kind.clone()));
+        let mut others = self.inner.watches.stop_watch(kind);
         others.remove(self.placement);
         self.inner.wake(others);
         Err(SelectError::User(format!(
             "the hub's API server has no kind {}; correct the selector, or install the CRD",
-            text(kind)
+            format_kind(kind)
         )))
     }
 
     /// Looks up the kinds, and checks everything that does not depend on their objects.
-    async fn resolve(&self, terms: Vec<Term>) -> Result<Vec<DiscoveredSelector>, SelectError> {
+    async fn resolve_selectors(
+        &self,
+        terms: Vec<Term>,
+    ) -> Result<Vec<DiscoveredSelector>, SelectError> {
         let bounding = Some(SelectionScope::NamespaceWithResourceSelectors);
         let bounded = terms.iter().any(|term| term.scope == bounding);
         let mut found = Vec::with_capacity(terms.len());
         for term in terms {
-            let known = self.known(&term.kind).await?;
+            let known = self.discover_kind(&term.kind).await?;
             if !known.watchable {
                 return Err(SelectError::User(format!(
                     "{term}: objects of kind {} can't be placed because the API server does not support listing and \
                      watching them",
-                    text(&term.kind)
+                    format_kind(&term.kind)
                 )));
             }
             if let Some(own) = self.own_namespace() {
@@ -255,7 +262,7 @@ impl<'a> Pass<'a> {
                     return Err(SelectError::User(format!(
                         "{term}: {} is cluster-scoped, but a ResourcePlacement selects only objects in its own \
                          namespace, {own}",
-                        text(&term.kind)
+                        format_kind(&term.kind)
                     )));
                 }
                 self.inner
@@ -267,18 +274,18 @@ impl<'a> Pass<'a> {
                 return Err(SelectError::User(format!(
                     "{term}: {} is namespaced; select its Namespace, or add a selector for a Namespace with \
                      selectionScope NamespaceWithResourceSelectors",
-                    text(&term.kind)
+                    format_kind(&term.kind)
                 )));
             }
             if let (true, Choice::Name(name)) = (is_namespace(&term.kind), &term.choice) {
-                self.refuse_reserved(&term, name)?;
+                self.reject_reserved_namespace(&term, name)?;
             }
             found.push(DiscoveredSelector { term, known });
         }
         Ok(found)
     }
 
-    fn refuse_reserved(&self, term: &Term, namespace: &str) -> Result<(), SelectError> {
+    fn reject_reserved_namespace(&self, term: &Term, namespace: &str) -> Result<(), SelectError> {
         if !self.inner.filter.is_reserved(namespace) {
             return Ok(());
         }
@@ -296,16 +303,16 @@ impl<'a> Pass<'a> {
         for (kind, cache) in &self.used {
             let only_for_discovery =
                 *kind == api_service_kind() || (*kind == crd_kind() && !crds_too);
-            if only_for_discovery && !self.selects(kind) {
+            if only_for_discovery && !self.has_selector_for_kind(kind) {
                 continue;
             }
             if self.absent.contains(kind) {
                 continue;
             }
-            match Reliability::of(cache) {
-                Reliability::Synced => {}
-                Reliability::Failing(error) => drop(failing.insert(text(kind), error)),
-                Reliability::Waiting => drop(waiting.insert(text(kind))),
+            match WatchReliability::of(cache) {
+                WatchReliability::Synced => {}
+                WatchReliability::Failing(error) => drop(failing.insert(format_kind(kind), error)),
+                WatchReliability::Waiting => drop(waiting.insert(format_kind(kind))),
             }
         }
         if let Some((kind, error)) = failing.first_key_value() {
@@ -324,14 +331,17 @@ impl<'a> Pass<'a> {
         )))
     }
 
-    fn selects(&self, kind: &GroupVersionKind) -> bool {
+    fn has_selector_for_kind(&self, kind: &GroupVersionKind) -> bool {
         let interests = self.inner.interests.lock();
         let interest = interests.get(self.placement);
         interest.is_some_and(|interest| interest.terms.iter().any(|t| t.kind == *kind))
     }
 
-    fn namespaces(&self, found: &[DiscoveredSelector]) -> Result<Namespaces, SelectError> {
-        let mut namespaces = Namespaces::default();
+    fn select_namespaces(
+        &self,
+        found: &[DiscoveredSelector],
+    ) -> Result<SelectedNamespaces, SelectError> {
+        let mut namespaces = SelectedNamespaces::default();
         if let Some(own) = self.own_namespace() {
             namespaces.bound = Some(own.to_owned());
             return Ok(namespaces);
@@ -343,10 +353,10 @@ impl<'a> Pass<'a> {
             if scope == SelectionScope::NamespaceWithResourceSelectors {
                 bounding = Some(term);
             }
-            let mut matching = self.matching(&term.kind, None, &term.choice);
+            let mut matching = self.matching_objects(&term.kind, None, &term.choice);
             matching.retain(|meta| meta.metadata.deletion_timestamp.is_none());
             for name in matching.iter().map(|meta| meta.name_any()) {
-                self.refuse_reserved(term, &name)?;
+                self.reject_reserved_namespace(term, &name)?;
                 match scope {
                     SelectionScope::NamespaceOnly => {}
                     SelectionScope::NamespaceWithResources => {
@@ -361,13 +371,13 @@ impl<'a> Pass<'a> {
         let within = found.iter().find(|found| found.known.namespaced);
         let problem = match (bounding, within, bounds.len()) {
             (None, _, _) | (_, _, 1) => None,
-            (Some(term), None, 0) => Some(no_namespace(term)),
+            (Some(term), None, 0) => Some(missing_namespace_message(term)),
             (Some(term), Some(DiscoveredSelector { term: within, .. }), 0) => Some(format!(
                 "cannot select namespace-scoped resource {}/{} without a selected namespace (either missing \
                  NamespaceWithResourceSelectors mode or namespace selector matched no namespaces); {}",
                 within.kind.group,
                 within.kind.kind,
-                no_namespace(term)
+                missing_namespace_message(term)
             )),
             (Some(term), _, several) => Some(format!(
                 "NamespaceWithResourceSelectors mode requires exactly one namespace, but {several} namespaces were \
@@ -383,30 +393,34 @@ impl<'a> Pass<'a> {
     }
 
     /// All placeable objects in the namespaces that are selected as a whole.
-    async fn contents(&mut self, namespaces: &Namespaces) -> Result<Vec<Chosen>, SelectError> {
+    async fn select_namespace_contents(
+        &mut self,
+        namespaces: &SelectedNamespaces,
+    ) -> Result<Vec<Chosen>, SelectError> {
         let whole = &namespaces.whole;
         let mut kinds = self
             .inner
             .discovery
             .preferred()
             .await
-            .map_err(|error| unanswered(&error))?;
+            .map_err(|error| to_select_error(&error))?;
         kinds.retain(|known| known.namespaced && known.watchable);
         kinds.retain(|known| self.inner.filter.allows(&kind_of(known)));
         for known in &kinds {
-            self.join(&kind_of(known), known);
+            self.join_watch(&kind_of(known), known);
         }
-        self.join_services().await?;
+        self.join_service_watch().await?;
         self.inner.watches.await_first_lists(self.placement).await;
         self.handle_list_failures(&kinds, whole).await;
         self.require_synced(true)?;
-        self.catch_up_in(namespaces, kinds.iter().collect()).await;
-        self.refuse_vanished(&kinds, whole)?;
-        self.refuse_forgotten(&kinds, whole).await?;
+        self.catch_up_in_namespaces(namespaces, kinds.iter().collect())
+            .await;
+        self.check_watched_kinds_served(&kinds, whole)?;
+        self.check_previous_kinds_served(&kinds, whole).await?;
         let mut chosen = Vec::new();
         for known in &kinds {
             for (namespace, term) in whole {
-                chosen.extend(self.pick(known, Some(namespace), term, &Choice::All));
+                chosen.extend(self.pick_objects(known, Some(namespace), term, &Choice::All));
             }
         }
         let offered = groups_and_kinds(&kinds);
@@ -428,7 +442,7 @@ impl<'a> Pass<'a> {
 
     /// Fails if discovery omits a previously selected kind whose server or CRD still exists. After a restart of the hub
     /// or of the API server, a missing kind does not prove that its objects are gone.
-    async fn refuse_forgotten(
+    async fn check_previous_kinds_served(
         &self,
         kinds: &[KnownKind],
         whole: &BTreeMap<String, Term>,
@@ -444,7 +458,7 @@ impl<'a> Pass<'a> {
                 && self.inner.filter.allows(&kind)
                 && !offered.contains(&(group, id.kind.as_str()))
             {
-                forgotten.insert(text(&kind), kind);
+                forgotten.insert(format_kind(&kind), kind);
             }
         }
         for (name, kind) in forgotten {
@@ -453,9 +467,9 @@ impl<'a> Pass<'a> {
                 .discovery
                 .kind(&kind)
                 .await
-                .map_err(|error| unanswered(&error))?
+                .map_err(|error| to_select_error(&error))?
                 .is_some()
-                || self.is_defined(&kind).await?;
+                || self.has_crd(&kind).await?;
             if is_there {
                 self.inner.discovery.invalidate();
                 return Err(SelectError::Api {
@@ -471,9 +485,9 @@ impl<'a> Pass<'a> {
     }
 
     /// Whether there is a CRD of a kind that is served, or will be soon.
-    async fn is_defined(&self, kind: &GroupVersionKind) -> Result<bool, SelectError> {
+    async fn has_crd(&self, kind: &GroupVersionKind) -> Result<bool, SelectError> {
         match self.used.get(&crd_kind()) {
-            Some(crds) => self.inner.store.any_defines(crds, kind).await,
+            Some(crds) => self.inner.store.any_crd_defines_kind(crds, kind).await,
             None => Ok(false),
         }
     }
@@ -481,7 +495,7 @@ impl<'a> Pass<'a> {
     /// If discovery omits a kind while its objects exist, the server of the kind may only be down. The kind is really
     /// gone if its watch reports that, too, and there is no CRD for it, or if its objects are gone, because those of
     /// a deleted CRD are deleted first.
-    fn refuse_vanished(
+    fn check_watched_kinds_served(
         &self,
         kinds: &[KnownKind],
         whole: &BTreeMap<String, Term>,
@@ -502,7 +516,7 @@ impl<'a> Pass<'a> {
                     && defined.is_none_or(|crds| crds.get(&crd).is_none())
             };
             if !offered.contains(&(kind.group.as_str(), kind.kind.as_str())) && there() && !gone() {
-                vanished.insert(text(&kind));
+                vanished.insert(format_kind(&kind));
             }
         }
         let Some(kind) = vanished.first() else {
@@ -519,7 +533,7 @@ impl<'a> Pass<'a> {
     }
 }
 
-fn no_namespace(term: &Term) -> String {
+fn missing_namespace_message(term: &Term) -> String {
     format!(
         "NamespaceWithResourceSelectors mode requires exactly one namespace, but no namespaces were selected; \
          {term}: there is no such namespace on the hub; create it or correct the selector"
@@ -544,6 +558,6 @@ fn service_kind() -> GroupVersionKind {
 }
 
 /// A kind in the form that messages use.
-fn text(kind: &GroupVersionKind) -> String {
+fn format_kind(kind: &GroupVersionKind) -> String {
     format!("{} ({})", kind.kind, kind.api_version())
 }

@@ -25,7 +25,7 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not answer. What the hub may not read is left out.
-    pub(crate) async fn related(
+    pub(crate) async fn find_related_objects(
         &self,
         placement: &ObjectKey,
         selection: &Selection,
@@ -42,7 +42,7 @@ impl Resources {
             ("RoleBinding", Some("kube-system")),
         ] {
             let listed = self
-                .rbac(kind, namespace)
+                .rbac_api(kind, namespace)
                 .list(&ListParams::default())
                 .await;
             let listed = none_if_refused_or_missing(listed.map_err(ApiError::from_kube))?;
@@ -52,7 +52,7 @@ impl Resources {
             on_hub.extend(
                 bindings
                     .filter(|it| app.is_bound_by(&it.data))
-                    .map(|it| typed(it, kind)),
+                    .map(|it| json_with_kind(it, kind)),
             );
         }
         let roles =
@@ -60,12 +60,15 @@ impl Resources {
         for name in roles.iter().take(MOST_ROLES) {
             let role = match proposed("ClusterRole").find(|it| it.name_any() == *name) {
                 None => {
-                    let role = self.rbac("ClusterRole", None).get(&escape_name(name)).await;
+                    let role = self
+                        .rbac_api("ClusterRole", None)
+                        .get(&escape_name(name))
+                        .await;
                     none_if_refused_or_missing(role.map_err(ApiError::from_kube))?
                 }
                 role => role,
             };
-            on_hub.extend(role.map(|it| typed(it, "ClusterRole")));
+            on_hub.extend(role.map(|it| json_with_kind(it, "ClusterRole")));
         }
         let watches = self.inner.watches.used_by(placement).into_iter();
         let crds = watches
@@ -74,7 +77,7 @@ impl Resources {
         Ok(app.related(&on_hub, &Vec::from_iter(crds.map(|it| it.name_any()))))
     }
 
-    fn rbac(&self, kind: &str, namespace: Option<&str>) -> Api<DynamicObject> {
+    fn rbac_api(&self, kind: &str, namespace: Option<&str>) -> Api<DynamicObject> {
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(RBAC, "v1", kind));
         let client = self.inner.watches.client().clone();
         match namespace {
@@ -85,7 +88,7 @@ impl Resources {
 }
 
 /// Objects in lists lack their kind.
-fn typed(object: DynamicObject, kind: &str) -> Value {
+fn json_with_kind(object: DynamicObject, kind: &str) -> Value {
     let metadata = json!({"name": object.name_any(), "namespace": object.namespace()});
     let mut value = object.data;
     (value["apiVersion"], value["kind"]) = (json!(format!("{RBAC}/v1")), json!(kind));

@@ -13,7 +13,7 @@ use windlass_status::omissions::omitted;
 
 /// The objects that the status lists. If that list was truncated, this awaits `stored`, the objects of the latest
 /// snapshot, and adds those that are missing.
-pub(crate) async fn remembered<'a>(
+pub(crate) async fn previously_selected_objects<'a>(
     placement: &'a Placement,
     extension: &PlacementExtension,
     stored: impl Future<Output = Result<Vec<ResourceIdentifier>, ApiError>>,

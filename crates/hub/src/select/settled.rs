@@ -23,17 +23,17 @@ use windlass_plan::selection::outcome::{Selection, hash_of};
 use windlass_plan::selection::{counts, listed, order};
 use windlass_plan::snapshots::Group;
 
-use super::{Reader, Resources, unanswered};
+use super::{Resources, SelectionCaller, to_select_error};
 
 /// The last result for each placement. It is safe to lose.
 #[derive(Default)]
-pub(super) struct Settled {
-    last: Mutex<HashMap<ObjectKey, Last>>,
+pub(super) struct CompletedSelectionCache {
+    last: Mutex<HashMap<ObjectKey, CompletedSelectionEntry>>,
     authors: Mutex<Authors>,
 }
 
 #[derive(Clone)]
-struct Last {
+struct CompletedSelectionEntry {
     /// None while the result is being computed.
     input: Option<Arc<Selection>>,
     snapshot: Option<String>,
@@ -42,7 +42,7 @@ struct Last {
     result: Arc<Selection>,
 }
 
-impl Settled {
+impl CompletedSelectionCache {
     pub(super) fn forget(&self, placement: &ObjectKey) {
         self.last.lock().remove(placement);
     }
@@ -67,7 +67,7 @@ impl Resources {
 
     /// # Errors
     /// A version is not completely written, or the hub's API server did not answer.
-    pub(crate) async fn settled(
+    pub(crate) async fn complete_selection_cached(
         &self,
         placement: &Placement,
         latest: Option<&Group>,
@@ -90,7 +90,7 @@ impl Resources {
         }
         let has_authors =
             key.namespace.is_empty() && input.manifests.iter().any(|it| authors::matters(it));
-        let mut last = Last {
+        let mut last = CompletedSelectionEntry {
             input: None,
             snapshot,
             authors: has_authors.then_some(Authors::Unknown),
@@ -99,17 +99,21 @@ impl Resources {
         if has_authors {
             // From now on, a change of the authors wakes the placement.
             settled.last.lock().insert(key.clone(), last.clone());
-            last.authors = Some(self.authors().await.map_err(|it| unanswered(&it))?);
+            last.authors = Some(
+                self.envelope_authors()
+                    .await
+                    .map_err(|it| to_select_error(&it))?,
+            );
         }
         let result = self
-            .settle(placement, latest, &input, last.authors.as_ref())
+            .complete_selection(placement, latest, &input, last.authors.as_ref())
             .await?;
         (last.input, last.result) = (Some(input), Arc::clone(&result));
         settled.last.lock().insert(key, last);
         Ok(result)
     }
 
-    async fn settle(
+    async fn complete_selection(
         &self,
         placement: &Placement,
         latest: Option<&Group>,
@@ -118,7 +122,7 @@ impl Resources {
     ) -> Result<Arc<Selection>, SelectError> {
         let (key, selectors) = (ObjectKey::of(placement), &placement.spec.resource_selectors);
         let is_incomplete = listed::is_incomplete(selectors, &input.manifests);
-        let defaulted = self.inner.store.with_default_count(&key);
+        let defaulted = self.inner.store.default_replica_workloads(&key);
         if !is_incomplete && authors.is_none() && defaulted.is_empty() {
             return Ok(Arc::clone(input));
         }
@@ -127,7 +131,7 @@ impl Resources {
             None => Ok(Arc::default()),
         };
         let (stored, mut result) = (
-            stored.map_err(|it| unanswered(&it))?,
+            stored.map_err(|it| to_select_error(&it))?,
             Selection::clone(input),
         );
         let (manifests, notes) = (&mut result.manifests, &mut result.idle);
@@ -147,8 +151,8 @@ impl Resources {
     }
 
     /// A command goes by the hub's record.
-    async fn authors(&self) -> Result<Authors, ApiError> {
-        if matches!(self.inner.reader, Reader::Hub) {
+    async fn envelope_authors(&self) -> Result<Authors, ApiError> {
+        if matches!(self.inner.reader, SelectionCaller::Hub) {
             return Ok(self.inner.settled.authors.lock().clone());
         }
         let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", "ConfigMap"));

@@ -38,44 +38,44 @@ use crate::caches::scoped::get_live;
 
 /// The cached check of each placement's last snapshot, with the snapshot's UID.
 #[derive(Default)]
-pub(super) struct Stored {
-    held: Mutex<HashMap<ObjectKey, (String, Held)>>,
+pub(super) struct SnapshotCheckCache {
+    held: Mutex<HashMap<ObjectKey, (String, StoredSnapshotContent)>>,
     /// The digests of the objects that waited for the next version at the first check.
     waiting: Mutex<HashMap<ObjectKey, (String, Vec<Digest>)>>,
 }
 
 /// The content of a snapshot.
 #[derive(Clone)]
-enum Held {
+enum StoredSnapshotContent {
     /// A complete selection with this hash.
     Selection {
         hash: Digest,
-        /// The digest from [`contents`].
+        /// The digest from [`digest_ignoring_autoscaling`].
         contents: Digest,
     },
     /// The digests of the snapshot's individual objects.
-    Objects(Arc<HashMap<ManifestId, HeldObject>>),
+    Objects(Arc<HashMap<ManifestId, StoredSnapshotObject>>),
 }
 
-struct HeldObject {
+struct StoredSnapshotObject {
     digest: Digest,
-    /// The digest of the [`normalized`] object.
+    /// The digest of the [`normalize_manifest`] object.
     normalized: Digest,
     /// The digest of the object without its replicas, if it has any.
     unscaled: Option<Digest>,
 }
 
-impl Held {
+impl StoredSnapshotContent {
     fn of(objects: Vec<Value>, edition: Edition) -> Self {
         let objects = objects.into_iter().map(|mut object| {
             if edition != Edition::Latest {
                 sanitise::selected(&mut object);
             }
             let manifest = Manifest::of_snapshot(object);
-            let held = HeldObject {
+            let held = StoredSnapshotObject {
                 digest: manifest.digest,
-                normalized: normalized(&manifest).digest,
-                unscaled: without_replicas(&normalized(&manifest).object),
+                normalized: normalize_manifest(&manifest).digest,
+                unscaled: without_replicas(&normalize_manifest(&manifest).object),
             };
             (manifest.id, held)
         });
@@ -83,12 +83,14 @@ impl Held {
     }
 
     /// Whether a snapshot contains the current selection. `edition` is none if the current rules have made it.
-    fn is(&self, selection: &Selection, edition: Option<Edition>) -> bool {
+    fn matches_selection(&self, selection: &Selection, edition: Option<Edition>) -> bool {
         let objects = match self {
-            Self::Selection { contents: held, .. } => return *held == contents(selection),
+            Self::Selection { contents: held, .. } => {
+                return *held == digest_ignoring_autoscaling(selection);
+            }
             Self::Objects(objects) => objects,
         };
-        let scaled = scaled(selection);
+        let scaled = autoscaled_workloads(selection);
         let mut found = 0;
         for manifest in &selection.manifests {
             let former = selection.former.get(&manifest.id);
@@ -102,7 +104,7 @@ impl Held {
                     None => continue,
                 }
             };
-            let manifest = normalized(manifest);
+            let manifest = normalize_manifest(manifest);
             let is_same = held.normalized == manifest.digest
                 || Some(held.digest) == by_rules
                 || (held.unscaled.is_some()
@@ -118,12 +120,12 @@ impl Held {
 }
 
 /// The manifest without `creationTimestamp: null` in its templates.
-fn normalized(manifest: &Manifest) -> Cow<'_, Manifest> {
-    fn strip(value: &mut Value) {
+fn normalize_manifest(manifest: &Manifest) -> Cow<'_, Manifest> {
+    fn strip_null_timestamps(value: &mut Value) {
         match value {
-            Value::Array(items) => items.iter_mut().for_each(strip),
+            Value::Array(items) => items.iter_mut().for_each(strip_null_timestamps),
             Value::Object(fields) => fields.retain(|name, field| {
-                strip(field);
+                strip_null_timestamps(field);
                 name != "creationTimestamp" || !field.is_null()
             }),
             _ => {}
@@ -141,21 +143,21 @@ fn normalized(manifest: &Manifest) -> Cow<'_, Manifest> {
         return Cow::Borrowed(manifest);
     }
     let mut object = Value::clone(&manifest.object);
-    strip(&mut object);
+    strip_null_timestamps(&mut object);
     Cow::Owned(Manifest::of_snapshot(object))
 }
 
 /// The workloads that the autoscalers in a selection scale.
-fn scaled(selection: &Selection) -> HashSet<ManifestId> {
+fn autoscaled_workloads(selection: &Selection) -> HashSet<ManifestId> {
     ignored::scaled(selection.manifests.iter().map(|manifest| &**manifest))
 }
 
 /// Digest of the selection without the replicas that an autoscaler sets.
-fn contents(selection: &Selection) -> Digest {
-    let scaled = scaled(selection);
+fn digest_ignoring_autoscaling(selection: &Selection) -> Digest {
+    let scaled = autoscaled_workloads(selection);
     let mut all = String::new();
     for manifest in &selection.manifests {
-        let manifest = normalized(manifest);
+        let manifest = normalize_manifest(manifest);
         let unscaled = scaled
             .contains(&manifest.id.any_version())
             .then(|| without_replicas(&manifest.object));
@@ -164,14 +166,14 @@ fn contents(selection: &Selection) -> Digest {
     Digest::of_bytes(all.as_bytes())
 }
 
-impl Stored {
-    fn known(&self, placement: &ObjectKey, uid: &str) -> Option<Held> {
+impl SnapshotCheckCache {
+    fn get(&self, placement: &ObjectKey, uid: &str) -> Option<StoredSnapshotContent> {
         let known = self.held.lock();
         let (of, held) = known.get(placement)?;
         (of == uid).then(|| held.clone())
     }
 
-    fn note(&self, placement: &ObjectKey, uid: String, held: Held) {
+    fn insert(&self, placement: &ObjectKey, uid: String, held: StoredSnapshotContent) {
         self.held.lock().insert(placement.clone(), (uid, held));
     }
 
@@ -194,7 +196,7 @@ impl Stored {
 }
 
 impl Resources {
-    async fn parts(&self, group: &Group) -> Result<Vec<Snapshot>, ApiError> {
+    async fn fetch_snapshot_parts(&self, group: &Group) -> Result<Vec<Snapshot>, ApiError> {
         let client = self.inner.watches.client();
         let mut parts = Vec::new();
         for part in group.objects() {
@@ -205,19 +207,19 @@ impl Resources {
     }
 
     /// Reads the latest snapshot of a placement, so that [`Self::hash_in`] does not have to read it again.
-    pub(crate) async fn read_parts(
+    pub(crate) async fn fetch_and_cache_parts(
         &self,
         placement: &ObjectKey,
         group: &Group,
     ) -> Result<Vec<Snapshot>, ApiError> {
-        let parts = self.parts(group).await?;
+        let parts = self.fetch_snapshot_parts(group).await?;
         let uid = group.master.as_ref().and_then(|master| master.uid());
-        let held = Held::of(
+        let held = StoredSnapshotContent::of(
             objects_in(parts.clone()),
             Edition::of(group.master.as_deref()),
         );
         let stored = &self.inner.stored;
-        stored.note(placement, uid.unwrap_or_default(), held);
+        stored.insert(placement, uid.unwrap_or_default(), held);
         Ok(parts)
     }
 
@@ -247,36 +249,40 @@ impl Resources {
             stored.is_edited(placement, &uid, waiting.collect())
         };
         if is_hash_of(reported, selection) {
-            let is_noted =
-                |held| matches!(held, Held::Selection { hash, .. } if hash == selection.hash);
-            if !stored.known(placement, &uid).is_some_and(is_noted) {
-                let held = Held::Selection {
+            let is_noted = |held| matches!(held, StoredSnapshotContent::Selection { hash, .. } if hash == selection.hash);
+            if !stored.get(placement, &uid).is_some_and(is_noted) {
+                let held = StoredSnapshotContent::Selection {
                     hash: selection.hash,
-                    contents: contents(selection),
+                    contents: digest_ignoring_autoscaling(selection),
                 };
-                stored.note(placement, uid, held);
+                stored.insert(placement, uid, held);
             }
             return Ok(reported);
         }
-        let held = match stored.known(placement, &uid) {
+        let held = match stored.get(placement, &uid) {
             Some(held) => held,
             None => {
-                let held = Held::of(objects_in(self.parts(group).await?), edition);
-                stored.note(placement, uid, held.clone());
+                let held = StoredSnapshotContent::of(
+                    objects_in(self.fetch_snapshot_parts(group).await?),
+                    edition,
+                );
+                stored.insert(placement, uid, held.clone());
                 held
             }
         };
         let earlier = Some(edition).filter(|_| !is_by_current_rules(group.master.as_deref()));
-        Ok(if !is_edited && held.is(selection, earlier) {
-            reported
-        } else {
-            selection.hash
-        })
+        Ok(
+            if !is_edited && held.matches_selection(selection, earlier) {
+                reported
+            } else {
+                selection.hash
+            },
+        )
     }
 }
 
 /// The content that waits for the next version, if `hash` from [`Resources::hash_in`] is the latest snapshot's.
-pub(crate) fn waiting_in(
+pub(crate) fn content_awaiting_next_version(
     latest: Option<&Group>,
     selection: &Selection,
     hash: Digest,
@@ -296,11 +302,11 @@ fn objects_in(parts: Vec<Snapshot>) -> Vec<Value> {
 
 /// Whether a hash is that of a selection, in any form.
 pub(super) fn is_hash_of(hash: Digest, selection: &Selection) -> bool {
-    hash == selection.hash || hash == earlier(selection)
+    hash == selection.hash || hash == legacy_selection_hash(selection)
 }
 
 /// The hash of a selection in earlier versions of the hub. All digests are already known, except those of Namespaces.
-fn earlier(selection: &Selection) -> Digest {
+fn legacy_selection_hash(selection: &Selection) -> Digest {
     earlier_hash(
         selection
             .manifests
@@ -324,7 +330,7 @@ mod tests {
             let template = json!({"metadata": metadata});
             let object = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a"},
                 "spec": {"template": template, "volumeClaimTemplates": [template]}});
-            normalized(&Manifest::of_snapshot(object)).digest
+            normalize_manifest(&Manifest::of_snapshot(object)).digest
         };
         let old = digest(json!({"name": "a", "creationTimestamp": null}));
         assert_eq!(old, digest(json!({"name": "a"})));

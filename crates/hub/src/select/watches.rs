@@ -17,7 +17,7 @@ use windlass_cluster::{ApiError, Cache, CacheOptions, Change, clock};
 use windlass_plan::selection::chosen::Meta;
 
 use super::{api_service_kind, crd_kind};
-use crate::caches::metadata::trim;
+use crate::caches::metadata::strip_annotations;
 
 /// When a new watch is checked for the first time. Each further check waits twice as long.
 const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -35,7 +35,7 @@ pub(super) type OnChange = Arc<dyn Fn(&GroupVersionKind, &Change<Meta>) + Send +
 pub(super) type OnHealthChange = Arc<dyn Fn(&GroupVersionKind) + Send + Sync>;
 
 /// Whether a watch is reliable.
-pub(super) enum Reliability {
+pub(super) enum WatchReliability {
     /// The watch's first list is complete.
     Synced,
     /// The watch's first list has failed, for this reason.
@@ -44,7 +44,7 @@ pub(super) enum Reliability {
     Waiting,
 }
 
-impl Reliability {
+impl WatchReliability {
     pub(super) fn of(cache: &Cache<Meta>) -> Self {
         // Read the failure before the sync state, because a failure no longer counts once the list is complete.
         let failure = cache.failure();
@@ -56,16 +56,16 @@ impl Reliability {
     }
 }
 
-pub(super) struct Watches {
+pub(super) struct SelectionWatches {
     client: Client,
     /// The only namespace that is watched, if all placements are ResourcePlacements in it.
     namespace: Option<String>,
     on_change: OnChange,
     on_health_change: OnHealthChange,
-    running: Mutex<HashMap<GroupVersionKind, Watch>>,
+    running: Mutex<HashMap<GroupVersionKind, SelectionWatch>>,
 }
 
-struct Watch {
+struct SelectionWatch {
     resource: ApiResource,
     cache: Cache<Meta>,
     started: Instant,
@@ -77,7 +77,7 @@ struct Watch {
     late_users: BTreeSet<ObjectKey>,
 }
 
-impl Watches {
+impl SelectionWatches {
     pub(super) fn new(
         client: Client,
         namespace: Option<String>,
@@ -113,7 +113,7 @@ impl Watches {
             .is_some_and(|watch| watch.resource.plural != resource.plural)
             && let Some(old) = running.remove(kind)
         {
-            users = old.end();
+            users = old.stop();
         }
         let is_running = running.contains_key(kind);
         let watch = running
@@ -127,7 +127,11 @@ impl Watches {
     }
 
     /// Whether a placement has joined the watch of a kind after its start. Only the first call returns true.
-    pub(super) fn take_late_user(&self, placement: &ObjectKey, kind: &GroupVersionKind) -> bool {
+    pub(super) fn take_joined_late_flag(
+        &self,
+        placement: &ObjectKey,
+        kind: &GroupVersionKind,
+    ) -> bool {
         let mut running = self.running.lock();
         let watch = running.get_mut(kind);
         watch.is_some_and(|watch| watch.late_users.remove(placement))
@@ -136,8 +140,9 @@ impl Watches {
     /// Waits for the first lists of a placement's new watches, but not long. Without this, each list would wake every
     /// placement after a restart, only to plan without a selection.
     pub(super) async fn await_first_lists(&self, placement: &ObjectKey) {
-        let is_new = |watch: &&Watch| !watch.cache.is_synced() && watch.users.contains(placement);
-        let first_list = |watch: &Watch| {
+        let is_new =
+            |watch: &&SelectionWatch| !watch.cache.is_synced() && watch.users.contains(placement);
+        let first_list = |watch: &SelectionWatch| {
             let (cache, deadline) = (watch.cache.clone(), watch.started + FIRST_LIST);
             async move {
                 tokio::select! {
@@ -178,7 +183,7 @@ impl Watches {
     }
 
     /// Why only the last known objects of a kind are available, if its watch has been failing for a while.
-    pub(super) fn stale(&self, kind: &GroupVersionKind) -> Option<ApiError> {
+    pub(super) fn staleness_error(&self, kind: &GroupVersionKind) -> Option<ApiError> {
         let running = self.running.lock();
         let watch = running
             .get(kind)
@@ -200,7 +205,11 @@ impl Watches {
     }
 
     /// Removes a placement from all watches except those of some kinds. Watches without users end.
-    pub(super) fn keep_only(&self, placement: &ObjectKey, kinds: &HashSet<GroupVersionKind>) {
+    pub(super) fn leave_all_except(
+        &self,
+        placement: &ObjectKey,
+        kinds: &HashSet<GroupVersionKind>,
+    ) {
         let mut running = self.running.lock();
         for (_, watch) in running
             .iter_mut()
@@ -210,17 +219,17 @@ impl Watches {
             watch.late_users.remove(placement);
         }
         for (_, watch) in running.extract_if(|_, watch| watch.users.is_empty()) {
-            watch.end();
+            watch.stop();
         }
     }
 
     /// Ends the watch of a kind that the server does not know. Otherwise it would retry at longer and longer
     /// intervals, and notice late that the kind is back. Returns its users, which must select again.
-    pub(super) fn end(&self, kind: &GroupVersionKind) -> BTreeSet<ObjectKey> {
+    pub(super) fn stop_watch(&self, kind: &GroupVersionKind) -> BTreeSet<ObjectKey> {
         self.running
             .lock()
             .remove(kind)
-            .map(Watch::end)
+            .map(SelectionWatch::stop)
             .unwrap_or_default()
     }
 
@@ -230,10 +239,10 @@ impl Watches {
         self.running.lock().len()
     }
 
-    fn start(&self, kind: &GroupVersionKind, resource: &ApiResource) -> Watch {
+    fn start(&self, kind: &GroupVersionKind, resource: &ApiResource) -> SelectionWatch {
         let (of, notify) = (kind.clone(), Arc::clone(&self.on_change));
         let options = CacheOptions {
-            trim: Some(trim),
+            trim: Some(strip_annotations),
             on_change: Arc::new(move |change: &Change<Meta>| notify(&of, change)),
             ..CacheOptions::default()
         };
@@ -258,7 +267,7 @@ impl Watches {
                 monitor_watch(&cache, &stale, || notify(&of)).await;
             })
         };
-        Watch {
+        SelectionWatch {
             resource: resource.clone(),
             cache,
             started: clock::monotonic(),
@@ -270,17 +279,17 @@ impl Watches {
     }
 }
 
-impl Drop for Watches {
+impl Drop for SelectionWatches {
     fn drop(&mut self) {
         for (_, watch) in self.running.lock().drain() {
-            watch.end();
+            watch.stop();
         }
     }
 }
 
-impl Watch {
+impl SelectionWatch {
     /// Stops the watch and returns its users.
-    fn end(self) -> BTreeSet<ObjectKey> {
+    fn stop(self) -> BTreeSet<ObjectKey> {
         self.cache.stop();
         self.monitor.abort();
         self.users

@@ -12,7 +12,9 @@ use windlass_plan::selection::renders::Listing;
 
 use super::Triggers;
 use crate::caches;
-use crate::caches::addons::{BY_REPOSITORY, BY_SECRET, Meta, Wanted, name_of};
+use crate::caches::addons::{
+    BY_REPOSITORY, BY_SECRET, DynamicObjectMeta, Wanted, addon_placement_name,
+};
 use crate::queues::enqueue;
 
 impl caches::addons::Triggers for Triggers {
@@ -20,13 +22,16 @@ impl caches::addons::Triggers for Triggers {
         let this = self.clone();
         Arc::new(move |change| {
             this.observer.addon_changed(change);
-            this.dependencies_changed(change, |addon| Some(name_of(addon)));
+            this.on_dependency_graph_change(change, |addon| Some(addon_placement_name(addon)));
             // A placement that waits for a render may not select any of its envelopes, so their changes would not
             // trigger it.
             let listing = |addon: &Option<Arc<Addon>>| addon.as_deref().map(Listing::of);
             if listing(&change.old) != listing(&change.new) {
                 let both = [&change.old, &change.new].into_iter().flatten();
-                for name in both.map(|addon| name_of(addon)).collect::<BTreeSet<_>>() {
+                for name in both
+                    .map(|addon| addon_placement_name(addon))
+                    .collect::<BTreeSet<_>>()
+                {
                     let placement = ObjectKey::cluster(name);
                     enqueue(&this.queues.placements, placement, change.initial);
                 }
@@ -42,7 +47,7 @@ impl caches::addons::Triggers for Triggers {
             if !this
                 .queues
                 .own
-                .caused(change, |repository| repository.status.as_ref())
+                .is_only_own_write(change, |repository| repository.status.as_ref())
             {
                 enqueue(&this.queues.repositories, name.clone(), change.initial);
             }
@@ -67,7 +72,7 @@ impl caches::addons::Triggers for Triggers {
                 return;
             };
             if change.new.is_none() {
-                wanted.chart_gone(&change.key.name, &chart.spec.repository);
+                wanted.on_chart_deleted(&change.key.name, &chart.spec.repository);
             }
             for addon in addons.by_index(BY_REPOSITORY, &chart.spec.repository) {
                 if addon.spec.chart.name == chart.spec.chart {
@@ -77,7 +82,10 @@ impl caches::addons::Triggers for Triggers {
         })
     }
 
-    fn repository_secret(&self, repositories: &Cache<AddonRepository>) -> OnChange<Meta> {
+    fn repository_secret(
+        &self,
+        repositories: &Cache<AddonRepository>,
+    ) -> OnChange<DynamicObjectMeta> {
         let (queue, repositories) = (self.queues.repositories.clone(), repositories.clone());
         Arc::new(move |change| {
             for repository in repositories.by_index(BY_SECRET, &change.key.name) {
@@ -87,7 +95,7 @@ impl caches::addons::Triggers for Triggers {
     }
 
     /// If somebody changes or deletes an envelope, it is written again.
-    fn envelope(&self) -> OnChange<Meta> {
+    fn envelope(&self) -> OnChange<DynamicObjectMeta> {
         let queue = self.queues.addons.clone();
         Arc::new(move |change| {
             // A change of the label affects both Addons.

@@ -20,7 +20,7 @@ use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::ScopedCache;
 
 /// The bindings that delivery must reconcile after a change of their placement.
-pub(super) fn bindings_concerned(
+pub(super) fn affected_bindings(
     change: &Change<Placement>,
     bindings: &ScopedCache<Binding>,
 ) -> Vec<ObjectKey> {
@@ -57,17 +57,17 @@ pub(super) fn bindings_concerned(
     }
     match timeout_of(old) == timeout_of(new) {
         true => Vec::new(),
-        false => of(&may_have_clock),
+        false => of(&may_have_processing_clock),
     }
 }
 
 /// Whether a binding may have a running processing clock. The stored status lacks it until the agent answers.
-pub(super) fn may_have_clock(binding: &Binding) -> bool {
+pub(super) fn may_have_processing_clock(binding: &Binding) -> bool {
     is_under_way(binding) || is_unreported(binding)
 }
 
 /// The placement of a binding of which only the status has changed. Its reconcile can wait for a moment.
-pub(super) fn status_alone(change: &Change<Binding>) -> Option<ObjectKey> {
+pub(super) fn placement_if_status_only(change: &Change<Binding>) -> Option<ObjectKey> {
     let (old, new) = (change.old.as_deref()?, change.new.as_deref()?);
     let rest = |binding: &Binding| ObjectMeta {
         resource_version: None,

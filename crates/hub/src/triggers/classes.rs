@@ -11,20 +11,20 @@ use windlass_plan::owner::{placement_of, placement_of_run};
 
 use super::Triggers;
 use crate::caches::BY_PLACEMENT;
-use crate::caches::classes::{BY_CLASS, Handlers, run_of};
+use crate::caches::classes::{BY_CLASS, ClassChangeHandlers, run_of};
 use crate::caches::runs::Runs;
 use crate::caches::scoped::ScopedCache;
-use crate::queues::Checks;
+use crate::queues::CheckQueueKey;
 
 impl Triggers {
     /// The handlers of the caches that classes need.
-    pub(crate) fn classes(
+    pub(crate) fn class_handlers(
         &self,
         placements: &ScopedCache<Placement>,
         bindings: &ScopedCache<Binding>,
         runs: &Runs,
-    ) -> Handlers {
-        let deliver = self.deliveries_of_class(placements, bindings);
+    ) -> ClassChangeHandlers {
+        let deliver = self.class_bindings_enqueuer(placements, bindings);
         let deliver_all = deliver.clone();
         let (checks, named) = (self.queues.checks.clone(), placements.clone());
         let (class_checks, all_checks) = (checks.clone(), checks.clone());
@@ -42,9 +42,9 @@ impl Triggers {
         let (of_class, of_any, at_start) = (Arc::clone(&users), Arc::clone(&users), users);
         let (queue, runs) = (self.queues.placements.clone(), runs.clone());
         let notifications = self.observer.notifications.clone();
-        Handlers {
+        ClassChangeHandlers {
             class: Arc::new(move |change| {
-                class_checks.add(Checks::OfClass(change.key.name.clone()));
+                class_checks.add(CheckQueueKey::OfClass(change.key.name.clone()));
                 let [old, new] =
                     [&change.old, &change.new].map(|it| it.as_deref().map(StoredClass::class));
                 notifications.class_changed(&change.key.name, old.as_ref(), new.as_ref());
@@ -55,8 +55,8 @@ impl Triggers {
                 }
             }),
             check: Arc::new(move |change| {
-                if request_changed(change) {
-                    checks.add(Checks::One(change.key.clone()));
+                if has_check_spec_changed(change) {
+                    checks.add(CheckQueueKey::One(change.key.clone()));
                 }
                 let check = change.new.as_deref().or(change.old.as_deref());
                 if let Some(run) = check.and_then(|check| runs.get(&run_of(check))) {
@@ -71,7 +71,7 @@ impl Triggers {
             synced: Arc::new(move || {
                 at_start(None);
                 for class in named.index_values(BY_CLASS) {
-                    all_checks.add(Checks::OfClass(class));
+                    all_checks.add(CheckQueueKey::OfClass(class));
                 }
                 deliver_all(None);
             }),
@@ -80,7 +80,7 @@ impl Triggers {
 
     /// Returns a function that enqueues the bindings of the placements that name a class, or any class. Their
     /// availability depends on its health rules.
-    fn deliveries_of_class(
+    fn class_bindings_enqueuer(
         &self,
         placements: &ScopedCache<Placement>,
         bindings: &ScopedCache<Binding>,
@@ -107,16 +107,16 @@ impl Triggers {
     }
 
     /// Enqueues the placements that depend on the placement of a binding.
-    pub(super) fn dependency_progressed(&self, change: &Change<Binding>) {
+    pub(super) fn enqueue_dependents(&self, change: &Change<Binding>) {
         let placement = || placement_of(change.new.as_deref().or(change.old.as_deref())?);
-        for dependent in self.queues.dependents.binding_changed(placement) {
-            self.binding_status(dependent);
+        for dependent in self.queues.dependents.take_binding_subscribers(placement) {
+            self.on_binding_status_change(dependent);
         }
     }
 
     /// Enqueues all placements with dependencies if a change can add or remove a dependency or a cycle. `alias` returns
     /// the placement that the name of an Addon stands for.
-    pub(super) fn dependencies_changed<K: Resource>(
+    pub(super) fn on_dependency_graph_change<K: Resource>(
         &self,
         change: &Change<K>,
         alias: fn(&K) -> Option<String>,
@@ -131,7 +131,7 @@ impl Triggers {
             ))
         };
         if node(&change.old) != node(&change.new) {
-            for dependent in self.queues.dependents.graph_changed() {
+            for dependent in self.queues.dependents.take_graph_subscribers() {
                 self.queues.placements.add(dependent);
             }
         }
@@ -139,7 +139,7 @@ impl Triggers {
 }
 
 /// Whether a metric check is new or gone, or has another spec. Its status is the actor's own work.
-fn request_changed(change: &Change<MetricCheck>) -> bool {
+fn has_check_spec_changed(change: &Change<MetricCheck>) -> bool {
     let [old, new] = [&change.old, &change.new]
         .map(|check| check.as_deref().map(|it| (&it.metadata.uid, &it.spec)));
     old != new

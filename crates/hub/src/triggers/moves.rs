@@ -16,21 +16,29 @@ use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
 
 impl Triggers {
     /// Counts a change of a cluster for the brake, and enqueues what may move now.
-    pub(super) fn moves(&self, change: &Change<MemberCluster>, bindings: &ScopedCache<Binding>) {
+    pub(super) fn trigger_moves(
+        &self,
+        change: &Change<MemberCluster>,
+        bindings: &ScopedCache<Binding>,
+    ) {
         let (old, new) = (change.old.as_deref(), change.new.as_deref());
-        if let Some(brake) = self.queues.failovers.count(old, new, clock::now()) {
-            self.observer.brake_changed(brake);
-            self.brake_changed();
+        if let Some(brake) = self
+            .queues
+            .failovers
+            .record_cluster_change(old, new, clock::now())
+        {
+            self.observer.report_failover_limit(brake);
+            self.on_failover_limit_change();
         }
         if change.initial {
             return;
         }
         if old.map(unhealthy_state) != new.map(unhealthy_state) {
-            self.wake_followers();
+            self.wake_movable_placements();
         }
-        if old.map(permission) != new.map(permission) {
-            for placement in bindings.related(BY_CLUSTER, &change.key.name, BY_PLACEMENT) {
-                if self.queues.failovers.is_following(&placement) {
+        if old.map(failover_permission) != new.map(failover_permission) {
+            for placement in bindings.related_keys(BY_CLUSTER, &change.key.name, BY_PLACEMENT) {
+                if self.queues.failovers.is_subscribed(&placement) {
                     self.queues.placements.add(placement);
                 }
             }
@@ -38,7 +46,7 @@ impl Triggers {
     }
 
     /// Enqueues a cluster without a ready node when Pods begin or cease to wait there.
-    pub(super) fn pods_changed(&self, change: &Change<Binding>) {
+    pub(super) fn on_pending_pods_change(&self, change: &Change<Binding>) {
         let [old, new] =
             [&change.old, &change.new].map(|it| it.as_deref().is_some_and(has_waiting_pods));
         let cluster = change.new.as_ref().map(|it| &it.spec.target_cluster);
@@ -50,36 +58,37 @@ impl Triggers {
     }
 
     /// Call this when the process begins to lead, also after an outage.
-    pub(crate) fn leads(&self) {
-        self.queues.failovers.lead(clock::now());
-        self.observer.brake_changed(self.queues.failovers.brake());
-        self.brake_changed();
+    pub(crate) fn on_started_leading(&self) {
+        self.queues.failovers.on_started_leading(clock::now());
+        self.observer
+            .report_failover_limit(self.queues.failovers.failover_limit());
+        self.on_failover_limit_change();
     }
 
     /// Call this after each contact with a cluster.
-    pub(crate) fn contacted(&self, cluster: &str) {
-        for placement in self.queues.failovers.contacted(cluster) {
+    pub(crate) fn on_cluster_contact(&self, cluster: &str) {
+        for placement in self.queues.failovers.take_contact_subscribers(cluster) {
             self.queues.placements.add(placement);
         }
     }
 
-    fn brake_changed(&self) {
-        self.wake_followers();
-        for cluster in self.queues.failovers.requested() {
+    fn on_failover_limit_change(&self) {
+        self.wake_movable_placements();
+        for cluster in self.queues.failovers.requested_clusters() {
             self.queues.clusters.add(cluster);
         }
     }
 
     /// Enqueues all placements that can move.
-    pub(crate) fn wake_followers(&self) {
-        for placement in self.queues.failovers.take_followers() {
+    pub(crate) fn wake_movable_placements(&self) {
+        for placement in self.queues.failovers.take_subscribers() {
             self.queues.placements.add(placement);
         }
     }
 }
 
 /// What allows the placements on a cluster to fail over.
-fn permission(cluster: &MemberCluster) -> (Option<&String>, Option<&Condition>) {
+fn failover_permission(cluster: &MemberCluster) -> (Option<&String>, Option<&Condition>) {
     let conditions = cluster
         .status
         .as_ref()

@@ -16,20 +16,21 @@ use windlass_plan::works::meta::WorkMeta;
 
 use super::Triggers;
 use crate::caches::scoped::ScopedCache;
-use crate::caches::works::{binding_of, is_equivalent, target_of};
+use crate::caches::works::{binding_of, is_equivalent, target_index_key_of};
 use crate::caches::{self, BY_TARGET};
 use crate::queues::enqueue;
 
 impl Triggers {
     /// Handles changes of Works. A Work's label may name an earlier binding than the one that waits for it.
-    pub(crate) fn work_of(&self, bindings: ScopedCache<Binding>) -> OnChange<WorkMeta> {
-        self.work_with(move |work| {
-            let current = target_of(work).map(|it| bindings.keys_by_index(BY_TARGET, &it));
+    pub(crate) fn work_handler(&self, bindings: ScopedCache<Binding>) -> OnChange<WorkMeta> {
+        self.work_handler_with_lookup(move |work| {
+            let current =
+                target_index_key_of(work).map(|it| bindings.keys_by_index(BY_TARGET, &it));
             current.into_iter().flatten().chain(binding_of(work))
         })
     }
 
-    fn work_with<Keys: IntoIterator<Item = ObjectKey>>(
+    fn work_handler_with_lookup<Keys: IntoIterator<Item = ObjectKey>>(
         &self,
         bindings_of: impl Fn(&WorkMeta) -> Keys + Send + Sync + 'static,
     ) -> OnChange<WorkMeta> {
@@ -58,7 +59,7 @@ impl Triggers {
 
 impl caches::works::Triggers for Triggers {
     fn work(&self) -> OnChange<WorkMeta> {
-        self.work_with(binding_of)
+        self.work_handler_with_lookup(binding_of)
     }
 
     fn agent(&self) -> OnChange<InternalMemberCluster> {

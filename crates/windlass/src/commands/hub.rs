@@ -5,7 +5,7 @@ use futures::future::BoxFuture;
 use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
-use windlass_hub::run::{Settings, run_with};
+use windlass_hub::run::{ExtraHubOptions, run_with_settings};
 
 pub use crate::serve::hub::Args;
 use crate::serve::hub::options;
@@ -25,7 +25,7 @@ pub async fn serve(args: Args, shutdown: BoxFuture<'static, ()>) -> Result<(), F
     let collector = collector.filter(|_| !otlp::is_turned_off(|name| std::env::var(name).ok()));
     let _exporter = collector.map(otlp::export).transpose()?;
     let (context, dashboard) = (args.context.clone(), args.dashboard.clone());
-    let settings = Settings {
+    let settings = ExtraHubOptions {
         context: context.clone(),
         data_retention: args.data_retention,
         etcd_quota: args.etcd_quota,
@@ -34,7 +34,7 @@ pub async fn serve(args: Args, shutdown: BoxFuture<'static, ()>) -> Result<(), F
     let options = options(args)?;
     let files = Files::of_process(options.kubeconfig.as_deref(), context.as_deref());
     let dashboard = dashboard.listen(&files, options.filter.clone()).await?;
-    let hub = run_with(options, settings, shutdown);
+    let hub = run_with_settings(options, settings, shutdown);
     tokio::select! {
         biased;
         ended = hub => Ok(ended?),

@@ -5,7 +5,7 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::text;
 use windlass_client::kubernetes::{ApiErrorContext, connect};
 use windlass_client::{Failure, suggest};
-use windlass_hub::trial::{Trial, test_receivers};
+use windlass_hub::trial::{ReceiverTestResult, test_receivers};
 use windlass_views::table;
 
 use crate::flags::connection::HubConnection;
@@ -63,7 +63,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     .into())
 }
 
-fn table_of(trials: &[Trial]) -> String {
+fn table_of(trials: &[ReceiverTestResult]) -> String {
     let mut rows = vec![table::cells(["SECRET", "FORMAT", "RESULT", "MESSAGE"])];
     for trial in trials {
         let (format, result) = (

@@ -11,8 +11,8 @@ use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_cluster::{ApiError, Writer};
 
 use super::Overrides;
-use super::cached::Cached;
-use crate::caches::metadata::{covering, is_seen, list_all};
+use super::cached::CachedOverrideKind;
+use crate::caches::metadata::{apis_for_namespaces, is_version_cached, list_all};
 
 impl Overrides {
     /// Catches up with the cluster-scoped overrides, and with those in some namespaces.
@@ -25,15 +25,15 @@ impl Overrides {
         namespaces.retain(|it| is_name(it));
         let kind = ApiResource::erase::<ClusterResourceOverride>(&());
         let list = Api::all_with(hub.client().clone(), &kind);
-        let of_cluster = self.catch_up_with::<ClusterResourceOverride>(hub, list);
+        let of_cluster = self.catch_up_kind::<ClusterResourceOverride>(hub, list);
         let kind = ApiResource::erase::<ResourceOverride>(&());
-        let lists = covering(hub.client(), &kind, &namespaces).into_iter();
-        let of_namespaces = lists.map(|it| self.catch_up_with::<ResourceOverride>(hub, it));
+        let lists = apis_for_namespaces(hub.client(), &kind, &namespaces).into_iter();
+        let of_namespaces = lists.map(|it| self.catch_up_kind::<ResourceOverride>(hub, it));
         try_join(of_cluster, try_join_all(of_namespaces)).await?;
         Ok(())
     }
 
-    async fn catch_up_with<K: Cached>(
+    async fn catch_up_kind<K: CachedOverrideKind>(
         &self,
         hub: &Writer,
         list: Api<DynamicObject>,
@@ -42,7 +42,7 @@ impl Overrides {
         for listed in list_all(&list, ListParams::default()).await? {
             let (key, namespace) = (ObjectKey::of(&listed), listed.metadata.namespace.as_deref());
             if !cache.is_unreadable(&key)
-                && !is_seen(cache, &listed)
+                && !is_version_cached(cache, &listed)
                 && let Some(live) = hub.get::<K>(namespace, &key.name).await?
             {
                 cache.observe(live);

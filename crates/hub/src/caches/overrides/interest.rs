@@ -19,33 +19,33 @@ use windlass_plan::selection::interest::{Placements, insert, take};
 use windlass_render::{ObjectId, Override, Subject};
 
 use super::Overrides;
-use super::cached::Cached;
-use super::newest::{Newest, newest};
+use super::cached::CachedOverrideKind;
+use super::newest::{CurrentOverrideSnapshot, find_or_build_snapshot};
 
 /// Index of overrides: the objects that they apply to.
 const BY_SUBJECT: &str = "subject";
 
 /// The objects for which each placement needs overrides. Clones share their state.
 #[derive(Clone, Default)]
-pub struct Asking(Arc<Mutex<Interests>>);
+pub struct OverrideSubscriptions(Arc<Mutex<OverrideSubscriptionState>>);
 
 #[derive(Default)]
-struct Interests {
-    all: HashMap<ObjectKey, Asked>,
+struct OverrideSubscriptionState {
+    all: HashMap<ObjectKey, OverrideSubscription>,
     by_subject: HashMap<String, Placements>,
 }
 
 #[derive(Default)]
-struct Asked {
+struct OverrideSubscription {
     /// Identifies the current content of the placement.
     content: String,
     subjects: Arc<BTreeSet<String>>,
 }
 
-impl Asking {
+impl OverrideSubscriptions {
     /// Registers the interest of a placement. `objects` are its current objects, and are read only if `content` has
     /// changed.
-    fn note<'a>(
+    fn subscribe<'a>(
         &self,
         placement: &ObjectKey,
         content: &str,
@@ -58,11 +58,11 @@ impl Asking {
             return Arc::clone(&asked.subjects);
         }
         known.forget(placement);
-        let subjects = Arc::new(subjects_of(placement, &objects()));
+        let subjects = Arc::new(subject_index_keys(placement, &objects()));
         for subject in subjects.iter() {
             insert(&mut known.by_subject, subject.clone(), placement);
         }
-        let asked = Asked {
+        let asked = OverrideSubscription {
             content: content.to_owned(),
             subjects: Arc::clone(&subjects),
         };
@@ -75,7 +75,7 @@ impl Asking {
     }
 
     /// The placements that are interested in the objects of an override.
-    pub(crate) fn about(&self, override_: &Override<'_>) -> Placements {
+    pub(crate) fn subscribers_of(&self, override_: &Override<'_>) -> Placements {
         let known = self.0.lock();
         let subjects = override_.subjects();
         let asking = subjects
@@ -85,7 +85,7 @@ impl Asking {
     }
 }
 
-impl Interests {
+impl OverrideSubscriptionState {
     fn forget(&mut self, placement: &ObjectKey) {
         let asked = self.all.remove(placement).unwrap_or_default();
         for subject in asked.subjects.iter() {
@@ -95,7 +95,7 @@ impl Interests {
 }
 
 /// Returns the index keys for a placement with these objects.
-fn subjects_of(placement: &ObjectKey, objects: &[ObjectId<'_>]) -> BTreeSet<String> {
+fn subject_index_keys(placement: &ObjectKey, objects: &[ObjectId<'_>]) -> BTreeSet<String> {
     let subjects = Subject::of(placement_key(placement), objects);
     subjects.iter().map(Subject::to_string).collect()
 }
@@ -110,7 +110,7 @@ impl Overrides {
         content: &str,
         objects: impl FnOnce() -> Vec<ObjectId<'a>>,
     ) -> bool {
-        let subjects = self.asking.note(placement, content, objects);
+        let subjects = self.asking.subscribe(placement, content, objects);
         let any = |subject: &String| {
             !self.of_cluster.by_index(BY_SUBJECT, subject).is_empty()
                 || !self.of_namespace.by_index(BY_SUBJECT, subject).is_empty()
@@ -124,13 +124,13 @@ impl Overrides {
     }
 
     /// The overrides of a kind that may apply to a placement with these objects.
-    pub(crate) fn candidates<K: Cached>(
+    pub(crate) fn candidates<K: CachedOverrideKind>(
         &self,
         placement: &ObjectKey,
         objects: &[ObjectId<'_>],
     ) -> Vec<Arc<K>> {
         let cache = K::caches(self).0;
-        let found = subjects_of(placement, objects)
+        let found = subject_index_keys(placement, objects)
             .into_iter()
             .flat_map(|subject| cache.by_index(BY_SUBJECT, &subject))
             .map(|found| (ObjectKey::of(&*found), found));
@@ -141,7 +141,7 @@ impl Overrides {
 }
 
 /// Indexes overrides by the objects that they apply to.
-pub(crate) fn by_subject<K: Cached>() -> CacheOptions<K> {
+pub(crate) fn subject_index_options<K: CachedOverrideKind>() -> CacheOptions<K> {
     CacheOptions {
         indexes: vec![Index {
             name: BY_SUBJECT,
@@ -163,8 +163,8 @@ pub(crate) fn by_subject<K: Cached>() -> CacheOptions<K> {
 /// | a version | deleted, or being deleted | those that the old version applied to |
 /// | nothing, or a version | a version with a snapshot | those that the old or the new version applies to |
 /// | nothing, or a version | a version without a snapshot | only those that the old version applied to; the snapshot wakes the others |
-pub(crate) fn concerned<K: Cached>(
-    asking: &Asking,
+pub(crate) fn affected_placements<K: CachedOverrideKind>(
+    asking: &OverrideSubscriptions,
     snapshots: &Cache<K::Snapshot>,
     change: &Change<K>,
 ) -> Placements {
@@ -180,11 +180,18 @@ pub(crate) fn concerned<K: Cached>(
         return Placements::new();
     }
     let about = |side: &Option<Arc<K>>| {
-        let about = side.as_ref().map(|side| asking.about(&side.as_override()));
+        let about = side
+            .as_ref()
+            .map(|side| asking.subscribers_of(&side.as_override()));
         about.unwrap_or_default()
     };
     let (was, is) = (about(&old), about(&new));
-    let is_made = |new: &Arc<K>| matches!(newest(&**new, snapshots), Newest::Made(_));
+    let is_made = |new: &Arc<K>| {
+        matches!(
+            find_or_build_snapshot(&**new, snapshots),
+            CurrentOverrideSnapshot::Made(_)
+        )
+    };
     if new.as_ref().is_none_or(is_made) {
         &was | &is
     } else {

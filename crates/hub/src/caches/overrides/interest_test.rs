@@ -10,8 +10,8 @@ use windlass_plan::overrides::missing::StoreFailure;
 use windlass_render::{ObjectId, placed};
 
 use super::Overrides;
-use super::cached::Cached;
-use super::newest::snapshot;
+use super::cached::CachedOverrideKind;
+use super::newest::build_snapshot;
 use crate::caches::BY_OVERRIDE;
 use crate::caches::scoped::ScopedCache;
 use crate::queues::Queues;
@@ -82,7 +82,7 @@ impl Fleet {
     }
 
     /// Builds an override as the API server would return it, with a new resourceVersion.
-    fn of<K: Cached>(&mut self, namespace: &str, mut spec: Value) -> K {
+    fn of<K: CachedOverrideKind>(&mut self, namespace: &str, mut spec: Value) -> K {
         self.version += 1;
         let value = self.version.to_string();
         let patch = json!({"op": "add", "path": "/data/x", "value": value});
@@ -109,11 +109,15 @@ impl Fleet {
     }
 
     /// Stores an override and then its snapshot. Returns the placements that each step wakes.
-    async fn change<K: Cached>(&mut self, of: K, index: u64) -> (Vec<String>, Vec<String>) {
+    async fn change<K: CachedOverrideKind>(
+        &mut self,
+        of: K,
+        index: u64,
+    ) -> (Vec<String>, Vec<String>) {
         let (overrides, snapshots) = K::caches(&self.overrides);
         overrides.observe(of.clone());
         let first = self.woken().await;
-        let mut made = snapshot(&of, index);
+        let mut made = build_snapshot(&of, index);
         made.meta_mut().uid = Some(format!("s{index}"));
         snapshots.observe(made);
         (first, self.woken().await)

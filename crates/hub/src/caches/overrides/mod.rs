@@ -38,11 +38,11 @@ pub use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::{named_by, parent_of_named};
 use windlass_plan::selection::proposed::{Proposed, VERSION};
 
-use self::interest::{Asking, by_subject};
-use self::newest::Newest;
+use self::interest::{OverrideSubscriptions, subject_index_options};
+use self::newest::CurrentOverrideSnapshot;
 use self::pending::StoreFailures;
 use super::scoped::ScopedCache;
-use crate::caches::overrides::cached::Cached;
+use crate::caches::overrides::cached::CachedOverrideKind;
 
 /// Index of override snapshots: the key of their override.
 pub(crate) const BY_PARENT: &str = "parent";
@@ -50,11 +50,15 @@ pub(crate) const BY_PARENT: &str = "parent";
 /// Provides the change handlers for overrides and their snapshots.
 pub trait Triggers {
     /// Handles changes of overrides.
-    fn overrides<K: Cached>(&self, asking: &Asking, snapshots: &Cache<K::Snapshot>) -> OnChange<K>;
-    /// Handles changes of override snapshots.
-    fn override_snapshot<K: Cached>(
+    fn overrides<K: CachedOverrideKind>(
         &self,
-        asking: &Asking,
+        asking: &OverrideSubscriptions,
+        snapshots: &Cache<K::Snapshot>,
+    ) -> OnChange<K>;
+    /// Handles changes of override snapshots.
+    fn override_snapshot<K: CachedOverrideKind>(
+        &self,
+        asking: &OverrideSubscriptions,
         bindings: &ScopedCache<Binding>,
     ) -> OnChange<K::Snapshot>;
 }
@@ -66,7 +70,7 @@ pub struct Overrides {
     of_namespace: Cache<ResourceOverride>,
     cluster_snapshots: Cache<ClusterResourceOverrideSnapshot>,
     snapshots: Cache<ResourceOverrideSnapshot>,
-    pub(crate) asking: Asking,
+    pub(crate) asking: OverrideSubscriptions,
     store_failures: StoreFailures,
 }
 
@@ -87,37 +91,37 @@ impl Overrides {
         triggers: &impl Triggers,
         bindings: &ScopedCache<Binding>,
     ) -> Self {
-        Self::triggering(Some((client, caches)), triggers, bindings)
+        Self::with_triggers(Some((client, caches)), triggers, bindings)
     }
 
     /// Caches whose changes wake placements. Without a client, only the caller fills them.
-    fn triggering(
+    fn with_triggers(
         client: Option<(&Client, &CacheSet)>,
         triggers: &impl Triggers,
         bindings: &ScopedCache<Binding>,
     ) -> Self {
-        let asking = Asking::default();
+        let asking = OverrideSubscriptions::default();
         let of_cluster = CacheOptions {
             on_change: triggers.override_snapshot::<ClusterResourceOverride>(&asking, bindings),
-            ..by_parent()
+            ..parent_index_options()
         };
         let of_namespace = CacheOptions {
             on_change: triggers.override_snapshot::<ResourceOverride>(&asking, bindings),
-            ..by_parent()
+            ..parent_index_options()
         };
-        let cluster_snapshots = cache("cluster override snapshots", client, of_cluster);
-        let snapshots = cache("override snapshots", client, of_namespace);
+        let cluster_snapshots = new_cache("cluster override snapshots", client, of_cluster);
+        let snapshots = new_cache("override snapshots", client, of_namespace);
         let of_cluster = CacheOptions {
             on_change: triggers.overrides(&asking, &cluster_snapshots),
-            ..by_subject()
+            ..subject_index_options()
         };
         let of_namespace = CacheOptions {
             on_change: triggers.overrides(&asking, &snapshots),
-            ..by_subject()
+            ..subject_index_options()
         };
         Self {
-            of_cluster: cache("cluster overrides", client, of_cluster),
-            of_namespace: cache("overrides", client, of_namespace),
+            of_cluster: new_cache("cluster overrides", client, of_cluster),
+            of_namespace: new_cache("overrides", client, of_namespace),
             cluster_snapshots,
             snapshots,
             asking,
@@ -130,45 +134,51 @@ impl Overrides {
     pub fn read_only(client: &Client, caches: &CacheSet) -> Self {
         let client = Some((client, caches));
         Self {
-            of_cluster: cache("overrides", client, by_subject()),
-            of_namespace: cache("overrides", client, by_subject()),
-            cluster_snapshots: cache("overrides", client, by_parent()),
-            snapshots: cache("overrides", client, by_parent()),
-            asking: Asking::default(),
+            of_cluster: new_cache("overrides", client, subject_index_options()),
+            of_namespace: new_cache("overrides", client, subject_index_options()),
+            cluster_snapshots: new_cache("overrides", client, parent_index_options()),
+            snapshots: new_cache("overrides", client, parent_index_options()),
+            asking: OverrideSubscriptions::default(),
             store_failures: StoreFailures::default(),
         }
     }
 
     /// As [`Self::read_only`], for the ResourceOverrides of one namespace.
-    pub(crate) fn in_namespace(client: &Client, caches: &CacheSet, namespace: &str) -> Self {
+    pub(crate) fn read_only_in_namespace(
+        client: &Client,
+        caches: &CacheSet,
+        namespace: &str,
+    ) -> Self {
         let config = watcher::Config::default;
         let api = Api::namespaced(client.clone(), namespace);
-        let overrides = Cache::start("overrides", api, config(), by_subject());
+        let overrides = Cache::start("overrides", api, config(), subject_index_options());
         let api = Api::namespaced(client.clone(), namespace);
-        let snapshots = Cache::start("overrides", api, config(), by_parent());
+        let snapshots = Cache::start("overrides", api, config(), parent_index_options());
         Self {
-            of_cluster: cache("overrides", None, by_subject()),
+            of_cluster: new_cache("overrides", None, subject_index_options()),
             of_namespace: caches.add(&ResourceOverride::plural(&()), overrides),
-            cluster_snapshots: cache("overrides", None, by_parent()),
+            cluster_snapshots: new_cache("overrides", None, parent_index_options()),
             snapshots: caches.add(&ResourceOverrideSnapshot::plural(&()), snapshots),
-            asking: Asking::default(),
+            asking: OverrideSubscriptions::default(),
             store_failures: StoreFailures::default(),
         }
     }
 
     /// Adds the overrides that a preview treats as applied, with their snapshots. The watches must have ended.
     pub(crate) fn put_proposed(&self, proposed: &Proposed) {
-        self.put::<ClusterResourceOverride>(proposed);
-        self.put::<ResourceOverride>(proposed);
+        self.put_proposed_of_kind::<ClusterResourceOverride>(proposed);
+        self.put_proposed_of_kind::<ResourceOverride>(proposed);
     }
 
-    fn put<K: Cached>(&self, proposed: &Proposed) {
+    fn put_proposed_of_kind<K: CachedOverrideKind>(&self, proposed: &Proposed) {
         let (overrides, snapshots) = K::caches(self);
         for object in proposed.of_kind(&K::group(&()), &K::kind(&())) {
             let Ok(one) = serde_json::to_value(object).and_then(serde_json::from_value::<K>) else {
                 continue;
             };
-            if let Newest::Due(mut snapshot) = newest::newest(&one, snapshots) {
+            if let CurrentOverrideSnapshot::Due(mut snapshot) =
+                newest::find_or_build_snapshot(&one, snapshots)
+            {
                 snapshot.meta_mut().resource_version = Some(VERSION.to_owned());
                 snapshot.meta_mut().uid = Some(VERSION.to_owned());
                 snapshots.observe(snapshot);
@@ -178,20 +188,20 @@ impl Overrides {
     }
 
     /// Waits until the API server rejects the initial list of one of the caches.
-    pub(crate) async fn refusal(&self) -> ApiError {
+    pub(crate) async fn wait_for_list_rejection(&self) -> ApiError {
         tokio::select! {
             biased;
-            error = refusal(&self.of_cluster) => error,
-            error = refusal(&self.of_namespace) => error,
-            error = refusal(&self.cluster_snapshots) => error,
-            error = refusal(&self.snapshots) => error,
+            error = wait_for_list_rejection(&self.of_cluster) => error,
+            error = wait_for_list_rejection(&self.of_namespace) => error,
+            error = wait_for_list_rejection(&self.cluster_snapshots) => error,
+            error = wait_for_list_rejection(&self.snapshots) => error,
         }
     }
 
     /// Caches that only a test fills. A change wakes the placements that it affects.
     #[cfg(test)]
     fn detached(triggers: &impl Triggers, bindings: &ScopedCache<Binding>) -> Self {
-        Self::triggering(None, triggers, bindings)
+        Self::with_triggers(None, triggers, bindings)
     }
 
     /// The snapshot with that key. Without a namespace, it belongs to a ClusterResourceOverride.
@@ -221,7 +231,7 @@ pub(crate) fn parent_of<K: kube::Resource>(snapshot: &K) -> Option<ObjectKey> {
     Some(ObjectKey::namespaced(namespace, name))
 }
 
-fn cache<K>(
+fn new_cache<K>(
     name: &'static str,
     client: Option<(&Client, &CacheSet)>,
     options: CacheOptions<K>,
@@ -239,7 +249,7 @@ where
     }
 }
 
-async fn refusal<K>(cache: &Cache<K>) -> ApiError
+async fn wait_for_list_rejection<K>(cache: &Cache<K>) -> ApiError
 where
     K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
 {
@@ -252,7 +262,7 @@ where
     }
 }
 
-fn by_parent<K: Resource + 'static>() -> CacheOptions<K> {
+fn parent_index_options<K: Resource + 'static>() -> CacheOptions<K> {
     CacheOptions {
         indexes: vec![Index {
             name: BY_PARENT,

@@ -13,7 +13,7 @@ use super::BY_PARENT;
 use crate::owner::owner_reference;
 
 /// The snapshot for the current version of an override.
-pub(crate) enum Newest<K: Kind> {
+pub(crate) enum CurrentOverrideSnapshot<K: Kind> {
     /// The current version has a snapshot.
     Made(Arc<K::Snapshot>),
     /// The current version has no snapshot yet. The hub will create this one.
@@ -21,22 +21,30 @@ pub(crate) enum Newest<K: Kind> {
 }
 
 /// Finds the snapshot for the current version of an override, or builds the one to create.
-pub(crate) fn newest<K: Kind>(of: &K, all: &Cache<K::Snapshot>) -> Newest<K> {
+pub(crate) fn find_or_build_snapshot<K: Kind>(
+    of: &K,
+    all: &Cache<K::Snapshot>,
+) -> CurrentOverrideSnapshot<K> {
     let snapshots = all.by_index(BY_PARENT, &ObjectKey::of(of).to_string());
     let facts: Vec<Facts> = snapshots
         .iter()
-        .map(|snapshot| facts(Some(of), &**snapshot, false))
+        .map(|snapshot| snapshot_facts(Some(of), &**snapshot, false))
         .collect();
     let create = plan(Fate::Stays, &facts).create;
-    let highest = snapshots.iter().max_by_key(|snapshot| index(&***snapshot));
+    let highest = snapshots
+        .iter()
+        .max_by_key(|snapshot| index_of_snapshot(&***snapshot));
     match (create, highest) {
-        (None, Some(highest)) => Newest::Made(Arc::clone(highest)),
-        (index, _) => Newest::Due(snapshot(of, free(of, all, index.unwrap_or(0)))),
+        (None, Some(highest)) => CurrentOverrideSnapshot::Made(Arc::clone(highest)),
+        (index, _) => CurrentOverrideSnapshot::Due(build_snapshot(
+            of,
+            first_free_index(of, all, index.unwrap_or(0)),
+        )),
     }
 }
 
 /// The first unused snapshot index, starting at `from`. Foreign objects may occupy some snapshot names.
-pub(crate) fn free<K: Kind>(of: &K, all: &Cache<K::Snapshot>, from: u64) -> u64 {
+pub(crate) fn first_free_index<K: Kind>(of: &K, all: &Cache<K::Snapshot>, from: u64) -> u64 {
     let ObjectKey { namespace, name } = ObjectKey::of(of);
     let key = |index| ObjectKey::namespaced(&namespace, names::override_snapshot(&name, index));
     let mut index = from;
@@ -48,19 +56,26 @@ pub(crate) fn free<K: Kind>(of: &K, all: &Cache<K::Snapshot>, from: u64) -> u64 
 
 /// The first index above those of an override's snapshots that bindings refer to. After a restore, these snapshots
 /// may no longer exist. A new snapshot with such a name would take effect on their clusters at once.
-pub(crate) fn beyond(of: &ObjectKey, named: impl Iterator<Item = ObjectKey>) -> u64 {
+pub(crate) fn index_after_referenced(
+    of: &ObjectKey,
+    named: impl Iterator<Item = ObjectKey>,
+) -> u64 {
     let indexes = named
         .filter(|snapshot| snapshot.namespace == of.namespace)
         .filter_map(|snapshot| names::snapshot_index(&of.name, &snapshot.name));
     indexes.max().map_or(0, |index| index + 1)
 }
 
-pub(crate) fn facts<K: Kind>(of: Option<&K>, snapshot: &K::Snapshot, in_use: bool) -> Facts {
+pub(crate) fn snapshot_facts<K: Kind>(
+    of: Option<&K>,
+    snapshot: &K::Snapshot,
+    in_use: bool,
+) -> Facts {
     let uid = of.and_then(|of| of.meta().uid.as_deref());
     let owners = snapshot.owner_references();
     let latest = snapshot.labels().get(labels::IS_LATEST_SNAPSHOT);
     Facts {
-        index: index(snapshot),
+        index: index_of_snapshot(snapshot),
         is_current: of.is_some_and(|of| of.is_in(snapshot)),
         is_labelled: latest.map(String::as_str) == Some("true"),
         is_owned: match uid {
@@ -71,13 +86,13 @@ pub(crate) fn facts<K: Kind>(of: Option<&K>, snapshot: &K::Snapshot, in_use: boo
     }
 }
 
-fn index<S: Resource>(snapshot: &S) -> u64 {
+fn index_of_snapshot<S: Resource>(snapshot: &S) -> u64 {
     let label = snapshot.labels().get(labels::OVERRIDE_INDEX);
     label.and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
 /// A new snapshot of the current version. It is labelled as the latest.
-pub(crate) fn snapshot<K: Kind>(of: &K, index: u64) -> K::Snapshot {
+pub(crate) fn build_snapshot<K: Kind>(of: &K, index: u64) -> K::Snapshot {
     let name = of.name_any();
     let mut new = of.snapshot(&names::override_snapshot(&name, index));
     new.meta_mut().labels = Some(BTreeMap::from([
@@ -98,7 +113,7 @@ mod tests {
     use windlass_render::ObjectId;
 
     use super::*;
-    use crate::caches::overrides::{Overrides, by_parent};
+    use crate::caches::overrides::{Overrides, parent_index_options};
     use crate::caches::scoped::ScopedCache;
     use crate::queues::Queues;
 
@@ -113,7 +128,7 @@ mod tests {
 
     #[test]
     fn newest_snapshot_is_reused_or_gets_the_next_free_index() {
-        let made = |value: &str, index| snapshot(&of(value), index);
+        let made = |value: &str, index| build_snapshot(&of(value), index);
         // A foreign object that has the name of a snapshot. Its content does not matter.
         let planted = |value: &str, index| {
             let mut planted = made(value, index);
@@ -134,13 +149,13 @@ mod tests {
         ];
         for (value, snapshots, name, due) in rows {
             let override_ = of(value);
-            let all = Cache::detached("snapshots", by_parent());
+            let all = Cache::detached("snapshots", parent_index_options());
             for snapshot in snapshots {
                 all.observe(snapshot);
             }
-            let (found, is_due) = match newest(&override_, &all) {
-                Newest::Made(snapshot) => ((*snapshot).clone(), false),
-                Newest::Due(snapshot) => (snapshot, true),
+            let (found, is_due) = match find_or_build_snapshot(&override_, &all) {
+                CurrentOverrideSnapshot::Made(snapshot) => ((*snapshot).clone(), false),
+                CurrentOverrideSnapshot::Due(snapshot) => (snapshot, true),
             };
             assert_eq!((found.name_any().as_str(), is_due), (name, due));
             assert_eq!(found.spec.override_spec, override_.spec, "{name}");
@@ -157,7 +172,7 @@ mod tests {
         ] {
             let keys = named.iter().filter_map(|name| name.split_once('/'));
             let keys = keys.map(|(namespace, name)| ObjectKey::namespaced(namespace, name));
-            assert_eq!(beyond(&of, keys), expected, "{named:?}");
+            assert_eq!(index_after_referenced(&of, keys), expected, "{named:?}");
         }
     }
 
@@ -191,7 +206,9 @@ mod tests {
         let pending = list("ClusterResourceOverride o");
         overrides.of_cluster.observe(of("1"));
         assert_eq!(look(), (none(), true, list("o-0"), false, pending.clone()));
-        overrides.cluster_snapshots.observe(snapshot(&of("1"), 0));
+        overrides
+            .cluster_snapshots
+            .observe(build_snapshot(&of("1"), 0));
         assert_eq!(look(), (list("o-0"), false, list("o-0"), false, none()));
         overrides.of_cluster.observe(of("2"));
         assert_eq!(look(), (none(), true, list("o-1"), false, pending));

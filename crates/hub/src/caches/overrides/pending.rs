@@ -30,16 +30,16 @@ fn classify(error: &ApiError) -> StoreFailure {
 /// Errors from storing versions. Clones share them. Losing them does no harm, because the next attempt finds them
 /// again.
 #[derive(Clone, Default)]
-pub(crate) struct StoreFailures(Arc<Mutex<HashMap<ObjectKey, Noted>>>);
+pub(crate) struct StoreFailures(Arc<Mutex<HashMap<ObjectKey, RecordedStoreFailure>>>);
 
 #[derive(PartialEq, Eq)]
-struct Noted {
+struct RecordedStoreFailure {
     uid: Option<String>,
     generation: Option<i64>,
     failure: StoreFailure,
 }
 
-impl Noted {
+impl RecordedStoreFailure {
     fn of<K: Kind>(of: &K, failure: StoreFailure) -> Self {
         Self {
             uid: of.meta().uid.clone(),
@@ -57,7 +57,7 @@ impl Overrides {
 
     /// Records that the snapshot of an override could not be stored. Returns whether the failure is new.
     pub(crate) fn record_store_failure<K: Kind>(&self, of: &K, error: &ApiError) -> bool {
-        let noted = Noted::of(of, classify(error));
+        let noted = RecordedStoreFailure::of(of, classify(error));
         let mut known = self.store_failures.0.lock();
         let key = ObjectKey::of(of);
         let is_new = known.get(&key) != Some(&noted);
@@ -69,13 +69,14 @@ impl Overrides {
     pub(crate) fn store_failure<K: Kind>(&self, of: &K) -> StoreFailure {
         let known = self.store_failures.0.lock();
         let noted = known.get(&ObjectKey::of(of));
-        let same = noted.filter(|noted| **noted == Noted::of(of, noted.failure.clone()));
+        let same =
+            noted.filter(|noted| **noted == RecordedStoreFailure::of(of, noted.failure.clone()));
         same.map(|noted| noted.failure.clone()).unwrap_or_default()
     }
 
     /// Describes why a snapshot is missing.
-    pub(crate) fn missing(&self, key: ObjectKey) -> Missing {
-        let pending = self.due(&key);
+    pub(crate) fn explain_missing_snapshot(&self, key: ObjectKey) -> Missing {
+        let pending = self.find_pending_by_snapshot(&key);
         Missing {
             why: pending.map(|pending| pending.to_string()),
             key,

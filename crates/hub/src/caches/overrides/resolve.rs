@@ -15,12 +15,12 @@ use windlass_plan::owner::{named_by, parent_of_named};
 use windlass_render::{ObjectId, PlacementKey};
 
 use super::Overrides;
-use super::cached::Cached;
-use super::newest::{Newest, newest};
+use super::cached::CachedOverrideKind;
+use super::newest::{CurrentOverrideSnapshot, find_or_build_snapshot};
 
 /// The overrides that apply to a placement.
 #[derive(Default)]
-struct Applicable {
+struct ApplicableOverrides {
     /// Current versions with a snapshot.
     made: Vec<Version>,
     /// Current versions whose snapshot the hub has not created yet.
@@ -37,8 +37,8 @@ impl Overrides {
         bindings: &[Arc<Binding>],
         clusters: &[Arc<MemberCluster>],
     ) -> Resolved {
-        let seen = self.seen(placement, objects);
-        self.resolved(placement, seen, bindings, clusters)
+        let seen = self.find_applicable(placement, objects);
+        self.resolve_applicable(placement, seen, bindings, clusters)
     }
 
     /// Like [`Self::resolve`], as if every current version had a snapshot. Also returns the overrides that have none
@@ -51,30 +51,34 @@ impl Overrides {
         bindings: &[Arc<Binding>],
         clusters: &[Arc<MemberCluster>],
     ) -> (Resolved, Vec<String>) {
-        let mut seen = self.seen(placement, objects);
+        let mut seen = self.find_applicable(placement, objects);
         let pending = seen.pending.iter().map(Pending::of).collect();
         let due = seen.pending.drain(..).map(|pending| pending.version);
         seen.made.extend(due);
-        let resolved = self.resolved(placement, seen, bindings, clusters);
+        let resolved = self.resolve_applicable(placement, seen, bindings, clusters);
         (resolved, pending)
     }
 
-    fn seen(&self, placement: &ObjectKey, objects: &[ObjectId<'_>]) -> Applicable {
+    fn find_applicable(
+        &self,
+        placement: &ObjectKey,
+        objects: &[ObjectId<'_>],
+    ) -> ApplicableOverrides {
         let key = placement_key(placement);
-        let mut seen = Applicable::default();
+        let mut seen = ApplicableOverrides::default();
         for found in self.candidates::<ClusterResourceOverride>(placement, objects) {
-            self.take(&*found, key, objects, &mut seen);
+            self.add_if_applicable(&*found, key, objects, &mut seen);
         }
         for found in self.candidates::<ResourceOverride>(placement, objects) {
-            self.take(&*found, key, objects, &mut seen);
+            self.add_if_applicable(&*found, key, objects, &mut seen);
         }
         seen
     }
 
-    fn resolved(
+    fn resolve_applicable(
         &self,
         placement: &ObjectKey,
-        seen: Applicable,
+        seen: ApplicableOverrides,
         bindings: &[Arc<Binding>],
         clusters: &[Arc<MemberCluster>],
     ) -> Resolved {
@@ -98,12 +102,12 @@ impl Overrides {
         )
     }
 
-    fn take<K: Cached>(
+    fn add_if_applicable<K: CachedOverrideKind>(
         &self,
         found: &K,
         placement: PlacementKey<'_>,
         objects: &[ObjectId<'_>],
-        seen: &mut Applicable,
+        seen: &mut ApplicableOverrides,
     ) {
         let view = found.as_override();
         let concerns = found.meta().deletion_timestamp.is_none()
@@ -112,13 +116,15 @@ impl Overrides {
         if !concerns {
             return;
         }
-        match newest(found, K::caches(self).1) {
-            Newest::Made(snapshot) => seen.made.push(K::into_version(snapshot)),
-            Newest::Due(snapshot) => seen.pending.push(self.pending(found, snapshot)),
+        match find_or_build_snapshot(found, K::caches(self).1) {
+            CurrentOverrideSnapshot::Made(snapshot) => seen.made.push(K::into_version(snapshot)),
+            CurrentOverrideSnapshot::Due(snapshot) => {
+                seen.pending.push(self.describe_pending(found, snapshot))
+            }
         }
     }
 
-    fn pending<K: Cached>(&self, of: &K, due: K::Snapshot) -> Pending {
+    fn describe_pending<K: CachedOverrideKind>(&self, of: &K, due: K::Snapshot) -> Pending {
         Pending {
             version: K::into_version(Arc::new(due)),
             trouble: self.store_failure(of),
@@ -126,21 +132,24 @@ impl Overrides {
     }
 
     /// The override whose pending snapshot will have this key, if any.
-    pub(crate) fn due(&self, snapshot: &ObjectKey) -> Option<Pending> {
-        fn of<K: Cached>(all: &Overrides, snapshot: &ObjectKey) -> Option<Pending> {
+    pub(crate) fn find_pending_by_snapshot(&self, snapshot: &ObjectKey) -> Option<Pending> {
+        fn find_pending_of_kind<K: CachedOverrideKind>(
+            all: &Overrides,
+            snapshot: &ObjectKey,
+        ) -> Option<Pending> {
             let (overrides, snapshots) = K::caches(all);
             let found = overrides.get(&parent_of_named(snapshot)?)?;
-            match newest(&*found, snapshots) {
-                Newest::Due(due) if ObjectKey::of(&due) == *snapshot => {
-                    Some(all.pending(&*found, due))
+            match find_or_build_snapshot(&*found, snapshots) {
+                CurrentOverrideSnapshot::Due(due) if ObjectKey::of(&due) == *snapshot => {
+                    Some(all.describe_pending(&*found, due))
                 }
-                Newest::Due(_) | Newest::Made(_) => None,
+                CurrentOverrideSnapshot::Due(_) | CurrentOverrideSnapshot::Made(_) => None,
             }
         }
         if snapshot.namespace.is_empty() {
-            of::<ClusterResourceOverride>(self, snapshot)
+            find_pending_of_kind::<ClusterResourceOverride>(self, snapshot)
         } else {
-            of::<ResourceOverride>(self, snapshot)
+            find_pending_of_kind::<ResourceOverride>(self, snapshot)
         }
     }
 
@@ -150,16 +159,16 @@ impl Overrides {
     /// Neither exists.
     pub fn version_for(&self, binding: &Binding, key: ObjectKey) -> Result<Version, Missing> {
         let found = self.version(&key).or_else(|| copy_of(binding, &key));
-        found.ok_or_else(|| self.missing(key))
+        found.ok_or_else(|| self.explain_missing_snapshot(key))
     }
 
     /// The deleted overrides that bindings still refer to, each with its newest referenced snapshot.
-    pub(crate) fn deleted(
+    pub(crate) fn deleted_but_referenced(
         &self,
         resolved: &Resolved,
         bindings: &[Arc<Binding>],
     ) -> BTreeMap<ObjectKey, ObjectKey> {
-        fn is_deleted<K: Cached>(all: &Overrides, key: &ObjectKey) -> bool {
+        fn is_deleted<K: CachedOverrideKind>(all: &Overrides, key: &ObjectKey) -> bool {
             let found = K::caches(all).0.get(key);
             found.is_none_or(|found| found.meta().deletion_timestamp.is_some())
         }

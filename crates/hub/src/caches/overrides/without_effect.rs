@@ -29,10 +29,10 @@ pub type Labels = HashMap<String, BTreeMap<String, String>>;
 #[must_use]
 pub fn idle<K: Kind>(of: &K, placements: &[Placed<'_>]) -> Option<String> {
     let why = of.as_override().idle(placements)?;
-    Some(no_effect_message(&text(of), &why))
+    Some(no_effect_message(&override_display_name(of), &why))
 }
 
-fn text<K: Kind>(of: &K) -> String {
+fn override_display_name<K: Kind>(of: &K) -> String {
     format!("{} {}", K::kind(&()), ObjectKey::of(of))
 }
 
@@ -48,7 +48,7 @@ pub fn placed<'a>(placement: &'a Placement, key: &'a ObjectKey, labels: &'a Labe
     let chosen = entries.into_iter().flatten();
     Placed {
         key: placement_key(key),
-        objects: status.and_then(|status| objects(placement, status)),
+        objects: status.and_then(|status| objects_in_status(placement, status)),
         clusters: chosen
             .filter_map(|entry| {
                 let (name, labels) = labels.get_key_value(entry.cluster_name.as_deref()?)?;
@@ -60,7 +60,10 @@ pub fn placed<'a>(placement: &'a Placement, key: &'a ObjectKey, labels: &'a Labe
 
 /// Returns the objects that the status lists. Returns `None` if the status is outdated or incomplete, or lists
 /// envelopes, whose content it does not show.
-fn objects<'a>(placement: &Placement, status: &'a PlacementStatus) -> Option<Vec<ObjectId<'a>>> {
+fn objects_in_status<'a>(
+    placement: &Placement,
+    status: &'a PlacementStatus,
+) -> Option<Vec<ObjectId<'a>>> {
     let mut conditions = status.conditions.iter().flatten();
     let is_decided = conditions.any(|condition| {
         condition.type_.ends_with("PlacementScheduled")
@@ -111,18 +114,21 @@ impl Overrides {
     /// The overrides that may be intended for a placement.
     #[must_use]
     pub fn meant(&self, placement: &Placed<'_>) -> Vec<Meant> {
-        let mut meant = chosen(&self.of_cluster, placement);
-        meant.extend(chosen(&self.of_namespace, placement));
+        let mut meant = overrides_targeting_placement(&self.of_cluster, placement);
+        meant.extend(overrides_targeting_placement(&self.of_namespace, placement));
         meant
     }
 }
 
-fn chosen<K: Kind>(overrides: &Cache<K>, placement: &Placed<'_>) -> Vec<Meant> {
+fn overrides_targeting_placement<K: Kind>(
+    overrides: &Cache<K>,
+    placement: &Placed<'_>,
+) -> Vec<Meant> {
     let all = overrides.list().into_iter();
     let live = all.filter(|found| found.meta().deletion_timestamp.is_none());
     live.filter(|found| found.as_override().may_mean(placement))
         .map(|found| Meant {
-            name: text(&*found),
+            name: override_display_name(&*found),
             version: K::into_version(Arc::new(found.snapshot(&found.name_any()))),
         })
         .collect()
@@ -130,11 +136,11 @@ fn chosen<K: Kind>(overrides: &Cache<K>, placement: &Placed<'_>) -> Vec<Meant> {
 
 /// When to check whether new versions of overrides have an effect.
 #[derive(Clone, Default)]
-pub(crate) struct Due(Arc<Mutex<HashMap<ObjectKey, Instant>>>);
+pub(crate) struct EffectCheckSchedule(Arc<Mutex<HashMap<ObjectKey, Instant>>>);
 
-impl Due {
+impl EffectCheckSchedule {
     /// Schedules the check for a new version.
-    pub(crate) fn note(&self, key: &ObjectKey) {
+    pub(crate) fn schedule_check(&self, key: &ObjectKey) {
         self.0
             .lock()
             .insert(key.clone(), clock::monotonic() + SETTLED);
@@ -145,7 +151,7 @@ impl Due {
     }
 
     /// How long until the effect of an override's new version is checked. Each version is checked once.
-    pub(crate) fn take(&self, key: &ObjectKey) -> Option<Duration> {
+    pub(crate) fn poll_check_delay(&self, key: &ObjectKey) -> Option<Duration> {
         let mut all = self.0.lock();
         let left = all.get(key)?.saturating_duration_since(clock::monotonic());
         if left.is_zero() {

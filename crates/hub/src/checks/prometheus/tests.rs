@@ -10,8 +10,8 @@ use windlass_cluster::simulated::{self, Wire};
 use super::*;
 use crate::observe::checks::CheckMetrics;
 
-fn asking(url: &str, query: usize) -> Asking {
-    Asking {
+fn asking(url: &str, query: usize) -> ClusterQuery {
+    ClusterQuery {
         cluster: Some(query.to_string()),
         question: MetricQueryRequest {
             url: url.parse().unwrap(),
@@ -46,16 +46,16 @@ fn serve(origins: impl IntoIterator<Item = String>, nth: usize) -> Arc<AtomicUsi
     sent
 }
 
-async fn measure(slots: &Slots, questions: Vec<Asking>) -> Vec<Reply> {
+async fn measure(slots: &ServerSemaphores, questions: Vec<ClusterQuery>) -> Vec<QueryReply> {
     let spec = json!({"name": "a", "prometheus": {"url": "http://a"}, "query": "a", "max": "1"});
     let metrics = CheckMetrics::new(&prometheus::Registry::new()).unwrap();
     let measurement = Measurement {
         check: &Check::new(&serde_json::from_value(spec).unwrap()).unwrap(),
-        login: Login::default(),
+        login: CheckAuth::default(),
         slots,
-        series: &metrics.of("class", "check"),
+        series: &metrics.series_for("class", "check"),
     };
-    measurement.ask_all(questions).await
+    measurement.query_all_servers(questions).await
 }
 
 #[tokio::test(start_paused = true)]
@@ -71,7 +71,7 @@ async fn a_measurement_of_1000_clusters_gives_up_only_a_server_on_which_many_que
         let url = |at: usize| format!("http://s{}", at % servers);
         let (sent, begun) = (serve((0..servers).map(url), nth), clock::monotonic());
         let replies = measure(
-            &Slots::default(),
+            &ServerSemaphores::default(),
             (0..1000).map(|at| asking(&url(at), at)).collect(),
         )
         .await;
@@ -106,7 +106,7 @@ async fn checks_share_the_limit_of_their_server_and_of_no_other() {
     for (urls, expected) in rows {
         let (sent, slots) = (
             serve(["http://a", "http://b"].map(String::from), 1),
-            Slots::default(),
+            ServerSemaphores::default(),
         );
         let all = urls
             .iter()
@@ -146,7 +146,7 @@ fn the_query_goes_below_the_path_of_the_url_and_after_its_parameters() {
             "https://a/p/api/v1/query?namespace=n",
         ),
     ] {
-        let request = request(&asking(base, 0).question, query).unwrap();
+        let request = build_request(&asking(base, 0).question, query).unwrap();
         assert_eq!(request.url.as_str(), expected);
     }
 }

@@ -12,10 +12,10 @@ use windlass_render::data::Retention;
 use windlass_render::deletion::Cause;
 use windlass_render::manifest::ManifestId;
 
-use super::FleetDemand;
-use crate::history::Names;
+use super::HubReferenceLookup;
+use crate::history::ObjectNames;
 
-impl FleetDemand {
+impl HubReferenceLookup {
     pub(super) fn retention(&self, cause: Cause) -> Retention {
         let placement = self.delivery.world.placements.get(&self.placement);
         let length = self.delivery.retention;
@@ -72,7 +72,11 @@ impl FleetDemand {
 
     /// The names of the hub's objects of the same kind and namespace, with this name unless it is empty; none if they
     /// can't be listed.
-    async fn names_on_hub(&self, id: &ManifestId, name: &str) -> Result<Option<Names>, ApiError> {
+    async fn names_on_hub(
+        &self,
+        id: &ManifestId,
+        name: &str,
+    ) -> Result<Option<ObjectNames>, ApiError> {
         let Some(known) = self.delivery.discovery.kind(&id.gvk()).await? else {
             return Ok(None);
         };

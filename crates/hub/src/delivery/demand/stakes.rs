@@ -22,9 +22,9 @@ use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
 use windlass_status::omissions::omitted;
 
-use super::{FleetDemand, Occasion, is_same};
-use crate::caches::addons::name_of;
-use crate::decisions::Decision;
+use super::{DropTrigger, HubReferenceLookup, is_same_object};
+use crate::caches::addons::addon_placement_name;
+use crate::decisions::ReconcileDecision;
 use crate::world::World;
 
 /// How long a delivery waits for decisions. After that, it reports which placements it waits for, and retries.
@@ -34,9 +34,9 @@ const FIRST_RETRIES: Duration = Duration::from_mins(5);
 /// How long a new Addon may take to get its placement.
 const FIRST_RENDER: SignedDuration = SignedDuration::from_mins(5);
 
-impl FleetDemand {
+impl HubReferenceLookup {
     /// Records, for each object, which placements want it.
-    pub(super) async fn add_wants(
+    pub(super) async fn add_all_references(
         &self,
         ids: &[ManifestId],
         all: &mut [Assessment],
@@ -48,7 +48,7 @@ impl FleetDemand {
             .get(&self.placement)
             .is_some_and(|own| may_have_envelopes(world, &own));
         for placement in world.placements.list() {
-            if !self.may_want(&placement, ids, has_charts) {
+            if !self.may_reference(&placement, ids, has_charts) {
                 continue;
             }
             let key = ObjectKey::of(&*placement);
@@ -61,21 +61,24 @@ impl FleetDemand {
             let queue = &world.queues.placements;
             match world
                 .decisions
-                .current(&placement, queue, asked, deadline, is_there)
+                .wait_for_current(&placement, queue, asked, deadline, is_there)
                 .await
             {
-                Some(decision) => self.add_stakes(&placement, &decision, ids, all).await?,
+                Some(decision) => {
+                    self.add_placement_references(&placement, &decision, ids, all)
+                        .await?
+                }
                 None if is_there() => add_to_all(all, &Want::Undecided(key)),
                 None => {}
             }
         }
-        if let Some(addon) = self.coming_addon() {
+        if let Some(addon) = self.pending_addon_placement() {
             add_to_all(all, &Want::Undecided(addon));
         }
         Ok(())
     }
 
-    fn may_want(&self, placement: &Placement, ids: &[ManifestId], has_charts: bool) -> bool {
+    fn may_reference(&self, placement: &Placement, ids: &[ManifestId], has_charts: bool) -> bool {
         let is_own = placement.metadata.name.as_ref() == Some(&self.placement.name)
             && placement.metadata.namespace.as_deref().unwrap_or_default()
                 == self.placement.namespace;
@@ -97,21 +100,21 @@ impl FleetDemand {
                     && !EffectiveApply::of(apply).reports_diff())
     }
 
-    async fn add_stakes(
+    async fn add_placement_references(
         &self,
         placement: &Placement,
-        decision: &Decision,
+        decision: &ReconcileDecision,
         ids: &[ManifestId],
         all: &mut [Assessment],
     ) -> Result<(), ApiError> {
         let (contents, key) = (&self.delivery.contents, ObjectKey::of(placement));
         let (binding, is_own) = (self.binding_of(&key), key == self.placement);
-        if is_own && binding.is_some() && matches!(self.occasion, Occasion::Removal(_)) {
+        if is_own && binding.is_some() && matches!(self.occasion, DropTrigger::Removal(_)) {
             // The cluster is selected again, and the next binding takes over everything.
             add_to_all(all, &Want::Wanted(key));
             return Ok(());
         }
-        let latest = match contents.selected(&key, decision) {
+        let latest = match contents.selected_objects(&key, decision) {
             Some(catalog) => catalog,
             None => {
                 let newest = self
@@ -123,7 +126,7 @@ impl FleetDemand {
                 contents.catalog(&key, &newest.name).await?
             }
         };
-        let bound = self.bound(&key, binding.as_deref(), ids).await?;
+        let bound = self.bound_versions(&key, binding.as_deref(), ids).await?;
         let mut may_pick = false;
         for ((id, assessment), bound) in ids.iter().zip(all).zip(bound) {
             let mut stake = Stake::default();
@@ -132,7 +135,8 @@ impl FleetDemand {
             stake.has_just_failed = clock::monotonic() < decision.since + FIRST_RETRIES;
             stake.is_in_latest = latest.places(id);
             stake.must_confirm = is_own && assessment.cause != Cause::Evicted;
-            (stake.bound, stake.picked) = (bound, self.picked(binding.as_deref(), decision));
+            (stake.bound, stake.picked) =
+                (bound, self.cluster_pick_state(binding.as_deref(), decision));
             if is_own && stake.is_in_latest && bound == Bound::Without {
                 assessment.keeps_inherited = self.is_rolled_back(placement, id, &latest).await?;
                 stake.is_in_latest = !assessment.keeps_inherited;
@@ -143,10 +147,12 @@ impl FleetDemand {
             // If only a hub flag excludes the object, the placement still wants it, so a rename must not delete it.
             if stake.reach == Reach::Direct
                 && stake.selected == Selected::Known
-                && contents.is_excluded(id, &key, &self.placement).await?
+                && contents
+                    .is_excluded_by_flags(id, &key, &self.placement)
+                    .await?
             {
                 assessment.keeps_inherited |= is_own;
-                stake.is_in_latest |= matches!(self.occasion, Occasion::Removal(_));
+                stake.is_in_latest |= matches!(self.occasion, DropTrigger::Removal(_));
             }
             may_pick |= stake.wants().is_none() && stake.picked == Picked::Later;
             assessment.wants.extend(match stake.wants() {
@@ -158,12 +164,16 @@ impl FleetDemand {
         if may_pick {
             // Not every placement is reconciled when a cluster becomes eligible.
             let queues = &self.delivery.world.queues;
-            queues.after_binding_status(key);
+            queues.enqueue_for_binding_status(key);
         }
         Ok(())
     }
 
-    fn picked(&self, binding: Option<&Binding>, decision: &Decision) -> Picked {
+    fn cluster_pick_state(
+        &self,
+        binding: Option<&Binding>,
+        decision: &ReconcileDecision,
+    ) -> Picked {
         match binding.filter(|binding| binding.spec.state != BindingState::Unscheduled) {
             Some(binding) if decision.held.contains(&binding.name_any()) => Picked::Behind,
             Some(_) => Picked::Yes,
@@ -173,7 +183,7 @@ impl FleetDemand {
     }
 
     /// The version of each object that a binding asks for. Overrides are applied only if the snapshot has one of them.
-    async fn bound(
+    async fn bound_versions(
         &self,
         placement: &ObjectKey,
         binding: Option<&Binding>,
@@ -193,12 +203,18 @@ impl FleetDemand {
             let content = contents
                 .get(&ObjectKey::namespaced(&placement.namespace, snapshot))
                 .await?;
-            rendered = content
-                .and_then(|content| self.delivery.overridden(binding, &content).manifests.ok());
+            rendered = content.and_then(|content| {
+                self.delivery
+                    .apply_overrides(binding, &content)
+                    .manifests
+                    .ok()
+            });
         }
         let bound = |id: &ManifestId| match &rendered {
             _ if !catalog.places(id) => Bound::Without,
-            Some(all) if !all.iter().any(|manifest| is_same(&manifest.id, id)) => Bound::LeftOut,
+            Some(all) if !all.iter().any(|manifest| is_same_object(&manifest.id, id)) => {
+                Bound::LeftOut
+            }
             _ => Bound::With,
         };
         Ok(ids.iter().map(bound).collect())
@@ -215,7 +231,7 @@ impl FleetDemand {
         let is_external =
             rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External;
         let holds_data = latest.get(id).is_some_and(|listed| listed.holds_data);
-        let (Occasion::Version(content), true) = (&self.occasion, is_external && !holds_data)
+        let (DropTrigger::Version(content), true) = (&self.occasion, is_external && !holds_data)
         else {
             return Ok(false);
         };
@@ -227,7 +243,7 @@ impl FleetDemand {
     }
 
     /// The future placement of a new Addon in the same namespace, which may be the same chart under a new name.
-    fn coming_addon(&self) -> Option<ObjectKey> {
+    fn pending_addon_placement(&self) -> Option<ObjectKey> {
         let world = &self.delivery.world;
         let own = world.placements.get(&self.placement);
         let own = own.filter(|own| own.labels().contains_key(labels::ADDON))?;
@@ -238,7 +254,7 @@ impl FleetDemand {
                 name: addon.spec.namespace.clone(),
                 ..ManifestId::default()
             };
-            let key = ObjectKey::cluster(name_of(&addon));
+            let key = ObjectKey::cluster(addon_placement_name(&addon));
             let is_coming = addon.metadata.deletion_timestamp.is_none()
                 && age < FIRST_RENDER
                 && world.placements.get(&key).is_none();

@@ -11,7 +11,7 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_cluster::{ApiError, clock};
 
-use crate::decisions::Tick;
+use crate::decisions::LogicalTime;
 use crate::delivery::Delivery;
 
 /// Delays between checks while the watch catches up. Its events usually arrive before the list does.
@@ -23,13 +23,13 @@ const PAUSES: [Duration; 3] = [
 
 /// When the last successful check began. Clones share it.
 #[derive(Clone, Default)]
-pub(in crate::delivery) struct Watched(Arc<tokio::sync::Mutex<Tick>>);
+pub(in crate::delivery) struct LastPlacementCacheCheck(Arc<tokio::sync::Mutex<LogicalTime>>);
 
 impl Delivery {
     /// Checks that the cache has all placements, unless that was checked since this placement last changed.
-    pub(super) async fn see_all_placements(&self, key: &ObjectKey) -> Result<(), ApiError> {
+    pub(super) async fn ensure_placements_cached(&self, key: &ObjectKey) -> Result<(), ApiError> {
         let Some(placement) = self.world.placements.get(key) else {
-            return self.compare_placements().await;
+            return self.compare_cache_with_server().await;
         };
         let latest = self
             .world
@@ -42,14 +42,14 @@ impl Delivery {
         );
         let mut remembered = self.world.history.lock(key).await;
         if remembered.checked != state {
-            self.compare_placements().await?;
+            self.compare_cache_with_server().await?;
             remembered.checked = state;
         }
         Ok(())
     }
 
     /// Compares the cached placements with the API server's. One comparison serves all callers that asked before it.
-    async fn compare_placements(&self) -> Result<(), ApiError> {
+    async fn compare_cache_with_server(&self) -> Result<(), ApiError> {
         let asked = self.world.decisions.tick();
         let mut last = self.watched.0.lock().await;
         if *last > asked {

@@ -20,7 +20,7 @@ use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 
-use super::super::leave::{placements, waited};
+use super::super::leave::{describe_placements, leaving_duration};
 use super::super::{DeliveryKind, Members};
 use super::{objects, status};
 use crate::caches::BY_CLUSTER;
@@ -34,25 +34,28 @@ const GRACE: Duration = Duration::from_secs(30);
 const FORCED_PERIOD: Duration = Duration::from_secs(5);
 
 impl Members {
-    pub(super) async fn leave_pull(&self, cluster: &MemberCluster) -> Result<Next, ApiError> {
+    pub(super) async fn reconcile_pull_leave(
+        &self,
+        cluster: &MemberCluster,
+    ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         if !finalizers::has(cluster, labels::MEMBER_FINALIZER) {
             return Ok(Next::Event);
         }
-        self.listen(&name, cluster);
-        let given_up = self.is_over(cluster, self.is_stuck(&name));
+        self.check_heartbeats(&name, cluster);
+        let given_up = self.is_leave_wait_over(cluster, self.is_leave_stuck(&name));
         let is_gone = self.agent_is_gone(&name);
         let has_bindings = !self.world.bindings.by_index(BY_CLUSTER, &name).is_empty();
         let purges = is_purged(cluster) && has_bindings;
         if !is_gone && !given_up {
-            return self.ask_agent(cluster, has_bindings).await;
+            return self.drain_and_request_leave(cluster, has_bindings).await;
         }
         // The agent left before it had removed everything.
-        let is_left = purges && is_gone && self.has_left(&name);
+        let is_left = purges && is_gone && self.has_agent_left(&name);
         if is_left && self.has_credentials(&name) {
-            let problem = self.reach(&name).await;
-            if !self.is_over(cluster, problem.is_some()) {
-                return self.purge_after(cluster, problem).await;
+            let problem = self.connect_and_probe(&name).await;
+            if !self.is_leave_wait_over(cluster, problem.is_some()) {
+                return self.purge_without_agent(cluster, problem).await;
             }
         }
         if (!is_gone || is_left) && !self.has_given_up(&name) {
@@ -63,23 +66,23 @@ impl Members {
             } else {
                 format!(
                     "Leaving without the cluster's agent, which did not leave within {} s",
-                    waited(cluster).as_secs()
+                    leaving_duration(cluster).as_secs()
                 )
             };
             let bindings = self.world.bindings.by_index(BY_CLUSTER, &name);
-            self.give_up(cluster, &how, &bindings).await?;
+            self.give_up_on_cluster(cluster, &how, &bindings).await?;
         }
-        self.let_go_of_namespace(&name).await
+        self.delete_namespace_and_finalize(&name).await
     }
 
     /// Once the agent is gone, deletes what the hub created for it, and then releases the MemberCluster.
-    async fn let_go_of_namespace(&self, name: &str) -> Result<Next, ApiError> {
+    async fn delete_namespace_and_finalize(&self, name: &str) -> Result<Next, ApiError> {
         let Some(cluster) = self.world.cluster(name) else {
             return Ok(Next::Event);
         };
         let (cluster, namespace) = (&*cluster, names::member_namespace(name));
         let bindings = self.world.bindings.by_index(BY_CLUSTER, name);
-        let held = || format!("Leaving: waiting for {}", placements(&bindings));
+        let held = || format!("Leaving: waiting for {}", describe_placements(&bindings));
         if bindings
             .iter()
             .any(|binding| binding.metadata.deletion_timestamp.is_none())
@@ -88,7 +91,7 @@ impl Members {
             self.report_wait_reason(cluster, &held()).await?;
             return Ok(Next::After(Duration::from_secs(1)));
         }
-        self.clear_namespace(&namespace).await?;
+        self.delete_works_and_namespace(&namespace).await?;
         self.world.triggers.leaving(name, &self.world.bindings);
         let there = self
             .world
@@ -98,7 +101,10 @@ impl Members {
             .is_some();
         if there || !bindings.is_empty() {
             let message = match bindings.is_empty() {
-                true => format!("Leaving. {}", self.waits_for_namespace(&namespace).await?),
+                true => format!(
+                    "Leaving. {}",
+                    self.namespace_wait_message(&namespace).await?
+                ),
                 false => held(),
             };
             self.report_wait_reason(cluster, &message).await?;
@@ -106,16 +112,16 @@ impl Members {
         }
         self.agents.remove(name);
         if !self.has_credentials(name) {
-            return self.let_go(cluster).await;
+            return self.clean_up_and_finalize(cluster).await;
         }
         // The hub has credentials, so the cluster was about to change its delivery mode.
-        let problem = self.reach(name).await;
+        let problem = self.connect_and_probe(name).await;
         self.finish_leave(cluster, problem).await
     }
 
     /// Lets the agent remove what must be purged, and then asks it to leave. The Windlass agent also releases objects
     /// before it is asked.
-    async fn ask_agent(
+    async fn drain_and_request_leave(
         &self,
         cluster: &MemberCluster,
         has_bindings: bool,
@@ -125,7 +131,7 @@ impl Members {
         let has_work = has_bindings && !self.is_leave_requested(&name);
         let is_windlass = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent;
         // If only the CustomResourceDefinition was deleted, the AppliedWorks must stay for the next MemberCluster.
-        let has_work = has_work && (!is_windlass || self.find_out_who_asked(cluster).await?);
+        let has_work = has_work && (!is_windlass || self.detect_leave_request(cluster).await?);
         let message = if has_work && is_purged(cluster) {
             "Leaving: the cluster's agent is removing the placed resources"
         } else {
@@ -135,12 +141,12 @@ impl Members {
             "Leaving: the cluster's agent is releasing the placed resources"
         };
         self.report_leaving(cluster, Leaving::Left, message).await?;
-        Ok(self.again(cluster))
+        Ok(self.next_leave_check(cluster))
     }
 
     /// Purges a cluster whose agent already left for a change of the delivery mode. The hub uses its own credentials to
     /// remove the objects that the agent placed.
-    async fn purge_after(
+    async fn purge_without_agent(
         &self,
         cluster: &MemberCluster,
         problem: Option<String>,
@@ -159,7 +165,7 @@ impl Members {
     }
 
     /// Whether there was an agent, and it reports that it has left.
-    fn has_left(&self, name: &str) -> bool {
+    fn has_agent_left(&self, name: &str) -> bool {
         let agent = self.world.pull.agent(name);
         agent.is_some_and(|agent| reported_joined(&agent) == Some(false))
     }
@@ -200,38 +206,39 @@ impl Members {
 
     /// Whether a leaving agent has made no progress for a while. This applies only if a user has told the hub not to
     /// wait for the agent.
-    fn is_stuck(&self, name: &str) -> bool {
+    fn is_leave_stuck(&self, name: &str) -> bool {
         let works = self
             .world
             .pull
             .works
             .in_namespace(&names::member_namespace(name))
             .len();
-        self.agent(name);
+        self.agent_state(name);
         let Some(mut agent) = self.agents.get_mut(name) else {
             return false;
         };
-        let (stuck, reported) = stuck(agent.leave_progress, works, clock::monotonic());
+        let (stuck, reported) =
+            check_leave_progress(agent.leave_progress, works, clock::monotonic());
         agent.leave_progress = Some(reported);
         stuck
     }
 
     /// When to reconcile a leaving cluster again.
-    fn again(&self, cluster: &MemberCluster) -> Next {
+    fn next_leave_check(&self, cluster: &MemberCluster) -> Next {
         if cluster.annotations().contains_key(labels::FORCE_LEAVE) {
             return Next::After(FORCED_PERIOD);
         }
         let left = self
             .policy
             .force_delete_wait
-            .saturating_sub(waited(cluster));
+            .saturating_sub(leaving_duration(cluster));
         // Wait a little longer than the remaining time, because the deletion timestamp has whole seconds.
         Next::After((left + Duration::from_secs(1)).min(self.probe_period(cluster)))
     }
 
     /// Deletes the Works of an agent, then its namespace with its content. If a Work is deleted while it has its
     /// finalizer, a working agent removes its objects. This also happens if the whole namespace is deleted.
-    pub(in crate::members) async fn clear_namespace(
+    pub(in crate::members) async fn delete_works_and_namespace(
         &self,
         namespace: &str,
     ) -> Result<(), ApiError> {
@@ -260,7 +267,7 @@ pub(in crate::members) fn reported_joined(agent: &InternalMemberCluster) -> Opti
 
 /// Whether an agent has made no progress for [`GRACE`]. Also returns since when, and with how many Works, for the
 /// next call.
-fn stuck(
+fn check_leave_progress(
     reported: Option<(Instant, usize)>,
     works: usize,
     now: Instant,
@@ -299,7 +306,7 @@ mod tests {
             (61, 2, true),
         ] {
             let now = start + Duration::from_secs(second);
-            let (stuck, next) = stuck(reported, works, now);
+            let (stuck, next) = check_leave_progress(reported, works, now);
             assert_eq!(stuck, expected, "after {second} s");
             reported = Some(next);
         }

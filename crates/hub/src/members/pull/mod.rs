@@ -40,7 +40,7 @@ const MISSED: u32 = 3;
 
 /// The in-memory state of a cluster with an agent.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Agent {
+pub(super) struct TrackedAgent {
     /// Since when the hub waits for the agent.
     known_since: KnownSince,
     /// Whether the agent has been silent for too long.
@@ -55,22 +55,25 @@ pub(super) struct Agent {
 
 impl Members {
     /// One reconcile of a cluster in pull mode.
-    pub(super) async fn process_pull(&self, cluster: Arc<MemberCluster>) -> Result<Next, ApiError> {
+    pub(super) async fn reconcile_pull(
+        &self,
+        cluster: Arc<MemberCluster>,
+    ) -> Result<Next, ApiError> {
         let name = cluster.name_any();
         if self.changes_to(&cluster).is_none() && self.disconnect(&name).is_some() {
-            self.forget_series(&name);
+            self.remove_metrics(&name);
         }
         if !self.writer.gate().is_open() {
-            let (_, check) = self.listen(&name, &cluster);
+            let (_, check) = self.check_heartbeats(&name, &cluster);
             return Ok(Next::After(check));
         }
         if cluster.metadata.deletion_timestamp.is_some() {
-            return self.leave_pull(&cluster).await;
+            return self.reconcile_pull_leave(&cluster).await;
         }
         let turn = self.preparing.acquire().await;
-        let cluster = self.ensure_marks(cluster).await?;
+        let cluster = self.ensure_finalizer_and_labels(cluster).await?;
         let cluster = &*self.record_uid(cluster).await?;
-        let prepared = self.prepare(cluster).await;
+        let prepared = self.ensure_agent_objects(cluster).await;
         drop(turn);
         let not_ready = match prepared {
             Ok(waits) => waits,
@@ -79,23 +82,23 @@ impl Members {
             )),
             Err(error) => return Err(error),
         };
-        let (silent, check) = self.listen(&name, cluster);
+        let (silent, check) = self.check_heartbeats(&name, cluster);
         let internal = self.world.pull.agent(&name);
         let report = internal.as_deref().and_then(|agent| agent.status.as_ref());
         self.token_series
             .set(&name, report.and_then(status::token_lifetime));
-        let agent = self.agent(&name);
+        let agent = self.agent_state(&name);
         let now = clock::monotonic();
         let waited = now.saturating_duration_since(agent.known_since.moment.instant);
         if cluster.status.is_none() && not_ready.is_none() {
             if report.is_some() {
                 *self.last_arrival.lock() = Some(now);
-            } else if let Some(wait) = self.time_to_arrive(waited, now) {
+            } else if let Some(wait) = self.remaining_join_time(waited, now) {
                 return Ok(Next::After(wait));
             }
         }
         let retry = not_ready.is_some();
-        let heartbeat_every = self.heartbeat_every(cluster);
+        let heartbeat_every = self.heartbeat_write_interval(cluster);
         let facts = Facts {
             report,
             wanted_generation: internal
@@ -116,10 +119,10 @@ impl Members {
         let status = status
             .or_else(|| cluster.status.clone())
             .and_then(|mut status| {
-                self.add_serving(cluster, &mut status);
-                super::status::if_changed(cluster, status)
+                self.set_serving_condition(cluster, &mut status);
+                super::status::status_if_changed(cluster, status)
             });
-        match self.with_own_cluster(cluster, status) {
+        match self.status_with_own_cluster(cluster, status) {
             Some(status) => {
                 self.put_status(cluster, status).await?;
             }
@@ -134,7 +137,7 @@ impl Members {
 
     /// How much longer an agent may take to join. While the agents of other clusters keep joining, it is probably about
     /// to join, too.
-    fn time_to_arrive(&self, waited: Duration, now: Instant) -> Option<Duration> {
+    fn remaining_join_time(&self, waited: Duration, now: Instant) -> Option<Duration> {
         let last = self.last_arrival.lock().filter(|_| waited < LATE_ARRIVAL);
         let quiet = last.map_or(waited, |last| {
             waited.min(now.saturating_duration_since(last))
@@ -144,17 +147,17 @@ impl Members {
 
     /// Creates everything that the agent needs. Returns `None` if all of it exists, or else what the hub is waiting
     /// for.
-    pub(super) async fn prepare(
+    pub(super) async fn ensure_agent_objects(
         &self,
         cluster: &MemberCluster,
     ) -> Result<Option<String>, ApiError> {
         let name = cluster.name_any();
         let pull = &self.world.pull;
-        if let Some(waits) = self.await_namespace(cluster).await? {
+        if let Some(waits) = self.unblock_namespace_deletion(cluster).await? {
             return Ok(Some(waits));
         }
         self.ensure_namespace(cluster).await?;
-        self.ensure(
+        self.ensure_object(
             &pull.roles,
             objects::role(cluster),
             |live, wanted: &Role| {
@@ -162,23 +165,24 @@ impl Members {
             },
         )
         .await?;
-        self.ensure_bound(objects::role_binding(cluster)).await?;
+        self.ensure_role_binding(objects::role_binding(cluster))
+            .await?;
         if pull.has_guard_rails() {
-            self.ensure_bound(objects::bypass(cluster)).await?;
+            self.ensure_role_binding(objects::bypass(cluster)).await?;
         }
         let known = pull.agent(&name).is_some();
         let mut wanted = objects::internal(cluster, MembershipState::Join);
-        self.note_uids(cluster, &mut wanted);
+        self.set_cluster_uids(cluster, &mut wanted);
         // KubeFleet's agent ignores the UIDs, so they alone are not worth a write.
         let needs_uids = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent
             || cluster.annotations().contains_key(labels::CLUSTER_UID);
         let asks_for_namespaces = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent
             && self.wants_namespaces(cluster);
-        self.ensure(
+        self.ensure_object(
             &pull.internal,
             wanted,
             |live, wanted: &InternalMemberCluster| {
-                let has_new_uids = self.note_uids(cluster, live) && needs_uids;
+                let has_new_uids = self.set_cluster_uids(cluster, live) && needs_uids;
                 let (key, value) = (keys::REPORT_NAMESPACES.to_owned(), "true".to_owned());
                 let has_new_request =
                     asks_for_namespaces && live.annotations_mut().insert(key, value).is_none();
@@ -190,7 +194,7 @@ impl Members {
         .await?;
         if !known {
             // From now on, Works can be written.
-            self.wake(&name);
+            self.wake_dependents(&name);
         }
         Ok(None)
     }
@@ -244,8 +248,8 @@ impl Members {
         Ok(())
     }
 
-    /// Like [`Self::ensure`], for a RoleBinding. One with another role is recreated, because `roleRef` is immutable.
-    async fn ensure_bound(&self, wanted: RoleBinding) -> Result<(), ApiError> {
+    /// Like [`Self::ensure_object`], for a RoleBinding. One with another role is recreated, because `roleRef` is immutable.
+    async fn ensure_role_binding(&self, wanted: RoleBinding) -> Result<(), ApiError> {
         let cache = &self.world.pull.role_bindings;
         let live = match cache.get(&ObjectKey::of(&wanted)) {
             Some(live) => Some((*live).clone()),
@@ -266,14 +270,14 @@ impl Members {
             self.writer.delete(&live).await?;
             cache.observe_deleted(&live);
         }
-        self.ensure(cache, wanted, |live, wanted: &RoleBinding| {
+        self.ensure_object(cache, wanted, |live, wanted: &RoleBinding| {
             std::mem::replace(&mut live.subjects, wanted.subjects.clone()) != wanted.subjects
         })
         .await
     }
 
     /// Creates or updates an object. `edit` changes it, and returns whether anything has changed.
-    async fn ensure<K>(
+    async fn ensure_object<K>(
         &self,
         cache: &Cache<K>,
         wanted: K,
@@ -319,18 +323,21 @@ impl Members {
         Ok(())
     }
 
-    fn agent(&self, name: &str) -> Agent {
-        *self.agents.entry(name.to_owned()).or_insert_with(|| Agent {
-            known_since: KnownSince::now(),
-            silent: false,
-            kind: DeliveryKind::KubeFleetAgent,
-            reads_packs: false,
-            leave_progress: None,
-        })
+    fn agent_state(&self, name: &str) -> TrackedAgent {
+        *self
+            .agents
+            .entry(name.to_owned())
+            .or_insert_with(|| TrackedAgent {
+                known_since: KnownSince::now(),
+                silent: false,
+                kind: DeliveryKind::KubeFleetAgent,
+                reads_packs: false,
+                leave_progress: None,
+            })
     }
 
     /// Checks an agent's heartbeats. Returns the length of its silence if that is too long, and when to check again.
-    pub(super) fn listen(
+    pub(super) fn check_heartbeats(
         &self,
         name: &str,
         cluster: &MemberCluster,
@@ -338,18 +345,18 @@ impl Members {
         let (mut last_heartbeat, now) = (self.world.pull.last_heartbeat(name), clock::monotonic());
         if status::has_reported(cluster) {
             // The agent's reports may have stopped before this process started.
-            last_heartbeat.expect(None, self.agent(name).known_since.moment);
+            last_heartbeat.expect(None, self.agent_state(name).known_since.moment);
         }
         let period = Duration::from_secs(objects::period(cluster).unsigned_abs().into());
         let limit = self.policy.unhealthy_threshold.max(period * MISSED);
         let silent = last_heartbeat.verdict(now, limit) == Verdict::Silent;
-        let (known, kind) = (self.agent(name), self.delivery_kind(cluster));
-        let reads_packs = self.reads_packs(name);
+        let (known, kind) = (self.agent_state(name), self.delivery_kind(cluster));
+        let reads_packs = self.can_read_packs(name);
         if (silent, kind, reads_packs) != (known.silent, known.kind, known.reads_packs) {
             if let Some(mut entry) = self.agents.get_mut(name) {
                 (entry.silent, entry.kind, entry.reads_packs) = (silent, kind, reads_packs);
             }
-            self.wake(name);
+            self.wake_dependents(name);
         }
         self.healthy
             .with_label_values(&[name])
@@ -361,7 +368,7 @@ impl Members {
     }
 
     /// Whether a cluster's agent has stopped reporting.
-    pub(crate) fn is_silent(&self, name: &str) -> bool {
+    pub(crate) fn is_agent_silent(&self, name: &str) -> bool {
         self.agents.get(name).is_some_and(|agent| agent.silent)
     }
 }

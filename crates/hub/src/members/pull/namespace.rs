@@ -22,66 +22,69 @@ use crate::worker::Next;
 
 impl Members {
     /// Unblocks the deletion of the namespace of a cluster that stays. Returns what the deletion waits for.
-    pub(super) async fn await_namespace(
+    pub(super) async fn unblock_namespace_deletion(
         &self,
         cluster: &MemberCluster,
     ) -> Result<Option<String>, ApiError> {
         let name = names::member_namespace(&cluster.name_any());
         let cached = self.world.pull.namespaces.get(&ObjectKey::cluster(&name));
-        let Some(cached) = cached.filter(|cached| is_going(&cached.metadata)) else {
+        let Some(cached) = cached.filter(|cached| is_terminating(&cached.metadata)) else {
             return Ok(None);
         };
-        self.clear_namespace(&name).await?;
-        let whose = whose(&cached.metadata, cluster);
-        let waits = self.waits_for_namespace(&name).await?;
+        self.delete_works_and_namespace(&name).await?;
+        let whose = describe_namespace_owner(&cached.metadata, cluster);
+        let waits = self.namespace_wait_message(&name).await?;
         Ok(Some(format!(
             "{waits}; it belongs to {whose} and will be recreated"
         )))
     }
 
     /// Unblocks the deletion of a namespace whose cluster no longer exists.
-    pub(in crate::members) async fn clear_orphan(&self, cluster: &str) -> Result<Next, ApiError> {
+    pub(in crate::members) async fn clear_orphaned_namespace(
+        &self,
+        cluster: &str,
+    ) -> Result<Next, ApiError> {
         let name = names::member_namespace(cluster);
         let cached = self.world.pull.namespaces.get(&ObjectKey::cluster(&name));
         // A cluster's absence from the cache proves nothing until the cache is synced.
         if self.writer.gate().is_open()
             && self.world.clusters.is_synced()
-            && cached.is_some_and(|cached| is_going(&cached.metadata))
+            && cached.is_some_and(|cached| is_terminating(&cached.metadata))
         {
-            self.clear_namespace(&name).await?;
+            self.delete_works_and_namespace(&name).await?;
         }
         Ok(Next::Event)
     }
 
     /// Clusters whose namespaces are being deleted.
-    pub(in crate::members) fn with_going_namespaces(&self) -> Vec<String> {
+    pub(in crate::members) fn terminating_namespace_clusters(&self) -> Vec<String> {
         let all = self.world.pull.namespaces.list();
-        let going = all.iter().filter(|live| is_going(&live.metadata));
+        let going = all.iter().filter(|live| is_terminating(&live.metadata));
         going
             .filter_map(|live| names::cluster_of_namespace(&live.name_any()).map(str::to_owned))
             .collect()
     }
 
     /// The message that the hub waits for a namespace, and what blocks its deletion.
-    pub(in crate::members) async fn waits_for_namespace(
+    pub(in crate::members) async fn namespace_wait_message(
         &self,
         name: &str,
     ) -> Result<String, ApiError> {
         let live = self.writer.get::<Namespace>(None, name).await?;
         let waits = format!("Waiting for Namespace {name} to be gone");
-        Ok(match live.as_ref().and_then(held_by) {
+        Ok(match live.as_ref().and_then(deletion_blocker) {
             Some(why) => format!("{waits}: {why}"),
             None => waits,
         })
     }
 }
 
-fn is_going(namespace: &ObjectMeta) -> bool {
+fn is_terminating(namespace: &ObjectMeta) -> bool {
     namespace.deletion_timestamp.is_some()
 }
 
 /// Which cluster owns a namespace of that name, for a message.
-fn whose(namespace: &ObjectMeta, cluster: &MemberCluster) -> &'static str {
+fn describe_namespace_owner(namespace: &ObjectMeta, cluster: &MemberCluster) -> &'static str {
     let owners = namespace.owner_references.as_deref().unwrap_or_default();
     let mut clusters = owners
         .iter()
@@ -93,7 +96,7 @@ fn whose(namespace: &ObjectMeta, cluster: &MemberCluster) -> &'static str {
 }
 
 /// What the deletion of a namespace waits for, according to its own conditions.
-fn held_by(namespace: &Namespace) -> Option<String> {
+fn deletion_blocker(namespace: &Namespace) -> Option<String> {
     let conditions = namespace.status.as_ref()?.conditions.as_deref()?;
     let mut messages: Vec<&str> = conditions
         .iter()
@@ -136,7 +139,7 @@ mod tests {
         ] {
             let namespace = json!({ "status": { "conditions": conditions } });
             let namespace: Namespace = serde_json::from_value(namespace).unwrap();
-            assert_eq!(held_by(&namespace), expected);
+            assert_eq!(deletion_blocker(&namespace), expected);
         }
     }
 
@@ -153,7 +156,7 @@ mod tests {
                 { "apiVersion": "v1", "kind": "MemberCluster", "name": "a", "uid": owner },
             ] });
             let namespace: ObjectMeta = serde_json::from_value(namespace).unwrap();
-            assert_eq!(whose(&namespace, &cluster), expected);
+            assert_eq!(describe_namespace_owner(&namespace, &cluster), expected);
         }
     }
 }

@@ -73,7 +73,7 @@ pub fn role(cluster: &MemberCluster) -> Role {
 #[must_use]
 pub fn role_binding(cluster: &MemberCluster) -> RoleBinding {
     let name = cluster.name_any();
-    bound(
+    build_role_binding(
         cluster,
         names::member_role_binding(&name),
         "Role",
@@ -85,10 +85,15 @@ pub fn role_binding(cluster: &MemberCluster) -> RoleBinding {
 #[must_use]
 pub fn bypass(cluster: &MemberCluster) -> RoleBinding {
     let name = names::member_bypass(&cluster.name_any());
-    bound(cluster, name, "ClusterRole", BYPASS_ROLE)
+    build_role_binding(cluster, name, "ClusterRole", BYPASS_ROLE)
 }
 
-fn bound(cluster: &MemberCluster, name: String, kind: &str, role: &str) -> RoleBinding {
+fn build_role_binding(
+    cluster: &MemberCluster,
+    name: String,
+    kind: &str,
+    role: &str,
+) -> RoleBinding {
     RoleBinding {
         metadata: metadata(cluster, name),
         role_ref: RoleRef {

@@ -26,7 +26,9 @@ use windlass_member::properties::{CUSTOM_VALID, Properties};
 use windlass_plan::works::agent::AgentKind;
 use windlass_status::conditions::{NewCondition, find, is_true, remove, set, status};
 
-use crate::members::status::{agent_in, agent_mut, condition_setter, conditions_of};
+use crate::members::status::{
+    condition_setter, conditions_of, find_member_agent, member_agent_status_mut,
+};
 
 /// Types of the cluster's own conditions. An agent's report does not replace these, except that the Windlass
 /// agent knows about its credentials.
@@ -79,34 +81,36 @@ pub fn desired(
     let previous = cluster.status.clone().unwrap_or_default();
     let mut next = previous.clone();
     let generation = cluster.metadata.generation;
-    own_conditions(&mut next, facts, generation, now);
+    set_hub_conditions(&mut next, facts, generation, now);
     if let Some(report) = facts.report {
-        agents(&mut next, report, generation, now);
-        provider_conditions(&mut next, report, generation, now);
-        observations(&mut next, report);
-        note_expiry(&mut next, cluster, report, now);
+        set_agent_statuses(&mut next, report, generation, now);
+        set_provider_conditions(&mut next, report, generation, now);
+        copy_observations(&mut next, report);
+        report_token_expiry(&mut next, cluster, report, now);
     }
-    let due = is_due(&previous, facts);
+    let due = is_heartbeat_due(&previous, facts);
     if next == previous && !due {
         return None;
     }
     if let Some(report) = facts.report {
-        next.properties = properties(report);
+        next.properties = reported_properties(report);
         next.resource_usage.clone_from(&report.resource_usage);
     }
-    if let (Some(last_heartbeat), Some(agent)) = (facts.last_heartbeat, agent_mut(&mut next)) {
+    if let (Some(last_heartbeat), Some(agent)) =
+        (facts.last_heartbeat, member_agent_status_mut(&mut next))
+    {
         agent.last_received_heartbeat = Some(Time(last_heartbeat));
     }
     (next != previous).then_some(next)
 }
 
 /// Whether the heartbeat must be written even without other changes.
-fn is_due(previous: &MemberClusterStatus, facts: &Facts<'_>) -> bool {
+fn is_heartbeat_due(previous: &MemberClusterStatus, facts: &Facts<'_>) -> bool {
     let Some(last_heartbeat) = facts.last_heartbeat else {
         return false;
     };
     let every = SignedDuration::try_from(facts.heartbeat_every).unwrap_or(SignedDuration::MAX);
-    agent_in(previous.agent_status.as_deref())
+    find_member_agent(previous.agent_status.as_deref())
         .and_then(|agent| agent.last_received_heartbeat.as_ref())
         .is_none_or(|last| facts.is_settled && last_heartbeat.duration_since(last.0) >= every)
 }
@@ -118,7 +122,7 @@ pub fn has_joined(
     report: Option<&InternalMemberClusterStatus>,
     generation: Option<i64>,
 ) -> Option<bool> {
-    let agent = agent_in(report?.agent_status.as_deref())?;
+    let agent = find_member_agent(report?.agent_status.as_deref())?;
     let joined = find(agent.conditions.as_deref()?, condition_types::JOINED)?;
     match status(joined) {
         Status::True => Some(true),
@@ -127,7 +131,7 @@ pub fn has_joined(
     }
 }
 
-fn own_conditions(
+fn set_hub_conditions(
     next: &mut MemberClusterStatus,
     facts: &Facts<'_>,
     generation: Option<i64>,
@@ -175,7 +179,7 @@ fn own_conditions(
     put(condition_types::JOINED, joined, reason, message);
     let agent = facts
         .report
-        .and_then(|report| agent_in(report.agent_status.as_deref()))
+        .and_then(|report| find_member_agent(report.agent_status.as_deref()))
         .and_then(|agent| agent.conditions.as_deref())
         .and_then(|list| find(list, condition_types::HEALTHY));
     match (
@@ -216,7 +220,7 @@ fn own_conditions(
 
 /// The agents' entries, with conditions for the cluster's generation. Times change only together with the condition's
 /// status.
-fn agents(
+fn set_agent_statuses(
     next: &mut MemberClusterStatus,
     report: &InternalMemberClusterStatus,
     generation: Option<i64>,
@@ -233,7 +237,7 @@ fn agents(
             .unwrap_or_default();
         let conditions = agent.conditions.iter().flatten().map(|condition| {
             let since = condition.last_transition_time.0;
-            taken_over(condition, generation).build_since(before, since, now)
+            condition_with_generation(condition, generation).build_since(before, since, now)
         });
         AgentStatus {
             type_: agent.type_.clone(),
@@ -246,7 +250,7 @@ fn agents(
     next.agent_status = Some(entries);
 }
 
-fn provider_conditions(
+fn set_provider_conditions(
     next: &mut MemberClusterStatus,
     report: &InternalMemberClusterStatus,
     generation: Option<i64>,
@@ -263,7 +267,7 @@ fn provider_conditions(
         if (is_of_windlass || condition.reason == reasons::NAMESPACES_WATCHED) && is_kubefleets {
             remove(list, type_);
         } else if is_of_windlass || !OWN.contains(&type_) {
-            set(list, taken_over(condition, generation), now);
+            set(list, condition_with_generation(condition, generation), now);
         }
     }
 }
@@ -277,7 +281,7 @@ pub(super) fn token_lifetime(report: &InternalMemberClusterStatus) -> Option<Lif
 
 /// An agent can't report that its token has expired. That explains its silence if it has said that it can't renew the
 /// token, or if the hub itself was down until the token expired. The agent of a lost cluster falls silent long before.
-fn note_expiry(
+fn report_token_expiry(
     next: &mut MemberClusterStatus,
     cluster: &MemberCluster,
     report: &InternalMemberClusterStatus,
@@ -325,7 +329,7 @@ fn note_expiry(
 }
 
 /// The reported properties, without those that only the hub needs.
-fn properties(report: &InternalMemberClusterStatus) -> Properties {
+fn reported_properties(report: &InternalMemberClusterStatus) -> Properties {
     let mut properties = report.properties.clone()?;
     properties.remove(labels::CLUSTER_UID);
     properties.remove(keys::TOKEN_LIFETIME);
@@ -333,7 +337,7 @@ fn properties(report: &InternalMemberClusterStatus) -> Properties {
 }
 
 /// A reported condition, with the MemberCluster's generation.
-fn taken_over(condition: &Condition, generation: Option<i64>) -> NewCondition<'_> {
+fn condition_with_generation(condition: &Condition, generation: Option<i64>) -> NewCondition<'_> {
     NewCondition {
         type_: &condition.type_,
         status: status(condition),
@@ -344,7 +348,7 @@ fn taken_over(condition: &Condition, generation: Option<i64>) -> NewCondition<'_
 }
 
 /// Copies the agent's observations into the status if they have changed enough to justify a write.
-fn observations(next: &mut MemberClusterStatus, report: &InternalMemberClusterStatus) {
+fn copy_observations(next: &mut MemberClusterStatus, report: &InternalMemberClusterStatus) {
     let values = |status: &Properties| {
         let properties = status.clone().unwrap_or_default();
         properties
@@ -352,17 +356,17 @@ fn observations(next: &mut MemberClusterStatus, report: &InternalMemberClusterSt
             .map(|(name, property)| (name, property.value))
             .collect_map::<BTreeMap<_, _>>()
     };
-    let reported = properties(report);
+    let reported = reported_properties(report);
     if values(&next.properties) != values(&reported) {
         next.properties = reported;
     }
-    if has_moved(next.resource_usage.as_ref(), report.resource_usage.as_ref()) {
+    if has_usage_changed_enough(next.resource_usage.as_ref(), report.resource_usage.as_ref()) {
         next.resource_usage.clone_from(&report.resource_usage);
     }
     next.namespaces.clone_from(&report.namespaces);
 }
 
-fn has_moved(old: Option<&ResourceUsage>, new: Option<&ResourceUsage>) -> bool {
+fn has_usage_changed_enough(old: Option<&ResourceUsage>, new: Option<&ResourceUsage>) -> bool {
     let (Some(old), Some(new)) = (old, new) else {
         return old.is_some() != new.is_some();
     };

@@ -10,19 +10,22 @@ use windlass_cluster::ApiError;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::super::HubState;
-use super::dropped::{Earlier, Next, delivered, has_delivered, reports_diff, snapshots_on_cluster};
-use super::read::{compute, earlier};
+use super::dropped::{
+    DropDetectionInputs, RolloutEndState, delivered_manifests, has_delivered, reports_diff,
+    snapshots_on_cluster,
+};
+use super::read::{read_drop_inputs, run_blocking};
 
 /// Clusters on which the same objects change in the same way.
-pub struct Group {
+pub struct ObjectChangeGroup {
     pub clusters: Vec<String>,
     /// The clusters have nothing of the placement yet.
     pub is_new: bool,
-    pub objects: Vec<Changed>,
+    pub objects: Vec<PreviewedObjectChange>,
 }
 
 /// An object that is added, changed or no longer placed.
-pub struct Changed {
+pub struct PreviewedObjectChange {
     pub id: ManifestId,
     pub before: Option<Arc<Manifest>>,
     pub after: Option<Arc<Manifest>>,
@@ -32,13 +35,19 @@ pub struct Changed {
 ///
 /// # Errors
 /// The hub did not answer.
-pub async fn read(client: &Client, live: Arc<HubState>) -> Result<Vec<Group>, ApiError> {
-    let earlier = earlier(client, &live).await?;
-    compute(move || groups(&live, &earlier)).await
+pub async fn read(
+    client: &Client,
+    live: Arc<HubState>,
+) -> Result<Vec<ObjectChangeGroup>, ApiError> {
+    let earlier = read_drop_inputs(client, &live).await?;
+    run_blocking(move || group_clusters_by_changes(&live, &earlier)).await
 }
 
-fn groups(live: &HubState, earlier: &Earlier) -> Vec<Group> {
-    let Some(next) = Next::of(live).filter(|_| !reports_diff(live)) else {
+fn group_clusters_by_changes(
+    live: &HubState,
+    earlier: &DropDetectionInputs,
+) -> Vec<ObjectChangeGroup> {
+    let Some(next) = RolloutEndState::of(live).filter(|_| !reports_diff(live)) else {
         return Vec::new();
     };
     let members: BTreeMap<_, _> = live
@@ -51,7 +60,7 @@ fn groups(live: &HubState, earlier: &Earlier) -> Vec<Group> {
     let bindings: BTreeMap<_, _> = bindings
         .map(|it| (&it.spec.target_cluster, it))
         .collect_map();
-    let mut groups: BTreeMap<_, Group> = BTreeMap::new();
+    let mut groups: BTreeMap<_, ObjectChangeGroup> = BTreeMap::new();
     for (cluster, target) in &next.targets {
         let binding = bindings.get(cluster);
         let before = match binding.and_then(|it| Some((it, snapshots_on_cluster(it).last()?))) {
@@ -63,17 +72,18 @@ fn groups(live: &HubState, earlier: &Earlier) -> Vec<Group> {
                     .or(Some(&next.content).filter(|it| it.name == *name));
                 content
                     .zip(members.get(cluster))
-                    .map(|(content, member)| delivered(live, member, binding, content))
+                    .map(|(content, member)| delivered_manifests(live, member, binding, content))
             }
         };
         let (Some(before), Ok(after)) = (before, target) else {
             continue;
         };
-        let objects = between(&before, after);
-        let sides =
-            |it: &Changed| [&it.before, &it.after].map(|it| it.as_ref().map(|it| it.digest));
+        let objects = diff_manifests(&before, after);
+        let sides = |it: &PreviewedObjectChange| {
+            [&it.before, &it.after].map(|it| it.as_ref().map(|it| it.digest))
+        };
         let group = groups.entry((before.is_empty(), Vec::from_iter(objects.iter().map(sides))));
-        let group = group.or_insert_with(|| Group {
+        let group = group.or_insert_with(|| ObjectChangeGroup {
             clusters: Vec::new(),
             is_new: before.is_empty(),
             objects,
@@ -88,20 +98,20 @@ fn groups(live: &HubState, earlier: &Earlier) -> Vec<Group> {
     groups
 }
 
-fn between(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<Changed> {
-    let mut all: BTreeMap<ManifestId, Changed> = BTreeMap::new();
+fn diff_manifests(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> Vec<PreviewedObjectChange> {
+    let mut all: BTreeMap<ManifestId, PreviewedObjectChange> = BTreeMap::new();
     let sides = before
         .iter()
         .map(|it| (it, false))
         .chain(after.iter().map(|it| (it, true)));
     for (manifest, is_after) in sides {
-        let changed = all
-            .entry(manifest.id.any_version())
-            .or_insert_with(|| Changed {
-                id: manifest.id.clone(),
-                before: None,
-                after: None,
-            });
+        let changed =
+            all.entry(manifest.id.any_version())
+                .or_insert_with(|| PreviewedObjectChange {
+                    id: manifest.id.clone(),
+                    before: None,
+                    after: None,
+                });
         let side = if is_after {
             &mut changed.after
         } else {

@@ -25,14 +25,14 @@ use windlass_render::deletion::{Cause, is_job, is_kept};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
 
-use super::super::simulate::holds;
+use super::super::simulate::places_resources;
 use super::super::{HubState, Rendered, variants};
-use super::retention::Data;
-use super::{Identity, Manifests, identity};
+use super::retention::ClusterDataState;
+use super::{Manifests, VersionlessObjectId, versionless_id};
 
 /// The inputs for finding dropped objects that [`HubState`] lacks.
 #[derive(Default)]
-pub(super) struct Earlier {
+pub(super) struct DropDetectionInputs {
     /// The snapshots that clusters have, by name. The latest one may be missing if it equals the selection. If there
     /// is no selection, as during a deletion, it is included even if no cluster has it.
     pub contents: BTreeMap<String, Content>,
@@ -41,18 +41,18 @@ pub(super) struct Earlier {
 }
 
 /// The objects that one cluster loses.
-pub(super) struct Loss {
+pub(super) struct ClusterDrops {
     pub cluster: String,
-    pub dropped: Vec<Dropped>,
+    pub dropped: Vec<DroppedObject>,
     /// The objects that the placement still wants on the cluster.
     pub remaining: Manifests,
     /// The retained objects among these.
     pub taken_back: Vec<ManifestId>,
-    pub data: Data,
+    pub data: ClusterDataState,
 }
 
 /// An object that a placement drops or replaces on a cluster.
-pub(super) struct Dropped {
+pub(super) struct DroppedObject {
     /// The object as the cluster has it.
     pub manifest: Arc<Manifest>,
     pub cause: Cause,
@@ -65,8 +65,11 @@ pub(super) struct Dropped {
 }
 
 /// The objects that each cluster loses, and the clusters whose version is unknown.
-pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet<String>) {
-    let next = Next::of(live);
+pub(super) fn find_dropped_objects(
+    live: &HubState,
+    earlier: &DropDetectionInputs,
+) -> (Vec<ClusterDrops>, BTreeSet<String>) {
+    let next = RolloutEndState::of(live);
     let members: BTreeMap<String, &MemberCluster> = live
         .picture
         .clusters
@@ -79,7 +82,7 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
         let Some(member) = members.get(cluster) else {
             continue;
         };
-        let Some(change) = change(live, next.as_ref(), member, binding) else {
+        let Some(change) = change_on_cluster(live, next.as_ref(), member, binding) else {
             continue;
         };
         let stored = |name: &String| {
@@ -92,14 +95,16 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
         }
         let versions = snapshots_on_cluster(binding).filter_map(stored);
         let had: Vec<_> = versions
-            .map(|content| (content, delivered(live, member, binding, content)))
+            .map(|content| (content, delivered_manifests(live, member, binding, content)))
             .collect();
         let delivery = DeliveryKind::of(member);
-        let data = Data::of(&live.picture.placement, binding, delivery, live.picture.now);
-        let mut loss = loss(binding, data, &had, change, earlier);
+        let data =
+            ClusterDataState::of(&live.picture.placement, binding, delivery, live.picture.now);
+        let mut loss = drops_on_cluster(binding, data, &had, change, earlier);
         // KubeFleet's agent never recreates a Job.
         let reruns = delivery != DeliveryKind::KubeFleetAgent;
-        let is_rerun = |one: &Dropped| one.cause == Cause::Replaced && is_job(&one.manifest.id);
+        let is_rerun =
+            |one: &DroppedObject| one.cause == Cause::Replaced && is_job(&one.manifest.id);
         loss.dropped.retain(|one| reruns || !is_rerun(one));
         losses.extend((!loss.dropped.is_empty() || !loss.taken_back.is_empty()).then_some(loss));
     }
@@ -110,9 +115,9 @@ pub(super) fn losses(live: &HubState, earlier: &Earlier) -> (Vec<Loss>, BTreeSet
 /// The hub keeps an object as soon as it has the annotation on the hub, even if no rollout has delivered that version.
 fn add_keep_annotations(
     live: &HubState,
-    next: Option<&Next>,
-    earlier: &Earlier,
-    losses: &mut [Loss],
+    next: Option<&RolloutEndState>,
+    earlier: &DropDetectionInputs,
+    losses: &mut [ClusterDrops],
 ) {
     if losses.is_empty() {
         return;
@@ -135,7 +140,7 @@ fn add_keep_annotations(
 
 /// Whether the binding's cluster has objects that the hub would delete with it.
 pub(super) fn has_delivered(binding: &Binding) -> bool {
-    holds(binding)
+    places_resources(binding)
         && !has_other_placement(binding)
         && !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
 }
@@ -160,21 +165,21 @@ pub(super) fn reports_diff(live: &HubState) -> bool {
 }
 
 /// The desired state at the end of the rollout.
-pub(super) struct Next {
+pub(super) struct RolloutEndState {
     pub content: Content,
     /// What each selected cluster gets.
     pub targets: BTreeMap<String, Rendered>,
 }
 
-impl Next {
+impl RolloutEndState {
     /// Computes the end state. Returns `None` if the selection is unknown, or the placement is being deleted.
     pub fn of(live: &HubState) -> Option<Self> {
         let is_deleted = live.picture.placement.metadata.deletion_timestamp.is_some();
         let selection = live.selection.as_ref().ok().filter(|_| !is_deleted)?;
         let goal = Goal::of(&live.picture);
-        let content = variants::content(live, &goal.latest, selection);
-        let records = crate::preview::division::records(&live.picture.bindings);
-        let targets = variants::by_cluster(live, &goal.schedule, &content, &records)
+        let content = variants::snapshot_content(live, &goal.latest, selection);
+        let records = crate::preview::division::current_replica_counts(&live.picture.bindings);
+        let targets = variants::render_per_cluster(live, &goal.schedule, &content, &records)
             .map(|(cluster, rendered)| (cluster.clone(), rendered))
             .collect_map();
         Some(Self { content, targets })
@@ -183,7 +188,7 @@ impl Next {
 
 /// What happens to a placement on a cluster.
 #[derive(Clone, Copy)]
-enum Change<'a> {
+enum PlacementChangeOnCluster<'a> {
     /// The placement is removed from the cluster.
     Removal(Cause),
     /// The cluster is updated to these manifests, rendered from this content.
@@ -191,15 +196,17 @@ enum Change<'a> {
 }
 
 /// The change on a binding's cluster, or `None` if its objects stay as they are.
-fn change<'a>(
+fn change_on_cluster<'a>(
     live: &HubState,
-    next: Option<&'a Next>,
+    next: Option<&'a RolloutEndState>,
     member: &MemberCluster,
     binding: &Binding,
-) -> Option<Change<'a>> {
+) -> Option<PlacementChangeOnCluster<'a>> {
     let placement = &*live.picture.placement;
     let fate = removal::fate(member, Some(placement), binding);
-    let leaves = |mode| Change::Removal(causes::of_planned_removal(mode, placement, binding));
+    let leaves = |mode| {
+        PlacementChangeOnCluster::Removal(causes::of_planned_removal(mode, placement, binding))
+    };
     if member.metadata.deletion_timestamp.is_some() {
         let is_purged = fate == Fate::Removed(RemovalMode::Purge);
         return is_purged.then(|| leaves(RemovalMode::Purge));
@@ -212,7 +219,7 @@ fn change<'a>(
         next.and_then(|next| Some((next, next.targets.get(&binding.spec.target_cluster)?)));
     if let Some((next, target)) = target {
         let manifests = target.as_ref().ok().filter(|_| !reports_diff(live))?;
-        return Some(Change::Update(&next.content, manifests));
+        return Some(PlacementChangeOnCluster::Update(&next.content, manifests));
     }
     let is_removed = match binding.metadata.deletion_timestamp {
         Some(_) => matches!(fate, Fate::Removed(_)),
@@ -223,7 +230,7 @@ fn change<'a>(
 
 /// The objects of a snapshot that a binding has delivered. The hub has no record of a cluster's earlier labels. So if
 /// they have changed the effect of the overrides, every object counts: listing too many does less harm.
-pub(super) fn delivered(
+pub(super) fn delivered_manifests(
     live: &HubState,
     member: &MemberCluster,
     binding: &Binding,
@@ -245,23 +252,25 @@ pub(super) fn delivered(
     rendered.unwrap_or_else(|| Arc::clone(&content.manifests))
 }
 
-fn loss(
+fn drops_on_cluster(
     binding: &Binding,
-    data: Data,
+    data: ClusterDataState,
     had: &[(&Content, Manifests)],
-    change: Change<'_>,
-    earlier: &Earlier,
-) -> Loss {
+    change: PlacementChangeOnCluster<'_>,
+    earlier: &DropDetectionInputs,
+) -> ClusterDrops {
     let (next, remaining) = match change {
-        Change::Removal(_) => (None, Manifests::default()),
-        Change::Update(content, manifests) => (Some(content), Arc::clone(manifests)),
+        PlacementChangeOnCluster::Removal(_) => (None, Manifests::default()),
+        PlacementChangeOnCluster::Update(content, manifests) => {
+            (Some(content), Arc::clone(manifests))
+        }
     };
     let versions = Vec::from_iter(next.into_iter().chain(had.iter().map(|it| it.0)));
-    let judge = Judge::of(change, earlier);
-    let mut dropped: BTreeMap<ManifestId, Dropped> = BTreeMap::new();
+    let judge = DropClassifier::of(change, earlier);
+    let mut dropped: BTreeMap<ManifestId, DroppedObject> = BTreeMap::new();
     let mut add = |manifest: &Arc<Manifest>, cause, waits, origins| {
         let entry = dropped.entry(manifest.id.any_version());
-        entry.or_insert_with(|| Dropped {
+        entry.or_insert_with(|| DroppedObject {
             manifest: Arc::clone(manifest),
             cause,
             waits,
@@ -270,29 +279,31 @@ fn loss(
         });
     };
     for (content, manifests) in had {
-        let stored = by_identity(&content.manifests);
+        let stored = index_manifests(&content.manifests);
         for manifest in manifests.iter().filter(|m| m.problem.is_none()) {
-            let cause = judge.cause(&manifest.id).or_else(|| {
-                let stored = stored.get(&identity(&manifest.id))?;
-                judge.replaces(stored, manifest).then_some(Cause::Replaced)
+            let cause = judge.drop_cause(&manifest.id).or_else(|| {
+                let stored = stored.get(&versionless_id(&manifest.id))?;
+                judge
+                    .may_replace(stored, manifest)
+                    .then_some(Cause::Replaced)
             });
             if let Some(cause) = cause {
-                let origins = data.origins(&manifest.id, cause, &versions);
+                let origins = data.hub_source_objects(&manifest.id, cause, &versions);
                 add(manifest, cause, None, origins);
             }
         }
     }
     let mut taken_back = Vec::new();
     for retained in data.retained() {
-        match judge.cause(&retained.id) {
-            Some(cause) => add(&placeholder(&retained.id), cause, None, Vec::new()),
+        match judge.drop_cause(&retained.id) {
+            Some(cause) => add(&placeholder_manifest(&retained.id), cause, None, Vec::new()),
             None => taken_back.push(retained.id.clone()),
         }
     }
     let (status, is_over) = (binding.status.iter(), only_retains(binding));
     for leftover in status.flat_map(|status| status.leftover_placements.iter().flatten()) {
-        let manifest = placeholder(&id_of(&leftover.identifier));
-        if let Some(cause) = judge.cause(&manifest.id) {
+        let manifest = placeholder_manifest(&id_of(&leftover.identifier));
+        if let Some(cause) = judge.drop_cause(&manifest.id) {
             let waits = cause.is_pruning() || is_over && cause == Cause::Deselected;
             add(
                 &manifest,
@@ -302,7 +313,7 @@ fn loss(
             );
         }
     }
-    Loss {
+    ClusterDrops {
         cluster: binding.spec.target_cluster.clone(),
         dropped: dropped.into_values().collect(),
         remaining,
@@ -312,52 +323,52 @@ fn loss(
 }
 
 /// Builds a placeholder manifest for a leftover object, because the status has only its identifier.
-fn placeholder(id: &ManifestId) -> Arc<Manifest> {
+fn placeholder_manifest(id: &ManifestId) -> Arc<Manifest> {
     let object = json!({"apiVersion": id.api_version(), "kind": id.kind,
         "metadata": {"name": id.name, "namespace": id.namespace}});
     Arc::new(Manifest::of_snapshot(object))
 }
 
-type ByIdentity<'a> = BTreeMap<Identity<'a>, &'a Manifest>;
+type ManifestsById<'a> = BTreeMap<VersionlessObjectId<'a>, &'a Manifest>;
 
-fn by_identity(manifests: &[Arc<Manifest>]) -> ByIdentity<'_> {
+fn index_manifests(manifests: &[Arc<Manifest>]) -> ManifestsById<'_> {
     let all = manifests.iter();
-    all.map(|manifest| (identity(&manifest.id), &**manifest))
+    all.map(|manifest| (versionless_id(&manifest.id), &**manifest))
         .collect_map()
 }
 
 /// Determines why the placement drops or replaces each object on one cluster.
 #[derive(Default)]
-struct Judge<'a> {
+struct DropClassifier<'a> {
     /// The cause for all objects, if the placement is removed from the cluster.
     removal: Option<Cause>,
-    /// Index of [`Earlier::found`].
-    found: Option<ByIdentity<'a>>,
+    /// Index of [`DropDetectionInputs::found`].
+    found: Option<ManifestsById<'a>>,
     /// The next version before overrides.
-    selected: ByIdentity<'a>,
+    selected: ManifestsById<'a>,
     /// The next version after overrides.
-    target: ByIdentity<'a>,
+    target: ManifestsById<'a>,
 }
 
-impl<'a> Judge<'a> {
-    fn of(change: Change<'a>, earlier: &'a Earlier) -> Self {
+impl<'a> DropClassifier<'a> {
+    fn of(change: PlacementChangeOnCluster<'a>, earlier: &'a DropDetectionInputs) -> Self {
         match change {
-            Change::Removal(cause) => Self {
+            PlacementChangeOnCluster::Removal(cause) => Self {
                 removal: Some(cause),
                 ..Self::default()
             },
-            Change::Update(content, target) => Self {
+            PlacementChangeOnCluster::Update(content, target) => Self {
                 removal: None,
-                found: earlier.found.as_deref().map(by_identity),
-                selected: by_identity(&content.manifests),
-                target: by_identity(target),
+                found: earlier.found.as_deref().map(index_manifests),
+                selected: index_manifests(&content.manifests),
+                target: index_manifests(target),
             },
         }
     }
 
     /// Why the placement drops an object, if it does.
-    fn cause(&self, id: &ManifestId) -> Option<Cause> {
-        let id = identity(id);
+    fn drop_cause(&self, id: &ManifestId) -> Option<Cause> {
+        let id = versionless_id(id);
         let found = self.found.as_ref().unwrap_or(&self.selected);
         let selected = found.get(&id).copied();
         let is_dropped = selected.is_none() || !self.target.contains_key(&id);
@@ -367,8 +378,8 @@ impl<'a> Judge<'a> {
 
     /// Whether the next version may replace an object. `stored` is its earlier version before overrides, and `had` is
     /// that version after them.
-    fn replaces(&self, stored: &Manifest, had: &Manifest) -> bool {
-        let id = identity(&stored.id);
+    fn may_replace(&self, stored: &Manifest, had: &Manifest) -> bool {
+        let id = versionless_id(&stored.id);
         let (Some(selected), Some(target)) = (self.selected.get(&id), self.target.get(&id)) else {
             return false;
         };

@@ -21,11 +21,12 @@ use windlass_render::manifest::ManifestId;
 
 use super::super::HubState;
 use super::super::live::{self, Proposal};
-use super::super::stored::content;
+use super::super::stored::read_snapshot_content;
 use super::dropped::{
-    Earlier, Loss, Next, has_delivered, losses, reports_diff, snapshots_on_cluster,
+    ClusterDrops, DropDetectionInputs, RolloutEndState, find_dropped_objects, has_delivered,
+    reports_diff, snapshots_on_cluster,
 };
-use super::{Deletions, Manifests, Other, verdicts};
+use super::{Deletions, Manifests, OtherPlacement, decide_deletions};
 use crate::caches::scoped::api_in;
 
 /// Other placements that are read at the same time.
@@ -43,43 +44,45 @@ pub async fn read(
     live: Arc<HubState>,
     proposed: Vec<Proposal>,
 ) -> Result<Deletions, ApiError> {
-    let earlier = earlier(client, &live).await?;
+    let earlier = read_drop_inputs(client, &live).await?;
     let state = Arc::clone(&live);
-    let (mut losses, unknown) = compute(move || losses(&state, &earlier)).await?;
+    let (mut losses, unknown) =
+        run_blocking(move || find_dropped_objects(&state, &earlier)).await?;
     let mut warnings = Vec::new();
     if !unknown.is_empty() {
         warnings.push(format!(
             "can't read the snapshot that runs on {}, so objects may be deleted there that this preview does not list",
-            named(&unknown)
+            format_names(&unknown)
         ));
     }
-    let unread = find_deleted(client, &live, &mut losses).await?;
+    let unread = mark_deleted_on_hub(client, &live, &mut losses).await?;
     if !unread.is_empty() {
         warnings.push(format!(
             "can't read {} on the hub; an object that somebody has deleted there is not retained",
-            named(&unread)
+            format_names(&unread)
         ));
     }
     let (others, unread) = match losses.iter().all(|loss| loss.dropped.is_empty()) {
         true => Default::default(),
-        false => others(client, &live, proposed, &losses).await?,
+        false => read_other_placements(client, &live, proposed, &losses).await?,
     };
     if !unread.is_empty() {
         warnings.push(format!(
             "can't find out what other placements want ({}), so this preview may list objects as deleted that stay",
-            named(&unread)
+            format_names(&unread)
         ));
     }
-    let objects = compute(move || verdicts(&live.picture.placement, &losses, &others)).await?;
+    let objects =
+        run_blocking(move || decide_deletions(&live.picture.placement, &losses, &others)).await?;
     Ok(Deletions { objects, warnings })
 }
 
 /// Marks the objects that a person has deleted on the hub, among those that would be retained otherwise. Returns the
 /// objects that the user may not read.
-async fn find_deleted(
+async fn mark_deleted_on_hub(
     client: &Client,
     live: &HubState,
-    losses: &mut [Loss],
+    losses: &mut [ClusterDrops],
 ) -> Result<BTreeSet<ManifestId>, ApiError> {
     let dropped = losses.iter().flat_map(|loss| &loss.dropped);
     let mut asked: BTreeSet<&ManifestId> = dropped.flat_map(|one| &one.origins).collect();
@@ -126,18 +129,21 @@ async fn is_deleted(
 }
 
 /// Runs a computation on a blocking thread, because rendering for a large fleet takes seconds.
-pub(super) async fn compute<T: Send + 'static>(
+pub(super) async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, ApiError> {
     let result = clock::spawn_blocking("deletions", work).await;
     result.map_err(|error| ApiError::transient(error.to_string()))
 }
 
-fn named(names: &BTreeSet<impl Display>) -> String {
+fn format_names(names: &BTreeSet<impl Display>) -> String {
     windlass_api::text::some_of(names, NAMED)
 }
 
-pub(super) async fn earlier(client: &Client, live: &HubState) -> Result<Earlier, ApiError> {
+pub(super) async fn read_drop_inputs(
+    client: &Client,
+    live: &HubState,
+) -> Result<DropDetectionInputs, ApiError> {
     let picture = &live.picture;
     let bindings = picture.bindings.iter().filter(|b| has_delivered(b));
     let mut names: BTreeSet<&String> = bindings.flat_map(|b| snapshots_on_cluster(b)).collect();
@@ -155,22 +161,25 @@ pub(super) async fn earlier(client: &Client, live: &HubState) -> Result<Earlier,
         if let Some((index, group)) =
             group.filter(|(_, group)| group.is_complete() && !is_selection)
         {
-            let content = none_if_refused_or_missing(content(client, live, index, group).await)?;
+            let content = none_if_refused_or_missing(
+                read_snapshot_content(client, live, index, group).await,
+            )?;
             contents.extend(content.map(|content| (name.clone(), content)));
         }
     }
     let found = match picture.kept {
-        Some(_) => Some(found(client, live).await?),
+        Some(_) => Some(read_selected_manifests(client, live).await?),
         None => None,
     };
-    Ok(Earlier { contents, found })
+    Ok(DropDetectionInputs { contents, found })
 }
 
 /// The objects that the selectors find, without those that protection keeps.
-async fn found(client: &Client, live: &HubState) -> Result<Manifests, ApiError> {
+async fn read_selected_manifests(client: &Client, live: &HubState) -> Result<Manifests, ApiError> {
     let (picture, filter) = (&live.picture, live.filter.clone());
     let key = picture.key();
-    let found = live::select(client, &key, &picture.placement, filter, &picture.groups).await;
+    let found =
+        live::select_resources(client, &key, &picture.placement, filter, &picture.groups).await;
     let found = found.map_err(|error| ApiError::transient(error.to_string()))?;
     let objects = found
         .found
@@ -182,14 +191,14 @@ async fn found(client: &Client, live: &HubState) -> Result<Manifests, ApiError> 
 }
 
 /// The placements that may want a dropped object, and those that can't be read.
-async fn others(
+async fn read_other_placements(
     client: &Client,
     live: &HubState,
     proposed: Vec<Proposal>,
-    losses: &[Loss],
-) -> Result<(Vec<Other>, BTreeSet<String>), ApiError> {
+    losses: &[ClusterDrops],
+) -> Result<(Vec<OtherPlacement>, BTreeSet<String>), ApiError> {
     let mut unread = BTreeSet::new();
-    let mut all = existing(client, live, &mut unread).await?;
+    let mut all = list_placements(client, live, &mut unread).await?;
     all.extend(
         proposed
             .into_iter()
@@ -198,16 +207,16 @@ async fn others(
     all.remove(&live.picture.key());
     let dropped = losses.iter().flat_map(|loss| &loss.dropped);
     let ids: BTreeSet<&ManifestId> = dropped.map(|dropped| &dropped.manifest.id).collect();
-    all.retain(|_, other| ids.iter().any(|id| may_concern(&other.placement, id)));
+    all.retain(|_, other| ids.iter().any(|id| may_reference(&other.placement, id)));
     let mut others = Vec::new();
     while !all.is_empty() {
         let batch = std::iter::from_fn(|| all.pop_first()).take(AT_ONCE);
         let (keys, reads): (Vec<_>, Vec<_>) = batch
-            .map(|(key, proposal)| (key, wanted(client, proposal).boxed()))
+            .map(|(key, proposal)| (key, desired_objects_by_cluster(client, proposal).boxed()))
             .unzip();
         for (key, wanted) in keys.into_iter().zip(join_all(reads).await) {
             match wanted? {
-                Some(wanted) => others.push(Other { key, wanted }),
+                Some(wanted) => others.push(OtherPlacement { key, wanted }),
                 None => drop(unread.insert(key.to_string())),
             }
         }
@@ -217,7 +226,7 @@ async fn others(
 
 /// The placements of both scopes. A user who may not list all ResourcePlacements gets those in the namespace of the
 /// previewed one.
-async fn existing(
+async fn list_placements(
     client: &Client,
     live: &HubState,
     unread: &mut BTreeSet<String>,
@@ -258,7 +267,7 @@ async fn existing(
 }
 
 /// The objects that a placement wants on each cluster; `None` if they are unknown.
-async fn wanted(
+async fn desired_objects_by_cluster(
     client: &Client,
     proposal: Proposal,
 ) -> Result<Option<BTreeMap<String, Manifests>>, ApiError> {
@@ -268,8 +277,8 @@ async fn wanted(
     if reports_diff(&state) {
         return Ok(Some(BTreeMap::new()));
     }
-    compute(move || {
-        let targets = Next::of(&state)?.targets.into_iter();
+    run_blocking(move || {
+        let targets = RolloutEndState::of(&state)?.targets.into_iter();
         let rendered = targets.filter_map(|(cluster, target)| Some((cluster, target.ok()?)));
         Some(rendered.collect_map())
     })
@@ -277,7 +286,7 @@ async fn wanted(
 }
 
 /// Whether a placement may want an object, or something in it. This saves reading the selections of all placements.
-pub(super) fn may_concern(placement: &Placement, id: &ManifestId) -> bool {
+pub(super) fn may_reference(placement: &Placement, id: &ManifestId) -> bool {
     let namespace = match id.kind.as_str() {
         "Namespace" => Some(&id.name),
         _ => id.namespace.as_ref(),

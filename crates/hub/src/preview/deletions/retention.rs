@@ -20,10 +20,10 @@ use windlass_render::deletion::facts::{
 use windlass_render::deletion::{Cause, Hold, Protection, Rollout, Verdict, is_container};
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use super::identity;
+use super::versionless_id;
 
 /// What the hub knows about the data on one cluster.
-pub(super) struct Data {
+pub(super) struct ClusterDataState {
     pub delivery: DeliveryKind,
     record: DataRecord,
     placement: Arc<Placement>,
@@ -31,7 +31,7 @@ pub(super) struct Data {
     now: Timestamp,
 }
 
-impl Data {
+impl ClusterDataState {
     pub fn of(
         placement: &Arc<Placement>,
         binding: &Arc<Binding>,
@@ -52,14 +52,14 @@ impl Data {
         &self.record.retained
     }
 
-    fn find(&self, id: &ManifestId) -> Option<&Retained> {
+    fn find_retained(&self, id: &ManifestId) -> Option<&Retained> {
         let id = id.any_version();
         self.retained().iter().find(|it| it.id.any_version() == id)
     }
 
     pub fn retention(&self, id: &ManifestId, cause: Cause) -> Retention {
         let begun = self
-            .find(id)
+            .find_retained(id)
             .map(|it| it.until.duration_since(it.since).unsigned_abs());
         let length = begun.or(self.record.retention_seconds.map(Duration::from_secs));
         let length = length.unwrap_or(DEFAULT_RETENTION);
@@ -68,14 +68,19 @@ impl Data {
 
     /// The objects on the hub whose deletion would keep a retention from beginning. `versions` are the placement's, the
     /// newest first.
-    pub fn origins(&self, id: &ManifestId, cause: Cause, versions: &[&Content]) -> Vec<ManifestId> {
-        if self.record.volumes_of(id) != Volumes::Bound || self.find(id).is_some() {
+    pub fn hub_source_objects(
+        &self,
+        id: &ManifestId,
+        cause: Cause,
+        versions: &[&Content],
+    ) -> Vec<ManifestId> {
+        if self.record.volumes_of(id) != Volumes::Bound || self.find_retained(id).is_some() {
             return Vec::new();
         }
         let mut origins = causes::origins(id, cause, self.retention(id, cause));
         origins.retain(|origin| {
             let mut all = versions.iter().flat_map(|it| it.manifests.iter());
-            let last = all.find(|it| identity(&it.id) == identity(origin));
+            let last = all.find(|it| versionless_id(&it.id) == versionless_id(origin));
             causes::was_on_hub(last.map(|it| Listed::of(it)).as_ref())
         });
         origins
@@ -84,7 +89,7 @@ impl Data {
     /// What would be deleted with an object. `staying` are the dropped objects that are not deleted before it.
     pub fn volumes(&self, manifest: &Manifest, staying: &[&ManifestId]) -> Volumes {
         let of = |id: &ManifestId| {
-            self.find(id)
+            self.find_retained(id)
                 .map_or_else(|| self.record.volumes_of(id), |_| Volumes::Bound)
         };
         let own = of(&manifest.id);
@@ -97,14 +102,14 @@ impl Data {
     }
 
     /// The facts that the cluster is expected to find at the end of the rollout.
-    pub fn facts<'a>(
+    pub fn deletion_facts<'a>(
         &self,
         placement: &'a ObjectKey,
         manifest: &'a Manifest,
         hub: HubFacts,
         survey: SurveyFacts,
     ) -> DeletionFacts<'a> {
-        let (id, retained) = (&manifest.id, self.find(&manifest.id));
+        let (id, retained) = (&manifest.id, self.find_retained(&manifest.id));
         let mut object = ObjectFacts::of(id, &manifest.object);
         // The annotation is on the live object, not in the manifest.
         object.retained_since = retained.map(|it| it.since);
@@ -128,14 +133,14 @@ impl Data {
 
 /// The retention of an object on one or more clusters.
 #[derive(Clone, Copy)]
-pub(super) struct Span {
+pub(super) struct RetentionSpan {
     /// The latest start; none if the retention has not begun.
     since: Option<Timestamp>,
     /// The first deadline.
     pub until: Timestamp,
 }
 
-impl Span {
+impl RetentionSpan {
     pub const fn of(verdict: &Verdict) -> Option<Self> {
         match *verdict {
             Verdict::Retain { until, .. } => Some(Self { since: None, until }),
@@ -147,7 +152,7 @@ impl Span {
         }
     }
 
-    pub fn with(self, other: Self) -> Self {
+    pub fn merge(self, other: Self) -> Self {
         Self {
             since: self.since.max(other.since),
             until: self.until.min(other.until),

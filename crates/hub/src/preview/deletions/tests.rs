@@ -14,8 +14,8 @@ use windlass_render::manifest::Source;
 
 use super::super::tests::hub::{Hub, NOW, cluster, placement, selection};
 use super::super::{HubState, variants};
-use super::dropped::{Earlier, losses};
-use super::read::may_concern;
+use super::dropped::{DropDetectionInputs, find_dropped_objects};
+use super::read::may_reference;
 use super::*;
 
 fn object(kind: &str, name: &str) -> Value {
@@ -55,8 +55,8 @@ fn manifests(objects: &[Value], uid: &str) -> Vec<Arc<Manifest>> {
 /// A placement that has delivered objects to the clusters a (prod) and b (dev).
 struct Scene {
     live: HubState,
-    earlier: Earlier,
-    others: Vec<Other>,
+    earlier: DropDetectionInputs,
+    others: Vec<OtherPlacement>,
 }
 
 impl Scene {
@@ -67,7 +67,7 @@ impl Scene {
         hub.run(|all| all);
         let mut scene = Self {
             live: hub.live(),
-            earlier: Earlier::default(),
+            earlier: DropDetectionInputs::default(),
             others: Vec::new(),
         };
         scene.select(objects, "first");
@@ -78,7 +78,7 @@ impl Scene {
     }
 
     fn content(&self, snapshot: &LatestSnapshot) -> Content {
-        variants::content(&self.live, snapshot, self.live.selection.as_ref().unwrap())
+        variants::snapshot_content(&self.live, snapshot, self.live.selection.as_ref().unwrap())
     }
 
     fn select(&mut self, objects: &[Value], uid: &str) {
@@ -112,7 +112,7 @@ impl Scene {
     }
 
     fn add_other(&mut self, cluster: &str, objects: &[Value]) {
-        self.others.push(Other {
+        self.others.push(OtherPlacement {
             key: ObjectKey::cluster("heir"),
             wanted: [(cluster.to_owned(), manifests(objects, "first").into())]
                 .into_iter()
@@ -134,7 +134,7 @@ impl Scene {
     }
 
     fn lines(&self) -> Vec<String> {
-        let (losses, unknown) = losses(&self.live, &self.earlier);
+        let (losses, unknown) = find_dropped_objects(&self.live, &self.earlier);
         assert_eq!(unknown, BTreeSet::new());
         let line = |one: &Deletion| {
             let (effect, clusters) = (&one.effect, one.clusters.join(","));
@@ -142,7 +142,7 @@ impl Scene {
             let action = effect.action.as_str();
             format!("{action} {} {clusters} {}{data}", one.id.name, effect.cause)
         };
-        let all = verdicts(&self.live.picture.placement, &losses, &self.others);
+        let all = decide_deletions(&self.live.picture.placement, &losses, &self.others);
         all.iter().map(line).collect()
     }
 }
@@ -390,7 +390,7 @@ fn a_job_is_recreated_for_a_new_template_unless_kubefleets_agent_applies_it() {
 fn a_snapshot_that_cannot_be_read_is_reported() {
     let mut scene = Scene::of(&[claim()]);
     scene.binding_b().spec.resource_snapshot_name = "lost".to_owned();
-    let (_, unknown) = losses(&scene.live, &scene.earlier);
+    let (_, unknown) = find_dropped_objects(&scene.live, &scene.earlier);
     assert_eq!(Vec::from_iter(unknown), ["b"]);
 }
 
@@ -415,7 +415,7 @@ fn only_placements_that_may_select_an_object_are_read() {
         let placement = json!({"metadata": {"name": "p", "namespace": namespace},
             "spec": {"resourceSelectors": [{"group": group, "version": "v1", "kind": kind, "name": name}]}});
         let placement = serde_json::from_value(placement).unwrap();
-        assert_eq!(may_concern(&placement, &id), expected, "{kind} {name:?}");
+        assert_eq!(may_reference(&placement, &id), expected, "{kind} {name:?}");
     }
 }
 
@@ -506,7 +506,7 @@ fn a_deletion_on_the_hub_skips_the_retention_only_if_the_object_was_selected_dir
         let mut scene = Scene::of(&before);
         record_on_b(&mut scene, &holder("Bound", 60));
         scene.select(&[after], "first");
-        let (losses, _) = losses(&scene.live, &scene.earlier);
+        let (losses, _) = find_dropped_objects(&scene.live, &scene.earlier);
         let dropped = losses.iter().flat_map(|loss| &loss.dropped);
         let origins = dropped.flat_map(|it| &it.origins).map(|id| &*id.name);
         assert_eq!(Vec::from_iter(origins), expected, "{before:?}");

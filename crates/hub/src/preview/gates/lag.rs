@@ -18,7 +18,7 @@ use windlass_plan::planner::{self, Goal, Input};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::rules::ApiFilter;
 
-use super::{GateState, Item, Proposed};
+use super::{GateInputKey, GateState, Proposed};
 use crate::preview::{HubState, Proposal, tenant};
 
 impl GateState {
@@ -86,12 +86,15 @@ async fn lag_of(client: &Client, proposal: Proposal, proposed: &Proposed) -> Res
         ..GateState::default()
     };
     let refused = state.fetch_all(client, &live, proposed).await?;
-    if let Some((_, why)) = refused.iter().find(|(item, _)| !is_about_others(item)) {
+    if let Some((_, why)) = refused
+        .iter()
+        .find(|(item, _)| !concerns_other_placements(item))
+    {
         return Err(ApiError::Rejected(why.clone()));
     }
-    state.leave_out(&mut live, &refused);
+    state.drop_unreadable_gates(&mut live, &refused);
     state.read_workloads(client, &mut live).await?;
-    live.picture.refused = rejection(&live);
+    live.picture.refused = snapshot_rejection_reason(&live);
     live.picture.snapshot_waits = live.picture.refused.is_some();
     live.picture.status_waits = true;
     let gates = Gates::from_source(&live.picture, &state);
@@ -99,15 +102,18 @@ async fn lag_of(client: &Client, proposal: Proposal, proposed: &Proposed) -> Res
     Ok(plan.gates.lag.unwrap_or_default())
 }
 
-const fn is_about_others(item: &Item) -> bool {
+const fn concerns_other_placements(item: &GateInputKey) -> bool {
     matches!(
         item,
-        Item::Placement(_) | Item::Addon(_) | Item::Bindings(_) | Item::Dependents(_)
+        GateInputKey::Placement(_)
+            | GateInputKey::Addon(_)
+            | GateInputKey::Bindings(_)
+            | GateInputKey::Dependents(_)
     )
 }
 
 /// Why the hub can't store the latest version. A preview sends no snapshot, so only the status tells.
-fn rejection(live: &HubState) -> Option<String> {
+fn snapshot_rejection_reason(live: &HubState) -> Option<String> {
     let reported = Readiness::reported(&live.picture.placement)?;
     (reported.reason == SNAPSHOT_REJECTED && Goal::of(&live.picture).is_new)
         .then_some(reported.message)

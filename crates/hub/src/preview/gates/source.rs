@@ -16,18 +16,18 @@ use windlass_plan::planner::gates::{GateSource, PreviousPlan};
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::workloads::Workloads;
 
-use super::{GateState, Item};
-use crate::caches::addons::name_of;
+use super::{GateInputKey, GateState};
+use crate::caches::addons::addon_placement_name;
 
 impl Placements for GateState {
     fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
-        self.ask(Item::Placement(key.clone()));
+        self.request_input(GateInputKey::Placement(key.clone()));
         self.placements.get(key).cloned()
     }
 
     fn placement_of_addon(&self, addon: &str) -> Option<String> {
-        self.ask(Item::Addon(addon.to_owned()));
-        self.addons.get(addon).map(name_of)
+        self.request_input(GateInputKey::Addon(addon.to_owned()));
+        self.addons.get(addon).map(addon_placement_name)
     }
 }
 
@@ -39,18 +39,18 @@ impl GateSource for GateState {
     fn dependents(&self) -> Vec<ObjectKey> {
         self.own
             .iter()
-            .for_each(|it| self.ask(Item::Dependents(it.clone())));
+            .for_each(|it| self.request_input(GateInputKey::Dependents(it.clone())));
         self.dependents.clone()
     }
 
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
-        self.ask(Item::Class(name.to_owned()));
+        self.request_input(GateInputKey::Class(name.to_owned()));
         let found = self.classes.get(name).cloned();
         found.unwrap_or_else(|| Err(Problem::class_not_found(name)))
     }
 
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
-        self.ask(Item::Bindings(placement.clone()));
+        self.request_input(GateInputKey::Bindings(placement.clone()));
         self.bindings.get(placement).cloned().unwrap_or_default()
     }
 
@@ -59,28 +59,28 @@ impl GateSource for GateState {
     }
 
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {
-        self.ask(Item::Runs(placement.clone()));
+        self.request_input(GateInputKey::Runs(placement.clone()));
         self.runs.clone()
     }
 
     fn checks(&self, run: &UpdateRun) -> Vec<Arc<MetricCheck>> {
         let key = ObjectKey::of(run);
-        self.ask(Item::Checks(key.clone()));
+        self.request_input(GateInputKey::Checks(key.clone()));
         self.checks.get(&key).cloned().unwrap_or_default()
     }
 
     fn strategy(&self, key: &ObjectKey) -> Option<Arc<UpdateStrategy>> {
-        self.ask(Item::Strategy(key.clone()));
+        self.request_input(GateInputKey::Strategy(key.clone()));
         self.strategies.get(key).cloned()
     }
 
     fn override_snapshot(&self, key: &ObjectKey) -> Option<Version> {
-        self.ask(Item::OverrideSnapshot(key.clone()));
+        self.request_input(GateInputKey::OverrideSnapshot(key.clone()));
         self.override_snapshots.get(key).cloned()
     }
 
     fn last_valid_class(&self, name: &str) -> Option<Arc<Class>> {
-        self.ask(Item::LastValidClass(name.to_owned()));
+        self.request_input(GateInputKey::LastValidClass(name.to_owned()));
         self.last_valid_classes.get(name).cloned()
     }
 

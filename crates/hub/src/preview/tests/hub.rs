@@ -251,7 +251,7 @@ impl Hub {
             let known = |c: &&Arc<MemberCluster>| c.name_any() == binding.spec.target_cluster;
             let labels = self.clusters.iter().find(known).map(|c| c.labels().clone());
             let rendered = render::manifests(
-                &variants::content(&live, latest, &selection(self.version)),
+                &variants::snapshot_content(&live, latest, &selection(self.version)),
                 &overrides.versions(&binding.spec),
                 &binding.spec.target_cluster,
                 &labels.unwrap_or_default(),

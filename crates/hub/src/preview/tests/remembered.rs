@@ -8,7 +8,7 @@ use windlass_plan::selection::error::SelectError;
 use windlass_status::omissions::omitted_note;
 
 use super::hub::{NOW, placement};
-use crate::select::remembered;
+use crate::select::previously_selected_objects;
 
 fn accounts(names: &[&str]) -> Vec<ResourceIdentifier> {
     let account = |name: &&str| json!({"version": "v1", "kind": "ServiceAccount", "name": name});
@@ -28,7 +28,7 @@ fn with_note(note: &str) -> Placement {
 #[tokio::test]
 async fn snapshot_completes_a_truncated_status_without_duplicates() {
     let placement = with_note(&omitted_note(2, "resource"));
-    let all = remembered(&placement, &Default::default(), async {
+    let all = previously_selected_objects(&placement, &Default::default(), async {
         Ok(accounts(&["a", "b", "c"]))
     })
     .await;
@@ -39,7 +39,7 @@ async fn snapshot_completes_a_truncated_status_without_duplicates() {
 async fn unreadable_snapshot_fails_only_a_truncated_status() {
     let outage = || async { Err(ApiError::transient("no answer")) };
     let whole = with_note(&omitted_note(2, "cluster"));
-    let listed = remembered(&whole, &Default::default(), outage()).await;
+    let listed = previously_selected_objects(&whole, &Default::default(), outage()).await;
     assert_eq!(listed.unwrap().into_owned(), accounts(&["a"]));
 
     let truncated = with_note(&omitted_note(2, "resource"));
@@ -48,7 +48,7 @@ async fn unreadable_snapshot_fails_only_a_truncated_status() {
         retry: true,
     };
     assert_eq!(
-        remembered(&truncated, &Default::default(), outage()).await,
+        previously_selected_objects(&truncated, &Default::default(), outage()).await,
         Err(expected)
     );
 }

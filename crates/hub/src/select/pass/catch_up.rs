@@ -16,9 +16,9 @@ use windlass_cluster::{Cache, clock};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::matcher::Choice;
 
-use super::{DiscoveredSelector, Namespaces, Pass, kind_of};
-use crate::caches::metadata::{covering, list_all};
-use crate::select::Reader;
+use super::{DiscoveredSelector, SelectedNamespaces, SelectionAttempt, kind_of};
+use crate::caches::metadata::{apis_for_namespaces, list_all};
+use crate::select::SelectionCaller;
 
 /// Maximum number of lists at the same time.
 const PARALLEL: usize = 32;
@@ -26,13 +26,13 @@ const PARALLEL: usize = 32;
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// A list that brings a cache up to date.
-struct List {
+struct CatchUpList {
     api: Api<DynamicObject>,
     params: ListParams,
     cache: Cache<Meta>,
 }
 
-impl Pass<'_> {
+impl SelectionAttempt<'_> {
     /// Catches up with the cluster-scoped objects that selectors choose. They determine the namespaces.
     pub(super) async fn catch_up_with_cluster_scope(&self, found: &[DiscoveredSelector]) {
         let mut lists = Vec::new();
@@ -45,16 +45,21 @@ impl Pass<'_> {
                 _ => ListParams::default(),
             };
             let api = Api::all_with(self.inner.watches.client().clone(), &known.resource);
-            lists.extend(
-                self.unconfirmed(known)
-                    .map(|cache| List { api, params, cache }),
-            );
+            lists.extend(self.cache_needing_catch_up(known).map(|cache| CatchUpList {
+                api,
+                params,
+                cache,
+            }));
         }
-        send(lists).await;
+        run_catch_up_lists(lists).await;
     }
 
     /// Catches up with the objects of namespaced kinds.
-    pub(super) async fn catch_up_in(&self, namespaces: &Namespaces, kinds: Vec<&KnownKind>) {
+    pub(super) async fn catch_up_in_namespaces(
+        &self,
+        namespaces: &SelectedNamespaces,
+        kinds: Vec<&KnownKind>,
+    ) {
         let names = namespaces
             .whole
             .keys()
@@ -63,25 +68,28 @@ impl Pass<'_> {
             .collect();
         let mut lists = Vec::new();
         for known in kinds {
-            let Some(cache) = self.unconfirmed(known) else {
+            let Some(cache) = self.cache_needing_catch_up(known) else {
                 continue;
             };
-            let apis = covering(self.inner.watches.client(), &known.resource, &names);
-            lists.extend(apis.into_iter().map(|api| List {
+            let apis = apis_for_namespaces(self.inner.watches.client(), &known.resource, &names);
+            lists.extend(apis.into_iter().map(|api| CatchUpList {
                 api,
                 params: ListParams::default(),
                 cache: cache.clone(),
             }));
         }
-        send(lists).await;
+        run_catch_up_lists(lists).await;
     }
 
     /// The cache of a kind, if it needs a list. A command starts all its watches after the user's writes.
-    fn unconfirmed(&self, known: &KnownKind) -> Option<Cache<Meta>> {
+    fn cache_needing_catch_up(&self, known: &KnownKind) -> Option<Cache<Meta>> {
         let kind = kind_of(known);
-        let is_needed = self.inner.watches.take_late_user(self.placement, &kind)
+        let is_needed = self
+            .inner
+            .watches
+            .take_joined_late_flag(self.placement, &kind)
             && self.remembered.is_empty()
-            && matches!(self.inner.reader, Reader::Hub);
+            && matches!(self.inner.reader, SelectionCaller::Hub);
         self.used
             .get(&kind)
             .filter(|it| is_needed && it.is_synced())
@@ -89,7 +97,7 @@ impl Pass<'_> {
     }
 }
 
-async fn send(lists: Vec<List>) {
+async fn run_catch_up_lists(lists: Vec<CatchUpList>) {
     let all = stream::iter(lists).for_each_concurrent(PARALLEL, |list| async move {
         match list_all(&list.api, list.params).await {
             Ok(mut objects) => {

@@ -7,10 +7,10 @@ use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
 use windlass_plan::selection::matcher::Term;
 
-use super::super::watches::Reliability;
-use super::{Pass, kind_of, text};
+use super::super::watches::WatchReliability;
+use super::{SelectionAttempt, format_kind, kind_of};
 
-impl Pass<'_> {
+impl SelectionAttempt<'_> {
     /// If a kind can't be listed because its conversion webhook is down, this affects only placements that select
     /// objects of it. A namespace without such objects can still be listed, because there is nothing to convert. If
     /// the hub has no right to list a kind, it can't list it anywhere. This affects placements that selected objects
@@ -25,23 +25,27 @@ impl Pass<'_> {
             let Some(cache) = self.used.get(&kind) else {
                 continue;
             };
-            let Reliability::Failing(error) = Reliability::of(cache) else {
+            let WatchReliability::Failing(error) = WatchReliability::of(cache) else {
                 continue;
             };
             let why = if matches!(error, ApiError::Rejected(_)) {
-                (!self.remembers(&kind, whole)).then_some("(nothing was selected of it before)")
+                (!self.was_kind_selected(&kind, whole))
+                    .then_some("(nothing was selected of it before)")
             } else {
                 let mut empty = true;
                 for namespace in whole.keys() {
                     let store = &self.inner.store;
-                    empty = empty && store.is_empty(&known.resource, namespace).await;
+                    empty = empty
+                        && store
+                            .has_no_objects_on_server(&known.resource, namespace)
+                            .await;
                 }
                 empty.then_some("(nothing is selected of it now)")
             };
             if let Some(why) = why {
                 self.idle.push(format!(
                     "{} can't be listed on the hub {why}: {}",
-                    text(&kind),
+                    format_kind(&kind),
                     error.message()
                 ));
                 self.absent.insert(kind);
@@ -50,7 +54,7 @@ impl Pass<'_> {
     }
 
     /// Whether objects of a kind, in any version, were selected before in the namespaces that are selected now.
-    fn remembers(&self, kind: &GroupVersionKind, whole: &BTreeMap<String, Term>) -> bool {
+    fn was_kind_selected(&self, kind: &GroupVersionKind, whole: &BTreeMap<String, Term>) -> bool {
         self.remembered.iter().any(|id| {
             id.envelope.is_none()
                 && id.group.as_deref().unwrap_or_default() == kind.group
@@ -60,15 +64,15 @@ impl Pass<'_> {
     }
 
     /// Adds a message for each kind of which only the last known objects are available.
-    pub(super) fn note_stale(&mut self) {
+    pub(super) fn report_stale_kinds(&mut self) {
         let mut stale: Vec<String> = self
             .used
             .keys()
             .filter_map(|kind| {
-                let error = self.inner.watches.stale(kind)?;
+                let error = self.inner.watches.staleness_error(kind)?;
                 Some(format!(
                     "{} can't be listed on the hub at the moment, so the hub uses the last known objects: {}",
-                    text(kind),
+                    format_kind(kind),
                     error.message()
                 ))
             })

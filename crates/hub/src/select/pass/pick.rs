@@ -22,11 +22,11 @@ use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::super::fetch::FetchedObject;
 use super::super::id_of;
-use super::{Pass, kind_of, service_kind};
+use super::{SelectionAttempt, kind_of, service_kind};
 
-impl Pass<'_> {
+impl SelectionAttempt<'_> {
     /// The objects of a kind that a selector chooses, without those that are skipped.
-    pub(super) fn pick(
+    pub(super) fn pick_objects(
         &mut self,
         known: &KnownKind,
         namespace: Option<&str>,
@@ -34,14 +34,14 @@ impl Pass<'_> {
         choice: &Choice,
     ) -> Option<Chosen> {
         let kind = Arc::new(kind_of(known));
-        let mut metas = self.matching(&kind, namespace, choice);
+        let mut metas = self.matching_objects(&kind, namespace, choice);
         metas.retain(|meta| {
             if matches!(choice, Choice::Name(_)) {
                 self.named.insert(id_of(&kind, meta));
             }
             match self.inner.filter.skips(&kind, &meta.metadata) {
-                None => self.claim(&kind, meta, term),
-                Some(reason) => self.leave_out(id_of(&kind, meta), reason),
+                None => self.mark_selected(&kind, meta, term),
+                Some(reason) => self.record_omission(id_of(&kind, meta), reason),
             }
         });
         let cache = self.used.get(&kind)?;
@@ -56,7 +56,7 @@ impl Pass<'_> {
     }
 
     /// Notes that a selector chooses an object. Returns whether it is the first one to do so.
-    fn claim(&mut self, kind: &GroupVersionKind, meta: &Meta, term: &Term) -> bool {
+    fn mark_selected(&mut self, kind: &GroupVersionKind, meta: &Meta, term: &Term) -> bool {
         let key = ObjectKey::of(meta);
         let has_service = || {
             let services = self.used.get(&service_kind());
@@ -81,7 +81,7 @@ impl Pass<'_> {
     }
 
     /// Notes that an object is not placed. Returns false, for use in filters.
-    fn leave_out(&mut self, id: ManifestId, reason: Reason) -> bool {
+    fn record_omission(&mut self, id: ManifestId, reason: Reason) -> bool {
         if reason != Reason::Deleting {
             self.left_out.push(LeftOut::object(id, reason));
         }
@@ -89,7 +89,7 @@ impl Pass<'_> {
     }
 
     /// The objects of a kind that a selector matches.
-    pub(super) fn matching(
+    pub(super) fn matching_objects(
         &self,
         kind: &GroupVersionKind,
         namespace: Option<&str>,
@@ -111,7 +111,7 @@ impl Pass<'_> {
     }
 
     /// Omits objects that controllers or Helm created on the hub, unless they are already placed.
-    pub(super) fn without_created(&mut self, mut chosen: Vec<Chosen>) -> Vec<Chosen> {
+    pub(super) fn omit_generated_objects(&mut self, mut chosen: Vec<Chosen>) -> Vec<Chosen> {
         let metas = chosen.iter().flat_map(|of_kind| &of_kind.metas);
         let uids: HashSet<String> = metas.filter_map(|meta| meta.uid()).collect();
         let certificates = Certificates::among(&chosen);
@@ -126,14 +126,14 @@ impl Pass<'_> {
                     _ => return true,
                 };
                 let id = id_of(&kind, meta);
-                has(self.remembered, &id) || self.leave_out(id, reason)
+                was_selected(self.remembered, &id) || self.record_omission(id, reason)
             });
         }
         chosen
     }
 
     /// The fetched objects that are placed, and their earlier forms.
-    pub(in crate::select) fn placed(
+    pub(in crate::select) fn manifests_to_place(
         &mut self,
         entries: &[Arc<FetchedObject>],
     ) -> (Vec<Arc<Manifest>>, BTreeMap<ManifestId, Former>) {
@@ -147,13 +147,13 @@ impl Pass<'_> {
             let skipped = match doubt {
                 Some(_) if entry.is_hand_written => None,
                 // A ServiceAccount stays placed after its last setting is removed, so that clusters lose it, too.
-                Some(Reason::Everywhere) if has(self.remembered, id) => None,
+                Some(Reason::Everywhere) if was_selected(self.remembered, id) => None,
                 Some(reason) => Some(reason),
-                None => (entry.is_by_controllers && !has(self.remembered, id))
+                None => (entry.is_by_controllers && !was_selected(self.remembered, id))
                     .then_some(Reason::ByController),
             };
             if let Some(reason) = skipped {
-                self.leave_out(id.clone(), reason);
+                self.record_omission(id.clone(), reason);
                 continue;
             }
             let former = doubt.map(|_| Former::added(manifest)).or(entry.former);
@@ -165,7 +165,7 @@ impl Pass<'_> {
     }
 
     /// Records the envelopes in `found` that were omitted because their Addons, or the selectors, don't list them.
-    pub(in crate::select) fn note_unlisted(
+    pub(in crate::select) fn record_unlisted_envelopes(
         &mut self,
         found: &[Arc<Manifest>],
         settled: &[Arc<Manifest>],
@@ -176,18 +176,18 @@ impl Pass<'_> {
         let settled: HashSet<&ManifestId> = settled.iter().map(|manifest| &manifest.id).collect();
         for manifest in found.iter().filter(|found| !settled.contains(&found.id)) {
             let reason = app_of(&manifest.object).map_or(Reason::OfAddon, |_| Reason::OfApp);
-            self.leave_out(manifest.id.clone(), reason);
+            self.record_omission(manifest.id.clone(), reason);
         }
     }
 
     /// Returns the notes for the status, and everything that was omitted. The notes name omissions that a user would
     /// not expect, except objects that the clusters already have, which the message about held objects names.
-    pub(in crate::select) fn finish(mut self) -> (Vec<String>, Vec<LeftOut>) {
+    pub(in crate::select) fn into_notes_and_omissions(mut self) -> (Vec<String>, Vec<LeftOut>) {
         self.left_out.stable_sort_by(Ord::cmp);
         self.left_out.dedup();
         let missed = self.left_out.iter().filter(|left_out| {
             (left_out.reason.is_surprising() || self.named.contains(&left_out.id))
-                && (left_out.field.is_some() || !has(self.remembered, &left_out.id))
+                && (left_out.field.is_some() || !was_selected(self.remembered, &left_out.id))
         });
         self.idle.extend(left_out::note(missed));
         (self.idle, self.left_out)
@@ -195,7 +195,7 @@ impl Pass<'_> {
 }
 
 /// Whether an object is in the earlier selection, in any version.
-fn has(remembered: &[ResourceIdentifier], id: &ManifestId) -> bool {
+fn was_selected(remembered: &[ResourceIdentifier], id: &ManifestId) -> bool {
     remembered.iter().any(|before| {
         before.name == id.name
             && before.kind == id.kind

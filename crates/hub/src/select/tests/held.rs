@@ -17,7 +17,9 @@ async fn placed(f: &Fixture, latest: Option<&Group>) -> Protected {
     let spec = json!({"resourceSelectors": namespace("web")});
     let placement = Placement::new("p", serde_json::from_value(spec).unwrap());
     let found = Arc::new(f.select("p", &namespace("web")).await.unwrap());
-    let all = f.resources.with_held(&placement, latest, found);
+    let all = f
+        .resources
+        .selection_with_held_objects(&placement, latest, found);
     all.await.unwrap()
 }
 

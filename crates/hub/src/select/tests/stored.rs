@@ -14,7 +14,7 @@ use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::ResourceHashes;
 
-use super::super::waiting_in;
+use super::super::content_awaiting_next_version;
 use super::{Fixture, Kind, namespace};
 
 const SNAPSHOTS: Kind = (
@@ -242,7 +242,7 @@ async fn content_that_older_hubs_omitted_waits_for_the_next_snapshot() {
         f.resources.hash_in(&key, latest, &upgraded).await.unwrap(),
         reported
     );
-    let waiting = waiting_in(latest, &upgraded, reported);
+    let waiting = content_awaiting_next_version(latest, &upgraded, reported);
     let waiting: Vec<String> = waiting.iter().map(ToString::to_string).collect();
     assert_eq!(waiting, ["Service web/s", "Endpoints web/s"]);
 
@@ -252,7 +252,10 @@ async fn content_that_older_hubs_omitted_waits_for_the_next_snapshot() {
         f.resources.hash_in(&key, latest, &edited).await.unwrap(),
         edited.hash
     );
-    assert_eq!(waiting_in(latest, &edited, edited.hash), []);
+    assert_eq!(
+        content_awaiting_next_version(latest, &edited, edited.hash),
+        []
+    );
 }
 
 /// The hub's autoscaler also sets the replicas. Clusters have their own autoscalers.
