@@ -33,7 +33,7 @@ mod settle;
 mod source;
 pub mod watch;
 
-pub use self::access::Keys;
+pub use self::access::ProcessCredentials;
 pub use self::outcome::SourceState;
-pub use self::settings::{CopiedValue, Mode, Settings};
+pub use self::settings::{CopiedValue, DiscoverMode, Settings};
 pub use self::source::SourceKind;

@@ -30,7 +30,7 @@ use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 use windlass_views::table::line;
 
-use self::survey::{Item, Reason, Remaining, Survey};
+use self::survey::{DrainPlan, PlacementToDrain, RemainingPlacement, RemainingReason};
 use crate::taint::{cordon, cordon_taint};
 
 const FIELD_MANAGER: &str = "windlass-drain";
@@ -63,7 +63,7 @@ pub async fn run(options: DrainOptions, hub: Files) -> Result<(), Failure> {
         )
         .into());
     }
-    let evictions = watch(&hub, until).await?;
+    let evictions = watch_evictions(&hub, until).await?;
     let drain = Drain {
         hub,
         evictions,
@@ -79,7 +79,7 @@ pub async fn run(options: DrainOptions, hub: Files) -> Result<(), Failure> {
     result
 }
 
-async fn watch(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure> {
+async fn watch_evictions(hub: &Writer, until: Instant) -> Result<Cache<Eviction>, Failure> {
     let api: Api<Eviction> = Api::all(hub.client().clone());
     let cache = Cache::start("drain", api, Config::default(), CacheOptions::default());
     let silence = Some("no answer in time");
@@ -120,15 +120,17 @@ struct Drain {
 impl Drain {
     async fn run(&self) -> Result<(), Failure> {
         let mut evicted = BTreeSet::new();
-        let mut remaining: Vec<Remaining>;
+        let mut remaining: Vec<RemainingPlacement>;
         loop {
-            let survey = self.survey().await?;
+            let survey = self.inspect_placements().await?;
             remaining = survey.remaining;
             let (returned, new): (Vec<_>, Vec<_>) = survey
                 .items
                 .into_iter()
                 .partition(|item| evicted.contains(&item.placement));
-            let has_returned = |item: &Item| Remaining::of(&item.placement, Reason::Returned);
+            let has_returned = |item: &PlacementToDrain| {
+                RemainingPlacement::of(&item.placement, RemainingReason::Returned)
+            };
             remaining.extend(returned.iter().map(has_returned));
             if new.is_empty() {
                 break;
@@ -143,9 +145,9 @@ impl Drain {
         self.print_summary(evicted.len(), &remaining)
     }
 
-    async fn survey(&self) -> Result<Survey, Failure> {
+    async fn inspect_placements(&self) -> Result<DrainPlan, Failure> {
         let taint = cordon_taint();
-        let inspect = || survey::inspect(&self.hub, &self.cluster, &taint);
+        let inspect = || survey::inspect_placements(&self.hub, &self.cluster, &taint);
         self.retry("listing what is placed on the cluster", inspect)
             .await
     }
@@ -168,7 +170,7 @@ impl Drain {
     }
 
     /// Evicts the placements and waits for their removal. Returns the placements whose eviction failed.
-    async fn evict(&self, items: &[Item]) -> Result<Vec<Remaining>, Failure> {
+    async fn evict(&self, items: &[PlacementToDrain]) -> Result<Vec<RemainingPlacement>, Failure> {
         for item in items.iter().filter(|item| item.evict) {
             if item.tolerates {
                 print_line(&format!(
@@ -188,7 +190,7 @@ impl Drain {
                 if last.is_some_and(DrainProgress::is_final) {
                     continue;
                 }
-                let step = match self.step(item).await {
+                let step = match self.read_progress(item).await {
                     Ok(step) => step,
                     // Ignore a short outage of the hub's API server.
                     Err(error) if error.is_outage() => continue,
@@ -203,9 +205,10 @@ impl Drain {
                     has_changed = true;
                 }
             }
-            let last = |item: &Item| reported.get(item.placement.as_str());
-            let is_open = |item: &&Item| !last(item).is_some_and(DrainProgress::is_final);
-            let left: Vec<&Item> = items.iter().filter(is_open).collect();
+            let last = |item: &PlacementToDrain| reported.get(item.placement.as_str());
+            let is_open =
+                |item: &&PlacementToDrain| !last(item).is_some_and(DrainProgress::is_final);
+            let left: Vec<&PlacementToDrain> = items.iter().filter(is_open).collect();
             if left.is_empty() {
                 break;
             }
@@ -216,21 +219,22 @@ impl Drain {
             let pause = backoff::delay(POLL_INTERVAL, idle_rounds, MAX_POLL_INTERVAL);
             clock::sleep_until(self.until.min(clock::monotonic() + pause)).await;
         }
-        let failed = |item: &Item| match reported.get(item.placement.as_str()) {
-            Some(DrainProgress::Failed(why)) => {
-                Some(Remaining::of(&item.placement, Reason::Failed(why.clone())))
-            }
+        let failed = |item: &PlacementToDrain| match reported.get(item.placement.as_str()) {
+            Some(DrainProgress::Failed(why)) => Some(RemainingPlacement::of(
+                &item.placement,
+                RemainingReason::Failed(why.clone()),
+            )),
             _ => None,
         };
         Ok(items.iter().filter_map(failed).collect())
     }
 
     /// Creates an eviction for the item, unless an earlier run left one that is pending or has succeeded.
-    async fn ensure_eviction(&self, item: &Item) -> Result<(), ApiError> {
+    async fn ensure_eviction(&self, item: &PlacementToDrain) -> Result<(), ApiError> {
         for name in eviction_names(item, &self.cluster) {
             let known = match self.evictions.get(&ObjectKey::cluster(&name)) {
                 Some(known) => known,
-                None => match self.hub.create(&self.eviction(&name, item)).await {
+                None => match self.hub.create(&self.build_eviction(&name, item)).await {
                     Ok(made) => {
                         self.evictions.observe(made);
                         return Ok(());
@@ -252,7 +256,7 @@ impl Drain {
         Ok(())
     }
 
-    fn eviction(&self, name: &str, item: &Item) -> Eviction {
+    fn build_eviction(&self, name: &str, item: &PlacementToDrain) -> Eviction {
         let spec = EvictionSpec {
             placement_name: item.placement.clone(),
             cluster_name: self.cluster.clone(),
@@ -261,28 +265,31 @@ impl Drain {
         Eviction::new(name, spec)
     }
 
-    async fn step(&self, item: &Item) -> Result<DrainProgress, ApiError> {
+    async fn read_progress(&self, item: &PlacementToDrain) -> Result<DrainProgress, ApiError> {
         let eviction = eviction_names(item, &self.cluster)
             .filter_map(|name| self.evictions.get(&ObjectKey::cluster(&name)))
             .last();
         let is_over = !item.evict || eviction.as_deref().is_none_or(is_over);
         if let Some(eviction) = eviction.as_deref().filter(|_| !is_over) {
-            return Ok(open_step(eviction));
+            return Ok(pending_eviction_progress(eviction));
         }
-        let Some(live) = self.live(item).await? else {
+        let Some(live) = self.read_live_binding(item).await? else {
             return Ok(DrainProgress::Gone);
         };
         let waits = wait_reason(&live).map(str::to_owned);
         match eviction.as_deref() {
             _ if !item.evict => Ok(DrainProgress::Removing(waits)),
             Some(eviction) if !has_failed(eviction) => Ok(DrainProgress::Evicted(waits)),
-            Some(eviction) => Ok(DrainProgress::Failed(message(eviction))),
+            Some(eviction) => Ok(DrainProgress::Failed(eviction_message(eviction))),
             None => Ok(DrainProgress::Failed("its eviction was deleted".to_owned())),
         }
     }
 
     /// Reads the item's binding. Returns `None` if it was deleted or recreated, or only retains objects.
-    async fn live(&self, item: &Item) -> Result<Option<Binding>, ApiError> {
+    async fn read_live_binding(
+        &self,
+        item: &PlacementToDrain,
+    ) -> Result<Option<Binding>, ApiError> {
         let ObjectKey { namespace, name } = &item.binding;
         let api: Api<Binding> = api_in(self.hub.client().clone(), namespace);
         // The rights of a drain include only `list` for ResourceBindings.
@@ -292,7 +299,11 @@ impl Drain {
         Ok(live.filter(|live| live.uid().as_deref() == Some(&item.uid) && !only_retains(live)))
     }
 
-    fn timeout_error(&self, left: &[&Item], reported: &BTreeMap<&str, DrainProgress>) -> Failure {
+    fn timeout_error(
+        &self,
+        left: &[&PlacementToDrain],
+        reported: &BTreeMap<&str, DrainProgress>,
+    ) -> Failure {
         let mut text = format!(
             "{} was not drained within {} s:",
             self.cluster,
@@ -312,7 +323,11 @@ impl Drain {
         text.into()
     }
 
-    fn print_summary(&self, evicted: usize, remaining: &[Remaining]) -> Result<(), Failure> {
+    fn print_summary(
+        &self,
+        evicted: usize,
+        remaining: &[RemainingPlacement],
+    ) -> Result<(), Failure> {
         let cluster = &self.cluster;
         let evicted = text::count(evicted, "placement");
         if remaining.is_empty() {
@@ -340,7 +355,7 @@ impl Drain {
 
 /// The names to try for an item's eviction, in order. They derive from the binding's UID, so a later run finds the same
 /// evictions, and a recreated binding gets new ones.
-fn eviction_names(item: &Item, cluster: &str) -> impl Iterator<Item = String> {
+fn eviction_names(item: &PlacementToDrain, cluster: &str) -> impl Iterator<Item = String> {
     (0..TRIES).map(move |number| {
         let unique = Digest::of_bytes(format!("{}/{number}", item.uid).as_bytes()).to_string();
         names::drain_eviction(&item.placement, cluster, &unique[..8])
@@ -361,7 +376,7 @@ fn has_failed(eviction: &Eviction) -> bool {
 }
 
 /// The progress of an unfinished eviction.
-fn open_step(eviction: &Eviction) -> DrainProgress {
+fn pending_eviction_progress(eviction: &Eviction) -> DrainProgress {
     let noted = eviction.status.as_ref().and_then(|s| s.evicting.as_ref());
     match condition(eviction, EvictionCondition::Executed) {
         Some(condition) if noted.is_none() => DrainProgress::Blocked(condition.message.clone()),
@@ -369,7 +384,7 @@ fn open_step(eviction: &Eviction) -> DrainProgress {
     }
 }
 
-fn message(eviction: &Eviction) -> String {
+fn eviction_message(eviction: &Eviction) -> String {
     let reported = condition(eviction, EvictionCondition::Executed)
         .or_else(|| condition(eviction, EvictionCondition::Valid));
     reported
@@ -427,7 +442,7 @@ mod tests {
             (&[("Valid", "False")], None, None),
         ] {
             let eviction = eviction(conditions, evicting);
-            let open = (!is_over(&eviction)).then(|| open_step(&eviction));
+            let open = (!is_over(&eviction)).then(|| pending_eviction_progress(&eviction));
             assert_eq!(open, expected, "{conditions:?}");
         }
         assert!(has_failed(&eviction(&[valid, ("Executed", "False")], None)));
@@ -436,7 +451,7 @@ mod tests {
 
     #[test]
     fn eviction_names_are_stable_and_unique_per_binding() {
-        let item = |uid: &str| Item {
+        let item = |uid: &str| PlacementToDrain {
             placement: "web".to_owned(),
             binding: ObjectKey::cluster("b"),
             uid: uid.to_owned(),

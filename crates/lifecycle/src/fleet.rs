@@ -11,13 +11,13 @@ use windlass_hub::members::claims;
 use windlass_status::conditions;
 
 /// Reads a MemberCluster by name, if it exists.
-pub async fn cluster(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {
+pub async fn get_cluster(hub: &Writer, name: &str) -> Result<Option<MemberCluster>, Failure> {
     let found = hub.get(None, name).await;
     found.context("reading the MemberCluster")
 }
 
 /// Edits a MemberCluster as [`update::edit_with_retry`] does. Returns `None` if it does not exist.
-pub async fn edit(
+pub async fn edit_cluster(
     hub: &Writer,
     name: &str,
     edit: impl Fn(&mut MemberCluster) -> bool,

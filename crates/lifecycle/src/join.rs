@@ -32,15 +32,15 @@ use windlass_member::install;
 use windlass_plan::cluster::is_push;
 
 pub use self::address::AddressOptions;
-use self::claim::Joining;
+use self::claim::JoinContext;
 pub use self::claim::Verbosity;
-use self::grant::Grant;
-use self::identity::{Access, Candidate};
-pub use self::marks::{Edit, Marks, as_flags};
-pub use self::method::{MethodOptions, Setting};
+use self::grant::AccessGrant;
+use self::identity::{JoinCandidate, MemberConnector};
+pub use self::marks::{ClusterMetadataEdits, KeyEdit, as_flags};
+pub use self::method::{AuthMethodOptions, ProviderSetting};
 pub use self::pull::{AgentInstallOptions, DEFAULT_ACCOUNT};
-use self::pull::{Request, installed};
-pub(crate) use self::rules::rights;
+use self::pull::{AgentInstallRequest, installed};
+pub(crate) use self::rules::load_rbac_rules;
 pub use self::unattended::UnattendedOptions;
 use crate::fleet::{self, cleanup};
 
@@ -60,7 +60,7 @@ pub struct JoinOptions {
     pub take_over: bool,
     /// Give the name to this cluster although another cluster has it.
     pub replace: bool,
-    pub marks: Marks,
+    pub marks: ClusterMetadataEdits,
     pub heartbeat_period_seconds: Option<i32>,
     pub verbosity: Verbosity,
     pub timeout: Duration,
@@ -68,34 +68,34 @@ pub struct JoinOptions {
     pub pull: bool,
     /// Don't wait until the agent has joined.
     pub no_wait: bool,
-    pub method: MethodOptions,
+    pub method: AuthMethodOptions,
     pub agent: AgentInstallOptions,
 }
 
 /// Joins a cluster with these kubeconfigs. `member` is none only with `--print`.
-pub async fn join_with(
+pub async fn join_with_kubeconfigs(
     options: &JoinOptions,
     hub_files: &Files,
     member: Option<&Files>,
 ) -> Result<(), Failure> {
     let hub = &connect::hub(hub_files.clone(), FIELD_MANAGER).await?;
-    join_on(options, hub, hub_files, member.map(Access::Files)).await
+    join_with_hub_writer(options, hub, hub_files, member.map(MemberConnector::Files)).await
 }
 
-async fn join_on(
+async fn join_with_hub_writer(
     options: &JoinOptions,
     hub: &Writer,
     hub_files: &Files,
-    member: Option<Access<'_>>,
+    member: Option<MemberConnector<'_>>,
 ) -> Result<(), Failure> {
     let name = &options.name;
     wait_until_left(hub, name, options.timeout, options.agent.printer()).await?;
-    let known = fleet::cluster(hub, name).await?;
+    let known = fleet::get_cluster(hub, name).await?;
     let known = known.as_ref();
     if let Some(member) = member.filter(|_| !options.pull) {
         return Box::pin(join_push(options, hub, hub_files, known, member)).await;
     }
-    let request = Request {
+    let request = AgentInstallRequest {
         hub,
         hub_files,
         name,
@@ -116,20 +116,22 @@ async fn join_push(
     hub: &Writer,
     hub_files: &Files,
     known: Option<&MemberCluster>,
-    member: Access<'_>,
+    member: MemberConnector<'_>,
 ) -> Result<(), Failure> {
     let name = &options.name;
-    known.map_or(Ok(()), |known| refuse_agent(known, options.replace))?;
-    let mut joining = Joining::of(hub, hub_files, name, options.take_over).await?;
+    known.map_or(Ok(()), |known| {
+        refuse_pull_mode_cluster(known, options.replace)
+    })?;
+    let mut joining = JoinContext::of(hub, hub_files, name, options.take_over).await?;
     joining.verbosity = options.verbosity;
-    let rules = rights(&options.rights)?;
-    let candidate = Candidate::check(hub, name, known, member, options.replace).await?;
+    let rules = load_rbac_rules(&options.rights)?;
+    let candidate = JoinCandidate::check(hub, name, known, member, options.replace).await?;
     // A cluster that changes its mode has both an agent and the hub's account.
     let migrates = known.is_some_and(|it| it.annotations().contains_key(labels::MIGRATE_TO));
     let has_agent = !migrates
-        && installed::is_left_over(hub, &candidate.member, name, options.take_over).await?;
-    let former = register::former(hub, options, known, Some(&candidate.uid)).await?;
-    let grant = Grant {
+        && installed::has_leftover_agent(hub, &candidate.member, name, options.take_over).await?;
+    let former = register::read_former_labels(hub, options, known, Some(&candidate.uid)).await?;
+    let grant = AccessGrant {
         hub,
         name,
         candidate: &candidate,
@@ -137,7 +139,7 @@ async fn join_push(
         method: options.method.resolve(hub, name, &candidate).await?,
         rules,
     };
-    let made = grant.make(&mut joining).await?;
+    let made = grant.issue_credentials(&mut joining).await?;
     let registered = async {
         if has_agent {
             installed::uninstall(&candidate.member).await?;
@@ -145,10 +147,10 @@ async fn join_push(
         }
         register::register(hub, options, &candidate, &made.secret, former.as_ref()).await
     };
-    made.finish(&joining, registered.await, options.timeout)
+    made.commit_or_roll_back(&joining, registered.await, options.timeout)
         .await?;
     if let Some(former) = former {
-        joining.print_line(&marks::restored(name, &former));
+        joining.print_line(&marks::restored_labels_message(name, &former));
     }
     joining.print_line(&format!(
         "hub: MemberCluster {name} is in place; watch it with: kubectl get membercluster {name}{}",
@@ -160,7 +162,7 @@ async fn join_push(
 
 /// Rejects a cluster that has an agent, so that `join` never changes the mode by accident. Also rejects `--replace`
 /// during a migration to pull mode, because the agent would deliver to the replaced cluster.
-fn refuse_agent(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
+fn refuse_pull_mode_cluster(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
     let (name, flags) = (cluster.name_any(), suggest::flags());
     let annotation = |key: &str| cluster.annotations().get(key).map(String::as_str);
     let state = if !is_push(cluster) {
@@ -178,14 +180,14 @@ fn refuse_agent(cluster: &MemberCluster, replace: bool) -> Result<(), Failure> {
 }
 
 /// Warns about the apps that remain on a replaced cluster. Does not contact that cluster, which may no longer exist.
-pub(crate) fn warn_if_replaced(name: &str, candidate: &Candidate) {
+pub(crate) fn warn_if_replaced(name: &str, candidate: &JoinCandidate) {
     let Some(other) = &candidate.replaces else {
         return;
     };
     print_line(&format!(
         "warning: {name} was another cluster before: {other}. Nothing was changed there: its apps keep running, and \
          get no more changes. If it still exists, release the apps and remove the hub's rights there with:\n{}",
-        cleanup::clean_up()
+        cleanup::cleanup_commands()
     ));
 }
 
@@ -199,7 +201,7 @@ async fn wait_until_left(
     let until = clock::monotonic() + timeout;
     let mut reported = false;
     let left = wait::poll(until, POLL_INTERVAL, async || {
-        let cluster = fleet::cluster(hub, name).await?;
+        let cluster = fleet::get_cluster(hub, name).await?;
         if cluster.is_none_or(|cluster| cluster.metadata.deletion_timestamp.is_none()) {
             return Ok(Some(()));
         }
@@ -224,11 +226,11 @@ async fn wait_until_left(
 }
 
 /// Waits while another hub releases the cluster. Fails if that hub keeps it.
-async fn may_join(member: &Writer, joining: &Joining) -> Result<(), Failure> {
+async fn wait_until_joinable(member: &Writer, joining: &JoinContext) -> Result<(), Failure> {
     let until = clock::monotonic() + READY_TIMEOUT;
     let is_retryable = |error: &ApiError| !matches!(error, ApiError::Rejected(_));
     let checked = wait::retry(until, POLL_INTERVAL, is_retryable, async || {
-        joining.check(member).await
+        joining.check_ownership_lock(member).await
     });
     checked.await.map_err(|error| match error {
         ApiError::Rejected(why) => why.into(),
@@ -242,21 +244,22 @@ async fn install_on_member(
     hub: &Writer,
     member: &Writer,
     rules: &Value,
-    joining: &mut Joining,
+    joining: &mut JoinContext,
 ) -> Result<String, Failure> {
     let until = clock::monotonic() + READY_TIMEOUT;
     loop {
-        may_join(member, joining).await?;
-        let gone = wait_for(|| earlier_rights_are_gone(member)).await;
+        wait_until_joinable(member, joining).await?;
+        let gone = retry_on_any_error(|| check_role_not_terminating(member)).await;
         gone.context("waiting for the deletion of the hub's earlier rights")?;
         apply(member, windlass_api::crd::applied_work()?).await?;
         let mut role = String::new();
         for object in install::objects(rules) {
             role = apply(member, object).await?.uid().unwrap_or_default();
         }
-        let served = wait_for(|| connect::check_can_list::<AppliedWork>(member.client())).await;
+        let served =
+            retry_on_any_error(|| connect::check_can_list::<AppliedWork>(member.client())).await;
         served.context("waiting for the member to serve AppliedWork")?;
-        match joining.put(hub, member, &role).await {
+        match joining.acquire_ownership_lock(hub, member, &role).await {
             Ok(()) => return Ok(role),
             Err(error) if clock::monotonic() > until || !is_conflict_or_outage(&error) => {
                 return Err(api_failure("claiming the cluster", &error));
@@ -267,7 +270,7 @@ async fn install_on_member(
 }
 
 /// Applies the policy that protects AppliedWorks. An older cluster has no such policies, so a failure is a warning.
-async fn apply_guard(member: &Writer, objects: [Value; 2]) {
+async fn apply_guard_policy(member: &Writer, objects: [Value; 2]) {
     for object in objects {
         if let Err(why) = apply(member, object).await {
             print_line(&format!(
@@ -285,7 +288,7 @@ fn is_conflict_or_outage(error: &ApiError) -> bool {
 }
 
 /// Fails while the ClusterRole from an earlier join is being deleted. Its deletion would cascade to the new objects.
-async fn earlier_rights_are_gone(member: &Writer) -> Result<(), ApiError> {
+async fn check_role_not_terminating(member: &Writer) -> Result<(), ApiError> {
     let role: Option<ClusterRole> = member.get(None, install::SERVICE_ACCOUNT).await?;
     match role {
         Some(role) if role.metadata.deletion_timestamp.is_some() => Err(ApiError::transient(
@@ -304,7 +307,9 @@ async fn apply(writer: &Writer, object: Value) -> Result<DynamicObject, Failure>
 }
 
 /// Retries after any error, because new rights and kinds take a moment to propagate.
-async fn wait_for(attempt: impl AsyncFnMut() -> Result<(), ApiError>) -> Result<(), ApiError> {
+async fn retry_on_any_error(
+    attempt: impl AsyncFnMut() -> Result<(), ApiError>,
+) -> Result<(), ApiError> {
     let until = clock::monotonic() + READY_TIMEOUT;
     wait::retry(until, Duration::from_millis(100), |_| true, attempt).await
 }

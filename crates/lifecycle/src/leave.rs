@@ -20,7 +20,7 @@ use windlass_hub::members::pull::account;
 use windlass_plan::works::agent::DeliveryKind;
 
 use crate::fleet;
-use crate::fleet::cleanup::clean_up;
+use crate::fleet::cleanup::cleanup_commands;
 use crate::join::pull::installed;
 
 /// How often to check for new messages from the hub.
@@ -47,7 +47,7 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
         let force = options.force && update::annotate(cluster, labels::FORCE_LEAVE, "true");
         purge || force
     };
-    let Some(cluster) = fleet::edit(&hub, &options.name, marks).await? else {
+    let Some(cluster) = fleet::edit_cluster(&hub, &options.name, marks).await? else {
         let absent = format!("{} is not in the fleet", options.name);
         if !options.ignore_not_found {
             return Err(absent.into());
@@ -60,14 +60,16 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
     hub.delete(&cluster)
         .await
         .context("deleting the MemberCluster")?;
-    let clean = watch.until_gone(&options.name, options.timeout).await?;
-    let found = watch.found();
+    let clean = watch
+        .wait_until_gone(&options.name, options.timeout)
+        .await?;
+    let found = watch.final_report();
     let reported = match has_agent && !found.is_the_hub {
         true => {
             print_line(&agent_summary(&options.name, options.purge, clean));
             Ok(())
         }
-        false => report(&options, found, clean),
+        false => report_outcome(&options, found, clean),
     };
     remove_agent(&hub, &options.name, member.as_ref(), has_agent).await?;
     reported
@@ -98,7 +100,10 @@ async fn remove_agent(
 ) -> Result<(), Failure> {
     let flags = suggest::flags();
     // The cluster may be joining again.
-    if fleet::cluster(hub, name).await.is_ok_and(|it| it.is_some()) {
+    if fleet::get_cluster(hub, name)
+        .await
+        .is_ok_and(|it| it.is_some())
+    {
         return Ok(());
     }
     match agent_account(hub, name).await {
@@ -113,16 +118,16 @@ async fn remove_agent(
         _ => {}
     }
     match member {
-        Some(member) if installed::uninstall_from(hub, member, name).await? => {}
+        Some(member) if installed::uninstall_if_ours(hub, member, name).await? => {}
         Some(member) if has_agent => print_line(&format!(
             "warning: {member} leads to a cluster without this hub's agent for {name}, so nothing was uninstalled; if the \
              agent is still on {name}, run there:\n{}",
-            installed::commands()
+            installed::uninstall_commands()
         )),
         None if has_agent => print_line(&format!(
             "Its agent is still installed. To uninstall it: windlass leave {name} --ignore-not-found --member-context \
              CONTEXT{flags}\nOr run on {name}:\n{}",
-            installed::commands()
+            installed::uninstall_commands()
         )),
         _ => {}
     }
@@ -133,7 +138,7 @@ fn agent_summary(name: &str, purge: bool, clean: bool) -> String {
     if clean {
         return format!(
             "{name} has left; {}\nIts agent no longer has rights on the hub",
-            placed(purge)
+            placed_objects_message(purge)
         );
     }
     format!(
@@ -144,7 +149,7 @@ fn agent_summary(name: &str, purge: bool, clean: bool) -> String {
 }
 
 /// Prints what has happened to a cluster without the Windlass agent. Fails if its objects are not as expected.
-fn report(options: &LeaveOptions, found: FinalReport, clean: bool) -> Result<(), Failure> {
+fn report_outcome(options: &LeaveOptions, found: FinalReport, clean: bool) -> Result<(), Failure> {
     if found.is_the_hub {
         print_line(&format!(
             "{} has left; it is the hub's own cluster, so no placed object was changed or deleted. AppliedWorks may \
@@ -244,7 +249,7 @@ impl LeaveWatch {
 
     /// Prints the hub's messages until this cluster is gone. A later cluster of the same name does not count.
     /// Returns whether nothing was left behind.
-    async fn until_gone(&self, name: &str, timeout: Duration) -> Result<bool, Failure> {
+    async fn wait_until_gone(&self, name: &str, timeout: Duration) -> Result<bool, Failure> {
         let until = clock::monotonic() + timeout;
         let (mut printed, mut is_abandoned) = (0, false);
         let left = wait::poll(until, POLL_INTERVAL, async || {
@@ -256,7 +261,7 @@ impl LeaveWatch {
                 match how {
                     Leaving::Left => print_line(message),
                     Leaving::LeftBehind if is_abandoned => {}
-                    Leaving::LeftBehind => print_line(&shortened(message)),
+                    Leaving::LeftBehind => print_line(&shorten_list(message)),
                 }
                 is_abandoned |= *how == Leaving::LeftBehind;
             }
@@ -277,7 +282,7 @@ impl LeaveWatch {
         })
     }
 
-    fn found(&self) -> FinalReport {
+    fn final_report(&self) -> FinalReport {
         self.found.lock().clone()
     }
 
@@ -295,7 +300,7 @@ fn leave_status(cluster: &MemberCluster) -> Option<(Leaving, String)> {
 }
 
 /// Shortens a list in a message to two items and the number of the others.
-fn shortened(message: &str) -> String {
+fn shorten_list(message: &str) -> String {
     let mut parts = message.split("; ");
     let first: Vec<&str> = parts.by_ref().take(2).collect();
     match parts.count() {
@@ -309,16 +314,16 @@ fn summary(name: &str, purge: bool, clean: bool) -> String {
         return format!(
             "{name} has left, but the placed objects are left behind. If the cluster comes back, you can join it \
              again. If you don't, and no other hub manages it, clean up on {name} with:\n{}",
-            clean_up()
+            cleanup_commands()
         );
     }
     format!(
         "{name} has left; {}\nThe hub no longer has rights there",
-        placed(purge)
+        placed_objects_message(purge)
     )
 }
 
-fn placed(purge: bool) -> &'static str {
+fn placed_objects_message(purge: bool) -> &'static str {
     match purge {
         true => {
             "every object that the hub created there was deleted; objects that it took over stay, without an owner"
@@ -423,7 +428,7 @@ mod tests {
             ("Left; a: b", "Left; a: b"),
             ("Left behind: a; b; c; d", "Left behind: a; b; and 2 more"),
         ] {
-            assert_eq!(shortened(message), expected);
+            assert_eq!(shorten_list(message), expected);
         }
     }
 }

@@ -17,11 +17,13 @@ use windlass_plan::cluster::is_push;
 
 use crate::fleet;
 use crate::join::address::AddressOptions;
-use crate::join::claim::{Joining, Verbosity};
-use crate::join::grant::Grant;
-use crate::join::identity::Candidate;
-use crate::join::method::MethodOptions;
-use crate::join::pull::{self, AgentInstallOptions, Request, Setup, installed};
+use crate::join::claim::{JoinContext, Verbosity};
+use crate::join::grant::AccessGrant;
+use crate::join::identity::JoinCandidate;
+use crate::join::method::AuthMethodOptions;
+use crate::join::pull::{
+    self, AgentInstallOptions, AgentInstallRequest, AgentInstaller, installed,
+};
 use crate::join::{self, register};
 
 const FIELD_MANAGER: &str = "windlass-migrate";
@@ -30,7 +32,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How a cluster changes its mode.
 pub struct MigrateOptions {
     pub name: String,
-    pub to: Mode,
+    pub to: MigrationMode,
     pub hub: Files,
     pub address: AddressOptions,
     /// `all`, or the path of a file with RBAC rules.
@@ -42,20 +44,20 @@ pub struct MigrateOptions {
     /// The identity of an agent that the user installs. Without it, pull mode installs the Windlass agent.
     pub agent: Option<Identity>,
     pub timeout: Duration,
-    pub method: MethodOptions,
+    pub method: AuthMethodOptions,
     pub install: AgentInstallOptions,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mode {
+pub enum MigrationMode {
     /// The hub delivers.
     Push,
     /// An agent delivers.
     Pull,
 }
 
-impl Mode {
-    fn value(self) -> &'static str {
+impl MigrationMode {
+    fn as_str(self) -> &'static str {
         match self {
             Self::Push => labels::DELIVERY_PUSH,
             Self::Pull => labels::DELIVERY_PULL,
@@ -75,13 +77,13 @@ impl Mode {
 pub async fn run(mut options: MigrateOptions, member: Option<Files>) -> Result<(), Failure> {
     let hub = connect::hub(options.hub.clone(), FIELD_MANAGER).await?;
     let name = &options.name;
-    let Some(cluster) = fleet::cluster(&hub, name).await? else {
+    let Some(cluster) = fleet::get_cluster(&hub, name).await? else {
         return Err(format!("{name} is not in the fleet").into());
     };
     if cluster.metadata.deletion_timestamp.is_some() {
         return Err(format!("{name} is leaving the fleet").into());
     }
-    if Mode::of(&cluster) == options.to && !is_migrating(&cluster) {
+    if MigrationMode::of(&cluster) == options.to && !is_migrating(&cluster) {
         if options.method.subject.is_some() || options.method.short_lived_token.is_some() {
             print_line(&format!(
                 "warning: the credentials of {name} stay; to change them: windlass join {name} --member-context CONTEXT"
@@ -90,17 +92,17 @@ pub async fn run(mut options: MigrateOptions, member: Option<Files>) -> Result<(
         return report_unchanged(&hub, &options, member.as_ref()).await;
     }
     match options.to {
-        Mode::Push => options.method.inherit_from_agent(&hub, name).await?,
-        Mode::Pull if options.agent.is_none() => {
+        MigrationMode::Push => options.method.inherit_from_agent(&hub, name).await?,
+        MigrationMode::Pull if options.agent.is_none() => {
             options.method.inherit_from_hub(&hub, name).await?
         }
-        Mode::Pull => {}
+        MigrationMode::Pull => {}
     }
     match (&member, &options.agent) {
-        (Some(member), _) if options.to == Mode::Push => {
+        (Some(member), _) if options.to == MigrationMode::Push => {
             let member = Box::pin(start_push(&hub, &options, &cluster, member)).await?;
-            let cluster = wait(&hub, &options, None).await?;
-            let is_uninstalled = installed::uninstall_any(&member, name).await?;
+            let cluster = wait_until_migrated(&hub, &options, None).await?;
+            let is_uninstalled = installed::uninstall_if_present(&member, name).await?;
             print_line(&summary(name, options.to, &cluster, is_uninstalled));
             return Ok(());
         }
@@ -108,7 +110,7 @@ pub async fn run(mut options: MigrateOptions, member: Option<Files>) -> Result<(
             return Box::pin(install_agent(&hub, &options, &cluster, member.as_ref())).await;
         }
         (_, Some(agent)) => {
-            mark(&hub, &options, Some(agent)).await?;
+            request_migration(&hub, &options, Some(agent)).await?;
             print_line(&format!(
                 "{name}: if no KubeFleet member agent runs there yet, start one with MEMBER_CLUSTER_NAME={name} and \
                  with hub credentials for the identity in --agent. It uses namespace {} of the hub. Until it has \
@@ -117,7 +119,7 @@ pub async fn run(mut options: MigrateOptions, member: Option<Files>) -> Result<(
             ));
         }
     }
-    let cluster = wait(&hub, &options, None).await?;
+    let cluster = wait_until_migrated(&hub, &options, None).await?;
     print_line(&summary(name, options.to, &cluster, false));
     Ok(())
 }
@@ -135,9 +137,12 @@ async fn report_unchanged(
         )
         .into());
     }
-    print_line(&format!("{name} is already in {} mode", options.to.value()));
-    if let Some(member) = member.filter(|_| options.to == Mode::Push)
-        && let Err(error) = installed::uninstall_from(hub, member, name).await
+    print_line(&format!(
+        "{name} is already in {} mode",
+        options.to.as_str()
+    ));
+    if let Some(member) = member.filter(|_| options.to == MigrationMode::Push)
+        && let Err(error) = installed::uninstall_if_ours(hub, member, name).await
     {
         print_line(&format!(
             "warning: an agent may still be installed there: {error}"
@@ -154,7 +159,7 @@ async fn install_agent(
     member: Option<&Files>,
 ) -> Result<(), Failure> {
     let (name, hub_files) = (&options.name, &options.hub);
-    let request = Request {
+    let request = AgentInstallRequest {
         hub,
         hub_files,
         name,
@@ -176,12 +181,12 @@ async fn install_agent(
         )
         .into());
     }
-    let mut setup = Setup::check(request).await?;
+    let mut setup = AgentInstaller::check(request).await?;
     setup.revoke_other_cluster().await?;
-    mark(hub, options, Some(&account::identity(name))).await?;
+    request_migration(hub, options, Some(&account::identity(name))).await?;
     setup.install().await?;
     setup.stop_kubefleet_agent().await?;
-    setup.warn_of_lasting_token().await?;
+    setup.warn_of_permanent_token().await?;
     let Some(target) = &setup.target else {
         options.install.printer()(&format!(
             "{name}: the hub keeps delivering until the agent has joined. Apply the manifests now, and again after the \
@@ -191,26 +196,28 @@ async fn install_agent(
         ));
         return Ok(());
     };
-    let cluster = wait(hub, options, Some(&target.candidate.member)).await?;
+    let cluster = wait_until_migrated(hub, options, Some(&target.candidate.member)).await?;
     print_line(&summary(name, options.to, &cluster, false));
     Ok(())
 }
 
 /// Requests the migration with an annotation, and sets the agent's identity.
-async fn mark(
+async fn request_migration(
     hub: &Writer,
     options: &MigrateOptions,
     agent: Option<&Identity>,
 ) -> Result<(), Failure> {
     let mark = |cluster: &mut MemberCluster| {
-        let marked = update::annotate(cluster, labels::MIGRATE_TO, options.to.value());
+        let marked = update::annotate(cluster, labels::MIGRATE_TO, options.to.as_str());
         let is_match = agent.is_none_or(|agent| *agent == cluster.spec.identity);
         if let Some(agent) = agent {
             cluster.spec.identity = agent.clone();
         }
         marked || !is_match
     };
-    fleet::edit(hub, &options.name, mark).await.map(drop)
+    fleet::edit_cluster(hub, &options.name, mark)
+        .await
+        .map(drop)
 }
 
 /// Checks the cluster's identity, asks for the change, and gives the hub credentials. Returns the member.
@@ -221,8 +228,9 @@ async fn start_push(
     member: &Files,
 ) -> Result<Writer, Failure> {
     let name = &options.name;
-    let rules = join::rights(&options.rights)?;
-    let mut candidate = Candidate::check(hub, name, Some(cluster), member, options.replace).await?;
+    let rules = join::load_rbac_rules(&options.rights)?;
+    let mut candidate =
+        JoinCandidate::check(hub, name, Some(cluster), member, options.replace).await?;
     installed::check_for_push(
         hub,
         &mut candidate,
@@ -231,7 +239,7 @@ async fn start_push(
         options.replace,
     )
     .await?;
-    let grant = Grant {
+    let grant = AccessGrant {
         hub,
         name,
         candidate: &candidate,
@@ -240,16 +248,16 @@ async fn start_push(
         rules,
     };
     // Annotate first: the hub deletes the credentials of a pull cluster that is not migrating.
-    mark(hub, options, None).await?;
-    let mut joining = Joining::of(hub, &options.hub, name, options.take_over).await?;
-    let made = grant.make(&mut joining).await?;
-    let stored = register::store(hub, &made.secret).await;
+    request_migration(hub, options, None).await?;
+    let mut joining = JoinContext::of(hub, &options.hub, name, options.take_over).await?;
+    let made = grant.issue_credentials(&mut joining).await?;
+    let stored = register::store_credentials(hub, &made.secret).await;
     // The hub tests no provider while an agent delivers. The migration then waits until the hub reaches the cluster.
-    let patience = match Mode::of(cluster) {
-        Mode::Push => options.timeout,
-        Mode::Pull => Duration::ZERO,
+    let patience = match MigrationMode::of(cluster) {
+        MigrationMode::Push => options.timeout,
+        MigrationMode::Pull => Duration::ZERO,
     };
-    made.finish(&joining, stored, patience).await?;
+    made.commit_or_roll_back(&joining, stored, patience).await?;
     let known = |cluster: &mut MemberCluster| {
         update::annotate(cluster, labels::CLUSTER_UID, &candidate.uid)
     };
@@ -261,7 +269,7 @@ async fn start_push(
 }
 
 /// Prints the hub's messages until the migration is done. With the `member`, it also says why its agent does not start.
-async fn wait(
+async fn wait_until_migrated(
     hub: &Writer,
     options: &MigrateOptions,
     member: Option<&Writer>,
@@ -269,14 +277,14 @@ async fn wait(
     let until = clock::monotonic() + options.timeout;
     let mut last = String::new();
     let migrated = wait::poll(until, POLL_INTERVAL, async || {
-        let Some(cluster) = fleet::cluster(hub, &options.name).await? else {
+        let Some(cluster) = fleet::get_cluster(hub, &options.name).await? else {
             return Err(format!("{} has left the fleet", options.name).into());
         };
-        if !is_migrating(&cluster) && Mode::of(&cluster) == options.to {
+        if !is_migrating(&cluster) && MigrationMode::of(&cluster) == options.to {
             return Ok(Some(cluster));
         }
         let trouble = match member {
-            Some(member) => pull::pod_trouble(member).await,
+            Some(member) => pull::read_pod_problem(member).await,
             None => None,
         };
         let trouble = trouble.map(|why| format!("Waiting for the agent: {why}"));
@@ -305,7 +313,7 @@ async fn wait(
         "{} did not reach {} mode within {} s: {why}\nNothing on it was deleted. The hub continues; to check \
          again, run this command again, or: kubectl get membercluster {0} -o yaml{}",
         options.name,
-        options.to.value(),
+        options.to.as_str(),
         options.timeout.as_secs(),
         suggest::flags()
     )
@@ -316,8 +324,8 @@ fn is_migrating(cluster: &MemberCluster) -> bool {
     cluster.annotations().contains_key(labels::MIGRATE_TO)
 }
 
-fn summary(name: &str, to: Mode, cluster: &MemberCluster, is_uninstalled: bool) -> String {
-    let text = describe(name, to, is_uninstalled);
+fn summary(name: &str, to: MigrationMode, cluster: &MemberCluster, is_uninstalled: bool) -> String {
+    let text = describe_new_mode(name, to, is_uninstalled);
     // After the migration, the condition lists the leftovers of the previous mode.
     match fleet::condition(cluster, condition_types::MIGRATING)
         .filter(|found| found.status == "False")
@@ -327,16 +335,16 @@ fn summary(name: &str, to: Mode, cluster: &MemberCluster, is_uninstalled: bool) 
     }
 }
 
-fn describe(name: &str, to: Mode, is_uninstalled: bool) -> String {
+fn describe_new_mode(name: &str, to: MigrationMode, is_uninstalled: bool) -> String {
     match to {
-        Mode::Push if is_uninstalled => {
+        MigrationMode::Push if is_uninstalled => {
             format!("{name} is in push mode: the hub delivers to it. No placed object was deleted")
         }
-        Mode::Push => format!(
+        MigrationMode::Push => format!(
             "{name} is in push mode: the hub delivers to it. Nothing on it was deleted. Its agent has left, and you \
              can delete it, but not the CRD AppliedWork: that would delete all placed objects"
         ),
-        Mode::Pull => format!(
+        MigrationMode::Pull => format!(
             "{name} is in pull mode: its agent delivers to it. Nothing on it was deleted. The hub no longer has \
              credentials for it"
         ),
@@ -357,7 +365,7 @@ mod tests {
             }))
             .unwrap()
         };
-        let text = |cluster: &MemberCluster| summary("east", Mode::Pull, cluster, false);
+        let text = |cluster: &MemberCluster| summary("east", MigrationMode::Pull, cluster, false);
         assert!(text(&with("False")).contains("But ServiceAccount windlass-hub is left behind"));
         assert!(!text(&with("True")).contains("left behind"));
     }
@@ -365,11 +373,15 @@ mod tests {
     #[test]
     fn annotations_determine_delivery_mode_and_migration() {
         let mut cluster = MemberCluster::default();
-        assert_eq!(Mode::of(&cluster), Mode::Pull);
+        assert_eq!(MigrationMode::of(&cluster), MigrationMode::Pull);
         update::annotate(&mut cluster, labels::DELIVERY, labels::DELIVERY_PUSH);
-        assert_eq!(Mode::of(&cluster), Mode::Push);
+        assert_eq!(MigrationMode::of(&cluster), MigrationMode::Push);
         assert!(!is_migrating(&cluster));
-        update::annotate(&mut cluster, labels::MIGRATE_TO, Mode::Pull.value());
+        update::annotate(
+            &mut cluster,
+            labels::MIGRATE_TO,
+            MigrationMode::Pull.as_str(),
+        );
         assert!(is_migrating(&cluster));
     }
 }

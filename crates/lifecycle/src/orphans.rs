@@ -16,7 +16,7 @@ use windlass_client::{Failure, suggest};
 use windlass_cluster::Writer;
 use windlass_views::table::line;
 
-pub use self::find::{Orphan, OrphanSearch, StaleBinding, Unchecked, find};
+pub use self::find::{Orphan, OrphanSearch, StaleBinding, UncheckedCluster, find};
 
 pub const FIELD_MANAGER: &str = "windlass-orphans";
 pub const COMMAND: &str = "windlass orphans";
@@ -33,7 +33,7 @@ pub struct OrphanOptions {
 
 impl OrphanOptions {
     /// Reads the member clusters, and requires credentials for the chosen one. `action` is the subcommand.
-    async fn members(
+    async fn read_members(
         &self,
         hub: &Writer,
         own: Credentials,
@@ -44,14 +44,14 @@ impl OrphanOptions {
             "{COMMAND} {action} {name} --cluster {cluster}{}",
             suggest::flags()
         );
-        members(hub, own, Some(cluster), &command).await
+        read_members(hub, own, Some(cluster), &command).await
     }
 
     /// Finds the chosen orphan in the results for its cluster.
     ///
     /// # Errors
     /// The orphan does not exist, the cluster could not be checked, or an unreadable object may own the same objects.
-    fn among<'a>(&self, found: &'a OrphanSearch) -> Result<&'a Orphan, Failure> {
+    fn find_orphan<'a>(&self, found: &'a OrphanSearch) -> Result<&'a Orphan, Failure> {
         if let Some(unasked) = found
             .unasked
             .iter()
@@ -80,7 +80,7 @@ impl OrphanOptions {
 }
 
 /// Reads the member clusters. If the command is about one cluster, it must be readable, or the error repeats `command`.
-pub async fn members(
+pub async fn read_members(
     hub: &Writer,
     own: Credentials,
     cluster: Option<&str>,

@@ -28,12 +28,12 @@ use windlass_views::naming::fleet_name;
 
 use self::source::VersionSource;
 use self::wanted::DesiredManifests;
-use crate::restore::kept::Kept;
+use crate::restore::kept::ClusterKeptVersion;
 
 pub const FIELD_MANAGER: &str = "windlass-recover";
 
 /// The bindings that the user selects.
-pub struct Selection {
+pub struct BindingSelection {
     pub placement: Option<ObjectKey>,
     pub namespace: String,
     pub cluster: Option<String>,
@@ -42,7 +42,7 @@ pub struct Selection {
 /// How the kept versions differ from the hub's, in each form of output.
 pub struct KeptVersionsReport {
     pub text: String,
-    pub views: Vec<text::View>,
+    pub views: Vec<text::KeptVersionView>,
     /// The bindings, in the form that kubectl accepts.
     pub names: Vec<String>,
 }
@@ -50,19 +50,19 @@ pub struct KeptVersionsReport {
 /// The versions that clusters keep because the hub does not know them.
 pub struct KeptVersions<'a> {
     hub: &'a Writer,
-    of: &'a Selection,
+    of: &'a BindingSelection,
     /// Those of the selected clusters.
-    all: Vec<Kept>,
+    all: Vec<ClusterKeptVersion>,
     /// Also those of the other clusters.
-    everywhere: Vec<Kept>,
+    everywhere: Vec<ClusterKeptVersion>,
     unreadable: Vec<Unreadable>,
 }
 
 impl<'a> KeptVersions<'a> {
-    pub async fn read(hub: &'a Writer, of: &'a Selection) -> Result<Self, Failure> {
-        let bindings = bindings::bindings(hub.client(), of).await?;
+    pub async fn read(hub: &'a Writer, of: &'a BindingSelection) -> Result<Self, Failure> {
+        let bindings = bindings::list_selected(hub.client(), of).await?;
         names::check(hub.client(), of, &bindings).await?;
-        let everywhere = bindings::among(bindings.objects);
+        let everywhere = bindings::kept_versions(bindings.objects);
         let mut all = everywhere.clone();
         all.retain(|kept| {
             of.cluster
@@ -97,13 +97,13 @@ impl<'a> KeptVersions<'a> {
     }
 
     /// Delivers the hub's version. `timeout` is the time for each group of clusters.
-    pub async fn accept_hub(&self, timeout: Duration) -> Result<(), Failure> {
+    pub async fn accept_hub_version(&self, timeout: Duration) -> Result<(), Failure> {
         self.require_complete()?;
-        accept::hub_version(self.hub, &self.all, self.of.cluster.is_some(), timeout).await
+        accept::deliver_hub_version(self.hub, &self.all, self.of.cluster.is_some(), timeout).await
     }
 
     /// Brings the clusters' version back to the hub. Suggested commands start with `command`.
-    pub async fn accept_cluster(
+    pub async fn accept_cluster_version(
         &self,
         members: Members,
         filter: ApiFilter,
@@ -111,12 +111,12 @@ impl<'a> KeptVersions<'a> {
         until: Instant,
     ) -> Result<(), Failure> {
         self.require_complete()?;
-        let reader = accept::Reader {
+        let reader = accept::KeptVersionReader {
             members,
             everywhere: &self.everywhere,
             command: format!("{command} --accept cluster"),
         };
-        accept::clusters(self.hub, &reader, &self.all, filter, until).await
+        accept::restore_cluster_versions(self.hub, &reader, &self.all, filter, until).await
     }
 
     /// Compares the versions with the hub's. Suggested commands start with `command`, and repeat `member_flags`.
@@ -128,12 +128,15 @@ impl<'a> KeptVersions<'a> {
         mut member_flags: String,
     ) -> Result<KeptVersionsReport, Failure> {
         let (hub, all, everywhere) = (self.hub.client(), &self.all, &self.everywhere);
-        let views: Vec<text::View> = match Members::of(hub).await {
+        let views: Vec<text::KeptVersionView> = match Members::of(hub).await {
             Ok(members) => {
                 let members = Arc::new(members.with(own).await?);
                 let mut sources = Vec::new();
                 for kept in all {
-                    sources.push((kept, source::of(&members, kept, everywhere).await));
+                    sources.push((
+                        kept,
+                        source::choose_source(&members, kept, everywhere).await,
+                    ));
                 }
                 let missing = sources
                     .iter()
@@ -148,22 +151,24 @@ impl<'a> KeptVersions<'a> {
                 let found = differences::read(&members, &sources, &wanted, &missing).await;
                 let view = |((kept, source), found)| match source {
                     VersionSource::Cluster(from) => {
-                        text::View::of(kept, found).read_from(from.cluster())
+                        text::KeptVersionView::of(kept, found).with_source_cluster(from.cluster())
                     }
-                    VersionSource::Works | VersionSource::Missing => text::View::of(kept, found),
+                    VersionSource::Works | VersionSource::Missing => {
+                        text::KeptVersionView::of(kept, found)
+                    }
                 };
                 sources.into_iter().zip(found).map(view).collect()
             }
             // Users who can't reach the clusters still see which version each cluster keeps.
             Err(why) => {
-                let view = |kept| text::View::of(kept, Err(why.to_string()));
+                let view = |kept| text::KeptVersionView::of(kept, Err(why.to_string()));
                 all.iter().map(view).collect()
             }
         };
         let names = all
             .iter()
             .map(|kept| fleet_name(kept.binding.kind_text(), &ObjectKey::of(&kept.binding).name));
-        let text = text::of(
+        let text = text::format_kept_versions(
             &views,
             &format!("{command} --accept hub"),
             &format!("{command} --accept cluster{member_flags}"),

@@ -1,7 +1,7 @@
 //! Restores objects that the hub has lost from a cluster that still runs them. The cluster is only read.
 //!
-//! 1. [`read`] reads the manifests off the cluster's objects.
-//! 2. [`check`] finds out whether a placement would select just these once they are on the hub.
+//! 1. [`reconstruct_objects`] reads the manifests off the cluster's objects.
+//! 2. [`check_selection`] finds out whether a placement would select just these once they are on the hub.
 //! 3. [`write`] creates and replaces them there.
 
 mod check;
@@ -17,19 +17,19 @@ use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_plan::selection::authored;
 use windlass_render::manifest::{Manifest, ManifestId};
 
-pub use self::check::check;
-pub use self::read::{objects, read};
+pub use self::check::check_selection;
+pub use self::read::{objects_from_manifests, reconstruct_objects};
 pub use self::write::write;
 
 /// An object as the hub had it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Object {
+pub struct RestoredObject {
     pub id: ManifestId,
     /// The object in the form that snapshots store.
     pub manifest: Value,
 }
 
-impl Object {
+impl RestoredObject {
     fn new(mut manifest: Value) -> Self {
         authored::enveloped(&mut manifest);
         Self {
@@ -40,8 +40,8 @@ impl Object {
 }
 
 /// Whether the manifests describe exactly these objects.
-pub fn is_same<'a>(
-    objects: &[Object],
+pub fn matches_manifests<'a>(
+    objects: &[RestoredObject],
     manifests: impl ExactSizeIterator<Item = &'a Manifest>,
 ) -> bool {
     manifests.len() == objects.len()
@@ -53,12 +53,12 @@ pub fn is_same<'a>(
 }
 
 /// The error message for problems that were found before anything was written.
-pub fn refused(problems: &[String]) -> String {
+pub fn refusal_message(problems: &[String]) -> String {
     format!("nothing was changed:\n  {}", problems.join("\n  "))
 }
 
 /// The objects that an AppliedWork lists.
-pub fn entries(work: &AppliedWork) -> &[AppliedResourceMeta] {
+pub fn applied_resources(work: &AppliedWork) -> &[AppliedResourceMeta] {
     let status = work.status.as_ref();
     let entries = status.and_then(|status| status.applied_resources.as_deref());
     entries.unwrap_or_default()

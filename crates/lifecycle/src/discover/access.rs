@@ -23,12 +23,12 @@ use windlass_cluster::providers::{self, Providers, TokenSource, with_provider_au
 use windlass_cluster::{ConnectError, clock, parse_stored_kubeconfig};
 
 use super::cloud::CloudLogin;
-use super::origin::in_context;
+use super::origin::with_current_context;
 use super::outcome::{SourceOutcome, SourceState};
-use super::settings::{Mode, Settings};
-use super::source::{Offer, Source, SourceKind};
-use crate::join::identity::Connected;
-use crate::join::unattended::Reached;
+use super::settings::{DiscoverMode, Settings};
+use super::source::{ClusterSource, OfferedAccess, SourceKind};
+use crate::join::identity::ConnectedCluster;
+use crate::join::unattended::ReachedCluster;
 
 /// How long a cluster may take to tell its identity.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -42,7 +42,7 @@ const EXTENSIONS: [&str; 3] = [
 ];
 
 /// The credentials that this process has, besides those in the sources.
-pub struct Keys {
+pub struct ProcessCredentials {
     pub providers: Providers,
     /// The provider in `--credential-provider`.
     pub chosen: Option<String>,
@@ -52,25 +52,27 @@ pub struct Keys {
 
 /// A way to a source's cluster that this process may use.
 #[derive(Clone)]
-pub struct Route {
+pub struct SourceAccess {
     pub config: Kubeconfig,
     tokens: Option<TokenSource>,
 }
 
-impl Keys {
-    pub fn route(
+impl ProcessCredentials {
+    pub fn choose_access(
         &self,
         settings: &Settings,
-        source: &Source,
-        offer: Offer,
-    ) -> Result<Route, SourceOutcome> {
+        source: &ClusterSource,
+        offer: OfferedAccess,
+    ) -> Result<SourceAccess, SourceOutcome> {
         let (mut config, provider) = match offer {
-            Offer::Providers(all) => self.of_profile(all)?,
+            OfferedAccess::Providers(all) => self.resolve_profile_access(all)?,
             // The user has written these, so they may name anything.
-            Offer::Kubeconfig(config) if settings.kind == SourceKind::Kubeconfig => {
-                return Ok(Route::new(*config));
+            OfferedAccess::Kubeconfig(config) if settings.kind == SourceKind::Kubeconfig => {
+                return Ok(SourceAccess::new(*config));
             }
-            Offer::Kubeconfig(config) => self.of_kubeconfig(*config, settings.mode),
+            OfferedAccess::Kubeconfig(config) => {
+                self.resolve_kubeconfig_access(*config, settings.mode)
+            }
         };
         let member = source.name.as_deref().unwrap_or_default();
         let tokens = provider.map(|name| {
@@ -79,20 +81,20 @@ impl Keys {
         });
         let tokens = tokens
             .transpose()
-            .map_err(|why| SourceState::Refused.because(reasons::PROVIDER_REFUSED, why))?;
+            .map_err(|why| SourceState::Refused.to_outcome(reasons::PROVIDER_REFUSED, why))?;
         if settings.kind == SourceKind::ClusterProfile {
             let text = serde_json::to_vec(&config).unwrap_or_default();
             let checked = parse_stored_kubeconfig(&text);
             checked.map_err(|why| {
-                SourceState::Refused.because(reasons::INVALID_SOURCE, why.to_string())
+                SourceState::Refused.to_outcome(reasons::INVALID_SOURCE, why.to_string())
             })?;
-        } else if settings.mode != Mode::Once {
-            permit(settings, &source.key, &config)?;
+        } else if settings.mode != DiscoverMode::Once {
+            check_kubeconfig_safe(settings, &source.key, &config)?;
         }
-        Ok(Route { config, tokens })
+        Ok(SourceAccess { config, tokens })
     }
 
-    fn of_profile(
+    fn resolve_profile_access(
         &self,
         mut all: BTreeMap<String, Kubeconfig>,
     ) -> Result<(Kubeconfig, Option<String>), SourceOutcome> {
@@ -108,11 +110,15 @@ impl Keys {
                  the file in --credential-providers-file",
                 text::some_of(all.keys(), 5)
             );
-            SourceState::Refused.because(reasons::PROVIDER_REFUSED, message)
+            SourceState::Refused.to_outcome(reasons::PROVIDER_REFUSED, message)
         })
     }
 
-    fn of_kubeconfig(&self, mut config: Kubeconfig, mode: Mode) -> (Kubeconfig, Option<String>) {
+    fn resolve_kubeconfig_access(
+        &self,
+        mut config: Kubeconfig,
+        mode: DiscoverMode,
+    ) -> (Kubeconfig, Option<String>) {
         let Some(exec) = current_user(&mut config).and_then(|user| user.exec.clone()) else {
             return (config, None);
         };
@@ -123,12 +129,15 @@ impl Keys {
         }
         let provider = self.provider_for(&config, login.as_ref().map(|it| it.cloud));
         if let Some(login) = login.filter(|_| provider.is_none()) {
-            let own = self.own_user(&config).filter(|_| mode == Mode::Once);
+            let own = self
+                .local_auth_info(&config)
+                .filter(|_| mode == DiscoverMode::Once);
             if let Some(user) = current_user(&mut config) {
                 match own {
                     Some(own) => *user = own,
-                    None if mode == Mode::Once && is_installed(exec.command.as_deref()) => {}
-                    None => user.exec = Some(login.on_workstation()),
+                    None if mode == DiscoverMode::Once && is_installed(exec.command.as_deref()) => {
+                    }
+                    None => user.exec = Some(login.workstation_exec_config()),
                 }
             }
         }
@@ -143,7 +152,7 @@ impl Keys {
     }
 
     /// The user's credentials for a source's server. They go only where the user's own kubeconfig would send them.
-    fn own_user(&self, source: &Kubeconfig) -> Option<AuthInfo> {
+    fn local_auth_info(&self, source: &Kubeconfig) -> Option<AuthInfo> {
         let route = |config: &Kubeconfig| {
             let cluster = current_cluster(config)?;
             let server = cluster
@@ -162,7 +171,7 @@ impl Keys {
         let mut contexts = own
             .contexts
             .iter()
-            .map(|context| in_context(own, &context.name));
+            .map(|context| with_current_context(own, &context.name));
         let mut found =
             contexts.find(|config| route(config).is_some() && route(config) == route(source))?;
         current_user(&mut found).cloned()
@@ -199,7 +208,7 @@ fn add_extensions(config: &mut Kubeconfig, extensions: Vec<Value>) {
     }
 }
 
-impl Route {
+impl SourceAccess {
     /// A route with a kubeconfig's own credentials.
     pub const fn new(config: Kubeconfig) -> Self {
         Self {
@@ -209,20 +218,20 @@ impl Route {
     }
 
     /// Asks the cluster for its identity.
-    pub async fn connect(&self) -> Result<Reached, SourceOutcome> {
+    pub async fn connect(&self) -> Result<ReachedCluster, SourceOutcome> {
         let server = kubeconfig::server(&self.config).unwrap_or_default();
         // A URL may have a password.
         if server.split('/').nth(2).unwrap_or(&server).contains('@') {
             let message = "the URL of the server has a user; remove it";
-            return Err(SourceState::Refused.because(reasons::INVALID_SOURCE, message));
+            return Err(SourceState::Refused.to_outcome(reasons::INVALID_SOURCE, message));
         }
         let attempt = async {
-            let identity = Connected::identify(self.client().await?, &self.config);
+            let identity = ConnectedCluster::identify(self.client().await?, &self.config);
             let answer = timeout(ANSWER_TIMEOUT, identity).await;
             answer.map_err(|_| format!("no answer within {} s", ANSWER_TIMEOUT.as_secs()))?
         };
         let connected = attempt.await.map_err(|why: Failure| {
-            SourceState::Failed.because(
+            SourceState::Failed.to_outcome(
                 reasons::CONNECTION_FAILED,
                 format!("connecting to {server}: {why}"),
             )
@@ -231,7 +240,7 @@ impl Route {
             .into_iter()
             .flat_map(|it| it.extensions.iter().flatten());
         let extensions = extensions.filter(|it| EXTENSIONS.contains(&it.name.as_str()));
-        Ok(Reached {
+        Ok(ReachedCluster {
             connected,
             provider: self.tokens.as_ref().map(|it| it.provider().to_owned()),
             extensions: extensions.map(|extension| json!(extension)).collect(),
@@ -253,7 +262,11 @@ impl Route {
 }
 
 /// Whoever can write a source must not be able to run programs in this process's Pod, or to read its token.
-fn permit(settings: &Settings, key: &ObjectKey, config: &Kubeconfig) -> Result<(), SourceOutcome> {
+fn check_kubeconfig_safe(
+    settings: &Settings,
+    key: &ObjectKey,
+    config: &Kubeconfig,
+) -> Result<(), SourceOutcome> {
     let text = serde_json::to_vec(config).unwrap_or_default();
     let Err(ConnectError::Refused(why) | ConnectError::Unusable(why)) =
         parse_stored_kubeconfig(&text)
@@ -267,11 +280,11 @@ fn permit(settings: &Settings, key: &ObjectKey, config: &Kubeconfig) -> Result<(
         None => format!("the credentials need a file or a plugin ({why})"),
     };
     Err(match settings.mode {
-        Mode::DryRun => SourceState::Waiting.because(
+        DiscoverMode::DryRun => SourceState::Waiting.to_outcome(
             reasons::NOT_CHECKED,
             format!("{needs}, which a dry run does not use"),
         ),
-        _ => SourceState::Refused.because(
+        _ => SourceState::Refused.to_outcome(
             reasons::NEEDS_PROGRAM_OR_FILE,
             format!(
                 "{needs}, which this process never uses. For a program, add a credential provider that allows the \

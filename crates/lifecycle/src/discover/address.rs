@@ -16,73 +16,78 @@ use windlass_cluster::kubeconfig::{current_cluster, is_insecure};
 use windlass_cluster::providers::Providers;
 use windlass_member::credentials::{self, KUBECONFIG_KEY};
 
-use super::access::Route;
+use super::access::SourceAccess;
 use super::outcome::{SourceOutcome, SourceState};
-use super::settings::Mode;
-use crate::join::address::is_chosen;
+use super::settings::DiscoverMode;
+use crate::join::address::has_address_override;
 use crate::join::identity::{stored_kubeconfig, stored_secret};
 
 /// A member, and the route of a source that leads to the same cluster.
-pub struct Move<'a> {
+pub struct AddressUpdate<'a> {
     pub hub: &'a Writer,
     pub name: &'a str,
     pub uid: &'a str,
-    pub route: Route,
+    pub route: SourceAccess,
     pub providers: &'a Providers,
 }
 
 /// What the hub has, if it is not the address of the source.
-pub struct Outdated {
+pub struct OutdatedAddress {
     secret: Secret,
     stored: Kubeconfig,
 }
 
-impl Move<'_> {
-    pub async fn compare(&self) -> Result<Option<Outdated>, SourceOutcome> {
+impl AddressUpdate<'_> {
+    pub async fn find_outdated(&self) -> Result<Option<OutdatedAddress>, SourceOutcome> {
         let secret = stored_secret(self.hub, self.name).await;
-        let secret = secret.map_err(|why| failed(why.to_string()))?;
+        let secret = secret.map_err(|why| failed_outcome(why.to_string()))?;
         // An address from `join --server` is one that only the hub can reach.
         let secret = secret.filter(|secret| {
-            !is_chosen(secret)
+            !has_address_override(secret)
                 && secret
                     .annotations()
                     .get(labels::CLUSTER_UID)
                     .is_none_or(|it| it == self.uid)
         });
         let stored = secret.as_ref().and_then(stored_kubeconfig);
-        let stored = stored.filter(|stored| address(stored) != address(&self.route.config));
+        let stored = stored.filter(|stored| {
+            normalized_server_url(stored) != normalized_server_url(&self.route.config)
+        });
         Ok(secret
             .zip(stored)
-            .map(|(secret, stored)| Outdated { secret, stored }))
+            .map(|(secret, stored)| OutdatedAddress { secret, stored }))
     }
 
     /// Verifies the source's address, and stores it unless this is a dry run.
-    pub async fn follow(
+    pub async fn verify_and_store(
         &self,
-        outdated: Outdated,
-        mode: Mode,
+        outdated: OutdatedAddress,
+        mode: DiscoverMode,
     ) -> Result<SourceOutcome, SourceOutcome> {
-        let Outdated { secret, stored } = outdated;
-        let (old, new) = (address(&stored), address(&self.route.config));
+        let OutdatedAddress { secret, stored } = outdated;
+        let (old, new) = (
+            normalized_server_url(&stored),
+            normalized_server_url(&self.route.config),
+        );
         let moved = self.verify(&secret, &stored).await.map_err(|why| {
             let message = format!(
                 "the source has the address {new}, and the hub keeps {old}: {}. If the new one is right: windlass \
                  join {} --member-context CONTEXT",
                 why.message, self.name
             );
-            why.state.because(reasons::ADDRESS_CHANGED, message)
+            why.state.to_outcome(reasons::ADDRESS_CHANGED, message)
         })?;
-        if mode != Mode::DryRun {
+        if mode != DiscoverMode::DryRun {
             let written = self.hub.replace(&with_address(secret, &moved)).await;
             written.map_err(|why| {
-                failed(format!(
+                failed_outcome(format!(
                     "storing the address {new} failed: {}",
                     why.message()
                 ))
             })?;
         }
         let message = format!("the hub reaches {} at {new} instead of {old}", self.name);
-        Ok(SourceState::Joined.because(reasons::ADDRESS_FOLLOWED, message))
+        Ok(SourceState::Joined.to_outcome(reasons::ADDRESS_FOLLOWED, message))
     }
 
     /// Returns the hub's kubeconfig with the new address.
@@ -91,10 +96,10 @@ impl Move<'_> {
         secret: &Secret,
         stored: &Kubeconfig,
     ) -> Result<Kubeconfig, SourceOutcome> {
-        let refuse = |why: &str| Err(SourceState::Refused.because("", why));
+        let refuse = |why: &str| Err(SourceState::Refused.to_outcome("", why));
         let mut moved = stored.clone();
-        edit(&mut moved, |cluster| {
-            cluster.server = Some(address(&self.route.config));
+        edit_current_cluster(&mut moved, |cluster| {
+            cluster.server = Some(normalized_server_url(&self.route.config));
         });
         let cluster = current_cluster(&moved).cloned().unwrap_or_default();
         // Anybody can get a certificate from the authorities that a system trusts.
@@ -117,10 +122,10 @@ impl Move<'_> {
             ));
         }
         let mut as_source = self.route.clone();
-        edit(&mut as_source.config, |own| *own = cluster);
+        edit_current_cluster(&mut as_source.config, |own| *own = cluster);
         let as_hub = credentials::provider(secret)
             .is_none()
-            .then(|| Route::new(moved.clone()));
+            .then(|| SourceAccess::new(moved.clone()));
         for route in [as_source].into_iter().chain(as_hub) {
             if route.connect().await?.connected.uid != self.uid {
                 return refuse("another cluster answers there");
@@ -130,12 +135,12 @@ impl Move<'_> {
     }
 }
 
-pub fn failed(why: String) -> SourceOutcome {
-    SourceState::Failed.because(reasons::HUB_WRITE_FAILED, why)
+pub fn failed_outcome(why: String) -> SourceOutcome {
+    SourceState::Failed.to_outcome(reasons::HUB_WRITE_FAILED, why)
 }
 
 /// The server's URL, in a form that can be compared.
-fn address(config: &Kubeconfig) -> String {
+fn normalized_server_url(config: &Kubeconfig) -> String {
     let server = current_cluster(config).and_then(|it| it.server.as_deref());
     let server = server.unwrap_or_default();
     let url = url::Url::parse(server).map(String::from);
@@ -146,7 +151,7 @@ fn address(config: &Kubeconfig) -> String {
 }
 
 /// Edits the cluster of the current context.
-fn edit(config: &mut Kubeconfig, change: impl FnOnce(&mut Cluster)) {
+fn edit_current_cluster(config: &mut Kubeconfig, change: impl FnOnce(&mut Cluster)) {
     let context = config
         .contexts
         .iter()

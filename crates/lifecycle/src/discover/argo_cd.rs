@@ -13,12 +13,12 @@ use windlass_cluster::providers::CONFIG_EXTENSION;
 
 use super::cloud::{API_VERSION, ARGO_CD_PROGRAM};
 use super::outcome::SourceState;
-use super::source::{Phase, Source, fingerprint};
+use super::source::{ClusterSource, SourcePhase, fingerprint};
 
 pub const SELECTOR: &str = "argocd.argoproj.io/secret-type=cluster";
 
 /// The text under a key of a Secret. Empty if there is none.
-pub fn entry(secret: &DynamicObject, key: &str) -> String {
+pub fn secret_value(secret: &DynamicObject, key: &str) -> String {
     let encoded = secret.data["data"][key].as_str().unwrap_or_default();
     let bytes = STANDARD.decode(encoded).unwrap_or_default();
     let text = String::from_utf8_lossy(&bytes);
@@ -26,8 +26,12 @@ pub fn entry(secret: &DynamicObject, key: &str) -> String {
 }
 
 /// Replaces the credentials with their fingerprint, so that no cache has them.
-pub fn trim(secret: &mut DynamicObject) {
-    let whole = [entry(secret, "server"), entry(secret, "config")].concat();
+pub fn redact_credentials(secret: &mut DynamicObject) {
+    let whole = [
+        secret_value(secret, "server"),
+        secret_value(secret, "config"),
+    ]
+    .concat();
     let version = fingerprint(&(secret.uid().unwrap_or_default() + &whole));
     let data = &secret.data["data"];
     secret.data = json!({
@@ -39,40 +43,40 @@ pub fn trim(secret: &mut DynamicObject) {
         .remove(labels::KUBECTL_LAST_APPLIED);
 }
 
-/// Reads a Secret after [`trim`]. One that is being deleted counts as gone: that says nothing about the cluster.
-pub fn source(secret: &DynamicObject) -> Option<Source> {
+/// Reads a Secret after [`redact_credentials`]. One that is being deleted counts as gone: that says nothing about the cluster.
+pub fn parse_source(secret: &DynamicObject) -> Option<ClusterSource> {
     if secret.metadata.deletion_timestamp.is_some() {
         return None;
     }
-    let name = Some(entry(secret, "name")).filter(|name| !name.is_empty());
+    let name = Some(secret_value(secret, "name")).filter(|name| !name.is_empty());
     let name = name.unwrap_or_else(|| secret.name_any());
-    Some(Source {
+    Some(ClusterSource {
         version: secret.data["version"].as_str().map(str::to_owned),
-        ..Source::of(secret, &name, phase(secret))
+        ..ClusterSource::of(secret, &name, phase(secret))
     })
 }
 
-fn phase(secret: &DynamicObject) -> Phase {
-    let server = entry(secret, "server");
-    let namespaces = entry(secret, "namespaces");
-    Phase::Excluded(if server.is_empty() {
-        SourceState::Refused.because(
+fn phase(secret: &DynamicObject) -> SourcePhase {
+    let server = secret_value(secret, "server");
+    let namespaces = secret_value(secret, "namespaces");
+    SourcePhase::Excluded(if server.is_empty() {
+        SourceState::Refused.to_outcome(
             reasons::INVALID_SOURCE,
             "the Secret has no server; add that key",
         )
     } else if is_in_cluster(&server) {
-        SourceState::Skipped.because(
+        SourceState::Skipped.to_outcome(
             reasons::IN_CLUSTER,
             "this is Argo CD's entry for its own cluster, whose address works only there",
         )
     } else if namespaces.split(',').any(|one| !one.trim().is_empty()) {
-        SourceState::Refused.because(
+        SourceState::Refused.to_outcome(
             reasons::RESTRICTED_TO_NAMESPACES,
             "Argo CD may manage only some namespaces of this cluster, but the hub would get rights in all; to grant \
              those, run: windlass join NAME --member-context CONTEXT",
         )
     } else {
-        return Phase::Ready;
+        return SourcePhase::Ready;
     })
 }
 
@@ -90,7 +94,7 @@ fn is_in_cluster(server: &str) -> bool {
 }
 
 /// A field of a JSON object. Argo CD ignores the case of field names, and treats an empty text as unset.
-fn field<'a>(object: &'a Value, name: &str) -> &'a Value {
+fn field_ignoring_case<'a>(object: &'a Value, name: &str) -> &'a Value {
     let mut fields = object.as_object().into_iter().flatten();
     let found = fields.find(|(key, value)| key.eq_ignore_ascii_case(name) && **value != "");
     found.map_or(&Value::Null, |(_, value)| value)
@@ -98,7 +102,10 @@ fn field<'a>(object: &'a Value, name: &str) -> &'a Value {
 
 /// The kubeconfig that is equivalent to a Secret. An error never quotes the Secret.
 pub fn kubeconfig(secret: &DynamicObject) -> Result<Kubeconfig, String> {
-    let (server, text) = (entry(secret, "server"), entry(secret, "config"));
+    let (server, text) = (
+        secret_value(secret, "server"),
+        secret_value(secret, "config"),
+    );
     if text.is_empty() {
         return Err("the Secret has no config".to_owned());
     }
@@ -109,65 +116,72 @@ pub fn kubeconfig(secret: &DynamicObject) -> Result<Kubeconfig, String> {
     if !config.is_object() {
         return Err("the Secret's config is not a JSON object".to_owned());
     }
-    let tls = field(&config, "tlsClientConfig");
+    let tls = field_ignoring_case(&config, "tlsClientConfig");
     // The output of base64 has line breaks, which Argo CD ignores.
     let joined = |value: &Value| match value.as_str() {
         Some(text) => text.split_whitespace().collect::<String>().into(),
         None => value.clone(),
     };
-    let settings = field(field(&config, "execProviderConfig"), "config");
+    let settings =
+        field_ignoring_case(field_ignoring_case(&config, "execProviderConfig"), "config");
     let settings = Some(settings).filter(|it| !it.is_null());
     let cluster = json!({
         "server": server.trim_end_matches('/'),
-        "certificate-authority-data": joined(field(tls, "caData")),
-        "insecure-skip-tls-verify": field(tls, "insecure"),
-        "tls-server-name": field(tls, "serverName"),
-        "proxy-url": field(&config, "proxyUrl"),
+        "certificate-authority-data": joined(field_ignoring_case(tls, "caData")),
+        "insecure-skip-tls-verify": field_ignoring_case(tls, "insecure"),
+        "tls-server-name": field_ignoring_case(tls, "serverName"),
+        "proxy-url": field_ignoring_case(&config, "proxyUrl"),
         "extensions": settings.map(|it| json!([{ "name": CONFIG_EXTENSION, "extension": it }])),
     });
     let user = json!({
-        "username": field(&config, "username"),
-        "password": field(&config, "password"),
-        "token": joined(field(&config, "bearerToken")),
-        "client-certificate-data": joined(field(tls, "certData")),
-        "client-key-data": joined(field(tls, "keyData")),
-        "exec": program(&config),
+        "username": field_ignoring_case(&config, "username"),
+        "password": field_ignoring_case(&config, "password"),
+        "token": joined(field_ignoring_case(&config, "bearerToken")),
+        "client-certificate-data": joined(field_ignoring_case(tls, "certData")),
+        "client-key-data": joined(field_ignoring_case(tls, "keyData")),
+        "exec": exec_plugin(&config),
     });
-    super::source::kubeconfig(&cluster, &user)
+    super::source::build_kubeconfig(&cluster, &user)
         .map_err(|_| "a field of the Secret's config has the wrong type".to_owned())
 }
 
 /// The credential plugin, if the entry needs one.
-fn program(config: &Value) -> Value {
+fn exec_plugin(config: &Value) -> Value {
     let (aws, exec) = (
-        field(config, "awsAuthConfig"),
-        field(config, "execProviderConfig"),
+        field_ignoring_case(config, "awsAuthConfig"),
+        field_ignoring_case(config, "execProviderConfig"),
     );
     if !aws.is_null() {
-        return aws_program(aws);
+        return aws_exec_plugin(aws);
     }
     if exec.is_null() {
         return Value::Null;
     }
-    let variables = field(exec, "env").as_object().into_iter().flatten();
+    let variables = field_ignoring_case(exec, "env")
+        .as_object()
+        .into_iter()
+        .flatten();
     let variables = variables.map(|(name, value)| json!({ "name": name, "value": value }));
     json!({
-        "apiVersion": field(exec, "apiVersion"),
-        "command": field(exec, "command"),
-        "args": field(exec, "args"),
+        "apiVersion": field_ignoring_case(exec, "apiVersion"),
+        "command": field_ignoring_case(exec, "command"),
+        "args": field_ignoring_case(exec, "args"),
         "env": variables.collect::<Vec<_>>(),
-        "provideClusterInfo": *field(exec, "provideClusterInfo") == true,
+        "provideClusterInfo": *field_ignoring_case(exec, "provideClusterInfo") == true,
         "interactiveMode": "Never",
     })
 }
 
 /// Argo CD turns these fields into a command line of its own program.
-fn aws_program(aws: &Value) -> Value {
+fn aws_exec_plugin(aws: &Value) -> Value {
     let mut args = vec!["aws"];
     for (flag, value) in [
-        ("--cluster-name", field(aws, "clusterName").as_str()),
-        ("--role-arn", field(aws, "roleARN").as_str()),
-        ("--profile", field(aws, "profile").as_str()),
+        (
+            "--cluster-name",
+            field_ignoring_case(aws, "clusterName").as_str(),
+        ),
+        ("--role-arn", field_ignoring_case(aws, "roleARN").as_str()),
+        ("--profile", field_ignoring_case(aws, "profile").as_str()),
     ] {
         args.extend(value.into_iter().flat_map(|value| [flag, value]));
     }
@@ -191,11 +205,11 @@ mod tests {
         serde_json::from_value(secret).unwrap()
     }
 
-    fn read(entries: &[(&str, &str)]) -> Source {
+    fn read(entries: &[(&str, &str)]) -> ClusterSource {
         let mut secret = secret(entries);
-        trim(&mut secret);
+        redact_credentials(&mut secret);
         assert!(secret.data["data"]["config"].is_null());
-        source(&secret).unwrap()
+        parse_source(&secret).unwrap()
     }
 
     fn converted(server: &str, config: &str) -> Result<Value, String> {
@@ -216,7 +230,7 @@ mod tests {
             ("", "", Some("InvalidSource")),
         ] {
             let reason = match read(&[("server", server), ("namespaces", namespaces)]).phase {
-                Phase::Excluded(outcome) => Some(outcome.reason),
+                SourcePhase::Excluded(outcome) => Some(outcome.reason),
                 _ => None,
             };
             assert_eq!(reason, expected, "{server} {namespaces}");

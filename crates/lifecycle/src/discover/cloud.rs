@@ -48,7 +48,7 @@ impl<'a> CloudLogin<'a> {
             .or_else(|| args.next().map(String::as_str))
     }
 
-    fn variable(&self, name: &str) -> Option<&'a str> {
+    fn env_var(&self, name: &str) -> Option<&'a str> {
         let mut all = self.exec.env.iter().flatten();
         let found = all.find(|it| it.get("name").is_some_and(|it| it == name))?;
         found.get("value").map(String::as_str)
@@ -60,7 +60,7 @@ impl<'a> CloudLogin<'a> {
             .split_once(".eks.amazonaws.")
             .map(|(start, _)| start);
         let region = start.and_then(|start| start.rsplit('.').next());
-        region.or_else(|| self.variable("AWS_REGION"))
+        region.or_else(|| self.env_var("AWS_REGION"))
     }
 
     fn aws_flags(&self) -> Vec<&'a str> {
@@ -88,7 +88,7 @@ impl<'a> CloudLogin<'a> {
     }
 
     /// The cloud's own program, with the login of the person who runs it.
-    pub fn on_workstation(&self) -> ExecConfig {
+    pub fn workstation_exec_config(&self) -> ExecConfig {
         let mut env = self.exec.env.clone();
         let (command, args) = match self.cloud {
             "aws" => {
@@ -104,14 +104,14 @@ impl<'a> CloudLogin<'a> {
             "gcp" => ("gke-gcloud-auth-plugin", Vec::new()),
             _ => {
                 let id = self
-                    .variable("AAD_SERVER_APPLICATION_ID")
+                    .env_var("AAD_SERVER_APPLICATION_ID")
                     .unwrap_or(AKS_SERVER_ID);
                 let mut args = vec!["get-token", "--server-id", id];
-                if let Some(name) = self.variable("AAD_ENVIRONMENT_NAME") {
+                if let Some(name) = self.env_var("AAD_ENVIRONMENT_NAME") {
                     args.extend(["--environment", name]);
                 }
                 // Other methods need the identity of Argo CD's Pod, and the variables would win over the flag.
-                if self.variable("AAD_LOGIN_METHOD") != Some("spn") {
+                if self.env_var("AAD_LOGIN_METHOD") != Some("spn") {
                     args.extend(["--login", "azurecli"]);
                     env = None;
                 }
@@ -171,7 +171,7 @@ mod tests {
         for (line, variables, expected) in rows {
             let exec = exec(line, variables);
             let found = CloudLogin::of(&exec, EKS)
-                .map(|login| login.on_workstation())
+                .map(|login| login.workstation_exec_config())
                 .map(|it| {
                     let (args, variables) =
                         (it.args.unwrap().join(" "), it.env.unwrap_or_default().len());

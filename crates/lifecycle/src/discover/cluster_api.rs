@@ -3,7 +3,7 @@
 use kube::ResourceExt;
 use kube::api::{ApiResource, DynamicObject, GroupVersionKind};
 
-use super::source::{Phase, Source};
+use super::source::{ClusterSource, SourcePhase};
 
 /// A Cluster's Secret has the Cluster's name and this suffix.
 pub const SECRET_SUFFIX: &str = "-kubeconfig";
@@ -24,17 +24,17 @@ pub fn resources() -> Vec<ApiResource> {
 }
 
 /// Returns `None` if only the object is being deleted, and not the cluster.
-pub fn source(cluster: &DynamicObject) -> Option<Source> {
+pub fn parse_source(cluster: &DynamicObject) -> Option<ClusterSource> {
     let is_marked = |key: &&str| cluster.annotations().contains_key(*key);
     let stays = cluster.data["spec"]["paused"] == true || NOT_TORN_DOWN.iter().any(is_marked);
     let phase = match cluster.metadata.deletion_timestamp {
         // A Cluster that never came up is not the member that may have its name.
         Some(_) if stays || !accepts_requests(cluster) => return None,
-        Some(_) => Phase::Deleting,
-        None if accepts_requests(cluster) => Phase::Ready,
-        None => Phase::Starting,
+        Some(_) => SourcePhase::Deleting,
+        None if accepts_requests(cluster) => SourcePhase::Ready,
+        None => SourcePhase::Starting,
     };
-    Some(Source::of(cluster, &cluster.name_any(), phase))
+    Some(ClusterSource::of(cluster, &cluster.name_any(), phase))
 }
 
 /// Does not wait until nodes are ready: they need a network plugin, which may come from the fleet.
@@ -60,7 +60,7 @@ mod tests {
         let deleted = "deletionTimestamp: '2026-01-01T00:00:00Z'";
         let marked = |key| format!("{deleted}, annotations: {{{key}: ''}}");
         let paused = |is: bool| format!("spec: {{paused: {is}}}, {}", initialized("True"));
-        let (starting, ready) = (Some(Phase::Starting), Some(Phase::Ready));
+        let (starting, ready) = (Some(SourcePhase::Starting), Some(SourcePhase::Ready));
         for (metadata, rest, expected) in [
             ("", "", &starting),
             ("", "status: {phase: Provisioned}", &starting),
@@ -73,14 +73,15 @@ mod tests {
                 "status: {initialization: {controlPlaneInitialized: true}}",
                 &ready,
             ),
-            (deleted, &paused(false), &Some(Phase::Deleting)),
+            (deleted, &paused(false), &Some(SourcePhase::Deleting)),
             (deleted, &paused(true), &None),
             (deleted, &initialized("False"), &None),
             (&marked(NOT_TORN_DOWN[0]), &paused(false), &None),
             (&marked(NOT_TORN_DOWN[1]), &paused(false), &None),
         ] {
             let text = format!("{{metadata: {{name: a, {metadata}}}, {rest}}}");
-            let phase = source(&yaml_serde::from_str(&text).unwrap()).map(|source| source.phase);
+            let phase =
+                parse_source(&yaml_serde::from_str(&text).unwrap()).map(|source| source.phase);
             assert_eq!(phase, *expected, "{text}");
         }
     }

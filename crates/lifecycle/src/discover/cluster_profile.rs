@@ -9,7 +9,7 @@ use windlass_api::profile::CLUSTER_MANAGER;
 use windlass_api::registry::reasons;
 
 use super::outcome::SourceState;
-use super::source::{self, Offer, Phase, Source, fingerprint};
+use super::source::{self, ClusterSource, OfferedAccess, SourcePhase, fingerprint};
 
 /// The versions of the kind, in the order in which they are tried.
 pub fn resources() -> Vec<ApiResource> {
@@ -19,23 +19,23 @@ pub fn resources() -> Vec<ApiResource> {
 }
 
 /// A profile that is being deleted counts as gone: its manager may only have let go of the cluster.
-pub fn source(profile: &DynamicObject) -> Option<Source> {
+pub fn parse_source(profile: &DynamicObject) -> Option<ClusterSource> {
     if profile.metadata.deletion_timestamp.is_some() {
         return None;
     }
     let clusters = clusters(profile);
     let phase = if profile.data["spec"]["clusterManager"]["name"] == CLUSTER_MANAGER {
         let why = "a hub has published this profile for one of its members";
-        Phase::Excluded(SourceState::Skipped.because(reasons::PUBLISHED_BY_HUB, why))
+        SourcePhase::Excluded(SourceState::Skipped.to_outcome(reasons::PUBLISHED_BY_HUB, why))
     } else if clusters.is_empty() {
         let why = "the profile has no entry with a server in status.accessProviders yet";
-        Phase::Excluded(SourceState::Waiting.because(reasons::WAITING_FOR_ACCESS, why))
+        SourcePhase::Excluded(SourceState::Waiting.to_outcome(reasons::WAITING_FOR_ACCESS, why))
     } else {
-        Phase::Ready
+        SourcePhase::Ready
     };
-    Some(Source {
+    Some(ClusterSource {
         version: Some(fingerprint(&json!([profile.uid(), clusters]).to_string())),
-        ..Source::of(profile, &profile.name_any(), phase)
+        ..ClusterSource::of(profile, &profile.name_any(), phase)
     })
 }
 
@@ -58,15 +58,15 @@ fn clusters(profile: &DynamicObject) -> BTreeMap<&str, &Value> {
     clusters
 }
 
-pub fn offer(profile: &DynamicObject) -> Result<Offer, String> {
+pub fn offered_access(profile: &DynamicObject) -> Result<OfferedAccess, String> {
     let mut all = BTreeMap::new();
     for (name, cluster) in clusters(profile) {
-        let config = source::kubeconfig(cluster, &json!({}));
+        let config = source::build_kubeconfig(cluster, &json!({}));
         let config =
             config.map_err(|_| format!("a field of access provider {name} has the wrong type"))?;
         all.insert(name.to_owned(), config);
     }
-    Ok(Offer::Providers(all))
+    Ok(OfferedAccess::Providers(all))
 }
 
 #[cfg(test)]
@@ -84,20 +84,20 @@ mod tests {
     #[test]
     fn only_foreign_profiles_with_a_server_are_ready_and_only_their_access_is_their_version() {
         let entry = |server: &str| json!([{ "name": "a", "cluster": { "server": server } }]);
-        let read = |manager, status: Value| source(&profile(manager, &status)).unwrap();
+        let read = |manager, status: Value| parse_source(&profile(manager, &status)).unwrap();
         let ready = read("other", json!({ "accessProviders": entry("new") }));
-        assert_eq!(ready.phase, Phase::Ready);
+        assert_eq!(ready.phase, SourcePhase::Ready);
         let both = json!({ "accessProviders": entry("new"), "credentialProviders": entry("old"), "conditions": [] });
         assert_eq!(read("other", both).version, ready.version);
         let moved = read("other", json!({ "credentialProviders": entry("old") }));
-        assert!(moved.phase == Phase::Ready && moved.version != ready.version);
+        assert!(moved.phase == SourcePhase::Ready && moved.version != ready.version);
         for (manager, server, reason) in [
             ("other", "", "WaitingForAccess"),
             ("KubeFleet", "new", "PublishedByHub"),
         ] {
             let phase = read(manager, json!({ "accessProviders": entry(server) })).phase;
             assert!(
-                matches!(phase, Phase::Excluded(it) if it.reason == reason),
+                matches!(phase, SourcePhase::Excluded(it) if it.reason == reason),
                 "{reason}"
             );
         }

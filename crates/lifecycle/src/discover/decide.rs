@@ -15,8 +15,8 @@ use windlass_api::registry::keys::DISCOVERED_FROM;
 use windlass_api::registry::reasons;
 
 use super::outcome::{SourceOutcome, SourceState};
-use super::settings::{Mode, Settings};
-use super::source::{Phase, Source, SourceKind};
+use super::settings::{DiscoverMode, Settings};
+use super::source::{ClusterSource, SourceKind, SourcePhase};
 use crate::join::pull::DEFAULT_ACCOUNT;
 
 /// The longest name for which `fleet-member-NAME` is a valid namespace.
@@ -24,7 +24,7 @@ const LONGEST_WITH_AGENT: usize = 50;
 
 /// The parts of a MemberCluster that decisions depend on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Member {
+pub struct MemberSummary {
     pub name: String,
     /// The annotation that names its source.
     pub mark: Option<String>,
@@ -40,7 +40,7 @@ pub struct Member {
     pub changed_from: Option<String>,
 }
 
-impl Member {
+impl MemberSummary {
     pub fn uid_or_unknown(&self) -> &str {
         self.uid.as_deref().unwrap_or("unknown")
     }
@@ -48,7 +48,7 @@ impl Member {
 
 /// The proof that a source's cluster has joined.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct JoinProof {
+pub struct JoinRecord {
     /// The name of its ConfigMap.
     pub name: String,
     /// The name of the cluster in the fleet.
@@ -61,7 +61,7 @@ pub struct JoinProof {
 
 /// Which cluster the current version of a source leads to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Identity {
+pub enum SourceIdentity {
     NotAsked,
     Unknown(SourceOutcome),
     /// The UID of its namespace `kube-system`.
@@ -70,7 +70,7 @@ pub enum Identity {
 
 /// Whether the hub has the address of the current version of a source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Address {
+pub enum AddressComparison {
     #[default]
     NotCompared,
     Current,
@@ -78,25 +78,25 @@ pub enum Address {
     Outdated(SourceOutcome),
 }
 
-pub struct SourceFacts<'a> {
+pub struct SourceDecisionInput<'a> {
     pub settings: &'a Settings,
     pub hub_uid: &'a str,
     pub key: &'a ObjectKey,
     /// `None` only if a complete list lacks the source.
-    pub source: Option<&'a Source>,
+    pub source: Option<&'a ClusterSource>,
     /// Another source that wants the same name.
     pub rival: Option<&'a ObjectKey>,
-    pub identity: Identity,
-    pub address: Address,
+    pub identity: SourceIdentity,
+    pub address: AddressComparison,
     /// The MemberCluster that names this source.
-    pub member: Option<Member>,
-    pub record: Option<JoinProof>,
+    pub member: Option<MemberSummary>,
+    pub record: Option<JoinRecord>,
     /// The MemberCluster with the name that the source wants.
-    pub namesake: Option<Member>,
+    pub namesake: Option<MemberSummary>,
     /// The MemberCluster with the source's identity.
-    pub twin: Option<Member>,
+    pub twin: Option<MemberSummary>,
     /// The record of any source with that identity.
-    pub twin_record: Option<JoinProof>,
+    pub twin_record: Option<JoinRecord>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,7 +107,7 @@ pub enum NextAction {
     FollowAddress,
     /// Join the cluster under this name.
     Join(String),
-    Record(JoinProof),
+    Record(JoinRecord),
     /// Delete the record.
     Forget,
     /// Delete the MemberCluster.
@@ -122,102 +122,124 @@ pub enum NextAction {
     End,
 }
 
-pub fn decide(facts: &SourceFacts<'_>) -> NextAction {
+pub fn decide(facts: &SourceDecisionInput<'_>) -> NextAction {
     match (facts.source, &facts.member) {
-        (Some(source), Some(member)) => for_member(facts, source, member),
-        (Some(source), None) => for_outsider(facts, source),
+        (Some(source), Some(member)) => decide_for_member(facts, source, member),
+        (Some(source), None) => decide_for_non_member(facts, source),
         (None, Some(member)) if member.is_leaving => NextAction::End,
-        (None, Some(member)) => NextAction::Hold(missing(facts, member)),
+        (None, Some(member)) => NextAction::Hold(source_missing_outcome(facts, member)),
         (None, None) if facts.record.is_some() => NextAction::Forget,
         (None, None) => NextAction::End,
     }
 }
 
-fn for_member(facts: &SourceFacts<'_>, source: &Source, member: &Member) -> NextAction {
+fn decide_for_member(
+    facts: &SourceDecisionInput<'_>,
+    source: &ClusterSource,
+    member: &MemberSummary,
+) -> NextAction {
     let known = known_uid(facts, source);
     let is_changed = match (known, &member.uid) {
         (Some(known), Some(uid)) => known != uid,
         _ => member.changed_from.as_deref() == Some(member.uid_or_unknown()),
     };
     let unchecked = match &facts.identity {
-        Identity::Unknown(why) if why.state == SourceState::Failed && known.is_none() => Some(why),
+        SourceIdentity::Unknown(why) if why.state == SourceState::Failed && known.is_none() => {
+            Some(why)
+        }
         _ => None,
     };
     let is_finished = member.has_joined || member.is_leaving;
     match (&source.phase, &facts.record) {
-        (Phase::Deleting, _) if member.is_leaving => NextAction::Report(deleted()),
-        (_, None) if is_finished => NextAction::Record(record(facts, source, member)),
-        (_, Some(_)) if member.is_leaving && should_ask(facts, source) => NextAction::Identify,
-        (Phase::Starting, Some(_)) if member.is_leaving => NextAction::Report(starting()),
-        (_, Some(_)) if member.is_leaving && is_changed => {
-            NextAction::Report(still_leaving(member))
+        (SourcePhase::Deleting, _) if member.is_leaving => {
+            NextAction::Report(cluster_deleted_outcome())
         }
-        (_, Some(record)) if member.is_leaving => NextAction::Report(removed(record)),
-        _ if is_changed && !should_ask(facts, source) => NextAction::Hold(changed(facts, member)),
-        (Phase::Deleting, _) if facts.settings.mode != Mode::Watch => NextAction::Report(deleted()),
-        (Phase::Deleting, _) if member.would_purge => NextAction::Hold(would_purge(member)),
-        (Phase::Deleting, _) => NextAction::Leave,
-        (Phase::Excluded(outcome), _) => NextAction::Hold(outcome.clone()),
+        (_, None) if is_finished => NextAction::Record(build_join_record(facts, source, member)),
+        (_, Some(_)) if member.is_leaving && should_identify(facts, source) => NextAction::Identify,
+        (SourcePhase::Starting, Some(_)) if member.is_leaving => {
+            NextAction::Report(control_plane_pending_outcome())
+        }
+        (_, Some(_)) if member.is_leaving && is_changed => {
+            NextAction::Report(still_leaving_outcome(member))
+        }
+        (_, Some(record)) if member.is_leaving => {
+            NextAction::Report(removed_from_fleet_outcome(record))
+        }
+        _ if is_changed && !should_identify(facts, source) => {
+            NextAction::Hold(cluster_changed_outcome(facts, member))
+        }
+        (SourcePhase::Deleting, _) if facts.settings.mode != DiscoverMode::Watch => {
+            NextAction::Report(cluster_deleted_outcome())
+        }
+        (SourcePhase::Deleting, _) if member.would_purge => {
+            NextAction::Hold(would_purge_outcome(member))
+        }
+        (SourcePhase::Deleting, _) => NextAction::Leave,
+        (SourcePhase::Excluded(outcome), _) => NextAction::Hold(outcome.clone()),
         // This may be a new cluster under an old name, so its labels must wait, too.
-        (Phase::Starting, _) => NextAction::Report(starting()),
-        (Phase::Ready, None) => match ask(facts, source) {
+        (SourcePhase::Starting, _) => NextAction::Report(control_plane_pending_outcome()),
+        (SourcePhase::Ready, None) => match require_identity(facts, source) {
             Ok(_) => NextAction::Join(member.name.clone()),
             Err(step) => step,
         },
-        (Phase::Ready, Some(_)) if should_ask(facts, source) => NextAction::Identify,
+        (SourcePhase::Ready, Some(_)) if should_identify(facts, source) => NextAction::Identify,
         // The changed source may lead to another cluster, whose labels this one must not get.
-        (Phase::Ready, Some(_)) if let Some(failure) = unchecked => {
+        (SourcePhase::Ready, Some(_)) if let Some(failure) = unchecked => {
             NextAction::Report(failure.clone())
         }
-        (Phase::Ready, Some(old)) if old.uid != member.uid || old.cluster != member.name => {
-            NextAction::Record(record(facts, source, member))
+        (SourcePhase::Ready, Some(old)) if old.uid != member.uid || old.cluster != member.name => {
+            NextAction::Record(build_join_record(facts, source, member))
         }
-        (Phase::Ready, Some(_)) => in_order(facts, member),
+        (SourcePhase::Ready, Some(_)) => decide_address_update(facts, member),
     }
 }
 
 /// A source that nobody had to ask has not changed, and neither has its address.
-fn in_order(facts: &SourceFacts<'_>, member: &Member) -> NextAction {
+fn decide_address_update(facts: &SourceDecisionInput<'_>, member: &MemberSummary) -> NextAction {
     let has_answered =
-        matches!(&facts.identity, Identity::Uid(uid) if Some(uid) == member.uid.as_ref());
+        matches!(&facts.identity, SourceIdentity::Uid(uid) if Some(uid) == member.uid.as_ref());
     match &facts.address {
         // A process that installs agents may not read the hub's credentials.
-        Address::NotCompared if has_answered && member.is_push && !facts.settings.has_agents => {
+        AddressComparison::NotCompared
+            if has_answered && member.is_push && !facts.settings.has_agents =>
+        {
             NextAction::FollowAddress
         }
-        Address::Outdated(outcome) if member.is_push => NextAction::Keep(outcome.clone()),
-        _ => NextAction::Keep(SourceState::Joined.because(
+        AddressComparison::Outdated(outcome) if member.is_push => NextAction::Keep(outcome.clone()),
+        _ => NextAction::Keep(SourceState::Joined.to_outcome(
             reasons::SOURCE_FOUND,
-            format!("{} describes this cluster", described(facts)),
+            format!("{} describes this cluster", describe_source(facts)),
         )),
     }
 }
 
-fn for_outsider(facts: &SourceFacts<'_>, source: &Source) -> NextAction {
+fn decide_for_non_member(facts: &SourceDecisionInput<'_>, source: &ClusterSource) -> NextAction {
     match (&source.phase, &facts.record) {
-        (Phase::Deleting, Some(_)) => return NextAction::Forget,
-        (Phase::Deleting, None) => return NextAction::Report(deleted()),
-        (Phase::Excluded(outcome), _) => return NextAction::Report(outcome.clone()),
-        (Phase::Starting, _) => return NextAction::Report(starting()),
-        (Phase::Ready, Some(_)) if should_ask(facts, source) => return NextAction::Identify,
-        (Phase::Ready, Some(record)) if facts.twin.is_none() => {
+        (SourcePhase::Deleting, Some(_)) => return NextAction::Forget,
+        (SourcePhase::Deleting, None) => return NextAction::Report(cluster_deleted_outcome()),
+        (SourcePhase::Excluded(outcome), _) => return NextAction::Report(outcome.clone()),
+        (SourcePhase::Starting, _) => return NextAction::Report(control_plane_pending_outcome()),
+        (SourcePhase::Ready, Some(_)) if should_identify(facts, source) => {
+            return NextAction::Identify;
+        }
+        (SourcePhase::Ready, Some(record)) if facts.twin.is_none() => {
             let uids = known_uid(facts, source).zip(record.uid.as_ref());
             if uids.is_none_or(|(now, before)| now == before) {
-                return NextAction::Report(removed(record));
+                return NextAction::Report(removed_from_fleet_outcome(record));
             }
         }
-        (Phase::Ready, _) => {}
+        (SourcePhase::Ready, _) => {}
     }
-    let asked = ask(facts, source);
+    let asked = require_identity(facts, source);
     NextAction::Report(match (&asked, &facts.twin, &facts.twin_record) {
         (Err(NextAction::Identify), ..) => return NextAction::Identify,
-        (Ok(uid), ..) if *uid == facts.hub_uid => SourceState::Skipped.because(
+        (Ok(uid), ..) if *uid == facts.hub_uid => SourceState::Skipped.to_outcome(
             reasons::CLUSTER_IS_THE_HUB,
             "this is the hub's own cluster, which can't be a member",
         ),
-        (Ok(_), Some(twin), _) => in_the_fleet(facts, twin),
-        (Ok(_), None, Some(record)) => removed(record),
-        _ => match (free_name(facts, source), asked) {
+        (Ok(_), Some(twin), _) => already_in_fleet_outcome(facts, twin),
+        (Ok(_), None, Some(record)) => removed_from_fleet_outcome(record),
+        _ => match (require_unused_name(facts, source), asked) {
             (Err(outcome), _) => outcome,
             (Ok(_), Err(step)) => return step,
             // With the record of an earlier cluster, an interrupted join would look finished.
@@ -229,8 +251,8 @@ fn for_outsider(facts: &SourceFacts<'_>, source: &Source) -> NextAction {
 
 /// The source's identity, from this process or else from the record. A source that has not changed since its join
 /// needs no request, so its credentials are not used again.
-fn known_uid<'a>(facts: &'a SourceFacts<'_>, source: &Source) -> Option<&'a String> {
-    if let Identity::Uid(uid) = &facts.identity {
+fn known_uid<'a>(facts: &'a SourceDecisionInput<'_>, source: &ClusterSource) -> Option<&'a String> {
+    if let SourceIdentity::Uid(uid) = &facts.identity {
         return Some(uid);
     }
     let record = facts.record.as_ref()?;
@@ -238,31 +260,38 @@ fn known_uid<'a>(facts: &'a SourceFacts<'_>, source: &Source) -> Option<&'a Stri
     record.uid.as_ref().filter(|_| is_current)
 }
 
-fn should_ask(facts: &SourceFacts<'_>, source: &Source) -> bool {
-    source.phase == Phase::Ready
+fn should_identify(facts: &SourceDecisionInput<'_>, source: &ClusterSource) -> bool {
+    source.phase == SourcePhase::Ready
         && source.version.is_some()
-        && facts.identity == Identity::NotAsked
+        && facts.identity == SourceIdentity::NotAsked
         && known_uid(facts, source).is_none()
 }
 
 /// The identity of a cluster that is about to join, or what comes first.
-fn ask<'a>(facts: &'a SourceFacts<'_>, source: &Source) -> Result<&'a str, NextAction> {
+fn require_identity<'a>(
+    facts: &'a SourceDecisionInput<'_>,
+    source: &ClusterSource,
+) -> Result<&'a str, NextAction> {
     match &facts.identity {
-        _ if source.version.is_none() => Err(NextAction::Report(SourceState::Waiting.because(
+        _ if source.version.is_none() => Err(NextAction::Report(SourceState::Waiting.to_outcome(
             reasons::WAITING_FOR_SECRET,
             format!("Secret {}-kubeconfig does not exist yet", facts.key),
         ))),
-        Identity::NotAsked => Err(NextAction::Identify),
-        Identity::Unknown(outcome) => Err(NextAction::Report(outcome.clone())),
-        Identity::Uid(uid) => Ok(uid),
+        SourceIdentity::NotAsked => Err(NextAction::Identify),
+        SourceIdentity::Unknown(outcome) => Err(NextAction::Report(outcome.clone())),
+        SourceIdentity::Uid(uid) => Ok(uid),
     }
 }
 
 /// Two new sources with one name are both refused: placements choose clusters by name, so chance must not decide.
-fn free_name<'a>(facts: &SourceFacts<'_>, source: &'a Source) -> Result<&'a str, SourceOutcome> {
+fn require_unused_name<'a>(
+    facts: &SourceDecisionInput<'_>,
+    source: &'a ClusterSource,
+) -> Result<&'a str, SourceOutcome> {
     let rename = facts.settings.kind.how_to_rename();
-    let refuse =
-        |reason, why: &str| Err(SourceState::Refused.because(reason, format!("{why}; {rename}")));
+    let refuse = |reason, why: &str| {
+        Err(SourceState::Refused.to_outcome(reason, format!("{why}; {rename}")))
+    };
     match (&source.name, &facts.namesake, facts.rival) {
         (Err(why), ..) => refuse(reasons::INVALID_NAME, why),
         (Ok(name), ..)
@@ -280,9 +309,9 @@ fn free_name<'a>(facts: &SourceFacts<'_>, source: &'a Source) -> Result<&'a str,
             reasons::INVALID_NAME,
             &format!("a cluster with an agent can't have the name {name}"),
         ),
-        (Ok(_), Some(other), _) if other.is_leaving => Err(still_leaving(other)),
+        (Ok(_), Some(other), _) if other.is_leaving => Err(still_leaving_outcome(other)),
         (Ok(name), Some(other), _) => {
-            let whose = whose(other);
+            let whose = describe_member_origin(other);
             refuse(
                 reasons::NAME_TAKEN,
                 &format!("the name {name} belongs to a cluster {whose}"),
@@ -299,9 +328,13 @@ fn free_name<'a>(facts: &SourceFacts<'_>, source: &'a Source) -> Result<&'a str,
     }
 }
 
-fn record(facts: &SourceFacts<'_>, source: &Source, member: &Member) -> JoinProof {
+fn build_join_record(
+    facts: &SourceDecisionInput<'_>,
+    source: &ClusterSource,
+    member: &MemberSummary,
+) -> JoinRecord {
     let is_proven = member.uid.is_some() && known_uid(facts, source) == member.uid.as_ref();
-    JoinProof {
+    JoinRecord {
         name: facts.settings.record_name(facts.key),
         cluster: member.name.clone(),
         uid: member.uid.clone(),
@@ -309,69 +342,75 @@ fn record(facts: &SourceFacts<'_>, source: &Source, member: &Member) -> JoinProo
     }
 }
 
-fn described(facts: &SourceFacts<'_>) -> String {
+fn describe_source(facts: &SourceDecisionInput<'_>) -> String {
     facts.settings.describe(facts.key)
 }
 
-fn whose(member: &Member) -> String {
+fn describe_member_origin(member: &MemberSummary) -> String {
     match &member.mark {
         Some(mark) => format!("that was discovered from {mark}"),
         None => "that somebody joined by hand".to_owned(),
     }
 }
 
-fn starting() -> SourceOutcome {
-    SourceState::Waiting.because(
+fn control_plane_pending_outcome() -> SourceOutcome {
+    SourceState::Waiting.to_outcome(
         reasons::WAITING_FOR_CONTROL_PLANE,
         "the control plane is not initialized yet",
     )
 }
 
-fn still_leaving(earlier: &Member) -> SourceOutcome {
+fn still_leaving_outcome(earlier: &MemberSummary) -> SourceOutcome {
     let name = &earlier.name;
-    SourceState::Waiting.because(
+    SourceState::Waiting.to_outcome(
         reasons::WAITING_FOR_NAME,
         format!("an earlier cluster with the name {name} is still leaving"),
     )
 }
 
-fn deleted() -> SourceOutcome {
-    SourceState::Skipped.because(reasons::CLUSTER_DELETED, "the Cluster is being deleted")
+fn cluster_deleted_outcome() -> SourceOutcome {
+    SourceState::Skipped.to_outcome(reasons::CLUSTER_DELETED, "the Cluster is being deleted")
 }
 
-fn missing(facts: &SourceFacts<'_>, member: &Member) -> SourceOutcome {
-    SourceState::Refused.because(
+fn source_missing_outcome(
+    facts: &SourceDecisionInput<'_>,
+    member: &MemberSummary,
+) -> SourceOutcome {
+    SourceState::Refused.to_outcome(
         reasons::SOURCE_MISSING,
         format!(
             "{} no longer exists or is no longer selected; the cluster stays in the fleet. To remove it: windlass \
              leave {}",
-            described(facts),
+            describe_source(facts),
             member.name
         ),
     )
 }
 
 /// The message has the member's UID, so that it no longer applies after the cluster was replaced.
-fn changed(facts: &SourceFacts<'_>, member: &Member) -> SourceOutcome {
+fn cluster_changed_outcome(
+    facts: &SourceDecisionInput<'_>,
+    member: &MemberSummary,
+) -> SourceOutcome {
     let (name, uid) = (&member.name, member.uid_or_unknown());
     // Many tools give all their contexts the same name.
     let add = match facts.settings.kind {
         kind @ SourceKind::Kubeconfig => format!("To add the cluster, {}. ", kind.how_to_rename()),
         _ => String::new(),
     };
-    SourceState::Refused.because(
+    SourceState::Refused.to_outcome(
         reasons::CLUSTER_CHANGED,
         format!(
             "{} leads to another cluster than {name}, whose namespace kube-system has the UID {uid}; nothing was \
              changed. {add}To give the new cluster the name, labels and placements: windlass join {name} --replace \
              --member-context CONTEXT",
-            described(facts)
+            describe_source(facts)
         ),
     )
 }
 
-fn would_purge(member: &Member) -> SourceOutcome {
-    SourceState::Refused.because(
+fn would_purge_outcome(member: &MemberSummary) -> SourceOutcome {
+    SourceState::Refused.to_outcome(
         reasons::PURGE_REQUESTED,
         format!(
             "the Cluster is being deleted, but the annotation windlass.dev/purge on {name} would delete what runs \
@@ -381,8 +420,8 @@ fn would_purge(member: &Member) -> SourceOutcome {
     )
 }
 
-fn removed(record: &JoinProof) -> SourceOutcome {
-    SourceState::Skipped.because(
+fn removed_from_fleet_outcome(record: &JoinRecord) -> SourceOutcome {
+    SourceState::Skipped.to_outcome(
         reasons::REMOVED_FROM_FLEET,
         format!(
             "somebody has removed {} from the fleet; to let it join again: kubectl delete configmap {} -n \
@@ -392,15 +431,18 @@ fn removed(record: &JoinProof) -> SourceOutcome {
     )
 }
 
-fn in_the_fleet(facts: &SourceFacts<'_>, twin: &Member) -> SourceOutcome {
-    let (name, whose) = (&twin.name, whose(twin));
+fn already_in_fleet_outcome(
+    facts: &SourceDecisionInput<'_>,
+    twin: &MemberSummary,
+) -> SourceOutcome {
+    let (name, whose) = (&twin.name, describe_member_origin(twin));
     let mut message = format!("this is {name}, a cluster {whose}");
     if facts.settings.kind != SourceKind::Kubeconfig {
-        let mark = facts.settings.mark(facts.key);
+        let mark = facts.settings.source_ref(facts.key);
         message += &format!(
             "; to let this source manage it: kubectl annotate --overwrite membercluster {name} \
              {DISCOVERED_FROM}={mark}"
         );
     }
-    SourceState::Skipped.because(reasons::ALREADY_IN_FLEET, message)
+    SourceState::Skipped.to_outcome(reasons::ALREADY_IN_FLEET, message)
 }

@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 
 use windlass_api::ObjectKey;
 
-use super::decide::{Address, Identity, JoinProof, Member, NextAction, SourceFacts, decide};
+use super::decide::{
+    AddressComparison, JoinRecord, MemberSummary, NextAction, SourceDecisionInput, SourceIdentity,
+    decide,
+};
 use super::outcome::SourceState;
-use super::settings::{Mode, Settings};
-use super::source::{Phase, Source, SourceKind};
+use super::settings::{DiscoverMode, Settings};
+use super::source::{ClusterSource, SourceKind, SourcePhase};
 
 const ROWS: &str = "
                                       | Identify
@@ -83,17 +86,17 @@ record gone                           | Forget
 gone                                  | End
 ";
 
-fn source(has: &dyn Fn(&str) -> bool) -> Source {
+fn source(has: &dyn Fn(&str) -> bool) -> ClusterSource {
     let phases = [
-        ("starting", Phase::Starting),
-        ("deleting", Phase::Deleting),
+        ("starting", SourcePhase::Starting),
+        ("deleting", SourcePhase::Deleting),
         (
             "excluded",
-            Phase::Excluded(SourceState::Refused.because("Excluded", "")),
+            SourcePhase::Excluded(SourceState::Refused.to_outcome("Excluded", "")),
         ),
     ];
     let phase = phases.into_iter().find(|(word, _)| has(word));
-    Source {
+    ClusterSource {
         key: ObjectKey::namespaced("a", "east"),
         uid: None,
         api_version: None,
@@ -104,7 +107,7 @@ fn source(has: &dyn Fn(&str) -> bool) -> Source {
         },
         labels: BTreeMap::new(),
         annotations: BTreeMap::new(),
-        phase: phase.map_or(Phase::Ready, |(_, phase)| phase),
+        phase: phase.map_or(SourcePhase::Ready, |(_, phase)| phase),
         version: (!has("no-secret")).then(|| if has("rotated") { "2" } else { "1" }.into()),
     }
 }
@@ -114,7 +117,11 @@ fn step(words: &str) -> NextAction {
     let settings = Settings {
         id: "id".into(),
         kind: SourceKind::ClusterApi,
-        mode: if has("once") { Mode::Once } else { Mode::Watch },
+        mode: if has("once") {
+            DiscoverMode::Once
+        } else {
+            DiscoverMode::Watch
+        },
         namespaces: Vec::new(),
         selector: None,
         labels: Vec::new(),
@@ -122,7 +129,7 @@ fn step(words: &str) -> NextAction {
         has_agents: has("pull"),
     };
     let source = source(&has);
-    let member = Member {
+    let member = MemberSummary {
         name: "old".into(),
         mark: None,
         uid: Some(if has("replaced") { "other" } else { "same" }.into()),
@@ -132,23 +139,23 @@ fn step(words: &str) -> NextAction {
         would_purge: has("purge"),
         changed_from: has("reported").then(|| "same".into()),
     };
-    let record = JoinProof {
+    let record = JoinRecord {
         name: "record".into(),
         cluster: "old".into(),
         uid: Some("same".into()),
         version: Some("1".into()),
     };
     let identity = match ["same", "other", "hub"].into_iter().find(|uid| has(uid)) {
-        Some(uid) => Identity::Uid(uid.into()),
+        Some(uid) => SourceIdentity::Uid(uid.into()),
         None if has("unreachable") => {
-            Identity::Unknown(SourceState::Failed.because("Unreachable", ""))
+            SourceIdentity::Unknown(SourceState::Failed.to_outcome("Unreachable", ""))
         }
         None if has("program") => {
-            Identity::Unknown(SourceState::Refused.because("NeedsProgram", ""))
+            SourceIdentity::Unknown(SourceState::Refused.to_outcome("NeedsProgram", ""))
         }
-        None => Identity::NotAsked,
+        None => SourceIdentity::NotAsked,
     };
-    decide(&SourceFacts {
+    decide(&SourceDecisionInput {
         settings: &settings,
         hub_uid: "hub",
         key: &source.key,
@@ -156,9 +163,11 @@ fn step(words: &str) -> NextAction {
         rival: has("rival").then_some(&source.key),
         identity,
         address: match (has("followed"), has("outdated")) {
-            (true, _) => Address::Current,
-            (_, true) => Address::Outdated(SourceState::Refused.because("AddressChanged", "")),
-            _ => Address::NotCompared,
+            (true, _) => AddressComparison::Current,
+            (_, true) => {
+                AddressComparison::Outdated(SourceState::Refused.to_outcome("AddressChanged", ""))
+            }
+            _ => AddressComparison::NotCompared,
         },
         member: has("member").then(|| member.clone()),
         record: has("record").then(|| record.clone()),

@@ -16,13 +16,13 @@ use windlass_client::kubernetes::update;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
 use windlass_status::conditions::{self, NewCondition};
 
-use super::decide::{JoinProof, Member};
+use super::decide::{JoinRecord, MemberSummary};
 use super::legacy;
 use super::outcome::SourceOutcome;
 use super::settings::{CopiedValue, Settings};
-use super::source::Source;
+use super::source::ClusterSource;
 use crate::fleet;
-use crate::join::unattended::Copied;
+use crate::join::unattended::CopiedMetadata;
 
 /// Keys of a record, and names of indexes.
 const SOURCE: &str = "source";
@@ -31,14 +31,14 @@ const CLUSTER: &str = "cluster";
 const VERSION: &str = "sourceVersion";
 
 /// What a change on the hub may affect.
-pub enum Affected<'a> {
+pub enum AffectedSources<'a> {
     /// The source with this mark.
     Source(&'a str),
     /// Any source, because a name or a cluster has become free.
     All,
 }
 
-pub type OnChange = Arc<dyn Fn(Affected<'_>) + Send + Sync>;
+pub type OnChange = Arc<dyn Fn(AffectedSources<'_>) + Send + Sync>;
 
 #[derive(Clone)]
 pub struct Caches {
@@ -60,8 +60,8 @@ impl Caches {
                     values: |cluster| Vec::from_iter(annotation(cluster, labels::CLUSTER_UID)),
                 },
             ],
-            trim: Some(trim),
-            on_change: Arc::new(move |change| member_changed(change, &notify)),
+            trim: Some(trim_for_cache),
+            on_change: Arc::new(move |change| on_member_change(change, &notify)),
         };
         let members = set.start("memberclusters", Api::all(client.clone()), all, options);
 
@@ -70,39 +70,41 @@ impl Caches {
         let options = CacheOptions {
             indexes: vec![Index {
                 name: UID,
-                values: |record| Vec::from_iter(entry(record, UID)),
+                values: |record| Vec::from_iter(config_map_value(record, UID)),
             }],
             trim: None,
-            on_change: Arc::new(move |change| record_changed(change, &notify)),
+            on_change: Arc::new(move |change| on_record_change(change, &notify)),
         };
         let api = Api::namespaced(client.clone(), HUB_NAMESPACE);
         let records = set.start("configmaps", api, own, options);
         Self { members, records }
     }
 
-    pub fn marked(&self, mark: &str) -> Option<Arc<MemberCluster>> {
+    pub fn member_by_source_ref(&self, mark: &str) -> Option<Arc<MemberCluster>> {
         self.members.by_index(SOURCE, mark).into_iter().next()
     }
 
-    pub fn named(&self, name: &str) -> Option<Member> {
-        Some(member(&*self.members.get(&ObjectKey::cluster(name))?))
+    pub fn member_by_name(&self, name: &str) -> Option<MemberSummary> {
+        Some(summarize_member(
+            &*self.members.get(&ObjectKey::cluster(name))?,
+        ))
     }
 
-    pub fn with_uid(&self, uid: &str) -> Option<Member> {
-        Some(member(self.members.by_index(UID, uid).first()?))
+    pub fn member_by_uid(&self, uid: &str) -> Option<MemberSummary> {
+        Some(summarize_member(self.members.by_index(UID, uid).first()?))
     }
 
-    pub fn record(&self, name: &str) -> Option<JoinProof> {
+    pub fn record_by_name(&self, name: &str) -> Option<JoinRecord> {
         let key = ObjectKey::namespaced(HUB_NAMESPACE, name);
-        Some(record(&*self.records.get(&key)?))
+        Some(parse_join_record(&*self.records.get(&key)?))
     }
 
-    pub fn record_with_uid(&self, uid: &str) -> Option<JoinProof> {
-        Some(record(self.records.by_index(UID, uid).first()?))
+    pub fn record_by_uid(&self, uid: &str) -> Option<JoinRecord> {
+        Some(parse_join_record(self.records.by_index(UID, uid).first()?))
     }
 
     /// Why the MemberCluster of a source can't be read, if it can't. It must not count as absent.
-    pub fn unreadable(&self, mark: &str) -> Option<String> {
+    pub fn unreadable_reason(&self, mark: &str) -> Option<String> {
         let mut all = self.members.unreadable().into_iter();
         let found = all.find(|one| {
             let annotations = one.metadata.annotations.as_ref();
@@ -119,18 +121,18 @@ fn annotation(cluster: &MemberCluster, key: &str) -> Option<String> {
     cluster.annotations().get(key).cloned()
 }
 
-fn entry(record: &ConfigMap, key: &str) -> Option<String> {
+fn config_map_value(record: &ConfigMap, key: &str) -> Option<String> {
     record.data.as_ref()?.get(key).cloned()
 }
 
-fn trim(cluster: &mut MemberCluster) {
+fn trim_for_cache(cluster: &mut MemberCluster) {
     if let Some(status) = &mut cluster.status {
         (status.properties, status.agent_status) = (None, None);
     }
 }
 
-pub fn member(cluster: &MemberCluster) -> Member {
-    Member {
+pub fn summarize_member(cluster: &MemberCluster) -> MemberSummary {
+    MemberSummary {
         name: cluster.name_any(),
         mark: annotation(cluster, keys::DISCOVERED_FROM),
         uid: annotation(cluster, labels::CLUSTER_UID),
@@ -139,31 +141,31 @@ pub fn member(cluster: &MemberCluster) -> Member {
             .is_some_and(|one| one.status == "True"),
         is_leaving: cluster.metadata.deletion_timestamp.is_some(),
         would_purge: annotation(cluster, labels::PURGE).is_some(),
-        changed_from: changed_from(cluster),
+        changed_from: uid_before_change(cluster),
     }
 }
 
-fn changed_from(cluster: &MemberCluster) -> Option<String> {
+fn uid_before_change(cluster: &MemberCluster) -> Option<String> {
     let reported = fleet::condition(cluster, condition_types::DISCOVERED)
         .filter(|it| it.reason == reasons::CLUSTER_CHANGED)?;
     annotation(cluster, keys::SOURCE_CHANGED_FROM)
-        .or_else(|| legacy::changed_from(reported).map(str::to_owned))
+        .or_else(|| legacy::uid_before_change(reported).map(str::to_owned))
 }
 
-fn record(stored: &ConfigMap) -> JoinProof {
-    JoinProof {
+fn parse_join_record(stored: &ConfigMap) -> JoinRecord {
+    JoinRecord {
         name: stored.name_any(),
-        cluster: entry(stored, CLUSTER).unwrap_or_default(),
-        uid: entry(stored, UID),
-        version: entry(stored, VERSION),
+        cluster: config_map_value(stored, CLUSTER).unwrap_or_default(),
+        uid: config_map_value(stored, UID),
+        version: config_map_value(stored, VERSION),
     }
 }
 
 /// Ignores heartbeats.
-fn member_changed(change: &Change<MemberCluster>, notify: &OnChange) {
+fn on_member_change(change: &Change<MemberCluster>, notify: &OnChange) {
     let view = |cluster: &MemberCluster| {
         (
-            member(cluster),
+            summarize_member(cluster),
             values::labels_and_values(cluster).into_owned(),
         )
     };
@@ -173,23 +175,27 @@ fn member_changed(change: &Change<MemberCluster>, notify: &OnChange) {
     }
     for (member, _) in views.iter().flatten() {
         if let Some(mark) = &member.mark {
-            notify(Affected::Source(mark));
+            notify(AffectedSources::Source(mark));
         }
     }
     if change.new.is_none() {
-        notify(Affected::All);
+        notify(AffectedSources::All);
     }
 }
 
-fn record_changed(change: &Change<ConfigMap>, notify: &OnChange) {
-    match change.new.as_deref().map(|new| entry(new, SOURCE)) {
-        Some(mark) => notify(Affected::Source(&mark.unwrap_or_default())),
-        None => notify(Affected::All),
+fn on_record_change(change: &Change<ConfigMap>, notify: &OnChange) {
+    match change
+        .new
+        .as_deref()
+        .map(|new| config_map_value(new, SOURCE))
+    {
+        Some(mark) => notify(AffectedSources::Source(&mark.unwrap_or_default())),
+        None => notify(AffectedSources::All),
     }
 }
 
 /// What a source has of the labels and values that are copied.
-pub fn copied(settings: &Settings, source: &Source) -> Copied {
+pub fn metadata_to_copy(settings: &Settings, source: &ClusterSource) -> CopiedMetadata {
     let label = |key: &String| (key.clone(), source.labels.get(key).cloned());
     let value = |it: &CopiedValue| {
         (
@@ -197,29 +203,33 @@ pub fn copied(settings: &Settings, source: &Source) -> Copied {
             source.annotations.get(&it.annotation).cloned(),
         )
     };
-    Copied {
+    CopiedMetadata {
         labels: settings.labels.iter().map(label).collect(),
         values: settings.values.iter().map(value).collect(),
     }
 }
 
 /// Gives a MemberCluster the labels and values that are copied. Returns whether that changed anything.
-pub fn copy_labels(settings: &Settings, source: &Source, cluster: &mut MemberCluster) -> bool {
+pub fn copy_labels(
+    settings: &Settings,
+    source: &ClusterSource,
+    cluster: &mut MemberCluster,
+) -> bool {
     let before = values::labels_and_values(cluster).into_owned();
-    copied(settings, source).apply(cluster);
+    metadata_to_copy(settings, source).apply(cluster);
     *values::labels_and_values(cluster) != before
 }
 
-pub struct Hub {
+pub struct DiscoveryHub {
     pub writer: Writer,
     pub caches: Caches,
     /// The UID of the hub's namespace `kube-system`.
     pub uid: String,
 }
 
-impl Hub {
+impl DiscoveryHub {
     /// Updates the cache after a write that did not return the MemberCluster, or after a conflict.
-    pub async fn refresh(&self, name: &str) -> Result<(), ApiError> {
+    pub async fn refresh_cached_member(&self, name: &str) -> Result<(), ApiError> {
         if let Some(live) = self.writer.get(None, name).await? {
             self.caches.members.observe(live);
         }
@@ -231,7 +241,7 @@ impl Hub {
         &self,
         settings: &Settings,
         source: &ObjectKey,
-        record: &JoinProof,
+        record: &JoinRecord,
     ) -> Result<(), ApiError> {
         match self.put_record(settings, source, record).await {
             Err(ApiError::AlreadyExists(_) | ApiError::Conflict(_)) => {
@@ -245,7 +255,7 @@ impl Hub {
         &self,
         settings: &Settings,
         source: &ObjectKey,
-        record: &JoinProof,
+        record: &JoinRecord,
     ) -> Result<(), ApiError> {
         let live = self.writer.get(Some(HUB_NAMESPACE), &record.name).await?;
         let mut stored: ConfigMap = live.unwrap_or_default();
@@ -255,7 +265,7 @@ impl Hub {
         labels.insert(INVENTORY.to_owned(), settings.id.clone());
         let mut data = BTreeMap::new();
         for (key, value) in [
-            (SOURCE, Some(&settings.mark(source))),
+            (SOURCE, Some(&settings.source_ref(source))),
             (CLUSTER, Some(&record.cluster)),
             (UID, record.uid.as_ref()),
             (VERSION, record.version.as_ref()),
@@ -281,20 +291,21 @@ impl Hub {
     }
 
     /// Starts the cluster's leave, unless it has changed since the decision: somebody may have asked for a purge.
-    pub async fn leave(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
+    pub async fn start_leave(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
         let deleted = self.writer.delete_unchanged(cluster).await;
-        self.refresh(&cluster.name_any()).await?;
+        self.refresh_cached_member(&cluster.name_any()).await?;
         deleted
     }
 
     pub async fn sync_labels(
         &self,
         settings: &Settings,
-        source: &Source,
+        source: &ClusterSource,
         cached: &MemberCluster,
     ) -> Result<(), ApiError> {
-        let edit =
-            |live: &mut MemberCluster| is_same(live, cached) && copy_labels(settings, source, live);
+        let edit = |live: &mut MemberCluster| {
+            is_decision_still_valid(live, cached) && copy_labels(settings, source, live)
+        };
         if let Some(live) =
             update::edit_with_retry(&self.writer, None, &cached.name_any(), edit).await?
         {
@@ -310,12 +321,13 @@ impl Hub {
         outcome: &SourceOutcome,
     ) -> Result<(), ApiError> {
         // The annotation comes first, so that the condition never counts for another UID.
-        let uid = member(cached).uid_or_unknown().to_owned();
+        let uid = summarize_member(cached).uid_or_unknown().to_owned();
         if outcome.reason == reasons::CLUSTER_CHANGED
             && cached.annotations().get(keys::SOURCE_CHANGED_FROM) != Some(&uid)
         {
             let edit = |live: &mut MemberCluster| {
-                is_same(live, cached) && update::annotate(live, keys::SOURCE_CHANGED_FROM, &uid)
+                is_decision_still_valid(live, cached)
+                    && update::annotate(live, keys::SOURCE_CHANGED_FROM, &uid)
             };
             if let Some(live) =
                 update::edit_with_retry(&self.writer, None, &cached.name_any(), edit).await?
@@ -340,7 +352,7 @@ impl Hub {
         }
         // The cache has only a part of the status.
         let live = self.writer.get(None, &cached.name_any()).await?;
-        let Some(mut live) = live.filter(|live| is_same(live, cached)) else {
+        let Some(mut live) = live.filter(|live| is_decision_still_valid(live, cached)) else {
             return Ok(());
         };
         if set(&mut live) {
@@ -352,7 +364,7 @@ impl Hub {
 }
 
 /// Whether a decision about the cached MemberCluster also holds for the live one.
-fn is_same(live: &MemberCluster, cached: &MemberCluster) -> bool {
+fn is_decision_still_valid(live: &MemberCluster, cached: &MemberCluster) -> bool {
     let keys = [keys::DISCOVERED_FROM, labels::CLUSTER_UID];
     live.uid() == cached.uid()
         && keys

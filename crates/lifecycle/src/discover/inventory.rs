@@ -17,7 +17,7 @@ use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Queue, clock};
 
 use super::origin;
 use super::settings::Settings;
-use super::source::{Phase, Source, SourceKind};
+use super::source::{ClusterSource, SourceKind, SourcePhase};
 
 const FIRST_RETRY: Duration = Duration::from_millis(500);
 const LONGEST_RETRY: Duration = Duration::from_secs(30);
@@ -30,13 +30,13 @@ pub struct Inventory {
     pub queue: Queue<ObjectKey>,
     /// Whether each namespace can be read.
     readable: IntGaugeVec,
-    content: Mutex<Listing>,
+    content: Mutex<InventoryState>,
     namespace_changes: Signal,
 }
 
 #[derive(Default)]
-struct Listing {
-    sources: BTreeMap<ObjectKey, Source>,
+struct InventoryState {
+    sources: BTreeMap<ObjectKey, ClusterSource>,
     /// The versions of Cluster API's Secrets, by the key of their Cluster.
     versions: BTreeMap<ObjectKey, String>,
     /// Clusters that were being deleted when they vanished, until a worker has seen that.
@@ -49,7 +49,7 @@ struct Listing {
 
 /// What the inventory has under a key.
 pub struct InventoryEntry {
-    pub source: Option<Source>,
+    pub source: Option<ClusterSource>,
     pub rival: Option<ObjectKey>,
 }
 
@@ -79,13 +79,18 @@ impl Inventory {
         });
         let rival = source.as_ref().and_then(|source| {
             let mut others = content.sources.values();
-            Some(others.find(|other| other.is_rival_of(source))?.key.clone())
+            Some(
+                others
+                    .find(|other| other.has_name_conflict_with(source))?
+                    .key
+                    .clone(),
+            )
         });
         Some(InventoryEntry { source, rival })
     }
 
     /// Drops a Cluster that has vanished, now that a worker has acted on its deletion.
-    pub fn deletion_handled(&self, key: &ObjectKey) {
+    pub fn mark_deletion_handled(&self, key: &ObjectKey) {
         let mut content = self.content.lock();
         if content.deleted.remove(key) {
             content.sources.remove(key);
@@ -93,7 +98,7 @@ impl Inventory {
         }
     }
 
-    pub fn wake_all(&self) {
+    pub fn enqueue_all(&self) {
         let content = self.content.lock();
         for key in content.sources.keys() {
             self.queue.add_initial(key.clone());
@@ -101,7 +106,7 @@ impl Inventory {
     }
 
     /// Waits until each namespace was listed or has failed, so that clashes of names between them are known.
-    pub async fn wait_tried(&self) {
+    pub async fn wait_for_first_lists(&self) {
         let mut waiter = self.namespace_changes.waiter();
         while self.content.lock().problems.len() < self.settings.namespaces.len() {
             waiter.changed().await;
@@ -113,10 +118,11 @@ impl Inventory {
         let mut retries = 0;
         loop {
             let started = clock::monotonic();
-            let problem = match origin::served(&client, &self.settings, &namespace).await {
-                Ok(resource) => self.follow(&client, &resource, &namespace).await,
-                Err(problem) => problem,
-            };
+            let problem =
+                match origin::find_served_resource(&client, &self.settings, &namespace).await {
+                    Ok(resource) => self.watch_until_error(&client, &resource, &namespace).await,
+                    Err(problem) => problem,
+                };
             self.set_problem(&namespace, Some(problem));
             if clock::monotonic() > started + LONGEST_RETRY * 2 {
                 retries = 0;
@@ -128,7 +134,7 @@ impl Inventory {
     }
 
     /// Watches until that fails, and returns why.
-    async fn follow(
+    async fn watch_until_error(
         self: &Arc<Self>,
         client: &Client,
         resource: &ApiResource,
@@ -139,7 +145,7 @@ impl Inventory {
             .then(|| self.watch_secrets(client, namespace));
         let describe = |plural: &str, error: Option<ApiError>| {
             let error = error.unwrap_or_else(|| ApiError::transient("the watch has ended"));
-            origin::unlisted(plural, namespace, &error)
+            origin::list_error_message(plural, namespace, &error)
         };
         let secrets_fail = async {
             let Some(secrets) = &secrets else {
@@ -176,15 +182,15 @@ impl Inventory {
     ) -> Cache<DynamicObject> {
         let (this, api_version) = (Arc::clone(self), resource.api_version.clone());
         let on_change = move |change: &Change<DynamicObject>| {
-            let read = |object| origin::source(this.settings.kind, &api_version, object);
+            let read = |object| origin::parse_source(this.settings.kind, &api_version, object);
             match change.new.as_deref() {
-                Some(object) => this.put(&change.key, read(object)),
-                None => this.vanished(&change.key),
+                Some(object) => this.set_source(&change.key, read(object)),
+                None => this.on_source_removed(&change.key),
             }
         };
         let options = CacheOptions {
             indexes: Vec::new(),
-            trim: origin::trim(self.settings.kind),
+            trim: origin::credential_redactor(self.settings.kind),
             on_change: Arc::new(on_change),
         };
         let selected = watcher::Config::default().labels(&origin::selector(&self.settings));
@@ -216,7 +222,7 @@ impl Inventory {
         Cache::start_metadata("secrets", client, &kind, Some(namespace), all, options)
     }
 
-    fn put(&self, key: &ObjectKey, new: Option<Source>) {
+    fn set_source(&self, key: &ObjectKey, new: Option<ClusterSource>) {
         let mut content = self.content.lock();
         content.deleted.remove(key);
         if content.sources.get(key) == new.as_ref() {
@@ -232,21 +238,21 @@ impl Inventory {
         for other in content
             .sources
             .values()
-            .filter(|other| old.is_rival_of(other))
+            .filter(|other| old.has_name_conflict_with(other))
         {
             self.queue.add(other.key.clone());
         }
     }
 
-    fn vanished(&self, key: &ObjectKey) {
+    fn on_source_removed(&self, key: &ObjectKey) {
         let mut content = self.content.lock();
         let known = content.sources.get(key);
-        if known.is_some_and(|source| source.phase == Phase::Deleting) {
+        if known.is_some_and(|source| source.phase == SourcePhase::Deleting) {
             content.deleted.insert(key.clone());
             return self.queue.add(key.clone());
         }
         drop(content);
-        self.put(key, None);
+        self.set_source(key, None);
     }
 
     /// Drops what has vanished between two watches.
@@ -268,7 +274,7 @@ impl Inventory {
         }
         for key in gone {
             match content.sources[&key].phase {
-                Phase::Deleting => drop(content.deleted.insert(key)),
+                SourcePhase::Deleting => drop(content.deleted.insert(key)),
                 _ => drop(content.sources.remove(&key)),
             }
         }

@@ -3,7 +3,7 @@
 use windlass_api::Condition;
 
 /// The UID that a member had when its condition `Discovered` got the reason `ClusterChanged`.
-pub fn changed_from(discovered: &Condition) -> Option<&str> {
+pub fn uid_before_change(discovered: &Condition) -> Option<&str> {
     let (_, rest) = discovered.message.split_once("kube-system has the UID ")?;
     Some(rest.split_once(';')?.0)
 }
@@ -19,6 +19,6 @@ mod tests {
         let condition = json!({"type": "Discovered", "status": "False", "reason": "ClusterChanged", "message": message,
             "lastTransitionTime": "2026-01-01T00:00:00Z"});
         let condition = serde_json::from_value(condition).unwrap();
-        assert_eq!(super::changed_from(&condition), Some("1-2"));
+        assert_eq!(super::uid_before_change(&condition), Some("1-2"));
     }
 }

@@ -11,7 +11,7 @@ fn is_valid(name: &str) -> bool {
 
 /// The name in the annotation `windlass.dev/member-name`, or else one that is derived from the source's own name for
 /// the cluster.
-pub fn of(chosen: Option<&str>, own: &str) -> Result<String, String> {
+pub fn choose_name(chosen: Option<&str>, own: &str) -> Result<String, String> {
     let shown = |name| text::cut_chars(name, 2 * LONGEST);
     match chosen.map(str::trim) {
         Some(name) if is_valid(name) => Ok(name.to_owned()),
@@ -21,8 +21,8 @@ pub fn of(chosen: Option<&str>, own: &str) -> Result<String, String> {
             shown(name)
         )),
         None => {
-            let part = telling_part(own.trim());
-            derived(part).ok_or_else(|| {
+            let part = significant_part(own.trim());
+            derive_name(part).ok_or_else(|| {
                 format!(
                     "can't derive a name of 1 to {LONGEST} characters (a-z, 0-9, - and .) from {:?}",
                     shown(part)
@@ -33,7 +33,7 @@ pub fn of(chosen: Option<&str>, own: &str) -> Result<String, String> {
 }
 
 /// Drops the parts that say nothing about the cluster: a scheme, a user, and all of an ARN but its last part.
-fn telling_part(own: &str) -> &str {
+fn significant_part(own: &str) -> &str {
     // OpenShift names a context PROJECT/HOST:PORT/USER.
     if let [_, server, _] = own.split('/').collect::<Vec<_>>()[..]
         && let Some((host, _)) = server.rsplit_once(':')
@@ -49,7 +49,7 @@ fn telling_part(own: &str) -> &str {
 }
 
 /// Never shortens a name or drops a letter, because names that differ must not become equal without notice.
-fn derived(part: &str) -> Option<String> {
+fn derive_name(part: &str) -> Option<String> {
     if is_valid(part) {
         return Some(part.to_owned());
     }
@@ -59,7 +59,7 @@ fn derived(part: &str) -> Option<String> {
 }
 
 /// Whether a name matches a pattern, in which `*` stands for any text.
-pub fn matches(pattern: &str, name: &str) -> bool {
+pub fn matches_glob(pattern: &str, name: &str) -> bool {
     let Some((start, pattern)) = pattern.split_once('*') else {
         return pattern == name;
     };
@@ -104,16 +104,16 @@ mod tests {
             ("", None),
             (&"a".repeat(64), None),
         ] {
-            assert_eq!(of(None, own).ok().as_deref(), expected, "{own}");
+            assert_eq!(choose_name(None, own).ok().as_deref(), expected, "{own}");
         }
     }
 
     #[test]
     fn chosen_name_is_used_as_it_is_or_refused() {
-        assert_eq!(of(Some("east"), "東京").as_deref(), Ok("east"));
+        assert_eq!(choose_name(Some("east"), "東京").as_deref(), Ok("east"));
         for chosen in ["East", "", "a_b"] {
             assert!(
-                of(Some(chosen), "a")
+                choose_name(Some(chosen), "a")
                     .unwrap_err()
                     .contains(keys::MEMBER_NAME)
             );
@@ -132,7 +132,7 @@ mod tests {
             ("a*b*c*d", "a-c-b-d", false),
             ("ab*ba", "aba", false),
         ] {
-            assert_eq!(matches(pattern, name), expected, "{pattern} {name}");
+            assert_eq!(matches_glob(pattern, name), expected, "{pattern} {name}");
         }
     }
 }

@@ -12,14 +12,14 @@ use windlass_client::kubernetes::{connect, wait};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{CacheSet, clock};
 
-use super::access::Keys;
-use super::hub::{Caches, Hub, OnChange};
+use super::access::ProcessCredentials;
+use super::hub::{Caches, DiscoveryHub, OnChange};
 use super::name;
-use super::origin::{self, Origin};
+use super::origin::{self, SourceReader};
 use super::outcome::{SourceOutcome, SourceState};
-use super::settings::{FIELD_MANAGER, Mode, Settings};
-use super::settle::{Discoverer, Memory, Settled, Subject, Turns};
-use super::source::{Phase, Source, SourceKind};
+use super::settings::{DiscoverMode, FIELD_MANAGER, Settings};
+use super::settle::{Discoverer, JoinLocks, ObservedSource, SourceProgress, SourceReconcileResult};
+use super::source::{ClusterSource, SourceKind, SourcePhase};
 use crate::fleet;
 use crate::join::unattended::UnattendedOptions;
 
@@ -45,19 +45,19 @@ pub async fn run(
     settings: Settings,
     join: UnattendedOptions,
     source: Option<Files>,
-    keys: Keys,
+    keys: ProcessCredentials,
     patterns: &[String],
 ) -> Result<Vec<SourceRow>, Failure> {
-    let config = origin::read(source.as_ref().unwrap_or(&join.hub))?;
+    let config = origin::read_kubeconfig(source.as_ref().unwrap_or(&join.hub))?;
     let origin = match settings.kind {
-        SourceKind::Kubeconfig => Origin::Contexts(Box::new(config)),
-        _ => Origin::Server(windlass_client::connect(config).await?),
+        SourceKind::Kubeconfig => SourceReader::Contexts(Box::new(config)),
+        _ => SourceReader::Server(windlass_client::connect(config).await?),
     };
     let caches = CacheSet::default();
     let rows = async {
-        let hub = hub(&settings, &join, &caches).await?;
+        let hub = connect_hub(&settings, &join, &caches).await?;
         let sources = select(origin.list(&settings).await?, patterns, &settings)?;
-        let turns = Turns::default();
+        let turns = JoinLocks::default();
         let discoverer = Discoverer {
             settings,
             origin,
@@ -73,11 +73,11 @@ pub async fn run(
     rows
 }
 
-async fn hub(
+async fn connect_hub(
     settings: &Settings,
     join: &UnattendedOptions,
     set: &CacheSet,
-) -> Result<Hub, Failure> {
+) -> Result<DiscoveryHub, Failure> {
     let writer = connect::hub(join.hub.clone(), FIELD_MANAGER).await?;
     let ignore: OnChange = Arc::new(|_| {});
     let caches = Caches::start(writer.client(), set, &settings.id, &ignore);
@@ -85,7 +85,7 @@ async fn hub(
     wait::for_cache_sync(&caches.members, "reading the MemberClusters", until, None).await?;
     wait::for_cache_sync(&caches.records, "reading the hub's ConfigMaps", until, None).await?;
     let uid = fleet::hub_uid(&writer).await?;
-    Ok(Hub {
+    Ok(DiscoveryHub {
         writer,
         caches,
         uid,
@@ -94,12 +94,13 @@ async fn hub(
 
 /// A pattern without a match is an error, because it is probably a typo.
 fn select(
-    mut sources: Vec<Source>,
+    mut sources: Vec<ClusterSource>,
     patterns: &[String],
     settings: &Settings,
-) -> Result<Vec<Source>, Failure> {
-    let fits = |pattern: &String, source: &Source| {
-        name::matches(pattern, &source.key.name) || name::matches(pattern, &source.key.to_string())
+) -> Result<Vec<ClusterSource>, Failure> {
+    let fits = |pattern: &String, source: &ClusterSource| {
+        name::matches_glob(pattern, &source.key.name)
+            || name::matches_glob(pattern, &source.key.to_string())
     };
     let is_unused = |pattern: &&String| !sources.iter().any(|source| fits(pattern, source));
     if let Some(pattern) = patterns.iter().find(is_unused) {
@@ -124,21 +125,21 @@ fn select(
 }
 
 /// Asks all clusters for their identities first, so that sources of one cluster are not taken for a clash of names.
-async fn import<'a>(discoverer: &Discoverer, sources: &'a [Source]) -> Vec<SourceRow> {
-    let identify = |source: &'a Source| async move {
-        let mut memory = Memory::default();
-        if source.phase == Phase::Ready && source.version.is_some() {
-            discoverer.identify(Some(source), &mut memory).await;
+async fn import<'a>(discoverer: &Discoverer, sources: &'a [ClusterSource]) -> Vec<SourceRow> {
+    let identify = |source: &'a ClusterSource| async move {
+        let mut memory = SourceProgress::default();
+        if source.phase == SourcePhase::Ready && source.version.is_some() {
+            discoverer.identify_cluster(Some(source), &mut memory).await;
         }
         (source, memory)
     };
     let asked = stream::iter(sources)
         .map(identify)
         .buffer_unordered(CONCURRENCY);
-    let mut asked: Vec<(&Source, Memory)> = asked.collect().await;
+    let mut asked: Vec<(&ClusterSource, SourceProgress)> = asked.collect().await;
     asked.sort_by(|a, b| a.0.key.cmp(&b.0.key));
     // A context of a user who may not read the identity has the same version as other contexts for that server.
-    let uid_of = |(source, memory): &(&Source, Memory)| {
+    let uid_of = |(source, memory): &(&ClusterSource, SourceProgress)| {
         let mut alike = asked
             .iter()
             .filter(|(other, _)| other.version == source.version);
@@ -153,7 +154,8 @@ async fn import<'a>(discoverer: &Discoverer, sources: &'a [Source]) -> Vec<Sourc
             uid.is_none() || uid != own && uid.as_ref() != Some(&discoverer.hub.uid)
         };
         let mut others = sources.iter().zip(&uids);
-        let rival = others.find(|(other, uid)| other.is_rival_of(source) && competes(uid));
+        let rival =
+            others.find(|(other, uid)| other.has_name_conflict_with(source) && competes(uid));
         let cluster = own.clone().unwrap_or_else(|| source.key.to_string());
         let entry = SourceEntry {
             source,
@@ -170,8 +172,8 @@ async fn import<'a>(discoverer: &Discoverer, sources: &'a [Source]) -> Vec<Sourc
 }
 
 struct SourceEntry<'a> {
-    source: &'a Source,
-    memory: Memory,
+    source: &'a ClusterSource,
+    memory: SourceProgress,
     rival: Option<&'a ObjectKey>,
 }
 
@@ -189,17 +191,20 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<SourceEntry<'_>>) 
         rival,
     } in entries
     {
-        let mut settled = Settled::default();
+        let mut settled = SourceReconcileResult::default();
         if winner.is_none() {
-            let subject = Subject {
+            let subject = ObservedSource {
                 key: &source.key,
                 source: Some(source),
                 rival,
             };
-            if let Err(error) = discoverer.settle(subject, &mut memory, &mut settled).await {
+            if let Err(error) = discoverer
+                .reconcile_source(subject, &mut memory, &mut settled)
+                .await
+            {
                 let message = format!("updating the hub failed: {}", error.message());
                 settled.outcome =
-                    Some(SourceState::Failed.because(reasons::HUB_WRITE_FAILED, message));
+                    Some(SourceState::Failed.to_outcome(reasons::HUB_WRITE_FAILED, message));
             }
         }
         let row = row(source, settled, mode);
@@ -226,17 +231,19 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<SourceEntry<'_>>) 
     rows
 }
 
-fn row(source: &Source, settled: Settled, mode: Mode) -> SourceRow {
+fn row(source: &ClusterSource, settled: SourceReconcileResult, mode: DiscoverMode) -> SourceRow {
     let SourceOutcome {
         state,
         reason,
         message,
     } = settled
         .outcome
-        .unwrap_or_else(|| SourceState::Skipped.because("", ""));
+        .unwrap_or_else(|| SourceState::Skipped.to_outcome("", ""));
     let result = match (reason, mode) {
-        (reasons::CLUSTER_JOINED, Mode::DryRun) => "would join",
-        (reasons::LABELS_COPIED | reasons::ADDRESS_FOLLOWED, Mode::DryRun) => "would update",
+        (reasons::CLUSTER_JOINED, DiscoverMode::DryRun) => "would join",
+        (reasons::LABELS_COPIED | reasons::ADDRESS_FOLLOWED, DiscoverMode::DryRun) => {
+            "would update"
+        }
         (reasons::LABELS_COPIED | reasons::ADDRESS_FOLLOWED, _) => "updated",
         (reasons::SOURCE_FOUND, _) => "unchanged",
         _ => state.as_str(),

@@ -15,20 +15,20 @@ use windlass_cluster::{ApiError, kubeconfig};
 
 use super::outcome::{SourceOutcome, SourceState};
 use super::settings::Settings;
-use super::source::{Offer, Phase, Source, SourceKind, fingerprint};
+use super::source::{ClusterSource, OfferedAccess, SourceKind, SourcePhase, fingerprint};
 use super::{argo_cd, cluster_api, cluster_profile, name};
 
-pub enum Origin {
+pub enum SourceReader {
     Server(Client),
     Contexts(Box<Kubeconfig>),
 }
 
-impl Origin {
+impl SourceReader {
     /// Lists all sources once.
-    pub async fn list(&self, settings: &Settings) -> Result<Vec<Source>, String> {
+    pub async fn list(&self, settings: &Settings) -> Result<Vec<ClusterSource>, String> {
         let client = match self {
             Self::Server(client) => client,
-            Self::Contexts(config) => return Ok(contexts(config)),
+            Self::Contexts(config) => return Ok(sources_from_contexts(config)),
         };
         let mut sources = Vec::new();
         for namespace in &settings.namespaces {
@@ -38,16 +38,18 @@ impl Origin {
     }
 
     /// Reads a source's address and credentials. The caller uses them and drops them.
-    pub async fn offer(
+    pub async fn read_offered_access(
         &self,
         settings: &Settings,
-        source: &Source,
-    ) -> Result<Offer, SourceOutcome> {
+        source: &ClusterSource,
+    ) -> Result<OfferedAccess, SourceOutcome> {
         let key = &source.key;
         let client = match self {
             Self::Server(client) => client,
             Self::Contexts(config) => {
-                return Ok(Offer::Kubeconfig(Box::new(in_context(config, &key.name))));
+                return Ok(OfferedAccess::Kubeconfig(Box::new(with_current_context(
+                    config, &key.name,
+                ))));
             }
         };
         let (resource, name) = match settings.kind {
@@ -71,20 +73,20 @@ impl Origin {
                 "reading {} {}/{name} failed: {why}",
                 resource.kind, key.namespace
             );
-            SourceState::Failed.because(reasons::JOIN_FAILED, message)
+            SourceState::Failed.to_outcome(reasons::JOIN_FAILED, message)
         })?;
-        let boxed = |config| Offer::Kubeconfig(Box::new(config));
+        let boxed = |config| OfferedAccess::Kubeconfig(Box::new(config));
         let offer = match settings.kind {
             SourceKind::ClusterApi => stored_kubeconfig(&object).map(boxed),
-            SourceKind::ClusterProfile => cluster_profile::offer(&object),
+            SourceKind::ClusterProfile => cluster_profile::offered_access(&object),
             _ => argo_cd::kubeconfig(&object).map(boxed),
         };
-        offer.map_err(|why| SourceState::Refused.because(reasons::INVALID_SOURCE, why))
+        offer.map_err(|why| SourceState::Refused.to_outcome(reasons::INVALID_SOURCE, why))
     }
 }
 
 /// Reads the kubeconfig that the sources come from.
-pub fn read(files: &Files) -> Result<Kubeconfig, String> {
+pub fn read_kubeconfig(files: &Files) -> Result<Kubeconfig, String> {
     let config = files.read()?;
     match config.contexts.is_empty() {
         true => Err(format!("the kubeconfig {files} has no context")),
@@ -107,7 +109,7 @@ pub fn selector(settings: &Settings) -> String {
 }
 
 /// The kind of the sources, in a version that the server has and that this account can list.
-pub async fn served(
+pub async fn find_served_resource(
     client: &Client,
     settings: &Settings,
     namespace: &str,
@@ -123,7 +125,7 @@ pub async fn served(
         match api.list_metadata(&one).await.map_err(ApiError::from_kube) {
             Ok(_) => return Ok(resource),
             Err(ApiError::NotFound(_)) => {}
-            Err(error) => return Err(unlisted(&resource.plural, namespace, &error)),
+            Err(error) => return Err(list_error_message(&resource.plural, namespace, &error)),
         }
     }
     let missing = match settings.kind {
@@ -139,27 +141,31 @@ pub async fn served(
     ))
 }
 
-pub fn unlisted(plural: &str, namespace: &str, error: &ApiError) -> String {
+pub fn list_error_message(plural: &str, namespace: &str, error: &ApiError) -> String {
     let why = error.message();
     format!("listing {plural} in namespace {namespace} of the source cluster failed: {why}")
 }
 
 /// Removes the credentials from a source's object.
-pub fn trim(kind: SourceKind) -> Option<fn(&mut DynamicObject)> {
+pub fn credential_redactor(kind: SourceKind) -> Option<fn(&mut DynamicObject)> {
     match kind {
-        SourceKind::ArgoCd => Some(argo_cd::trim),
+        SourceKind::ArgoCd => Some(argo_cd::redact_credentials),
         _ => None,
     }
 }
 
-/// Reads an object after [`trim`]. The objects in a list of a built-in kind have no API version.
-pub fn source(kind: SourceKind, api_version: &str, object: &DynamicObject) -> Option<Source> {
+/// Reads an object after [`redact_credentials`]. The objects in a list of a built-in kind have no API version.
+pub fn parse_source(
+    kind: SourceKind,
+    api_version: &str,
+    object: &DynamicObject,
+) -> Option<ClusterSource> {
     let source = match kind {
-        SourceKind::ClusterApi => cluster_api::source(object),
-        SourceKind::ClusterProfile => cluster_profile::source(object),
-        _ => argo_cd::source(object),
+        SourceKind::ClusterApi => cluster_api::parse_source(object),
+        SourceKind::ClusterProfile => cluster_profile::parse_source(object),
+        _ => argo_cd::parse_source(object),
     };
-    Some(Source {
+    Some(ClusterSource {
         api_version: Some(api_version.to_owned()),
         ..source?
     })
@@ -179,41 +185,43 @@ async fn list(
     client: &Client,
     settings: &Settings,
     namespace: &str,
-) -> Result<Vec<Source>, String> {
-    let resource = served(client, settings, namespace).await?;
+) -> Result<Vec<ClusterSource>, String> {
+    let resource = find_served_resource(client, settings, namespace).await?;
     let api = dynamic_api(client, &resource, namespace);
     let found = once::list(&api, Some(&selector(settings))).await;
     let objects = found.and_then(once::Found::complete);
-    let objects = objects.map_err(|error| unlisted(&resource.plural, namespace, &error))?;
+    let objects =
+        objects.map_err(|error| list_error_message(&resource.plural, namespace, &error))?;
     let mut versions = BTreeMap::new();
     if settings.kind == SourceKind::ClusterApi {
         let secrets: Api<Secret> = Api::namespaced(client.clone(), namespace);
         let found = secrets.list_metadata(&ListParams::default()).await;
-        let found = found.map_err(|e| unlisted("secrets", namespace, &ApiError::from_kube(e)))?;
+        let found =
+            found.map_err(|e| list_error_message("secrets", namespace, &ApiError::from_kube(e)))?;
         versions.extend(found.items.iter().filter_map(secret_version));
     }
     let read = |mut object: DynamicObject| {
-        if let Some(trim) = trim(settings.kind) {
+        if let Some(trim) = credential_redactor(settings.kind) {
             trim(&mut object);
         }
-        let mut source = source(settings.kind, &resource.api_version, &object)?;
+        let mut source = parse_source(settings.kind, &resource.api_version, &object)?;
         source.version = source.version.or_else(|| versions.remove(&source.key));
         Some(source)
     };
     Ok(objects.into_iter().filter_map(read).collect())
 }
 
-fn contexts(config: &Kubeconfig) -> Vec<Source> {
+fn sources_from_contexts(config: &Kubeconfig) -> Vec<ClusterSource> {
     let source = |context: &String| {
-        let server = kubeconfig::server(&in_context(config, context));
-        Source {
+        let server = kubeconfig::server(&with_current_context(config, context));
+        ClusterSource {
             key: ObjectKey::cluster(context),
             uid: None,
             api_version: None,
-            name: name::of(None, context),
+            name: name::choose_name(None, context),
             labels: BTreeMap::new(),
             annotations: BTreeMap::new(),
-            phase: Phase::Ready,
+            phase: SourcePhase::Ready,
             version: Some(fingerprint(&server.unwrap_or_default())),
         }
     };
@@ -221,7 +229,7 @@ fn contexts(config: &Kubeconfig) -> Vec<Source> {
     names.map(source).collect()
 }
 
-pub fn in_context(config: &Kubeconfig, context: &str) -> Kubeconfig {
+pub fn with_current_context(config: &Kubeconfig, context: &str) -> Kubeconfig {
     Kubeconfig {
         current_context: Some(context.to_owned()),
         ..config.clone()
@@ -230,7 +238,7 @@ pub fn in_context(config: &Kubeconfig, context: &str) -> Kubeconfig {
 
 /// The kubeconfig in a Secret of Cluster API. The parser's message is dropped, because it may quote a credential.
 fn stored_kubeconfig(secret: &DynamicObject) -> Result<Kubeconfig, String> {
-    let text = argo_cd::entry(secret, cluster_api::SECRET_KEY);
+    let text = argo_cd::secret_value(secret, cluster_api::SECRET_KEY);
     let config = Kubeconfig::from_yaml(&text).ok();
     let config = config.filter(|config| kubeconfig::server(config).is_some());
     config.ok_or_else(|| {

@@ -38,7 +38,7 @@ impl SourceState {
         matches!(self, Self::Refused | Self::Failed)
     }
 
-    pub fn because(self, reason: &'static str, message: impl Into<String>) -> SourceOutcome {
+    pub fn to_outcome(self, reason: &'static str, message: impl Into<String>) -> SourceOutcome {
         SourceOutcome {
             state: self,
             reason,

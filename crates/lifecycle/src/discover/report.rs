@@ -9,7 +9,7 @@ use windlass_cluster::events::Severity;
 use windlass_cluster::{Events, NewEvent};
 
 use super::outcome::{SourceOutcome, SourceState};
-use super::source::{Source, SourceKind};
+use super::source::{ClusterSource, SourceKind};
 
 pub struct Metrics {
     sources: IntGaugeVec,
@@ -67,9 +67,9 @@ impl Reporter {
     }
 
     /// Reports an outcome if it differs from the last one. A cluster that is in order needs no event after a restart.
-    pub fn outcome(
+    pub fn report_if_changed(
         &self,
-        source: Option<&Source>,
+        source: Option<&ClusterSource>,
         last: Option<&SourceOutcome>,
         now: Option<&SourceOutcome>,
     ) {
@@ -90,7 +90,7 @@ impl Reporter {
         }
     }
 
-    pub fn send(&self, source: Option<&Source>, outcome: &SourceOutcome) {
+    pub fn send(&self, source: Option<&ClusterSource>, outcome: &SourceOutcome) {
         let SourceOutcome {
             reason, message, ..
         } = outcome;

@@ -7,7 +7,7 @@ use super::source::{SourceKind, fingerprint};
 pub const FIELD_MANAGER: &str = "windlass-discover";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mode {
+pub enum DiscoverMode {
     Watch,
     Once,
     DryRun,
@@ -18,7 +18,7 @@ pub struct Settings {
     /// Tells the inventories of one hub apart.
     pub id: String,
     pub kind: SourceKind,
-    pub mode: Mode,
+    pub mode: DiscoverMode,
     pub namespaces: Vec<String>,
     pub selector: Option<String>,
     /// The keys of the labels to copy.
@@ -38,12 +38,12 @@ pub struct CopiedValue {
 impl Settings {
     /// The value of `windlass.dev/discovered-from`. It has no UID, because sources get new ones when they are moved or
     /// restored.
-    pub fn mark(&self, source: &ObjectKey) -> String {
+    pub fn source_ref(&self, source: &ObjectKey) -> String {
         format!("{}/{source}", self.id)
     }
 
     /// The object that a mark names, if it is in this inventory.
-    pub fn source_of(&self, mark: &str) -> Option<ObjectKey> {
+    pub fn parse_source_ref(&self, mark: &str) -> Option<ObjectKey> {
         let rest = mark.strip_prefix(&self.id)?.strip_prefix('/')?;
         let (namespace, name) = rest.split_once('/')?;
         Some(ObjectKey::namespaced(namespace, name))
@@ -51,7 +51,10 @@ impl Settings {
 
     /// The name of the ConfigMap that records that a source has joined.
     pub fn record_name(&self, source: &ObjectKey) -> String {
-        format!("windlass-discovered-{}", fingerprint(&self.mark(source)))
+        format!(
+            "windlass-discovered-{}",
+            fingerprint(&self.source_ref(source))
+        )
     }
 
     /// A source's name in messages.

@@ -64,7 +64,7 @@ impl SourceKind {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Phase {
+pub enum SourcePhase {
     /// The control plane does not accept requests yet.
     Starting,
     Ready,
@@ -75,7 +75,7 @@ pub enum Phase {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Source {
+pub struct ClusterSource {
     /// The object's namespace and name, or the name of a context.
     pub key: ObjectKey,
     /// The object's UID, for events.
@@ -86,20 +86,20 @@ pub struct Source {
     pub name: Result<String, String>,
     pub labels: BTreeMap<String, String>,
     pub annotations: BTreeMap<String, String>,
-    pub phase: Phase,
+    pub phase: SourcePhase,
     /// Changes whenever the address or the credentials do. `None` while there are no credentials.
     pub version: Option<String>,
 }
 
-impl Source {
+impl ClusterSource {
     /// A source for an object. `own` is the inventory's name for the cluster.
-    pub fn of(object: &DynamicObject, own: &str, phase: Phase) -> Self {
+    pub fn of(object: &DynamicObject, own: &str, phase: SourcePhase) -> Self {
         let chosen = object.annotations().get(keys::MEMBER_NAME);
         Self {
             key: ObjectKey::of(object),
             uid: object.uid(),
             api_version: object.types.as_ref().map(|types| types.api_version.clone()),
-            name: name::of(chosen.map(String::as_str), own),
+            name: name::choose_name(chosen.map(String::as_str), own),
             labels: object.labels().clone(),
             // That annotation of a Secret repeats its credentials.
             annotations: object
@@ -114,10 +114,10 @@ impl Source {
     }
 
     /// Whether this source and another one compete for a name.
-    pub fn is_rival_of(&self, other: &Self) -> bool {
+    pub fn has_name_conflict_with(&self, other: &Self) -> bool {
         self.key != other.key
             && self.name == other.name
-            && matches!(self.phase, Phase::Starting | Phase::Ready)
+            && matches!(self.phase, SourcePhase::Starting | SourcePhase::Ready)
     }
 }
 
@@ -127,14 +127,14 @@ pub fn fingerprint(text: &str) -> String {
 }
 
 /// How a source says that its cluster can be reached.
-pub enum Offer {
+pub enum OfferedAccess {
     Kubeconfig(Box<Kubeconfig>),
     /// A ClusterProfile has no credentials, but an address for each of some credential providers.
     Providers(BTreeMap<String, Kubeconfig>),
 }
 
 /// A kubeconfig with one context.
-pub fn kubeconfig(cluster: &Value, user: &Value) -> Result<Kubeconfig, serde_json::Error> {
+pub fn build_kubeconfig(cluster: &Value, user: &Value) -> Result<Kubeconfig, serde_json::Error> {
     serde_json::from_value(json!({
         "current-context": "source",
         "contexts": [{ "name": "source", "context": { "cluster": "source", "user": "source" } }],

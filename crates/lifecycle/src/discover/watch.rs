@@ -20,15 +20,15 @@ use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, ConnectOptions, Events, Writer, clock, events};
 use windlass_hub::Timing;
 
-use super::access::Keys;
-use super::hub::{Affected, Caches, Hub, OnChange};
+use super::access::ProcessCredentials;
+use super::hub::{AffectedSources, Caches, DiscoveryHub, OnChange};
 use super::inventory::Inventory;
-use super::origin::{self, Origin};
+use super::origin::{self, SourceReader};
 use super::outcome::{SourceOutcome, SourceState};
 use super::report::{Metrics, Reporter};
 use super::settings::{FIELD_MANAGER, Settings};
-use super::settle::{Discoverer, Memory, Settled, Subject, Turns};
-use super::source::Phase;
+use super::settle::{Discoverer, JoinLocks, ObservedSource, SourceProgress, SourceReconcileResult};
+use super::source::SourcePhase;
 use crate::fleet;
 use crate::join::unattended::UnattendedOptions;
 
@@ -40,7 +40,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Options {
     /// The source cluster, unless it is the hub.
     pub source: Option<Files>,
-    pub keys: Keys,
+    pub keys: ProcessCredentials,
     pub metrics: Option<SocketAddr>,
     pub election: Option<Timing>,
 }
@@ -58,7 +58,7 @@ pub async fn run(
     };
     let setup = Setup::connect_to(identity, &join.hub, ConnectOptions::new("hub")).await?;
     let mut tasks = Tasks::default();
-    let (client, events) = source_cluster(&setup, options.source, &mut tasks).await?;
+    let (client, events) = connect_source_cluster(&setup, options.source, &mut tasks).await?;
     let metrics = Metrics::new(&setup.registry)?;
     options.keys.providers.register_metrics(&setup.registry)?;
     let inventory = Inventory::new(settings.clone(), metrics.readable.clone());
@@ -66,7 +66,7 @@ pub async fn run(
         let watch = Arc::clone(&inventory).watch(client.clone(), namespace.clone());
         tasks.spawn("sources", watch);
     }
-    let on_change = triggers(settings.clone(), Arc::clone(&inventory));
+    let on_change = hub_change_handler(settings.clone(), Arc::clone(&inventory));
     let caches = Caches::start(&setup.client, &setup.caches, &settings.id, &on_change);
     let process = setup
         .start(options.metrics.as_slice(), HUB_NAMESPACE, options.election)
@@ -78,7 +78,7 @@ pub async fn run(
         synced.wait_synced().await;
         leads.await;
         tracing::info!("this process leads");
-        drop(tokio::time::timeout(START_TIMEOUT, inventory.wait_tried()).await);
+        drop(tokio::time::timeout(START_TIMEOUT, inventory.wait_for_first_lists()).await);
         let uid = hub_uid(&writer).await;
         let controller = Controller {
             reporter: Reporter {
@@ -88,23 +88,23 @@ pub async fn run(
             },
             discoverer: Discoverer {
                 settings,
-                origin: Origin::Server(client),
+                origin: SourceReader::Server(client),
                 keys: options.keys,
-                hub: Hub {
+                hub: DiscoveryHub {
                     writer,
                     caches,
                     uid,
                 },
                 join,
-                turns: Turns::default(),
+                turns: JoinLocks::default(),
             },
             inventory: Arc::clone(&inventory),
             known: Mutex::default(),
         };
-        join_all((0..WORKERS).map(|_| controller.work())).await;
+        join_all((0..WORKERS).map(|_| controller.run_worker())).await;
         std::future::pending().await
     };
-    let lifecycle = Lifecycle(Arc::clone(&inventory));
+    let lifecycle = QueueCloser(Arc::clone(&inventory));
     // The future of a join is not `Send`, so the workers run in this task.
     tokio::select! {
         biased;
@@ -114,7 +114,7 @@ pub async fn run(
 }
 
 /// A client for the cluster that has the sources, and the sender of events to it.
-async fn source_cluster(
+async fn connect_source_cluster(
     setup: &Setup,
     files: Option<Files>,
     tasks: &mut Tasks,
@@ -124,7 +124,8 @@ async fn source_cluster(
     };
     let options = ConnectOptions::new("source");
     let client =
-        windlass_cluster::connect(origin::read(&files)?, &options, &setup.requests).await?;
+        windlass_cluster::connect(origin::read_kubeconfig(&files)?, &options, &setup.requests)
+            .await?;
     let (writer, instance) = (
         Writer::new(client.clone(), FIELD_MANAGER),
         events::instance(FIELD_MANAGER),
@@ -136,11 +137,11 @@ async fn source_cluster(
     Ok((client, events))
 }
 
-fn triggers(settings: Settings, inventory: Arc<Inventory>) -> OnChange {
-    Arc::new(move |affected: Affected<'_>| match affected {
-        Affected::All => inventory.wake_all(),
-        Affected::Source(mark) => {
-            if let Some(key) = settings.source_of(mark) {
+fn hub_change_handler(settings: Settings, inventory: Arc<Inventory>) -> OnChange {
+    Arc::new(move |affected: AffectedSources<'_>| match affected {
+        AffectedSources::All => inventory.enqueue_all(),
+        AffectedSources::Source(mark) => {
+            if let Some(key) = settings.parse_source_ref(mark) {
                 inventory.queue.add(key);
             }
         }
@@ -158,9 +159,9 @@ async fn hub_uid(hub: &Writer) -> String {
 }
 
 /// Closes the queue when the process ends.
-struct Lifecycle(Arc<Inventory>);
+struct QueueCloser(Arc<Inventory>);
 
-impl Controllers for Lifecycle {
+impl Controllers for QueueCloser {
     type Error = ProcessError;
 
     async fn start(&self, _: &Process, _: &mut Tasks) -> Result<(), ProcessError> {
@@ -177,11 +178,11 @@ struct Controller {
     inventory: Arc<Inventory>,
     reporter: Reporter,
     /// For each source that no worker has: what is known about it, and its last outcome.
-    known: Mutex<HashMap<ObjectKey, (Memory, SourceOutcome)>>,
+    known: Mutex<HashMap<ObjectKey, (SourceProgress, SourceOutcome)>>,
 }
 
 impl Controller {
-    async fn work(&self) {
+    async fn run_worker(&self) {
         let span = |key: &ObjectKey| tracing::info_span!("discover", source = %key);
         let queue = self.inventory.queue.clone();
         worker::work(queue, span, |_, _| {}, |key| self.reconcile(key)).await;
@@ -192,16 +193,17 @@ impl Controller {
             return Ok(Next::Event);
         };
         let (memory, last) = self.known.lock().remove(&key).unzip();
-        let (mut memory, mut settled) = (memory.unwrap_or_default(), Settled::default());
+        let (mut memory, mut settled) =
+            (memory.unwrap_or_default(), SourceReconcileResult::default());
         let source = entry.source.as_ref();
-        let subject = Subject {
+        let subject = ObservedSource {
             key: &key,
             source,
             rival: entry.rival.as_ref(),
         };
         let result = self
             .discoverer
-            .settle(subject, &mut memory, &mut settled)
+            .reconcile_source(subject, &mut memory, &mut settled)
             .await;
         memory.connected = None;
 
@@ -213,27 +215,27 @@ impl Controller {
         for warning in settled.warnings.into_iter().filter(|_| is_news) {
             self.reporter.send(
                 source,
-                &SourceState::Refused.because(reasons::JOIN_WARNING, warning),
+                &SourceState::Refused.to_outcome(reasons::JOIN_WARNING, warning),
             );
         }
         let outcome = match &result {
             Ok(()) => settled.outcome,
             // The hub also writes MemberClusters, so a conflict is no news.
             Err(ApiError::Conflict(_)) => settled.outcome.or_else(|| last.clone()),
-            Err(error) => Some(SourceState::Failed.because(
+            Err(error) => Some(SourceState::Failed.to_outcome(
                 reasons::HUB_WRITE_FAILED,
                 format!("updating the hub failed: {}", error.message()),
             )),
         };
         self.reporter
-            .outcome(source, last.as_ref(), outcome.as_ref());
-        let next = Next::Event.sooner(memory.delay());
+            .report_if_changed(source, last.as_ref(), outcome.as_ref());
+        let next = Next::Event.sooner(memory.retry_delay());
         if let Some(outcome) = outcome {
             self.known.lock().insert(key.clone(), (memory, outcome));
         }
         result?;
-        if source.is_some_and(|source| source.phase == Phase::Deleting) {
-            self.inventory.deletion_handled(&key);
+        if source.is_some_and(|source| source.phase == SourcePhase::Deleting) {
+            self.inventory.mark_deletion_handled(&key);
         }
         Ok(next)
     }

@@ -22,34 +22,34 @@ use windlass_views::table::line;
 use super::DrainOptions;
 
 #[derive(Debug, Default)]
-pub struct Survey {
+pub struct DrainPlan {
     /// Placements that will leave the cluster.
-    pub items: Vec<Item>,
-    pub remaining: Vec<Remaining>,
+    pub items: Vec<PlacementToDrain>,
+    pub remaining: Vec<RemainingPlacement>,
 }
 
-impl Survey {
+impl DrainPlan {
     /// The app has left the cluster, so the drain only names what its binding retains.
-    fn add_retaining(&mut self, binding: Binding) {
+    fn add_retaining_binding(&mut self, binding: Binding) {
         let placement = placement_of(&binding);
         let what = match binding.namespace() {
             Some(namespace) => format!("ResourcePlacement {namespace}/{placement}"),
             None => format!("ClusterResourcePlacement {placement}"),
         };
-        let why = retention::message(&[Arc::new(binding)]).map(Reason::Retains);
+        let why = retention::message(&[Arc::new(binding)]).map(RemainingReason::Retains);
         self.remaining
-            .extend(why.map(|why| Remaining { what, why }));
+            .extend(why.map(|why| RemainingPlacement { what, why }));
     }
 
     /// A ResourcePlacement can't be evicted, but the drain waits for a removal that has begun.
-    fn add_namespaced(&mut self, binding: &Binding) {
+    fn add_namespaced_binding(&mut self, binding: &Binding) {
         let namespace = binding.namespace().unwrap_or_default();
         let placement = format!("{namespace}/{}", placement_of(binding));
         match binding.metadata.deletion_timestamp {
-            Some(_) => self.items.push(Item::new(placement, binding)),
-            None => self.remaining.push(Remaining {
+            Some(_) => self.items.push(PlacementToDrain::new(placement, binding)),
+            None => self.remaining.push(RemainingPlacement {
                 what: format!("ResourcePlacement {placement}"),
-                why: Reason::Namespaced,
+                why: RemainingReason::Namespaced,
             }),
         }
     }
@@ -57,7 +57,7 @@ impl Survey {
 
 /// A placement that will leave the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Item {
+pub struct PlacementToDrain {
     /// The placement; `NAMESPACE/NAME` for a ResourcePlacement.
     pub placement: String,
     pub binding: ObjectKey,
@@ -69,7 +69,7 @@ pub struct Item {
     pub tolerates: bool,
 }
 
-impl Item {
+impl PlacementToDrain {
     /// Creates an entry for a placement that needs no eviction.
     fn new(placement: String, binding: &Binding) -> Self {
         Self {
@@ -84,13 +84,13 @@ impl Item {
 
 /// A placement that stays, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Remaining {
+pub struct RemainingPlacement {
     what: String,
-    why: Reason,
+    why: RemainingReason,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Reason {
+pub enum RemainingReason {
     /// The placement is PickFixed.
     Fixed,
     /// ResourcePlacements can't be evicted.
@@ -108,15 +108,15 @@ pub enum Reason {
     Unreadable(String),
 }
 
-impl Remaining {
+impl RemainingPlacement {
     fn unreadable(object: &Unreadable) -> Self {
         Self {
             what: format!("{} {}", object.resource, object.key),
-            why: Reason::Unreadable(object.error.clone()),
+            why: RemainingReason::Unreadable(object.error.clone()),
         }
     }
 
-    pub fn of(placement: &str, why: Reason) -> Self {
+    pub fn of(placement: &str, why: RemainingReason) -> Self {
         Self {
             what: format!("ClusterResourcePlacement {placement}"),
             why,
@@ -126,41 +126,41 @@ impl Remaining {
     /// Whether the drain succeeds although this placement remains.
     pub fn is_ignored(&self, options: &DrainOptions) -> bool {
         match self.why {
-            Reason::Fixed => options.ignore_fixed,
-            Reason::Namespaced => options.ignore_namespaced,
-            Reason::NotDeployed | Reason::Retains(_) => true,
-            Reason::ToleratesEverywhere
-            | Reason::Returned
-            | Reason::Failed(_)
-            | Reason::Unreadable(_) => false,
+            RemainingReason::Fixed => options.ignore_fixed,
+            RemainingReason::Namespaced => options.ignore_namespaced,
+            RemainingReason::NotDeployed | RemainingReason::Retains(_) => true,
+            RemainingReason::ToleratesEverywhere
+            | RemainingReason::Returned
+            | RemainingReason::Failed(_)
+            | RemainingReason::Unreadable(_) => false,
         }
     }
 
     /// The reason and the remedy, as a message for the user.
     pub fn describe(&self, cluster: &str) -> String {
         let why = match &self.why {
-            Reason::Fixed => format!(
+            RemainingReason::Fixed => format!(
                 "names its clusters (PickFixed); remove {cluster} from its spec.policy.clusterNames, or use \
                  --ignore-fixed"
             ),
-            Reason::Namespaced => format!(
+            RemainingReason::Namespaced => format!(
                 "can't be evicted, because evictions work only for ClusterResourcePlacements; exclude {cluster} in \
                  its spec.policy, or use --ignore-namespaced"
             ),
-            Reason::ToleratesEverywhere => format!(
+            RemainingReason::ToleratesEverywhere => format!(
                 "runs on every cluster and tolerates the taint, so it would return immediately; exclude {cluster} in \
                  its spec.policy.affinity"
             ),
-            Reason::Returned => format!(
+            RemainingReason::Returned => format!(
                 "was evicted, but returned because it tolerates the taint; exclude {cluster} in its \
                  spec.policy.affinity"
             ),
-            Reason::NotDeployed => format!(
+            RemainingReason::NotDeployed => format!(
                 "is scheduled to {cluster}, but not deployed there: an update run would deploy it; to prevent that, \
                  exclude {cluster} in its spec.policy"
             ),
-            Reason::Failed(why) | Reason::Retains(why) => line(why),
-            Reason::Unreadable(why) => format!(
+            RemainingReason::Failed(why) | RemainingReason::Retains(why) => line(why),
+            RemainingReason::Unreadable(why) => format!(
                 "can't be read, so it may stand for objects on {cluster}: {}",
                 line(why)
             ),
@@ -170,14 +170,21 @@ impl Remaining {
 }
 
 /// Inspects all placements that are bound to a cluster.
-pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Survey, ApiError> {
-    let mut survey = Survey::default();
+pub async fn inspect_placements(
+    hub: &Writer,
+    cluster: &str,
+    taint: &Taint,
+) -> Result<DrainPlan, ApiError> {
+    let mut survey = DrainPlan::default();
     let placements: Api<ClusterResourcePlacement> = Api::all(hub.client().clone());
-    for binding in bound(hub.client(), Scope::Cluster, cluster, &mut survey).await? {
+    for binding in list_cluster_bindings(hub.client(), Scope::Cluster, cluster, &mut survey).await?
+    {
         let name = placement_of(&binding);
         let mut found = once::get(&placements, &name).await?;
         if let Some(placement) = found.unreadable.first() {
-            survey.remaining.push(Remaining::unreadable(placement));
+            survey
+                .remaining
+                .push(RemainingPlacement::unreadable(placement));
             continue;
         }
         let placement = found.objects.pop();
@@ -187,18 +194,19 @@ pub async fn inspect(hub: &Writer, cluster: &str, taint: &Taint) -> Result<Surve
         if waits_for_a_run(&binding, strategy) {
             survey
                 .remaining
-                .push(Remaining::of(&name, Reason::NotDeployed));
+                .push(RemainingPlacement::of(&name, RemainingReason::NotDeployed));
             continue;
         }
         let policy = placement.map(|placement| placement.spec.policy);
         match classify(&binding, policy.as_ref().map(Option::as_ref), taint) {
             Ok(item) => survey.items.push(item),
-            Err(why) => survey.remaining.push(Remaining::of(&name, why)),
+            Err(why) => survey.remaining.push(RemainingPlacement::of(&name, why)),
         }
     }
-    let namespaced = bound(hub.client(), Scope::Namespaced, cluster, &mut survey).await?;
+    let namespaced =
+        list_cluster_bindings(hub.client(), Scope::Namespaced, cluster, &mut survey).await?;
     for binding in &namespaced {
-        survey.add_namespaced(binding);
+        survey.add_namespaced_binding(binding);
     }
     survey
         .items
@@ -223,8 +231,8 @@ fn classify(
     binding: &Binding,
     policy: Option<Option<&PlacementPolicy>>,
     taint: &Taint,
-) -> Result<Item, Reason> {
-    let mut item = Item::new(placement_of(binding), binding);
+) -> Result<PlacementToDrain, RemainingReason> {
+    let mut item = PlacementToDrain::new(placement_of(binding), binding);
     let (Some(policy), None) = (policy, &binding.metadata.deletion_timestamp) else {
         return Ok(item);
     };
@@ -235,8 +243,8 @@ fn classify(
         .any(|toleration| tolerates(toleration, taint));
     item.evict = true;
     match placement_type(policy) {
-        PlacementType::PickFixed => Err(Reason::Fixed),
-        PlacementType::PickAll if item.tolerates => Err(Reason::ToleratesEverywhere),
+        PlacementType::PickFixed => Err(RemainingReason::Fixed),
+        PlacementType::PickAll if item.tolerates => Err(RemainingReason::ToleratesEverywhere),
         PlacementType::PickAll | PlacementType::PickN => Ok(item),
     }
 }
@@ -248,16 +256,16 @@ fn placement_of(binding: &Binding) -> String {
 
 /// The bindings of a cluster. Those that can't be read are added to the survey, because their cluster is unknown. So are
 /// those that only retain objects.
-async fn bound(
+async fn list_cluster_bindings(
     client: &Client,
     scope: Scope,
     cluster: &str,
-    survey: &mut Survey,
+    survey: &mut DrainPlan,
 ) -> Result<Vec<Binding>, ApiError> {
     let mut found = once::list::<Binding>(&Api::all_with(client.clone(), &scope), None).await?;
     survey
         .remaining
-        .extend(found.unreadable.iter().map(Remaining::unreadable));
+        .extend(found.unreadable.iter().map(RemainingPlacement::unreadable));
     found
         .objects
         .retain(|binding| binding.spec.target_cluster == cluster);
@@ -265,7 +273,7 @@ async fn bound(
         .objects
         .extract_if(.., |binding| only_retains(binding))
     {
-        survey.add_retaining(binding);
+        survey.add_retaining_binding(binding);
     }
     Ok(found.objects)
 }
@@ -308,11 +316,14 @@ mod tests {
             (Some(policy("PickAll", &other)), Ok((true, false))),
             (
                 Some(policy("PickAll", &cordon)),
-                Err(Reason::ToleratesEverywhere),
+                Err(RemainingReason::ToleratesEverywhere),
             ),
             (Some(policy("PickN", &cordon)), Ok((true, true))),
             (Some(policy("PickN", &none)), Ok((true, false))),
-            (Some(policy("PickFixed", &json!(null))), Err(Reason::Fixed)),
+            (
+                Some(policy("PickFixed", &json!(null))),
+                Err(RemainingReason::Fixed),
+            ),
         ] {
             let sorted = classify(&binding(false), Some(policy.as_ref()), &cordon_taint());
             let sorted = sorted.map(|item| (item.evict, item.tolerates));
@@ -349,13 +360,13 @@ mod tests {
     #[test]
     fn remaining_placement_message_names_placement_and_cluster() {
         for why in [
-            Reason::Fixed,
-            Reason::Namespaced,
-            Reason::ToleratesEverywhere,
-            Reason::Returned,
-            Reason::NotDeployed,
+            RemainingReason::Fixed,
+            RemainingReason::Namespaced,
+            RemainingReason::ToleratesEverywhere,
+            RemainingReason::Returned,
+            RemainingReason::NotDeployed,
         ] {
-            let text = Remaining::of("web", why).describe("east");
+            let text = RemainingPlacement::of("web", why).describe("east");
             assert!(text.contains("web") && text.contains("east"), "{text}");
         }
     }

@@ -11,9 +11,9 @@ use windlass_client::Failure;
 use windlass_client::kubernetes::ApiErrorContext;
 use windlass_cluster::{ApiError, Propagation, Writer};
 
-use super::claim::Joining;
+use super::claim::JoinContext;
 use super::identity::stored_secret;
-use super::{earlier_rights_are_gone, wait_for};
+use super::{check_role_not_terminating, retry_on_any_error};
 
 /// The hub's account on a member.
 pub struct Account {
@@ -33,7 +33,7 @@ impl Account {
     }
 
     /// Removes the account if it is new. Returns `failure` with a note about the account.
-    pub(super) async fn undo(&self, joining: &Joining, failure: Failure) -> Failure {
+    pub(super) async fn remove_if_new(&self, joining: &JoinContext, failure: Failure) -> Failure {
         if !self.is_new {
             return failure;
         }
@@ -43,37 +43,37 @@ impl Account {
                 format!("{failure}\nThe account that this command created on the member is removed")
                     .into()
             }
-            Err(error) => left_behind(&failure, error.message()),
+            Err(error) => account_left_behind_error(&failure, error.message()),
         }
     }
 
-    /// Like [`Self::undo`], after a failed write to the hub. The hub may have stored the credentials anyway.
-    pub async fn undo_unless_used(
+    /// Like [`Self::remove_if_new`], after a failed write to the hub. The hub may have stored the credentials anyway.
+    pub async fn remove_if_new_and_unused(
         &self,
         hub: &Writer,
         name: &str,
         secret: &Secret,
-        joining: &Joining,
+        joining: &JoinContext,
         failure: Failure,
     ) -> Failure {
         if !self.is_new {
             return failure;
         }
-        match withdraw(hub, name, secret).await {
-            Ok(true) => self.undo(joining, failure).await,
+        match delete_unused_credentials(hub, name, secret).await {
+            Ok(true) => self.remove_if_new(joining, failure).await,
             Ok(false) => failure,
-            Err(error) => left_behind(&failure, &error.to_string()),
+            Err(error) => account_left_behind_error(&failure, &error.to_string()),
         }
     }
 
     /// Deletes the ClusterRole, which owns the rest of the account. Returns whether it deleted anything.
-    async fn remove(&self, joining: &Joining) -> Result<bool, ApiError> {
+    async fn remove(&self, joining: &JoinContext) -> Result<bool, ApiError> {
         let member = &self.member;
         let Some(role) = member.get::<ClusterRole>(None, SERVICE_ACCOUNT).await? else {
             return Ok(false);
         };
         // All hubs share the account, and another one may have joined the cluster in the meantime.
-        if joining.is_claimed_by_another(member).await? {
+        if joining.is_locked_by_other_hub(member).await? {
             return Ok(false);
         }
         let (kind, uid) = (ApiResource::erase::<ClusterRole>(&()), role.uid());
@@ -81,7 +81,7 @@ impl Account {
         member
             .delete_dyn(&kind, None, SERVICE_ACCOUNT, uid.as_deref(), foreground)
             .await?;
-        wait_for(|| earlier_rights_are_gone(member)).await?;
+        retry_on_any_error(|| check_role_not_terminating(member)).await?;
         Ok(true)
     }
 }
@@ -97,7 +97,11 @@ async fn is_absent(member: &Writer) -> Result<bool, ApiError> {
 }
 
 /// Deletes these credentials on the hub, unless a MemberCluster uses them. Returns false if they remain.
-async fn withdraw(hub: &Writer, name: &str, secret: &Secret) -> Result<bool, Failure> {
+async fn delete_unused_credentials(
+    hub: &Writer,
+    name: &str,
+    secret: &Secret,
+) -> Result<bool, Failure> {
     let stored = stored_secret(hub, name).await?;
     let Some(stored) = stored.filter(|stored| stored.data == secret.data) else {
         return Ok(true);
@@ -109,7 +113,7 @@ async fn withdraw(hub: &Writer, name: &str, secret: &Secret) -> Result<bool, Fai
     Ok(true)
 }
 
-fn left_behind(failure: &Failure, why: &str) -> Failure {
+fn account_left_behind_error(failure: &Failure, why: &str) -> Failure {
     format!(
         "{failure}\nThe account that this command created may still be on the member: {why}. Run this command again, \
          or remove the account there with: kubectl delete clusterrole {SERVICE_ACCOUNT}"

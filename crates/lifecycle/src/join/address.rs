@@ -26,7 +26,7 @@ use windlass_cluster::{ApiError, Writer, clock, parse_stored_kubeconfig};
 use windlass_member::credentials::Endpoint;
 use windlass_member::install::SERVICE_ACCOUNT;
 
-use super::identity::{Candidate, stored_kubeconfig, stored_secret, uid_of};
+use super::identity::{JoinCandidate, stored_kubeconfig, stored_secret, uid_of};
 use super::{FIELD_MANAGER, READY_TIMEOUT, endpoint};
 
 /// How long to wait for a connection, and for a server to accept a new token.
@@ -46,22 +46,26 @@ impl AddressOptions {
         &self,
         hub: &Writer,
         name: &str,
-        candidate: &Candidate,
-    ) -> Result<Address, Failure> {
+        candidate: &JoinCandidate,
+    ) -> Result<MemberAddress, Failure> {
         let file = self.certificate_authority.as_deref();
-        let chosen = match (&self.server, authority("--certificate-authority", file)?) {
-            (None, None) => chosen_earlier(hub, name, &candidate.uid).await?,
+        let chosen = match (&self.server, read_ca_file("--certificate-authority", file)?) {
+            (None, None) => stored_address_override(hub, name, &candidate.uid).await?,
             (None, ca) => {
-                let earlier = chosen_earlier(hub, name, &candidate.uid).await?;
-                Some(changed(
+                let earlier = stored_address_override(hub, name, &candidate.uid).await?;
+                Some(override_endpoint(
                     earlier.as_ref().unwrap_or(&candidate.endpoint),
                     None,
                     ca,
                 ))
             }
-            (server, ca) => Some(changed(&candidate.endpoint, server.as_deref(), ca)),
+            (server, ca) => Some(override_endpoint(
+                &candidate.endpoint,
+                server.as_deref(),
+                ca,
+            )),
         };
-        Ok(Address {
+        Ok(MemberAddress {
             is_chosen: chosen.is_some(),
             endpoint: chosen.unwrap_or_else(|| candidate.endpoint.clone()),
         })
@@ -69,18 +73,18 @@ impl AddressOptions {
 }
 
 /// The CA certificates from the file that a flag names, in base64.
-pub(super) fn authority(flag: &str, file: Option<&Path>) -> Result<Option<String>, Failure> {
+pub(super) fn read_ca_file(flag: &str, file: Option<&Path>) -> Result<Option<String>, Failure> {
     let Some(path) = file else {
         return Ok(None);
     };
     let read = std::fs::read(path).map_err(|error| error.to_string());
-    let pem = read.and_then(|bytes| certificates(&bytes));
+    let pem = read.and_then(|bytes| validate_pem_certificates(&bytes));
     let pem = pem.map_err(|why| format!("{flag} {}: {why}", path.display()))?;
     Ok(Some(STANDARD.encode(pem)))
 }
 
 /// Validates a PEM file. It appears in the cluster's status, so it must not contain a key.
-fn certificates(file: &[u8]) -> Result<Vec<u8>, String> {
+fn validate_pem_certificates(file: &[u8]) -> Result<Vec<u8>, String> {
     let pem = file.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(file);
     if String::from_utf8_lossy(pem).contains("PRIVATE KEY-----") {
         return Err("the file contains a private key; pass only the certificates".into());
@@ -93,7 +97,11 @@ fn certificates(file: &[u8]) -> Result<Vec<u8>, String> {
 }
 
 /// Applies the flags to an endpoint. A new server drops the proxy and TLS server name, which belong to the old one.
-pub(super) fn changed(own: &Endpoint, server: Option<&str>, ca_data: Option<String>) -> Endpoint {
+pub(super) fn override_endpoint(
+    own: &Endpoint,
+    server: Option<&str>,
+    ca_data: Option<String>,
+) -> Endpoint {
     let mut endpoint = own.clone();
     if let Some(server) = server.filter(|server| *server != own.server.trim_end_matches('/')) {
         server.clone_into(&mut endpoint.server);
@@ -106,7 +114,7 @@ pub(super) fn changed(own: &Endpoint, server: Option<&str>, ca_data: Option<Stri
 }
 
 /// Whether flags have set the address in the hub's credentials.
-pub fn is_chosen(secret: &Secret) -> bool {
+pub fn has_address_override(secret: &Secret) -> bool {
     secret
         .annotations()
         .get(keys::ADDRESS_CHOSEN)
@@ -114,28 +122,35 @@ pub fn is_chosen(secret: &Secret) -> bool {
 }
 
 /// Whether the hub's credentials are for the cluster with this UID.
-pub(super) fn is_for(secret: &Secret, uid: &str) -> bool {
+pub(super) fn is_for_cluster(secret: &Secret, uid: &str) -> bool {
     let stored = secret.annotations().get(labels::CLUSTER_UID);
     stored.is_some_and(|it| it == uid)
 }
 
-async fn chosen_earlier(hub: &Writer, name: &str, uid: &str) -> Result<Option<Endpoint>, Failure> {
+async fn stored_address_override(
+    hub: &Writer,
+    name: &str,
+    uid: &str,
+) -> Result<Option<Endpoint>, Failure> {
     let secret = stored_secret(hub, name).await?;
-    let secret = secret.filter(|it| is_chosen(it) && is_for(it, uid));
+    let secret = secret.filter(|it| has_address_override(it) && is_for_cluster(it, uid));
     let kubeconfig = secret.as_ref().and_then(stored_kubeconfig);
-    kubeconfig.as_ref().map(endpoint::of).transpose()
+    kubeconfig
+        .as_ref()
+        .map(endpoint::from_kubeconfig)
+        .transpose()
 }
 
 /// The address at which the hub reaches a member.
-pub struct Address {
+pub struct MemberAddress {
     pub endpoint: Endpoint,
     /// Whether flags set the address, in this join or an earlier one.
     is_chosen: bool,
 }
 
-impl Address {
+impl MemberAddress {
     /// Records in the Secret whether flags set the address.
-    pub(super) fn note(&self, secret: &mut Secret) {
+    pub(super) fn record_override(&self, secret: &mut Secret) {
         update::annotate(secret, keys::ADDRESS_CHOSEN, &self.is_chosen.to_string());
     }
 
@@ -143,7 +158,7 @@ impl Address {
     pub(super) async fn test_credentials(
         &self,
         kubeconfig: &Value,
-        candidate: &Candidate,
+        candidate: &JoinCandidate,
     ) -> Result<(), Failure> {
         let server = &self.endpoint.server;
         let kubeconfig = parse_stored_kubeconfig(kubeconfig.to_string().as_bytes())?;
@@ -171,7 +186,7 @@ impl Address {
         let (until, period) = (start + READY_TIMEOUT, Duration::from_millis(100));
         let attempt = || connect::check_can_list::<AppliedWork>(&client);
         let works = wait::retry(until, period, is_retryable, attempt).await;
-        works.map_err(|error| explain(server, &error))?;
+        works.map_err(|error| explain_failed_test(server, &error))?;
         if self.is_chosen && uid_of(&Writer::new(client, FIELD_MANAGER)).await? != candidate.uid {
             let why = "leads to another cluster than the member's kubeconfig; check --server";
             return Err(format!("{server} {why}").into());
@@ -197,7 +212,7 @@ impl Address {
 }
 
 /// Explains a failed test. The user's own credentials have worked, so the cause is the address or the new token.
-fn explain(server: &str, error: &ApiError) -> Failure {
+fn explain_failed_test(server: &str, error: &ApiError) -> Failure {
     let advice = match error {
         ApiError::Unauthorized(_) | ApiError::Rejected(_) => format!(
             "the server rejected the new token of ServiceAccount {}/{SERVICE_ACCOUNT}. A proxy such as Rancher's may \
@@ -279,7 +294,10 @@ mod tests {
             (None, Some("flag"), verified(&own)),
             (Some("https://other"), Some("flag"), verified(&moved)),
         ] {
-            assert_eq!(changed(&own, server, ca.map(Into::into)), expected);
+            assert_eq!(
+                override_endpoint(&own, server, ca.map(Into::into)),
+                expected
+            );
         }
     }
 
@@ -295,7 +313,11 @@ mod tests {
             ("Y2E=".to_owned(), false),
             (String::new(), false),
         ] {
-            assert_eq!(certificates(file.as_bytes()).is_ok(), is_accepted, "{file}");
+            assert_eq!(
+                validate_pem_certificates(file.as_bytes()).is_ok(),
+                is_accepted,
+                "{file}"
+            );
         }
     }
 

@@ -17,7 +17,7 @@ use crate::fleet;
 
 /// The hub that a cluster joins.
 #[derive(Clone)]
-pub struct Joining {
+pub struct JoinContext {
     uid: String,
     /// The ID that distinguishes this hub from its copies, if one was assigned.
     copy: Option<String>,
@@ -39,7 +39,7 @@ pub enum Verbosity {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Choice {
+enum OwnershipLockAction {
     /// The cluster is unclaimed, or claimed by this hub.
     Ours,
     /// Wait, because the cluster's current hub is releasing it.
@@ -50,7 +50,7 @@ enum Choice {
     Refuse(String),
 }
 
-impl Joining {
+impl JoinContext {
     pub async fn of(
         hub: &Writer,
         kubeconfig: &Files,
@@ -58,11 +58,11 @@ impl Joining {
         take_over: bool,
     ) -> Result<Self, Failure> {
         let uid = fleet::hub_uid(hub).await?;
-        let known = fleet::cluster(hub, cluster).await?;
+        let known = fleet::get_cluster(hub, cluster).await?;
         Ok(Self {
             uid,
             copy: known.and_then(|known| known.annotations().get(COPY).cloned()),
-            server: endpoint::of(&kubeconfig.read()?)?.server,
+            server: endpoint::from_kubeconfig(&kubeconfig.read()?)?.server,
             cluster: cluster.to_owned(),
             take_over,
             verbosity: Verbosity::Steps,
@@ -76,33 +76,33 @@ impl Joining {
         }
     }
 
-    fn name(&self) -> String {
+    fn hub_name(&self) -> String {
         claim::hub_name(&self.uid, self.copy.as_deref())
     }
 
-    fn choose(&self, claim: Option<&Claim>) -> Choice {
+    fn choose_lock_action(&self, claim: Option<&Claim>) -> OwnershipLockAction {
         let Some(claim) = claim else {
-            return Choice::Ours;
+            return OwnershipLockAction::Ours;
         };
         let is_copy = claim.hub.split('/').next() == Some(&self.uid);
         let is_contested = claim.contested_by.is_some();
         if claim.leaves {
             // Allow a takeover, because the release may never finish. This hub's own claim needs no copy ID.
             return if self.take_over {
-                let copy = is_copy && claim.hub != self.name();
-                Choice::Take { copy }
+                let copy = is_copy && claim.hub != self.hub_name();
+                OwnershipLockAction::Take { copy }
             } else {
-                Choice::Wait
+                OwnershipLockAction::Wait
             };
         }
-        if claim.hub == self.name() && !is_contested {
-            return Choice::Ours;
+        if claim.hub == self.hub_name() && !is_contested {
+            return OwnershipLockAction::Ours;
         }
         if self.take_over {
-            return Choice::Take { copy: is_copy };
+            return OwnershipLockAction::Take { copy: is_copy };
         }
         let name = &self.cluster;
-        Choice::Refuse(if is_contested && is_copy {
+        OwnershipLockAction::Refuse(if is_contested && is_copy {
             format!(
                 "two copies of this hub manage {name}; stop the copy that you don't need, then run this command \
                  again with --take-over for the other one"
@@ -119,11 +119,17 @@ impl Joining {
     }
 
     /// Fails if another hub manages the cluster and `--take-over` is not set.
-    pub async fn check(&self, member: &Writer) -> Result<(), ApiError> {
-        match self.choose(read(member).await?.as_ref().and_then(Claim::of).as_ref()) {
-            Choice::Ours | Choice::Take { .. } => Ok(()),
-            Choice::Refuse(why) => Err(ApiError::Rejected(why)),
-            Choice::Wait => Err(ApiError::transient(
+    pub async fn check_ownership_lock(&self, member: &Writer) -> Result<(), ApiError> {
+        match self.choose_lock_action(
+            read_ownership_lock(member)
+                .await?
+                .as_ref()
+                .and_then(Claim::of)
+                .as_ref(),
+        ) {
+            OwnershipLockAction::Ours | OwnershipLockAction::Take { .. } => Ok(()),
+            OwnershipLockAction::Refuse(why) => Err(ApiError::Rejected(why)),
+            OwnershipLockAction::Wait => Err(ApiError::transient(
                 "another hub is still releasing the cluster; if that hub no longer exists, run this command again \
                  with --take-over",
             )),
@@ -131,21 +137,35 @@ impl Joining {
     }
 
     /// Whether the claim names another hub.
-    pub async fn is_claimed_by_another(&self, member: &Writer) -> Result<bool, ApiError> {
-        let claim = read(member).await?.as_ref().and_then(Claim::of);
-        Ok(claim.is_some_and(|claim| claim.hub != self.name()))
+    pub async fn is_locked_by_other_hub(&self, member: &Writer) -> Result<bool, ApiError> {
+        let claim = read_ownership_lock(member)
+            .await?
+            .as_ref()
+            .and_then(Claim::of);
+        Ok(claim.is_some_and(|claim| claim.hub != self.hub_name()))
     }
 
     /// Claims the cluster. `role` is the UID of the hub's ClusterRole there, which owns the claim. After a conflict,
     /// the caller must repeat its checks.
-    pub async fn put(&mut self, hub: &Writer, member: &Writer, role: &str) -> Result<(), ApiError> {
-        self.put_owned(hub, member, claim::account(role)).await
+    pub async fn acquire_ownership_lock(
+        &mut self,
+        hub: &Writer,
+        member: &Writer,
+        role: &str,
+    ) -> Result<(), ApiError> {
+        self.write_ownership_lock(hub, member, claim::account(role))
+            .await
     }
 
     /// Makes another hub stop writing to a cluster that gets an agent. `role` is the UID of the agent's ClusterRole.
-    pub async fn displace(&self, hub: &Writer, member: &Writer, role: &str) -> Result<(), Failure> {
+    pub async fn lock_out_other_hub(
+        &self,
+        hub: &Writer,
+        member: &Writer,
+        role: &str,
+    ) -> Result<(), Failure> {
         if !self
-            .is_claimed_by_another(member)
+            .is_locked_by_other_hub(member)
             .await
             .context("reading the claim")?
         {
@@ -155,7 +175,7 @@ impl Joining {
             name: AGENT.to_owned(),
             ..claim::account(role)
         };
-        let claimed = self.clone().put_owned(hub, member, owner).await;
+        let claimed = self.clone().write_ownership_lock(hub, member, owner).await;
         claimed.context("claiming the cluster")?;
         print_line(&format!(
             "warning: the other hub keeps its rights on {}. After the cluster has left that hub, remove them on the \
@@ -165,35 +185,35 @@ impl Joining {
         Ok(())
     }
 
-    async fn put_owned(
+    async fn write_ownership_lock(
         &mut self,
         hub: &Writer,
         member: &Writer,
         owner: OwnerReference,
     ) -> Result<(), ApiError> {
-        let read = read(member).await?;
+        let read = read_ownership_lock(member).await?;
         let known = read.as_ref().and_then(Claim::of);
-        let choice = self.choose(known.as_ref());
+        let choice = self.choose_lock_action(known.as_ref());
         match &choice {
-            Choice::Ours | Choice::Take { copy: false } => {}
-            Choice::Take { copy: true } => self.assign_unique_name(hub).await?,
-            Choice::Wait | Choice::Refuse(_) => {
+            OwnershipLockAction::Ours | OwnershipLockAction::Take { copy: false } => {}
+            OwnershipLockAction::Take { copy: true } => self.assign_unique_name(hub).await?,
+            OwnershipLockAction::Wait | OwnershipLockAction::Refuse(_) => {
                 return Err(ApiError::Conflict("another hub has claimed it".to_owned()));
             }
         }
         let session = match (&choice, &known) {
-            (Choice::Ours, Some(known)) => known.session.clone(),
+            (OwnershipLockAction::Ours, Some(known)) => known.session.clone(),
             _ => String::new(),
         };
         let claim = Claim {
-            hub: self.name(),
+            hub: self.hub_name(),
             server: Some(self.server.clone()),
             cluster: self.cluster.clone(),
             session,
             ..Default::default()
         };
         claim.put(member, read.as_ref(), Some(owner)).await?;
-        if let (Choice::Take { .. }, Some(known)) = (choice, known) {
+        if let (OwnershipLockAction::Take { .. }, Some(known)) = (choice, known) {
             let name = &self.cluster;
             print_line(&format!("{name}: taken over from {}", known.whose()));
         }
@@ -219,7 +239,7 @@ impl Joining {
 }
 
 /// Reads the claim. Also returns `None` if the member does not serve AppliedWork yet.
-async fn read(member: &Writer) -> Result<Option<AppliedWork>, ApiError> {
+async fn read_ownership_lock(member: &Writer) -> Result<Option<AppliedWork>, ApiError> {
     member.get(None, claim::NAME).await
 }
 
@@ -229,7 +249,7 @@ mod tests {
 
     #[test]
     fn cluster_claimed_by_another_hub_requires_take_over() {
-        let joining = |take_over| Joining {
+        let joining = |take_over| JoinContext {
             uid: "hub".into(),
             copy: None,
             server: "https://hub".into(),
@@ -251,33 +271,46 @@ mod tests {
             leaves: true,
             ..claim(hub)
         };
-        let refused =
-            |choice: &Choice| matches!(choice, Choice::Refuse(why) if why.contains("--take-over"));
+        let refused = |choice: &OwnershipLockAction| matches!(choice, OwnershipLockAction::Refuse(why) if why.contains("--take-over"));
         for (about, claim, expected) in [
-            ("nobody's", None, Choice::Ours),
-            ("ours", Some(claim("hub")), Choice::Ours),
+            ("nobody's", None, OwnershipLockAction::Ours),
+            ("ours", Some(claim("hub")), OwnershipLockAction::Ours),
             (
                 "another hub's",
                 Some(claim("other")),
-                Choice::Take { copy: false },
+                OwnershipLockAction::Take { copy: false },
             ),
             (
                 "a copy's",
                 Some(claim("hub/x")),
-                Choice::Take { copy: true },
+                OwnershipLockAction::Take { copy: true },
             ),
-            ("contested", Some(contested), Choice::Take { copy: true }),
+            (
+                "contested",
+                Some(contested),
+                OwnershipLockAction::Take { copy: true },
+            ),
         ] {
-            let asked = joining(false).choose(claim.as_ref());
-            let is_taken = matches!(expected, Choice::Take { .. });
+            let asked = joining(false).choose_lock_action(claim.as_ref());
+            let is_taken = matches!(expected, OwnershipLockAction::Take { .. });
             assert_eq!(refused(&asked), is_taken, "{about}: {asked:?}");
-            assert_eq!(joining(true).choose(claim.as_ref()), expected, "{about}");
+            assert_eq!(
+                joining(true).choose_lock_action(claim.as_ref()),
+                expected,
+                "{about}"
+            );
         }
         // The hub is releasing the cluster, and may never finish.
         for (hub, copy) in [("other", false), ("hub", false), ("hub/x", true)] {
             let claim = leaves(hub);
-            assert_eq!(joining(false).choose(Some(&claim)), Choice::Wait);
-            assert_eq!(joining(true).choose(Some(&claim)), Choice::Take { copy });
+            assert_eq!(
+                joining(false).choose_lock_action(Some(&claim)),
+                OwnershipLockAction::Wait
+            );
+            assert_eq!(
+                joining(true).choose_lock_action(Some(&claim)),
+                OwnershipLockAction::Take { copy }
+            );
         }
     }
 }

@@ -9,8 +9,8 @@ use windlass_client::Failure;
 use windlass_member::credentials::Endpoint;
 
 /// The endpoint of the current context. A CA file is inlined, because the hub can't read it.
-pub fn of(config: &Kubeconfig) -> Result<Endpoint, Failure> {
-    let cluster = current(config)?;
+pub fn from_kubeconfig(config: &Kubeconfig) -> Result<Endpoint, Failure> {
+    let cluster = current_cluster(config)?;
     let server = cluster.server.clone().filter(|server| !server.is_empty());
     let ca_data = match (
         &cluster.certificate_authority_data,
@@ -33,7 +33,7 @@ pub fn of(config: &Kubeconfig) -> Result<Endpoint, Failure> {
     })
 }
 
-fn current(config: &Kubeconfig) -> Result<&Cluster, Failure> {
+fn current_cluster(config: &Kubeconfig) -> Result<&Cluster, Failure> {
     let name = config
         .current_context
         .as_ref()
@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn endpoint_comes_from_the_current_context_without_credentials() {
-        let endpoint = of(&config(
+        let endpoint = from_kubeconfig(&config(
             "server: 'https://a:6443', certificate-authority-data: Y2E=, tls-server-name: k8s, proxy-url: 'http://p'",
         ))
         .unwrap();
@@ -90,7 +90,7 @@ mod tests {
             }
         );
         assert!(
-            of(&config(
+            from_kubeconfig(&config(
                 "server: 'https://a', insecure-skip-tls-verify: true"
             ))
             .unwrap()
@@ -102,13 +102,13 @@ mod tests {
     fn a_ca_file_is_read_into_the_endpoint() {
         let file = std::env::temp_dir().join(format!("windlass-ca-{}", std::process::id()));
         std::fs::write(&file, "ca").unwrap();
-        let endpoint = of(&config(&format!(
+        let endpoint = from_kubeconfig(&config(&format!(
             "server: 'https://a', certificate-authority: '{}'",
             file.display()
         )));
         std::fs::remove_file(&file).unwrap();
         assert_eq!(endpoint.unwrap().ca_data.as_deref(), Some("Y2E="));
-        let gone = of(&config(&format!(
+        let gone = from_kubeconfig(&config(&format!(
             "server: 'https://a', certificate-authority: '{}'",
             file.display()
         )));
@@ -122,22 +122,32 @@ mod tests {
     #[test]
     fn incomplete_kubeconfig_error_names_the_missing_part() {
         assert!(
-            of(&config("server: ''"))
+            from_kubeconfig(&config("server: ''"))
                 .unwrap_err()
                 .to_string()
                 .contains("no server")
         );
         assert!(
-            of(&Kubeconfig::default())
+            from_kubeconfig(&Kubeconfig::default())
                 .unwrap_err()
                 .to_string()
                 .contains("no current context")
         );
         let mut lost = config("server: 'https://a'");
         lost.current_context = Some("z".into());
-        assert!(of(&lost).unwrap_err().to_string().contains("\"z\""));
+        assert!(
+            from_kubeconfig(&lost)
+                .unwrap_err()
+                .to_string()
+                .contains("\"z\"")
+        );
         let mut lost = config("server: 'https://a'");
         lost.clusters.pop();
-        assert!(of(&lost).unwrap_err().to_string().contains("\"k\""));
+        assert!(
+            from_kubeconfig(&lost)
+                .unwrap_err()
+                .to_string()
+                .contains("\"k\"")
+        );
     }
 }

@@ -24,69 +24,78 @@ use windlass_cluster::{Writer, clock};
 use windlass_member::{credentials, install, lifetime};
 
 use super::account::Account;
-use super::address::Address;
-use super::claim::{Joining, Verbosity};
-use super::identity::{Candidate, stored_secret};
-use super::method::{Method, bound_subjects, is_service_account};
-use super::{POLL_INTERVAL, READY_TIMEOUT, apply, install_on_member, may_join, register};
+use super::address::MemberAddress;
+use super::claim::{JoinContext, Verbosity};
+use super::identity::{JoinCandidate, stored_secret};
+use super::method::{HubAuthMethod, bound_subjects, is_service_account};
+use super::{
+    POLL_INTERVAL, READY_TIMEOUT, apply, install_on_member, register, wait_until_joinable,
+};
 use crate::fleet;
 
 /// What the hub gets on a member.
-pub struct Grant<'a> {
+pub struct AccessGrant<'a> {
     pub hub: &'a Writer,
     pub name: &'a str,
-    pub candidate: &'a Candidate,
-    pub address: Address,
-    pub method: Method,
+    pub candidate: &'a JoinCandidate,
+    pub address: MemberAddress,
+    pub method: HubAuthMethod,
     pub rules: Value,
 }
 
 /// New credentials for a member, not yet stored on the hub.
-pub struct Credentials<'a> {
+pub struct IssuedCredentials<'a> {
     pub secret: Secret,
-    grant: Grant<'a>,
+    grant: AccessGrant<'a>,
     account: Account,
     /// The UID of the hub's ClusterRole.
     role: String,
-    earlier: Earlier,
+    earlier: PreviousAccess,
 }
 
 /// What the hub had before this command.
-struct Earlier {
+struct PreviousAccess {
     /// The credentials, if they have worked.
     secret: Option<Secret>,
     subjects: Vec<Subject>,
 }
 
-impl<'a> Grant<'a> {
+impl<'a> AccessGrant<'a> {
     /// Gives the hub rights on a member. If that fails, a new account is removed.
-    pub async fn make(self, joining: &mut Joining) -> Result<Credentials<'a>, Failure> {
+    pub async fn issue_credentials(
+        self,
+        joining: &mut JoinContext,
+    ) -> Result<IssuedCredentials<'a>, Failure> {
         let member = &self.candidate.member;
-        may_join(member, joining).await?;
+        wait_until_joinable(member, joining).await?;
         self.address.warn_if_loopback(self.hub).await;
         let account = Account::find(member).await?;
-        let earlier = Earlier {
-            secret: self.working_secret().await?,
+        let earlier = PreviousAccess {
+            secret: self.read_valid_secret().await?,
             subjects: bound_subjects(member).await?,
         };
         let made = async {
-            let role = self.install(&earlier.subjects, joining).await?;
-            Ok((role, self.secret().await?))
+            let role = self.install_rbac(&earlier.subjects, joining).await?;
+            Ok((role, self.build_secret().await?))
         };
         match made.await {
-            Ok((role, secret)) => Ok(Credentials {
+            Ok((role, secret)) => Ok(IssuedCredentials {
                 secret,
                 grant: self,
                 account,
                 role,
                 earlier,
             }),
-            Err(failure) => Err(account.undo(joining, failure).await),
+            Err(failure) => Err(account.remove_if_new(joining, failure).await),
         }
     }
 
     /// Returns the UID of the ClusterRole.
-    async fn install(&self, earlier: &[Subject], joining: &mut Joining) -> Result<String, Failure> {
+    async fn install_rbac(
+        &self,
+        earlier: &[Subject],
+        joining: &mut JoinContext,
+    ) -> Result<String, Failure> {
         let (name, member) = (self.name, &self.candidate.member);
         if joining.verbosity == Verbosity::Rights {
             let rules = yaml_serde::to_string(&self.rules)?;
@@ -98,15 +107,16 @@ impl<'a> Grant<'a> {
         let role = install_on_member(self.hub, member, &self.rules, joining).await?;
         let mut subjects = self.method.subjects();
         let account = match &self.method {
-            Method::Provider { subjects, .. } => {
+            HubAuthMethod::Provider { subjects, .. } => {
                 let all = subjects.iter().map(|it| format!("{} {}", it.kind, it.name));
                 format!("the rights of {}", all.collect::<String>())
             }
             _ => format!("ServiceAccount {HUB_NAMESPACE}/{SERVICE_ACCOUNT}"),
         };
         subjects.retain(|subject| !earlier.contains(subject));
-        self.bind(&role, &[earlier, &subjects].concat()).await?;
-        super::apply_guard(member, install::guard(&role)).await;
+        self.bind_role(&role, &[earlier, &subjects].concat())
+            .await?;
+        super::apply_guard_policy(member, install::guard(&role)).await;
         joining.print_line(&format!(
             "{name}: the CRD AppliedWork and {account} are in place"
         ));
@@ -114,7 +124,7 @@ impl<'a> Grant<'a> {
     }
 
     /// Gives the hub's rights to exactly these subjects.
-    async fn bind(&self, role: &str, subjects: &[Subject]) -> Result<(), Failure> {
+    async fn bind_role(&self, role: &str, subjects: &[Subject]) -> Result<(), Failure> {
         let member = &self.candidate.member;
         let has_account = subjects.iter().any(is_service_account);
         for mut object in install::dependents(role) {
@@ -128,27 +138,27 @@ impl<'a> Grant<'a> {
         Ok(())
     }
 
-    async fn secret(&self) -> Result<Secret, Failure> {
+    async fn build_secret(&self) -> Result<Secret, Failure> {
         let mut secret = match &self.method {
-            Method::Provider {
+            HubAuthMethod::Provider {
                 name, extensions, ..
             } => credentials::provider_secret(self.name, &self.address.endpoint, name, extensions),
-            _ => self.token_secret().await?,
+            _ => self.build_token_secret().await?,
         };
-        let is_short_lived = matches!(self.method, Method::ShortLivedToken);
+        let is_short_lived = matches!(self.method, HubAuthMethod::ShortLivedToken);
         update::annotate(
             &mut secret,
             keys::SHORT_LIVED_TOKEN,
             &is_short_lived.to_string(),
         );
         credentials::note_cluster(&mut secret, &self.candidate.uid);
-        self.address.note(&mut secret);
+        self.address.record_override(&mut secret);
         Ok(secret)
     }
 
-    async fn token_secret(&self) -> Result<Secret, Failure> {
+    async fn build_token_secret(&self) -> Result<Secret, Failure> {
         let (name, member, now) = (self.name, &self.candidate.member, clock::now());
-        let is_short_lived = matches!(self.method, Method::ShortLivedToken);
+        let is_short_lived = matches!(self.method, HubAuthMethod::ShortLivedToken);
         let life = if is_short_lived {
             lifetime::SHORT
         } else {
@@ -164,7 +174,7 @@ impl<'a> Grant<'a> {
         let mut token = token.await.context("requesting a token from the member")?;
         let lasting = match is_short_lived || credentials::is_lasting(&token, now) {
             true => None,
-            false => lasting_token(member).await,
+            false => permanent_token_or_warn(member).await,
         };
         let is_lasting = lasting.is_some();
         token.secret = lasting.unwrap_or(token.secret);
@@ -179,8 +189,8 @@ impl<'a> Grant<'a> {
         Ok(secret)
     }
 
-    async fn working_secret(&self) -> Result<Option<Secret>, Failure> {
-        let cluster = fleet::cluster(self.hub, self.name).await?;
+    async fn read_valid_secret(&self) -> Result<Option<Secret>, Failure> {
+        let cluster = fleet::get_cluster(self.hub, self.name).await?;
         let validity = cluster
             .as_ref()
             .and_then(|it| fleet::condition(it, condition_types::CREDENTIALS_VALID));
@@ -191,16 +201,16 @@ impl<'a> Grant<'a> {
     }
 }
 
-impl Credentials<'_> {
+impl IssuedCredentials<'_> {
     /// Reports that the credentials are stored, and revokes the earlier ones. If storing failed, removes a newly
     /// created account. `patience` is how long the hub may take to test a provider; with zero, nothing is tested.
-    pub async fn finish(
+    pub async fn commit_or_roll_back(
         &self,
-        joining: &Joining,
+        joining: &JoinContext,
         stored: Result<(), Failure>,
         patience: Duration,
     ) -> Result<(), Failure> {
-        let Grant { hub, name, .. } = self.grant;
+        let AccessGrant { hub, name, .. } = self.grant;
         if let Err(failure) = stored {
             let is_new_subject = |it: &Subject| !self.earlier.subjects.contains(it);
             if !self.earlier.subjects.is_empty()
@@ -211,9 +221,9 @@ impl Credentials<'_> {
                     "warning: the new subject may keep the hub's rights on {name}: {why}"
                 ));
             }
-            let undone = self
-                .account
-                .undo_unless_used(hub, name, &self.secret, joining, failure);
+            let undone =
+                self.account
+                    .remove_if_new_and_unused(hub, name, &self.secret, joining, failure);
             return Err(undone.await);
         }
         self.report(joining);
@@ -223,7 +233,7 @@ impl Credentials<'_> {
             .subjects
             .iter()
             .any(|it| !subjects.contains(it));
-        let has_provider = matches!(self.grant.method, Method::Provider { .. });
+        let has_provider = matches!(self.grant.method, HubAuthMethod::Provider { .. });
         if has_provider && patience.is_zero() {
             if has_others {
                 print_line(&format!(
@@ -235,15 +245,15 @@ impl Credentials<'_> {
         }
         // The test must not pass because of an earlier subject.
         if has_others {
-            self.grant.bind(&self.role, &subjects).await?;
+            self.grant.bind_role(&self.role, &subjects).await?;
         }
         if has_provider {
-            self.test(patience).await?;
+            self.test_or_restore_previous(patience).await?;
         }
         if !subjects.iter().any(is_service_account) {
             self.revoke::<ServiceAccount>(SERVICE_ACCOUNT, "ServiceAccount", joining)
                 .await?;
-        } else if !matches!(self.grant.method, Method::LastingToken) {
+        } else if !matches!(self.grant.method, HubAuthMethod::LastingToken) {
             self.revoke::<Secret>(
                 credentials::TOKEN_SECRET,
                 "token that never expires",
@@ -254,11 +264,11 @@ impl Credentials<'_> {
         Ok(())
     }
 
-    fn report(&self, joining: &Joining) {
+    fn report(&self, joining: &JoinContext) {
         let name = self.grant.name;
         let place = format!("Secret {HUB_NAMESPACE}/{}", names::credentials_secret(name));
         match (&self.grant.method, credentials::expiry(&self.secret)) {
-            (Method::Provider { name, .. }, _) => joining.print_line(&format!(
+            (HubAuthMethod::Provider { name, .. }, _) => joining.print_line(&format!(
                 "hub: its tokens come from credential provider {name}; the address is in {place}"
             )),
             (_, Some(expiry)) => {
@@ -279,9 +289,9 @@ impl Credentials<'_> {
     }
 
     /// Only the hub can run a provider, so this asks it for a test. Working credentials come back unless that passes.
-    async fn test(&self, patience: Duration) -> Result<(), Failure> {
-        let Grant { hub, name, .. } = self.grant;
-        let why = match self.ask_hub(patience).await {
+    async fn test_or_restore_previous(&self, patience: Duration) -> Result<(), Failure> {
+        let AccessGrant { hub, name, .. } = self.grant;
+        let why = match self.request_test_from_hub(patience).await {
             Ok(()) => return Ok(()),
             Err(why) => why,
         };
@@ -290,8 +300,10 @@ impl Credentials<'_> {
             suggest::flags()
         );
         if let Some(secret) = &self.earlier.secret {
-            self.grant.bind(&self.role, &self.earlier.subjects).await?;
-            register::renew(hub, secret)
+            self.grant
+                .bind_role(&self.role, &self.earlier.subjects)
+                .await?;
+            register::update_credentials(hub, secret)
                 .await
                 .context("restoring the earlier credentials")?;
             "The hub has its earlier credentials again".clone_into(&mut outcome);
@@ -299,8 +311,8 @@ impl Credentials<'_> {
         Err(format!("the credential provider does not work for {name}: {why}\n{outcome}").into())
     }
 
-    async fn ask_hub(&self, patience: Duration) -> Result<(), Failure> {
-        let Grant { hub, name, .. } = self.grant;
+    async fn request_test_from_hub(&self, patience: Duration) -> Result<(), Failure> {
+        let AccessGrant { hub, name, .. } = self.grant;
         let request = |secret: &mut Secret| update::annotate(secret, keys::TEST_REQUESTED, "true");
         let requested =
             update::edit_with_retry(hub, Some(HUB_NAMESPACE), &self.secret.name_any(), request)
@@ -341,11 +353,18 @@ impl Credentials<'_> {
         if stored.is_some_and(|it| it.data == self.secret.data) {
             return Ok(());
         }
-        self.grant.bind(&self.role, &self.earlier.subjects).await
+        self.grant
+            .bind_role(&self.role, &self.earlier.subjects)
+            .await
     }
 
     /// Deletes an object on the member that keeps tokens valid.
-    async fn revoke<K>(&self, object: &str, what: &str, joining: &Joining) -> Result<(), Failure>
+    async fn revoke<K>(
+        &self,
+        object: &str,
+        what: &str,
+        joining: &JoinContext,
+    ) -> Result<(), Failure>
     where
         K: Resource<DynamicType = ()>
             + Clone
@@ -371,8 +390,8 @@ impl Credentials<'_> {
 }
 
 /// Creates a permanent token, for a cluster that issues only short-lived ones. Warns and returns `None` on failure.
-async fn lasting_token(member: &Writer) -> Option<String> {
-    match make_token(member).await {
+async fn permanent_token_or_warn(member: &Writer) -> Option<String> {
+    match create_permanent_token(member).await {
         Ok(token) => Some(token),
         Err(error) => {
             print_line(&format!(
@@ -384,7 +403,7 @@ async fn lasting_token(member: &Writer) -> Option<String> {
     }
 }
 
-async fn make_token(member: &Writer) -> Result<String, Failure> {
+async fn create_permanent_token(member: &Writer) -> Result<String, Failure> {
     let namespace = Some(HUB_NAMESPACE);
     let account: Option<ServiceAccount> = member.get(namespace, SERVICE_ACCOUNT).await?;
     let account = account.ok_or("the hub's ServiceAccount no longer exists")?;

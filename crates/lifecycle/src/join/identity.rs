@@ -23,19 +23,19 @@ use crate::fleet::hub_uid;
 
 /// A cluster that has answered with an administrator's credentials.
 #[derive(Clone)]
-pub struct Connected {
+pub struct ConnectedCluster {
     pub member: Writer,
     pub endpoint: Endpoint,
     /// The UID of the cluster's `kube-system` namespace.
     pub uid: String,
 }
 
-impl Connected {
+impl ConnectedCluster {
     /// Reads the cluster's identity. `client` was made from `kubeconfig`.
     pub async fn identify(client: Client, kubeconfig: &Kubeconfig) -> Result<Self, Failure> {
         let member = Writer::new(client, FIELD_MANAGER);
         Ok(Self {
-            endpoint: endpoint::of(kubeconfig)?,
+            endpoint: endpoint::from_kubeconfig(kubeconfig)?,
             uid: uid_of(&member).await?,
             member,
         })
@@ -44,32 +44,32 @@ impl Connected {
 
 /// How a command reaches a member.
 #[derive(Clone, Copy)]
-pub enum Access<'a> {
+pub enum MemberConnector<'a> {
     Files(&'a Files),
-    Connected(&'a Connected),
+    Connected(&'a ConnectedCluster),
 }
 
-impl<'a> From<&'a Files> for Access<'a> {
+impl<'a> From<&'a Files> for MemberConnector<'a> {
     fn from(files: &'a Files) -> Self {
         Self::Files(files)
     }
 }
 
-impl Access<'_> {
-    async fn connect(self) -> Result<Connected, Failure> {
+impl MemberConnector<'_> {
+    async fn connect(self) -> Result<ConnectedCluster, Failure> {
         let kubeconfig = match self {
             Self::Files(files) => files.read()?,
             Self::Connected(connected) => return Ok(connected.clone()),
         };
         // This names the missing part of an incomplete kubeconfig.
-        endpoint::of(&kubeconfig)?;
+        endpoint::from_kubeconfig(&kubeconfig)?;
         let client = windlass_client::connect(kubeconfig.clone()).await?;
-        Connected::identify(client, &kubeconfig).await
+        ConnectedCluster::identify(client, &kubeconfig).await
     }
 }
 
 /// A cluster that has passed the checks for its name.
-pub struct Candidate {
+pub struct JoinCandidate {
     pub member: Writer,
     pub endpoint: Endpoint,
     /// The UID of the cluster's `kube-system` namespace, which can't be recreated.
@@ -78,13 +78,13 @@ pub struct Candidate {
     pub replaces: Option<String>,
 }
 
-impl Candidate {
+impl JoinCandidate {
     /// Connects to a cluster and checks its identity. `known`: the MemberCluster of that name, if it exists.
     pub async fn check(
         hub: &Writer,
         name: &str,
         known: Option<&MemberCluster>,
-        access: impl Into<Access<'_>>,
+        access: impl Into<MemberConnector<'_>>,
         replace: bool,
     ) -> Result<Self, Failure> {
         let connected = access.into().connect().await?;
@@ -97,7 +97,7 @@ impl Candidate {
         candidate.refuse_the_hub(hub, name).await?;
         refuse_second_name(hub, name, &candidate.uid).await?;
         if let Some(known) = known {
-            candidate.replaces = candidate.other_than(hub, known).await?;
+            candidate.replaces = candidate.describe_mismatch(hub, known).await?;
         }
         candidate.refuse_replacement(name, replace)?;
         Ok(candidate)
@@ -105,7 +105,7 @@ impl Candidate {
 
     /// Checks a cluster on which no agent for `known` is installed. If the hub knows no UID, AppliedWorks are the only
     /// evidence that this is the cluster from which an agent has reported.
-    pub(super) async fn check_agent(
+    pub(super) async fn check_without_installed_agent(
         &mut self,
         hub: &Writer,
         known: &MemberCluster,
@@ -147,7 +147,7 @@ impl Candidate {
                  changed. Check --member-kubeconfig and --member-context. To place everything that {name} has on \
                  this cluster instead, run this command again with --replace: the apps on the other cluster keep \
                  running, and get no more changes",
-                described(Some(&self.endpoint.server), Some(&self.uid))
+                describe_cluster(Some(&self.endpoint.server), Some(&self.uid))
             )
             .into()),
             _ => Ok(()),
@@ -161,13 +161,13 @@ impl Candidate {
         Err(format!(
             "{name} can't be a member: {} is the hub's own cluster, where the hub would overwrite the objects that \
              it places; nothing was changed. Choose another cluster with --member-kubeconfig or --member-context",
-            described(Some(&self.endpoint.server), Some(&self.uid))
+            describe_cluster(Some(&self.endpoint.server), Some(&self.uid))
         )
         .into())
     }
 
     /// Describes the cluster that a MemberCluster refers to, if it is not the cluster that is joining.
-    async fn other_than(
+    async fn describe_mismatch(
         &self,
         hub: &Writer,
         known: &MemberCluster,
@@ -181,11 +181,11 @@ impl Candidate {
         // A MemberCluster that was created by hand has no UID. But the hub claims each cluster that it reaches.
         let is_same = recorded.is_none()
             && (server.as_ref().is_none_or(|s| *s == self.endpoint.server)
-                || self.is_claimed_as(&name).await?);
-        Ok((!is_same).then(|| described(server.as_ref(), recorded)))
+                || self.has_ownership_lock_for(&name).await?);
+        Ok((!is_same).then(|| describe_cluster(server.as_ref(), recorded)))
     }
 
-    async fn is_claimed_as(&self, name: &str) -> Result<bool, Failure> {
+    async fn has_ownership_lock_for(&self, name: &str) -> Result<bool, Failure> {
         let work = self.member.get::<AppliedWork>(None, claim::NAME).await;
         let work = work.context("checking which hub manages the cluster")?;
         let claim = work.as_ref().and_then(Claim::of);
@@ -199,7 +199,7 @@ fn known_uid(cluster: &MemberCluster) -> Option<&String> {
 }
 
 /// Describes a cluster for messages.
-fn described(server: Option<&String>, uid: Option<&String>) -> String {
+fn describe_cluster(server: Option<&String>, uid: Option<&String>) -> String {
     let server = server.map_or("the one", String::as_str);
     match uid {
         Some(uid) => format!("{server} with UID {uid} of its namespace kube-system"),
@@ -247,12 +247,12 @@ async fn refuse_second_name(hub: &Writer, name: &str, uid: &str) -> Result<(), F
         annotation.is_some_and(|known| known == uid) && cluster.name_any() != name
     };
     match list.items.iter().find(known) {
-        Some(other) => Err(second_name(&other.name_any())),
+        Some(other) => Err(second_name_error(&other.name_any())),
         None => Ok(()),
     }
 }
 
-pub(super) fn second_name(other: &str) -> Failure {
+pub(super) fn second_name_error(other: &str) -> Failure {
     let flags = suggest::flags();
     format!("this cluster is already in the fleet as {other}; remove that first: windlass leave {other}{flags}").into()
 }

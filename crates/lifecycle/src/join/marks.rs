@@ -8,32 +8,32 @@ use windlass_api::registry::keys;
 use windlass_hub::members::former::Former;
 
 /// Changes to the labels, values and taints of a cluster.
-pub struct Marks {
-    pub labels: Vec<Edit>,
-    pub values: Vec<Edit>,
-    pub taints: Vec<Edit>,
-    pub annotation: Option<Annotation>,
+pub struct ClusterMetadataEdits {
+    pub labels: Vec<KeyEdit>,
+    pub values: Vec<KeyEdit>,
+    pub taints: Vec<KeyEdit>,
+    pub annotation: Option<JoinedByAnnotation>,
 }
 
 /// An annotation that says who has joined a cluster.
-pub struct Annotation {
+pub struct JoinedByAnnotation {
     pub key: &'static str,
     pub value: String,
 }
 
 /// The labels and values that a cluster gets from its source. A key without a text is removed.
-pub struct Copied {
+pub struct CopiedMetadata {
     pub labels: Vec<(String, Option<String>)>,
     pub values: Vec<(String, Option<String>)>,
 }
 
-impl Copied {
+impl CopiedMetadata {
     pub fn apply(self, cluster: &mut MemberCluster) {
         for (key, text) in self.labels {
-            set(cluster.labels_mut(), key, text);
+            set_or_remove(cluster.labels_mut(), key, text);
         }
         for (key, text) in self.values {
-            set(
+            set_or_remove(
                 cluster.annotations_mut(),
                 format!("{}{key}", keys::VALUE_PREFIX),
                 text,
@@ -42,7 +42,7 @@ impl Copied {
     }
 }
 
-fn set(map: &mut BTreeMap<String, String>, key: String, text: Option<String>) {
+fn set_or_remove(map: &mut BTreeMap<String, String>, key: String, text: Option<String>) {
     match text {
         Some(text) => map.insert(key, text),
         None => map.remove(&key),
@@ -51,16 +51,20 @@ fn set(map: &mut BTreeMap<String, String>, key: String, text: Option<String>) {
 
 /// A key with its new value. `None` removes the key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Edit {
+pub struct KeyEdit {
     pub key: String,
     pub value: Option<String>,
 }
 
-impl Marks {
+impl ClusterMetadataEdits {
     /// Adds what a source has, and an annotation.
-    pub(crate) fn with(&self, copied: Copied, annotation: Annotation) -> Self {
-        let both = |own: &[Edit], added: Vec<_>| {
-            let added = added.into_iter().map(|(key, value)| Edit { key, value });
+    pub(crate) fn with_source_metadata(
+        &self,
+        copied: CopiedMetadata,
+        annotation: JoinedByAnnotation,
+    ) -> Self {
+        let both = |own: &[KeyEdit], added: Vec<_>| {
+            let added = added.into_iter().map(|(key, value)| KeyEdit { key, value });
             own.iter().cloned().chain(added).collect()
         };
         Self {
@@ -72,15 +76,16 @@ impl Marks {
     }
 
     pub fn apply(&self, cluster: &mut MemberCluster) {
-        if let Some(Annotation { key, value }) = &self.annotation {
+        if let Some(JoinedByAnnotation { key, value }) = &self.annotation {
             cluster
                 .annotations_mut()
                 .insert((*key).to_owned(), value.clone());
         }
-        let pairs = |edits: &[Edit]| edits.iter().cloned().map(|it| (it.key, it.value)).collect();
+        let pairs =
+            |edits: &[KeyEdit]| edits.iter().cloned().map(|it| (it.key, it.value)).collect();
         let (labels, values) = (pairs(&self.labels), pairs(&self.values));
-        Copied { labels, values }.apply(cluster);
-        for Edit { key, value } in &self.taints {
+        CopiedMetadata { labels, values }.apply(cluster);
+        for KeyEdit { key, value } in &self.taints {
             let wanted = value.as_ref().map(|value| Taint {
                 key: key.clone(),
                 value: (!value.is_empty()).then(|| value.clone()),
@@ -96,15 +101,15 @@ impl Marks {
 }
 
 /// The message that a cluster which has come back has its labels and taints again.
-pub fn restored(name: &str, former: &Former) -> String {
+pub fn restored_labels_message(name: &str, former: &Former) -> String {
     format!(
         "hub: {name} has its earlier labels and taints again, unless this command changed them: {}",
-        flags_of(former)
+        flags_to_restore(former)
     )
 }
 
 /// The flags that give a cluster what it had before it left.
-pub fn flags_of(former: &Former) -> String {
+pub fn flags_to_restore(former: &Former) -> String {
     let values = former
         .values
         .iter()

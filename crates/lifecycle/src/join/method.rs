@@ -13,16 +13,16 @@ use windlass_cluster::kubeconfig::current_cluster;
 use windlass_cluster::providers::CONFIG_EXTENSION;
 use windlass_member::credentials;
 
-use super::address::is_for;
-use super::identity::{Candidate, stored_kubeconfig, stored_secret};
+use super::address::is_for_cluster;
+use super::identity::{JoinCandidate, stored_kubeconfig, stored_secret};
 
-/// The user's choice of a [`Method`].
+/// The user's choice of a [`HubAuthMethod`].
 #[derive(Clone)]
-pub struct MethodOptions {
+pub struct AuthMethodOptions {
     pub credential_provider: Option<String>,
     /// Who the provider's tokens stand for on the member.
     pub subject: Option<Subject>,
-    pub credential_provider_config: Vec<Setting>,
+    pub credential_provider_config: Vec<ProviderSetting>,
     /// None keeps the choice of the last join.
     pub short_lived_token: Option<bool>,
     /// The extensions of the cluster in its source, for the provider's program.
@@ -30,7 +30,7 @@ pub struct MethodOptions {
 }
 
 #[derive(Clone)]
-pub struct Setting {
+pub struct ProviderSetting {
     pub key: String,
     pub value: String,
 }
@@ -63,7 +63,7 @@ pub(super) async fn bound_subjects(member: &Writer) -> Result<Vec<Subject>, Fail
 }
 
 /// How the hub authenticates to one member.
-pub enum Method {
+pub enum HubAuthMethod {
     /// A token for 90 days, or one that never expires if the cluster grants less.
     LastingToken,
     ShortLivedToken,
@@ -74,7 +74,7 @@ pub enum Method {
     },
 }
 
-impl Method {
+impl HubAuthMethod {
     /// Who needs the hub's rights.
     pub(super) fn subjects(&self) -> Vec<Subject> {
         match self {
@@ -84,15 +84,15 @@ impl Method {
     }
 }
 
-impl MethodOptions {
+impl AuthMethodOptions {
     /// Without flags, the method of the last join stays. A cluster must not get a permanent token because somebody
     /// has forgotten a flag.
     pub(crate) async fn resolve(
         &self,
         hub: &Writer,
         name: &str,
-        candidate: &Candidate,
-    ) -> Result<Method, Failure> {
+        candidate: &JoinCandidate,
+    ) -> Result<HubAuthMethod, Failure> {
         if let Some((provider, subject)) =
             self.credential_provider.clone().zip(self.subject.clone())
         {
@@ -101,18 +101,18 @@ impl MethodOptions {
             if extensions.is_empty() {
                 let stored = stored_secret(hub, name)
                     .await?
-                    .filter(|it| is_for(it, &candidate.uid));
+                    .filter(|it| is_for_cluster(it, &candidate.uid));
                 extensions = stored.as_ref().map(stored_extensions).unwrap_or_default();
             }
-            return Ok(Method::Provider {
+            return Ok(HubAuthMethod::Provider {
                 name: provider,
                 subjects: vec![subject],
                 extensions,
             });
         }
         let earlier = match self.short_lived_token {
-            Some(true) => return Ok(Method::ShortLivedToken),
-            Some(false) => return Ok(Method::LastingToken),
+            Some(true) => return Ok(HubAuthMethod::ShortLivedToken),
+            Some(false) => return Ok(HubAuthMethod::LastingToken),
             None => stored_secret(hub, name).await?.unwrap_or_default(),
         };
         let Some(provider) = credentials::provider(&earlier) else {
@@ -122,20 +122,20 @@ impl MethodOptions {
                     .get(keys::SHORT_LIVED_TOKEN)
                     .is_some_and(|it| it == "true")
                 {
-                    true => Method::ShortLivedToken,
-                    false => Method::LastingToken,
+                    true => HubAuthMethod::ShortLivedToken,
+                    false => HubAuthMethod::LastingToken,
                 },
             );
         };
         let subjects = bound_subjects(&candidate.member).await?;
-        if !is_for(&earlier, &candidate.uid) || subjects.len() != 1 {
+        if !is_for_cluster(&earlier, &candidate.uid) || subjects.len() != 1 {
             return Err(format!(
                 "the hub gets its tokens for {name} from credential provider {provider}; nothing was changed. To keep \
                  that, add --credential-provider {provider} --subject USER; to use a token, add --short-lived-token"
             )
             .into());
         }
-        Ok(Method::Provider {
+        Ok(HubAuthMethod::Provider {
             name: provider,
             subjects,
             extensions: stored_extensions(&earlier),
@@ -186,7 +186,7 @@ impl MethodOptions {
         let given = self.extensions.iter().find(is_config);
         let given = given.and_then(|it| it["extension"].as_object());
         let mut config: Map<String, Value> = given.cloned().unwrap_or_default();
-        for Setting { key, value } in &self.credential_provider_config {
+        for ProviderSetting { key, value } in &self.credential_provider_config {
             config.insert(key.clone(), json!(value));
         }
         let others = self.extensions.iter().filter(|it| !is_config(it)).cloned();

@@ -1,7 +1,7 @@
 //! Gives a cluster the Windlass agent: an account on the hub, and the agent's objects on the member. `join --pull` and
 //! `migrate --to pull` use it.
 //!
-//! [`Setup::check`] only reads. The writes have this order, so the command can be run again after any of them:
+//! [`AgentInstaller::check`] only reads. The writes have this order, so the command can be run again after any of them:
 //!
 //! | step | why here |
 //! |---|---|
@@ -37,15 +37,15 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_hub::members::pull::account;
 use windlass_plan::cluster::is_push;
 
-use self::arrival::Arrival;
-pub use self::arrival::pod_trouble;
+use self::arrival::AgentJoinWaiter;
+pub use self::arrival::read_pod_problem;
 use self::hub_account::HubAccount;
 use self::hub_address::HubAddress;
 use self::installed::AgentOwner;
 use self::kubefleet::KubeFleetAgents;
-use self::manifests::Agent;
-use super::claim::{Joining, Verbosity};
-use super::identity::{Access, Candidate};
+use self::manifests::AgentManifests;
+use super::claim::{JoinContext, Verbosity};
+use super::identity::{JoinCandidate, MemberConnector};
 use super::{JoinOptions, apply, marks, register};
 use crate::fleet;
 
@@ -79,14 +79,14 @@ impl AgentInstallOptions {
 }
 
 /// What the user has asked for.
-pub struct Request<'a> {
+pub struct AgentInstallRequest<'a> {
     pub hub: &'a Writer,
     pub hub_files: &'a Files,
     pub name: &'a str,
     /// The MemberCluster, if it exists.
     pub known: Option<&'a MemberCluster>,
     /// None with `--print`.
-    pub member: Option<Access<'a>>,
+    pub member: Option<MemberConnector<'a>>,
     pub agent: &'a AgentInstallOptions,
     pub short_lived_token: Option<bool>,
     pub rights: &'a str,
@@ -95,7 +95,7 @@ pub struct Request<'a> {
     pub verbosity: Verbosity,
 }
 
-impl Request<'_> {
+impl AgentInstallRequest<'_> {
     /// Prints a line, even with `--quiet`.
     fn print(&self, line: &str) {
         self.agent.printer()(line);
@@ -110,15 +110,15 @@ impl Request<'_> {
 
 /// A member that has passed the checks.
 pub struct CheckedMember {
-    pub candidate: Candidate,
-    joining: Joining,
+    pub candidate: JoinCandidate,
+    joining: JoinContext,
     earlier: Option<AgentOwner>,
     kubefleet: KubeFleetAgents,
 }
 
 /// An installation that has passed the checks.
-pub struct Setup<'a> {
-    request: Request<'a>,
+pub struct AgentInstaller<'a> {
+    request: AgentInstallRequest<'a>,
     /// None with `--print`.
     pub target: Option<CheckedMember>,
     address: HubAddress,
@@ -130,19 +130,19 @@ pub struct Setup<'a> {
     rules: Value,
 }
 
-impl<'a> Setup<'a> {
+impl<'a> AgentInstaller<'a> {
     /// Checks the user's rights and the cluster's identity.
-    pub async fn check(request: Request<'a>) -> Result<Self, Failure> {
+    pub async fn check(request: AgentInstallRequest<'a>) -> Result<Self, Failure> {
         let (hub, name) = (request.hub, request.name);
-        let rules = manifests::rules(super::rights(request.rights)?);
+        let rules = manifests::agent_cluster_rules(super::load_rbac_rules(request.rights)?);
         let candidate = match request.member {
             Some(member) => {
-                Some(Candidate::check(hub, name, request.known, member, request.replace).await?)
+                Some(JoinCandidate::check(hub, name, request.known, member, request.replace).await?)
             }
             None => None,
         };
         let member = candidate.as_ref().map(|candidate| &candidate.member);
-        preflight::check(&request, member, &rules).await?;
+        preflight::check_permissions(&request, member, &rules).await?;
         let hub_uid = fleet::hub_uid(hub).await?;
         let account = hub_account::read(hub, name).await?;
         let address = HubAddress::resolve(request.agent, request.hub_files, account.as_ref())?;
@@ -152,7 +152,7 @@ impl<'a> Setup<'a> {
             }
             None => None,
         };
-        let pod = hub_pod(hub).await;
+        let pod = hub_pod_template(hub).await;
         let text = |path| pod.pointer(path).and_then(Value::as_str).map(str::to_owned);
         let image = request.agent.image.clone().or_else(|| hub_image(&pod));
         let setup = Self {
@@ -170,29 +170,29 @@ impl<'a> Setup<'a> {
     }
 
     /// The UID of the member's namespace `kube-system`; none with `--print`.
-    fn uid(&self) -> Option<&str> {
+    fn member_uid(&self) -> Option<&str> {
         Some(&self.target.as_ref()?.candidate.uid)
     }
 
     /// Without the flag, the choice of the last `join` stays.
-    fn is_short_lived(&self) -> bool {
+    fn uses_short_lived_token(&self) -> bool {
         let earlier = self
             .account
             .as_ref()
-            .is_some_and(hub_account::is_short_lived);
+            .is_some_and(hub_account::uses_short_lived_token);
         self.request.short_lived_token.unwrap_or(earlier)
     }
 
     /// Says how to revoke a permanent token that the agent may still need.
-    pub async fn warn_of_lasting_token(&self) -> Result<(), Failure> {
-        match self.is_short_lived() {
-            true => hub_account::warn_of_lasting_token(&self.request).await,
+    pub async fn warn_of_permanent_token(&self) -> Result<(), Failure> {
+        match self.uses_short_lived_token() {
+            true => hub_account::warn_of_permanent_token(&self.request).await,
             false => Ok(()),
         }
     }
 
     /// Whether another cluster loses the name. With `--print`, only the user knows that.
-    fn replaces(&self) -> bool {
+    fn replaces_other_cluster(&self) -> bool {
         match &self.target {
             Some(target) => target.candidate.replaces.is_some(),
             None => self.request.replace,
@@ -202,7 +202,7 @@ impl<'a> Setup<'a> {
     /// Rejects `--replace` if the other cluster would keep its access, because its account is not ours to delete.
     fn refuse_shared_account(&self) -> Result<(), Failure> {
         let is_foreign = |it: &ServiceAccount| !account::is_made_by_join(it);
-        if !self.replaces() || !self.account.as_ref().is_some_and(is_foreign) {
+        if !self.replaces_other_cluster() || !self.account.as_ref().is_some_and(is_foreign) {
             return Ok(());
         }
         let name = self.request.name;
@@ -220,10 +220,13 @@ impl<'a> Setup<'a> {
         let Some(live) = self.account.as_ref() else {
             return Ok(());
         };
-        let is_another = match (live.annotations().get(labels::CLUSTER_UID), self.uid()) {
+        let is_another = match (
+            live.annotations().get(labels::CLUSTER_UID),
+            self.member_uid(),
+        ) {
             (Some(recorded), Some(uid)) => recorded != uid,
-            (None, Some(_)) => self.replaces() || self.request.known.is_none(),
-            (_, None) => self.replaces(),
+            (None, Some(_)) => self.replaces_other_cluster() || self.request.known.is_none(),
+            (_, None) => self.replaces_other_cluster(),
         };
         if is_another && account::is_made_by_join(live) {
             hub_account::revoke(self.request.hub, live).await?;
@@ -233,15 +236,15 @@ impl<'a> Setup<'a> {
     }
 
     /// Records in a MemberCluster which cluster it is.
-    pub fn note_cluster(&self, cluster: &mut MemberCluster) {
-        match self.uid() {
+    pub fn record_cluster_identity(&self, cluster: &mut MemberCluster) {
+        match self.member_uid() {
             Some(uid) => {
                 update::annotate(cluster, labels::CLUSTER_UID, uid);
                 cluster
                     .annotations_mut()
                     .remove(labels::REPLACED_CLUSTER_UID);
             }
-            None if self.replaces() => {
+            None if self.replaces_other_cluster() => {
                 if let Some(old) = cluster.annotations_mut().remove(labels::CLUSTER_UID) {
                     update::annotate(cluster, labels::REPLACED_CLUSTER_UID, &old);
                 }
@@ -251,22 +254,26 @@ impl<'a> Setup<'a> {
     }
 
     /// Creates the account, and installs the agent or prints its manifests.
-    pub async fn install(&self) -> Result<Arrival, Failure> {
-        let Request { hub, name, .. } = self.request;
+    pub async fn install(&self) -> Result<AgentJoinWaiter, Failure> {
+        let AgentInstallRequest { hub, name, .. } = self.request;
         let wanted = HubAccount {
             name,
-            cluster_uid: self.uid(),
+            cluster_uid: self.member_uid(),
             address: &self.address,
             hub_account: &self.hub_account,
-            is_short_lived: self.is_short_lived(),
+            is_short_lived: self.uses_short_lived_token(),
         };
-        let token = wanted.grant(&self.request, self.account.as_ref()).await?;
+        let token = wanted
+            .ensure_and_issue_token(&self.request, self.account.as_ref())
+            .await?;
         let kubeconfig = self.address.kubeconfig(name, &token);
-        self.address.test(&self.request, &kubeconfig).await?;
+        self.address
+            .test_kubeconfig(&self.request, &kubeconfig)
+            .await?;
         wanted.record_address(hub, self.account.as_ref()).await?;
         let is_new = self.account.is_none()
             || (self.target.as_ref()).is_some_and(|target| target.earlier.is_none());
-        let arrival = Arrival::expect(hub, name, is_new).await?;
+        let arrival = AgentJoinWaiter::prepare(hub, name, is_new).await?;
         if self.request.verbosity == Verbosity::Rights {
             let rules = yaml_serde::to_string(&self.rules)?;
             self.request.print(&format!(
@@ -274,7 +281,7 @@ impl<'a> Setup<'a> {
                 rules.trim_end()
             ));
         }
-        let agent = Agent {
+        let agent = AgentManifests {
             record: AgentOwner {
                 cluster: name.to_owned(),
                 hub_uid: self.hub_uid.clone(),
@@ -292,9 +299,9 @@ impl<'a> Setup<'a> {
         Ok(arrival)
     }
 
-    fn print_manifests(&self, agent: &Agent<'_>) -> Result<(), Failure> {
+    fn print_manifests(&self, agent: &AgentManifests<'_>) -> Result<(), Failure> {
         let mut text = String::new();
-        for object in agent.objects()?.iter().chain(&manifests::guard()) {
+        for object in agent.objects()?.iter().chain(&manifests::guard_policy()) {
             text.push_str("---\n");
             text.push_str(&manifests::as_yaml(object)?);
         }
@@ -310,7 +317,7 @@ impl<'a> Setup<'a> {
     /// Stops KubeFleet's agent. With `--print`, says how to do that.
     pub async fn stop_kubefleet_agent(&self) -> Result<(), Failure> {
         let Some(target) = &self.target else {
-            kubefleet::explain_stop(&self.request);
+            kubefleet::print_stop_instructions(&self.request);
             return Ok(());
         };
         let member = &target.candidate.member;
@@ -320,14 +327,14 @@ impl<'a> Setup<'a> {
 
 impl CheckedMember {
     async fn check(
-        request: &Request<'_>,
-        mut candidate: Candidate,
+        request: &AgentInstallRequest<'_>,
+        mut candidate: JoinCandidate,
         hub_uid: &str,
         address: &HubAddress,
     ) -> Result<Self, Failure> {
-        let Request { hub, name, .. } = *request;
-        let joining = Joining::of(hub, request.hub_files, name, request.take_over).await?;
-        super::may_join(&candidate.member, &joining).await?;
+        let AgentInstallRequest { hub, name, .. } = *request;
+        let joining = JoinContext::of(hub, request.hub_files, name, request.take_over).await?;
+        super::wait_until_joinable(&candidate.member, &joining).await?;
         let earlier = AgentOwner::read(&candidate.member).await?;
         if let Some(record) = &earlier {
             // A rebuilt hub has a new UID, but the agent already connects to it.
@@ -342,9 +349,11 @@ impl CheckedMember {
         let kubefleet = KubeFleetAgents::find(&candidate.member).await?;
         kubefleet.refuse_other_owner(request).await?;
         let has_agent =
-            earlier.as_ref().is_some_and(|it| it.cluster == name) || kubefleet.has(name);
+            earlier.as_ref().is_some_and(|it| it.cluster == name) || kubefleet.has_agent_for(name);
         if let Some(known) = request.known.filter(|_| !has_agent) {
-            candidate.check_agent(hub, known, request.replace).await?;
+            candidate
+                .check_without_installed_agent(hub, known, request.replace)
+                .await?;
         }
         Ok(Self {
             candidate,
@@ -354,21 +363,27 @@ impl CheckedMember {
         })
     }
 
-    async fn install(&self, request: &Request<'_>, agent: &Agent<'_>) -> Result<(), Failure> {
+    async fn install(
+        &self,
+        request: &AgentInstallRequest<'_>,
+        agent: &AgentManifests<'_>,
+    ) -> Result<(), Failure> {
         let (member, name) = (&self.candidate.member, request.name);
         let mut role = String::new();
         for object in agent.objects()? {
             let is_role = object["kind"] == "ClusterRole";
             // Two hubs must never deliver at once.
             if object["kind"] == "Deployment" {
-                self.joining.displace(request.hub, member, &role).await?;
+                self.joining
+                    .lock_out_other_hub(request.hub, member, &role)
+                    .await?;
             }
             let applied = apply(member, object).await?;
             if is_role {
                 role = applied.uid().unwrap_or_default();
             }
         }
-        super::apply_guard(member, manifests::guard()).await;
+        super::apply_guard_policy(member, manifests::guard_policy()).await;
         request.report_step(&format!(
             "{name}: the CRD AppliedWork and Deployment {HUB_NAMESPACE}/{AGENT} are in place, with image {}",
             agent.image
@@ -378,7 +393,10 @@ impl CheckedMember {
 }
 
 /// Describes the hub that a member's agent works for, if that may be another one than the hub with this UID.
-pub(super) async fn other_hub(member: &Writer, hub_uid: &str) -> Result<Option<String>, Failure> {
+pub(super) async fn describe_other_hub(
+    member: &Writer,
+    hub_uid: &str,
+) -> Result<Option<String>, Failure> {
     if let Some(record) = AgentOwner::read(member).await? {
         return Ok(
             (record.hub_uid != hub_uid).then(|| format!("another hub, {}", record.hub_server))
@@ -386,12 +404,12 @@ pub(super) async fn other_hub(member: &Writer, hub_uid: &str) -> Result<Option<S
     }
     let agents = KubeFleetAgents::find(member).await?;
     Ok(agents
-        .any_runs()
+        .is_any_running()
         .then(|| "the hub that KubeFleet's agent there connects to".to_owned()))
 }
 
 /// The Pod template of the hub; null if the hub has no Deployment that the user may read.
-async fn hub_pod(hub: &Writer) -> Value {
+async fn hub_pod_template(hub: &Writer) -> Value {
     let kind = ApiResource::erase::<Deployment>(&());
     let found = hub.get_dyn(&kind, Some(HUB_NAMESPACE), windlass_hub::FIELD_MANAGER);
     let deployment = found.await.ok().flatten();
@@ -407,7 +425,7 @@ fn hub_image(pod: &Value) -> Option<String> {
 }
 
 /// The chart's default image.
-fn default_image(request: &Request<'_>) -> String {
+fn default_image(request: &AgentInstallRequest<'_>) -> String {
     let image = concat!("windlass:", env!("CARGO_PKG_VERSION"));
     request.print(&format!(
         "warning: Deployment {HUB_NAMESPACE}/{} can't be read on the hub, so the agent gets the image {image}; to \
@@ -418,19 +436,22 @@ fn default_image(request: &Request<'_>) -> String {
 }
 
 /// Runs `join --pull`.
-pub(super) async fn join(options: &JoinOptions, request: Request<'_>) -> Result<(), Failure> {
-    let Request {
+pub(super) async fn join(
+    options: &JoinOptions,
+    request: AgentInstallRequest<'_>,
+) -> Result<(), Failure> {
+    let AgentInstallRequest {
         hub, name, known, ..
     } = request;
-    known.map_or(Ok(()), refuse_other_mode)?;
-    let mut setup = Setup::check(request).await?;
-    let former = register::former(hub, options, known, setup.uid()).await?;
+    known.map_or(Ok(()), refuse_push_mode_cluster)?;
+    let mut setup = AgentInstaller::check(request).await?;
+    let former = register::read_former_labels(hub, options, known, setup.member_uid()).await?;
     let identity = account::identity(name);
     let is_takeover = known.is_some_and(|known| !account::is_identity_of(known));
     setup.revoke_other_cluster().await?;
     let edit = |cluster: &mut MemberCluster| {
-        setup.note_cluster(cluster);
-        if !is_takeover || setup.replaces() {
+        setup.record_cluster_identity(cluster);
+        if !is_takeover || setup.replaces_other_cluster() {
             cluster.spec.identity = identity.clone();
         }
         let period = &mut cluster.spec.heartbeat_period_seconds;
@@ -438,15 +459,18 @@ pub(super) async fn join(options: &JoinOptions, request: Request<'_>) -> Result<
     };
     register::register_agent(hub, options, former.as_ref(), edit).await?;
     if let Some(former) = former {
-        setup.request.report_step(&marks::restored(name, &former));
+        setup
+            .request
+            .report_step(&marks::restored_labels_message(name, &former));
     }
     let arrival = setup.install().await;
-    let arrival = arrival.map_err(|failure| unfinished(name, known.is_none(), &failure))?;
+    let arrival =
+        arrival.map_err(|failure| unfinished_install_error(name, known.is_none(), &failure))?;
     if is_takeover {
         let edit = |it: &mut MemberCluster| {
             std::mem::replace(&mut it.spec.identity, identity.clone()) != identity
         };
-        fleet::edit(hub, name, edit).await?;
+        fleet::edit_cluster(hub, name, edit).await?;
     }
     if let Some(earlier) = known.filter(|_| is_takeover).map(|it| &it.spec.identity) {
         setup.request.print(&format!(
@@ -455,8 +479,10 @@ pub(super) async fn join(options: &JoinOptions, request: Request<'_>) -> Result<
         ));
     }
     setup.stop_kubefleet_agent().await?;
-    if setup.replaces() && known.is_some() {
-        setup.request.print(&installed::replaced(name));
+    if setup.replaces_other_cluster() && known.is_some() {
+        setup
+            .request
+            .print(&installed::replaced_cluster_warning(name));
     }
     let Some(target) = setup.target.as_ref().filter(|_| !options.no_wait) else {
         setup.request.report_step(&format!(
@@ -464,21 +490,21 @@ pub(super) async fn join(options: &JoinOptions, request: Request<'_>) -> Result<
              membercluster {name}{}",
             suggest::flags()
         ));
-        return setup.warn_of_lasting_token().await;
+        return setup.warn_of_permanent_token().await;
     };
     let (member, had_agent) = (&target.candidate.member, target.earlier.is_some());
     let server = &setup.address.endpoint.server;
     arrival
         .wait(&setup.request, member, had_agent, server, options.timeout)
         .await?;
-    if setup.is_short_lived() {
-        hub_account::revoke_lasting_token(&setup.request).await?;
+    if setup.uses_short_lived_token() {
+        hub_account::revoke_permanent_token(&setup.request).await?;
     }
     Ok(())
 }
 
 /// Rejects a cluster in push mode, so that `join` never changes the mode by accident.
-fn refuse_other_mode(cluster: &MemberCluster) -> Result<(), Failure> {
+fn refuse_push_mode_cluster(cluster: &MemberCluster) -> Result<(), Failure> {
     let target = cluster.annotations().get(labels::MIGRATE_TO);
     let state = if is_push(cluster) {
         "is already in the fleet, and the hub delivers to it"
@@ -496,7 +522,7 @@ fn refuse_other_mode(cluster: &MemberCluster) -> Result<(), Failure> {
 }
 
 /// Adds the next steps to the failure of an installation.
-fn unfinished(name: &str, is_new: bool, failure: &Failure) -> Failure {
+fn unfinished_install_error(name: &str, is_new: bool, failure: &Failure) -> Failure {
     if !is_new {
         return failure.to_string().into();
     }

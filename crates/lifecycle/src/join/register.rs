@@ -13,14 +13,14 @@ use windlass_hub::members::pull::account;
 use windlass_member::{credentials, install};
 
 use super::JoinOptions;
-use super::identity::Candidate;
-use super::marks::flags_of;
+use super::identity::JoinCandidate;
+use super::marks::flags_to_restore;
 use crate::fleet;
 
 /// The labels and taints that a cluster gets back. A different cluster under the same name gets them only with
 /// `--replace`, because labels determine which Secrets a cluster receives. Without its `uid`, a cluster counts as the
 /// same if it had the same agent's account, as for a MemberCluster that a user creates.
-pub async fn former(
+pub async fn read_former_labels(
     hub: &Writer,
     options: &JoinOptions,
     known: Option<&MemberCluster>,
@@ -45,7 +45,7 @@ pub async fn former(
             options.agent.printer()(&format!(
                 "warning: another cluster {had} the name {name} before, and this one does not get its labels and \
                  taints; to set them, run this command again with: {}",
-                flags_of(&other)
+                flags_to_restore(&other)
             ));
             Ok(None)
         }
@@ -57,7 +57,7 @@ pub async fn former(
 pub async fn register(
     hub: &Writer,
     options: &JoinOptions,
-    candidate: &Candidate,
+    candidate: &JoinCandidate,
     secret: &Secret,
     former: Option<&Former>,
 ) -> Result<(), Failure> {
@@ -73,16 +73,18 @@ pub async fn register(
     };
     if candidate.replaces.is_some() {
         // Store the credentials first, so that the new labels place nothing on the old cluster.
-        store(hub, secret).await?;
+        store_credentials(hub, secret).await?;
     }
-    let exists = fleet::edit(hub, &options.name, edit).await?.is_some();
+    let exists = fleet::edit_cluster(hub, &options.name, edit)
+        .await?
+        .is_some();
     if candidate.replaces.is_none() {
-        store(hub, secret).await?;
+        store_credentials(hub, secret).await?;
     }
     if !exists {
-        create(hub, options, edit).await?;
+        create_member_cluster(hub, options, edit).await?;
     }
-    forget(hub, options, former).await
+    delete_former_labels(hub, options, former).await
 }
 
 /// Creates or updates the MemberCluster of a cluster with an agent. `prepare` sets what only the caller knows.
@@ -101,28 +103,33 @@ pub async fn register_agent(
         options.marks.apply(cluster);
         *cluster != before
     };
-    if fleet::edit(hub, &options.name, &edit).await?.is_none() {
-        create(hub, options, &edit).await?;
+    if fleet::edit_cluster(hub, &options.name, &edit)
+        .await?
+        .is_none()
+    {
+        create_member_cluster(hub, options, &edit).await?;
     }
-    forget(hub, options, former).await
+    delete_former_labels(hub, options, former).await
 }
 
 /// Creates the MemberCluster. If somebody else has just done that, edits theirs.
-async fn create(
+async fn create_member_cluster(
     hub: &Writer,
     options: &JoinOptions,
     edit: impl Fn(&mut MemberCluster) -> bool,
 ) -> Result<(), Failure> {
-    let mut new = cluster(options);
+    let mut new = new_member_cluster(options);
     edit(&mut new);
     match hub.create(&new).await {
         Ok(_) => Ok(()),
-        Err(ApiError::AlreadyExists(_)) => fleet::edit(hub, &options.name, edit).await.map(drop),
+        Err(ApiError::AlreadyExists(_)) => fleet::edit_cluster(hub, &options.name, edit)
+            .await
+            .map(drop),
         Err(error) => Err(api_failure("creating the MemberCluster", &error)),
     }
 }
 
-async fn forget(
+async fn delete_former_labels(
     hub: &Writer,
     options: &JoinOptions,
     former: Option<&Former>,
@@ -143,7 +150,7 @@ async fn create_namespace(hub: &Writer) -> Result<(), Failure> {
     }
 }
 
-pub async fn store(hub: &Writer, secret: &Secret) -> Result<(), Failure> {
+pub async fn store_credentials(hub: &Writer, secret: &Secret) -> Result<(), Failure> {
     let mut created = hub.create(secret).await;
     // Only an administrator may create the namespace, and it usually exists.
     if matches!(created, Err(ApiError::NotFound(_))) {
@@ -151,14 +158,14 @@ pub async fn store(hub: &Writer, secret: &Secret) -> Result<(), Failure> {
         created = hub.create(secret).await;
     }
     let result = match created {
-        Err(ApiError::AlreadyExists(_)) => renew(hub, secret).await,
+        Err(ApiError::AlreadyExists(_)) => update_credentials(hub, secret).await,
         other => other.map(drop),
     };
     result.context("storing the credentials on the hub")
 }
 
 /// Updates the credentials in an existing Secret, and keeps its other labels and annotations.
-pub(super) async fn renew(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
+pub(super) async fn update_credentials(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
     let edit = |live: &mut Secret| {
         credentials::replace(live, secret);
         true
@@ -168,7 +175,7 @@ pub(super) async fn renew(hub: &Writer, secret: &Secret) -> Result<(), ApiError>
         .map(drop)
 }
 
-fn cluster(options: &JoinOptions) -> MemberCluster {
+fn new_member_cluster(options: &JoinOptions) -> MemberCluster {
     let identity = Identity {
         kind: "ServiceAccount".to_owned(),
         name: install::SERVICE_ACCOUNT.to_owned(),

@@ -8,16 +8,16 @@ use windlass_cluster::files;
 use windlass_member::install;
 
 /// The hub's RBAC rules: all rights, or the rules in a file plus the minimum that the hub needs.
-pub fn rights(choice: &str) -> Result<Value, Failure> {
+pub fn load_rbac_rules(choice: &str) -> Result<Value, Failure> {
     if choice == "all" {
         return Ok(install::all_rights());
     }
     let chosen = files::read(Path::new(choice)).map_err(|error| format!("--rights {error}"))?;
-    chosen_rights(chosen).map_err(|error| format!("--rights {choice}: {error}").into())
+    extract_rbac_rules(chosen).map_err(|error| format!("--rights {choice}: {error}").into())
 }
 
 /// Extracts the rules from a plain list, or from the only role among the objects.
-fn chosen_rights(chosen: Vec<Value>) -> Result<Value, Failure> {
+fn extract_rbac_rules(chosen: Vec<Value>) -> Result<Value, Failure> {
     let has_rules = |value: &Value| value.is_array() || value["rules"].is_array();
     let mut found = chosen.into_iter().filter(has_rules);
     let (rules, None) = (found.next(), found.next()) else {
@@ -94,7 +94,7 @@ mod tests {
             (&items.to_string(), "deployments"),
             (merged, "pods"),
         ] {
-            let rules = chosen_rights(files::values(text).unwrap()).unwrap();
+            let rules = extract_rbac_rules(files::values(text).unwrap()).unwrap();
             assert_eq!(rules[0]["resources"], json!([resource]));
             assert!(
                 rules.to_string().contains("appliedworks/finalizers"),
@@ -112,10 +112,10 @@ mod tests {
             &format!("{role}---\n{role}"),
         ] {
             let chosen = files::values(text).unwrap();
-            assert!(chosen_rights(chosen).is_err(), "{text}");
+            assert!(extract_rbac_rules(chosen).is_err(), "{text}");
         }
         assert!(
-            rights("/no/such/file")
+            load_rbac_rules("/no/such/file")
                 .unwrap_err()
                 .to_string()
                 .contains("/no/such/file")

@@ -14,28 +14,28 @@ use windlass_member::claim::{self, Claim};
 
 use super::address::{self, AddressOptions};
 use super::claim::Verbosity;
-use super::identity::{Access, Connected};
-use super::marks::Marks;
-pub use super::marks::{Annotation, Copied};
-use super::method::MethodOptions;
+use super::identity::{ConnectedCluster, MemberConnector};
+use super::marks::ClusterMetadataEdits;
+pub use super::marks::{CopiedMetadata, JoinedByAnnotation};
+use super::method::AuthMethodOptions;
 use super::pull::{self, AgentInstallOptions};
-use super::{JoinOptions, join_on, rights};
+use super::{JoinOptions, join_with_hub_writer, load_rbac_rules};
 use crate::fleet;
 
 /// The options of a join that apply to many clusters.
 pub struct UnattendedOptions {
     pub hub: Files,
     pub rights: String,
-    pub marks: Marks,
+    pub marks: ClusterMetadataEdits,
     pub pull: bool,
-    pub method: MethodOptions,
+    pub method: AuthMethodOptions,
     pub agent: AgentInstallOptions,
 }
 
 /// A cluster that has answered, and the credential provider that its source has needed for that.
 #[derive(Clone)]
-pub struct Reached {
-    pub connected: Connected,
+pub struct ReachedCluster {
+    pub connected: ConnectedCluster,
     pub provider: Option<String>,
     /// The source's extensions for the provider's program.
     pub extensions: Vec<Value>,
@@ -48,14 +48,14 @@ impl UnattendedOptions {
         if self.rights == "-" || path.exists() && !path.is_file() && !path.is_dir() {
             return Err("--rights must be a file, because it is read for each cluster".into());
         }
-        rights(&self.rights)?;
+        load_rbac_rules(&self.rights)?;
         let authority = self.agent.hub_certificate_authority.as_deref();
-        address::authority("--hub-certificate-authority", authority)?;
+        address::read_ca_file("--hub-certificate-authority", authority)?;
         Ok(())
     }
 
     /// With `--subject`, the hub gets the provider of the flag, or else that of the source.
-    fn method_for(&self, member: &Reached) -> Result<MethodOptions, Failure> {
+    fn method_for(&self, member: &ReachedCluster) -> Result<AuthMethodOptions, Failure> {
         let mut method = self.method.clone();
         method.credential_provider = method.credential_provider.or(member.provider.clone());
         method.extensions.clone_from(&member.extensions);
@@ -72,11 +72,11 @@ impl UnattendedOptions {
         &self,
         hub: &Writer,
         name: &str,
-        member: &Reached,
-        copied: Copied,
-        mark: Annotation,
+        member: &ReachedCluster,
+        copied: CopiedMetadata,
+        mark: JoinedByAnnotation,
     ) -> Result<(), Failure> {
-        let known = fleet::cluster(hub, name).await?;
+        let known = fleet::get_cluster(hub, name).await?;
         if known.is_some_and(|known| known.annotations().get(mark.key) != Some(&mark.value)) {
             return Err("another cluster has just taken the name".into());
         }
@@ -86,7 +86,7 @@ impl UnattendedOptions {
             rights: self.rights.clone(),
             take_over: false,
             replace: false,
-            marks: self.marks.with(copied, mark),
+            marks: self.marks.with_source_metadata(copied, mark),
             heartbeat_period_seconds: None,
             verbosity: Verbosity::Quiet,
             timeout: Duration::ZERO,
@@ -95,18 +95,21 @@ impl UnattendedOptions {
             method: self.method_for(member)?,
             agent: self.agent.clone(),
         };
-        let member = Some(Access::Connected(&member.connected));
-        join_on(&options, hub, &self.hub, member).await
+        let member = Some(MemberConnector::Connected(&member.connected));
+        join_with_hub_writer(&options, hub, &self.hub, member).await
     }
 }
 
 /// Describes the hub that manages a cluster, if it is not the one with this UID. This only reads.
-pub async fn other_hub(cluster: &Connected, hub_uid: &str) -> Result<Option<String>, Failure> {
+pub async fn describe_other_hub(
+    cluster: &ConnectedCluster,
+    hub_uid: &str,
+) -> Result<Option<String>, Failure> {
     let work = cluster.member.get::<AppliedWork>(None, claim::NAME).await;
     let work = work.context("checking which hub manages the cluster")?;
     let claim = work.as_ref().and_then(Claim::of);
     match claim.filter(|claim| claim.hub.split('/').next() != Some(hub_uid)) {
         Some(claim) => Ok(Some(format!("another hub, {}", claim.whose()))),
-        None => pull::other_hub(&cluster.member, hub_uid).await,
+        None => pull::describe_other_hub(&cluster.member, hub_uid).await,
     }
 }

@@ -23,8 +23,8 @@ use windlass_render::revision::Record;
 
 use super::OrphanOptions;
 use super::find::{Orphan, find};
-use crate::restore::settle::{KeptRecord, settle};
-use crate::restore::{self, Object, refused};
+use crate::restore::settle::{KeptVersionRecord, wait_until_recognized};
+use crate::restore::{self, RestoredObject, refusal_message};
 
 pub async fn run(
     hub: &Writer,
@@ -32,27 +32,28 @@ pub async fn run(
     which: &OrphanOptions,
     filter: ApiFilter,
 ) -> Result<(), Failure> {
-    let members = which.members(hub, own, "adopt").await?;
+    let members = which.read_members(hub, own, "adopt").await?;
     let found = find(hub, Arc::clone(&members), None).await?;
-    let orphan = which.among(&found)?;
+    let orphan = which.find_orphan(&found)?;
     let key = orphan
         .placement
         .as_ref()
         .ok_or_else(|| format!("AppliedWork {} does not name its placement", orphan.name))?;
-    require_new(hub, key, &orphan.cluster).await?;
+    require_placement_absent(hub, key, &orphan.cluster).await?;
     let client = members.connect(&orphan.cluster, Use::Read).await?;
-    let objects = restore::read(&orphan.cluster, &client, &orphan.work).await;
-    let objects = objects.map_err(|problems| refused(&problems))?;
+    let objects = restore::reconstruct_objects(&orphan.cluster, &client, &orphan.work).await;
+    let objects = objects.map_err(|problems| refusal_message(&problems))?;
     let siblings = found
         .orphans
         .iter()
         .filter(|other| other.placement.as_ref() == Some(key));
     let (same, others): (Vec<&Orphan>, Vec<&Orphan>) =
-        siblings.partition(|other| content(other) == content(orphan));
+        siblings.partition(|other| content_record(other) == content_record(orphan));
     let clusters = same.iter().map(|orphan| orphan.cluster.clone()).collect();
-    let placement = placement_of(key, &objects, clusters).map_err(|problems| refused(&problems))?;
+    let placement =
+        build_placement(key, &objects, clusters).map_err(|problems| refusal_message(&problems))?;
     let then = "create a placement that selects it, which takes over what runs on the cluster";
-    restore::check(
+    restore::check_selection(
         hub.client(),
         &placement,
         false,
@@ -61,7 +62,7 @@ pub async fn run(
         then,
     )
     .await
-    .map_err(|problems| refused(&problems))?;
+    .map_err(|problems| refusal_message(&problems))?;
     restore::write(hub, &objects).await?;
     let created = hub.create(&placement).await;
     created.context(&format!("creating placement {key}"))?;
@@ -69,15 +70,15 @@ pub async fn run(
         "created {} {key} on the hub",
         placement.kind_text()
     ));
-    let records: Vec<KeptRecord> = same
+    let records: Vec<KeptVersionRecord> = same
         .iter()
-        .map(|orphan| KeptRecord {
+        .map(|orphan| KeptVersionRecord {
             cluster: orphan.cluster.clone(),
-            record: orphan.record().to_owned(),
+            record: orphan.version_record().to_owned(),
         })
         .collect();
     let until = clock::monotonic() + which.timeout;
-    settle(hub, key, &records, &objects, &filter, until).await?;
+    wait_until_recognized(hub, key, &records, &objects, &filter, until).await?;
     let names = |of: &[&Orphan]| -> String {
         let names: Vec<&str> = of.iter().map(|orphan| orphan.cluster.as_str()).collect();
         names.join(", ")
@@ -105,7 +106,11 @@ pub async fn run(
 }
 
 /// Fails if the placement exists, because the restored objects would change it on its other clusters.
-async fn require_new(hub: &Writer, key: &ObjectKey, cluster: &str) -> Result<(), Failure> {
+async fn require_placement_absent(
+    hub: &Writer,
+    key: &ObjectKey,
+    cluster: &str,
+) -> Result<(), Failure> {
     let api = api_in::<Placement>(hub.client().clone(), &key.namespace);
     let found = api.get_opt(&key.name).await.map_err(ApiError::from_kube);
     let found = found.context("reading the placement")?;
@@ -136,9 +141,9 @@ async fn require_new(hub: &Writer, key: &ObjectKey, cluster: &str) -> Result<(),
 ///
 /// # Errors
 /// One message for each object that no placement can select.
-fn placement_of(
+fn build_placement(
     key: &ObjectKey,
-    objects: &[Object],
+    objects: &[RestoredObject],
     clusters: Vec<String>,
 ) -> Result<Placement, Vec<String>> {
     let namespaces = objects
@@ -160,7 +165,7 @@ fn placement_of(
             }
             Some(_) | None => {}
         }
-        let inside = |other: &Object| other.id.namespace.as_deref() == Some(&id.name);
+        let inside = |other: &RestoredObject| other.id.namespace.as_deref() == Some(&id.name);
         let scope = (id.kind == "Namespace").then(|| match objects.iter().any(inside) {
             true => SelectionScope::NamespaceWithResources,
             false => SelectionScope::NamespaceOnly,
@@ -190,8 +195,8 @@ fn placement_of(
 }
 
 /// The version of the orphan's content on its cluster.
-fn content(orphan: &Orphan) -> Record {
-    Record::parse(orphan.record()).content()
+fn content_record(orphan: &Orphan) -> Record {
+    Record::parse(orphan.version_record()).content()
 }
 
 #[cfg(test)]
@@ -201,9 +206,9 @@ mod tests {
 
     use super::*;
 
-    fn object(api: &str, kind: &str, namespace: Option<&str>, name: &str) -> Object {
+    fn object(api: &str, kind: &str, namespace: Option<&str>, name: &str) -> RestoredObject {
         let manifest = json!({"apiVersion": api, "kind": kind, "metadata": {"name": name, "namespace": namespace}});
-        Object {
+        RestoredObject {
             id: Manifest::of_snapshot(manifest.clone()).id,
             manifest,
         }
@@ -246,7 +251,7 @@ mod tests {
             ),
         ];
         for (key, objects, expected) in rows {
-            let made = placement_of(key, &objects, vec!["east".to_owned()]);
+            let made = build_placement(key, &objects, vec!["east".to_owned()]);
             match (made, expected) {
                 (Ok(placement), Ok(expected)) => {
                     let selectors = placement.spec.resource_selectors.iter();

@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Deletes the Works that the placement has left on the hub, and waits until the agent has deleted its copy of them.
 /// This changes none of the placed objects.
-pub async fn dismiss(
+pub async fn stop_managing_orphan(
     hub: &Writer,
     member: &Client,
     orphan: &Orphan,
@@ -65,8 +65,8 @@ async fn delete_works(hub: &Writer, orphan: &Orphan) -> Result<(), Failure> {
     let Some(placement) = &orphan.placement else {
         return Ok(());
     };
-    let works = works::of(hub.client(), placement, &orphan.cluster).await?;
-    if !works::have_order(&works) {
+    let works = works::list_for_cluster(hub.client(), placement, &orphan.cluster).await?;
+    if !works::have_desired_state(&works) {
         return Ok(());
     }
     // A finalizer belongs to KubeFleet's agent, which would also delete the objects that must stay.

@@ -19,7 +19,7 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_member::{Member, MemberOptions, Removal, RemovalAction, RemovalPreview};
 
 use super::find::{Orphan, find};
-use super::heirs::Successors;
+use super::heirs::NewOwnerCandidates;
 use super::{OrphanOptions, agent};
 
 /// The maximum number of concurrent requests.
@@ -38,11 +38,11 @@ pub async fn run(
     confirm: Option<ConfirmDeletion>,
 ) -> Result<(), Failure> {
     let command = confirm.map_or("delete --yes", |_| "delete");
-    let members = which.members(hub, own, command).await?;
+    let members = which.read_members(hub, own, command).await?;
     let found = find(hub, Arc::clone(&members), Some(&which.cluster)).await?;
-    let orphan = which.among(&found)?;
+    let orphan = which.find_orphan(&found)?;
     let client = members.connect(&orphan.cluster, Use::Write).await?;
-    let heirs = Successors::read(hub.client(), orphan).await?;
+    let heirs = NewOwnerCandidates::read(hub.client(), orphan).await?;
     print_line(&deletion_preview(client.clone(), orphan, &heirs).await?);
     if let Some(confirm) = confirm
         && !confirm()?
@@ -52,7 +52,7 @@ pub async fn run(
     }
     let until = clock::monotonic() + which.timeout;
     if members.has_windlass_agent(&orphan.cluster) {
-        agent::dismiss(hub, &client, orphan, until).await?;
+        agent::stop_managing_orphan(hub, &client, orphan, until).await?;
     }
     let changed = Arc::new(Notify::new());
     let member = start_engine(client, orphan, Arc::clone(&changed));
@@ -100,7 +100,7 @@ fn start_engine(client: Client, orphan: &Orphan, changed: Arc<Notify>) -> Arc<Me
 async fn deletion_preview(
     client: Client,
     orphan: &Orphan,
-    heirs: &Successors,
+    heirs: &NewOwnerCandidates,
 ) -> Result<String, Failure> {
     let member = start_engine(client, orphan, Arc::default());
     let objects = member.preview_removal(&orphan.name, heirs).await;
@@ -133,7 +133,7 @@ fn describe(object: &RemovalPreview) -> String {
 async fn remove(
     member: &Member,
     orphan: &Orphan,
-    heirs: &Successors,
+    heirs: &NewOwnerCandidates,
     changed: &Notify,
     until: Instant,
 ) -> Result<(), Failure> {

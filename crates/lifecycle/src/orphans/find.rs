@@ -22,7 +22,7 @@ use windlass_plan::works::names::placements_of;
 use windlass_render::revision::text_of;
 
 use super::FIELD_MANAGER;
-use super::ownership::{self, claimed_by_another};
+use super::ownership::{self, ownership_lock_conflict};
 use crate::fleet::hub_uid;
 use crate::join::pull::installed::AgentOwner;
 use crate::restore;
@@ -43,18 +43,18 @@ pub struct Orphan {
 
 impl Orphan {
     pub fn entries(&self) -> &[AppliedResourceMeta] {
-        restore::entries(&self.work)
+        restore::applied_resources(&self.work)
     }
 
     /// The AppliedWork's record of the placement version that it holds.
-    pub fn record(&self) -> &str {
+    pub fn version_record(&self) -> &str {
         text_of(&self.work).unwrap_or_default()
     }
 }
 
 /// A cluster that could not be checked.
 #[derive(Clone, Debug, Serialize)]
-pub struct Unchecked {
+pub struct UncheckedCluster {
     pub cluster: String,
     pub error: String,
 }
@@ -74,7 +74,7 @@ pub struct StaleBinding {
 pub struct OrphanSearch {
     pub orphans: Vec<Orphan>,
     pub idle: Vec<StaleBinding>,
-    pub unasked: Vec<Unchecked>,
+    pub unasked: Vec<UncheckedCluster>,
     /// Clusters with the Windlass agent that were not checked, because the user has given no credentials for them.
     pub without_credentials: Vec<String>,
     /// Bindings and AppliedWorks that can't be read. Objects that they may own don't count as orphans.
@@ -102,7 +102,7 @@ pub async fn find(
         .into());
     }
     let uid = hub_uid(hub).await?;
-    let (bound, lost, unreadable) = bound(hub.client(), &members).await?;
+    let (bound, lost, unreadable) = list_bound_placements(hub.client(), &members).await?;
     let bound = Arc::new(bound);
     let permits = Arc::new(Semaphore::new(CONCURRENCY));
     let (lacking, asked): (Vec<_>, Vec<_>) = members
@@ -119,7 +119,7 @@ pub async fn find(
             let task = clock::spawn("orphans", async move {
                 // The semaphore is never closed.
                 let _permit = permits.acquire().await;
-                on_cluster(&members, &cluster, &bound, &uid).await
+                find_on_cluster(&members, &cluster, &bound, &uid).await
             });
             (name, task)
         })
@@ -130,7 +130,7 @@ pub async fn find(
     all.unreadable
         .extend(unreadable.iter().map(ToString::to_string));
     let clusters = members.unreadable.iter().filter(|_| only.is_none());
-    all.unasked.extend(clusters.map(|cluster| Unchecked {
+    all.unasked.extend(clusters.map(|cluster| UncheckedCluster {
         cluster: cluster.key.name.clone(),
         error: cluster.to_string(),
     }));
@@ -145,15 +145,16 @@ pub async fn find(
                         .iter()
                         .map(|work| format!("cluster {cluster}: {work}")),
                 );
-                all.idle.extend(idle(of_cluster, &found));
+                all.idle
+                    .extend(bindings_without_orphans(of_cluster, &found));
                 all.orphans.extend(found);
             }
-            Err(error) => all.unasked.push(Unchecked { cluster, error }),
+            Err(error) => all.unasked.push(UncheckedCluster { cluster, error }),
         }
     }
     if !all.orphans.is_empty() || !all.idle.is_empty() {
         // Read the bindings again, because some orphans may belong to placements that were created meanwhile.
-        let (bound, lost, _) = self::bound(hub.client(), &members).await?;
+        let (bound, lost, _) = self::list_bound_placements(hub.client(), &members).await?;
         all.orphans.retain(|orphan| {
             let of_cluster = bound.get(&orphan.cluster);
             !of_cluster.is_some_and(|bound| is_bound(&orphan.work, bound))
@@ -164,23 +165,27 @@ pub async fn find(
 }
 
 /// Keeps the bindings in `lost` whose placement has no orphan on the cluster.
-fn idle<'a>(lost: impl Iterator<Item = &'a StaleBinding>, orphans: &[Orphan]) -> Vec<StaleBinding> {
+fn bindings_without_orphans<'a>(
+    lost: impl Iterator<Item = &'a StaleBinding>,
+    orphans: &[Orphan],
+) -> Vec<StaleBinding> {
     let has_nothing = |lost: &&StaleBinding| {
         let mut all = orphans.iter();
-        !all.any(|orphan| candidates(&orphan.work).contains(&lost.placement))
+        !all.any(|orphan| candidate_placements(&orphan.work).contains(&lost.placement))
     };
     lost.filter(has_nothing).cloned().collect()
 }
 
 /// For each cluster, the existing placements that are bound to it.
-type Bound = BTreeMap<String, Vec<ObjectKey>>;
+type PlacementsByCluster = BTreeMap<String, Vec<ObjectKey>>;
 
 /// Lists the placements bound to each cluster, the bindings without a placement, and the unreadable bindings.
-async fn bound(
+async fn list_bound_placements(
     hub: &Client,
     members: &Members,
-) -> Result<(Bound, Vec<StaleBinding>, Vec<Unreadable>), Failure> {
-    let (mut bound, mut lost, mut unreadable) = (Bound::new(), Vec::new(), Vec::new());
+) -> Result<(PlacementsByCluster, Vec<StaleBinding>, Vec<Unreadable>), Failure> {
+    let (mut bound, mut lost, mut unreadable) =
+        (PlacementsByCluster::new(), Vec::new(), Vec::new());
     for scope in Scope::BOTH {
         let api: Api<Binding> = Api::all_with(hub.clone(), &scope);
         let all = once::list(&api, None).await;
@@ -223,19 +228,19 @@ async fn bound(
     Ok((bound, lost, unreadable))
 }
 
-async fn on_cluster(
+async fn find_on_cluster(
     members: &Members,
     cluster: &MemberCluster,
-    bound: &Bound,
+    bound: &PlacementsByCluster,
     hub: &str,
 ) -> Result<(Vec<Orphan>, Vec<Unreadable>), String> {
     let name = cluster.name_any();
     let client = members.connect(&name, Use::Read).await?;
     if members.has_agent(&name)
         && let Some(other) =
-            AgentOwner::other_hub(&Writer::new(client.clone(), FIELD_MANAGER), hub).await
+            AgentOwner::other_hub_address(&Writer::new(client.clone(), FIELD_MANAGER), hub).await
     {
-        return Err(ownership::another_hub(cluster, &other));
+        return Err(ownership::other_hub_message(cluster, &other));
     }
     let works = once::list::<AppliedWork>(&Api::all(client), None).await;
     let works = works.map_err(|error| unanswered(&name, &error))?;
@@ -247,7 +252,7 @@ async fn on_cluster(
     {
         return Err(claim.to_string());
     }
-    if let Some(another) = claimed_by_another(&works.objects, cluster, hub) {
+    if let Some(another) = ownership_lock_conflict(&works.objects, cluster, hub) {
         return Err(another);
     }
     let is_member = |namespace: &str| {
@@ -264,14 +269,14 @@ async fn on_cluster(
     };
     let bound = bound.get(&name).map_or(&[][..], Vec::as_slice);
     Ok((
-        among(works.objects, &name, bound, &is_member),
+        find_among_applied_works(works.objects, &name, bound, &is_member),
         works.unreadable,
     ))
 }
 
 /// Finds the orphans among a cluster's AppliedWorks. If the cluster is also in the fleet under a second name, the
 /// AppliedWorks for that name are skipped.
-fn among(
+fn find_among_applied_works(
     works: Vec<AppliedWork>,
     cluster: &str,
     bound: &[ObjectKey],
@@ -294,7 +299,7 @@ fn among(
             cluster: cluster.to_owned(),
             name,
             placement: ownership::placement_of(&work)
-                .or_else(|| candidates(&work).into_iter().find(of_cluster)),
+                .or_else(|| candidate_placements(&work).into_iter().find(of_cluster)),
             work,
         });
     }
@@ -302,7 +307,7 @@ fn among(
 }
 
 /// The placements that an AppliedWork may belong to. Exactly one if the AppliedWork has labels.
-fn candidates(work: &AppliedWork) -> Vec<ObjectKey> {
+fn candidate_placements(work: &AppliedWork) -> Vec<ObjectKey> {
     match ownership::placement_of(work) {
         Some(placement) => vec![placement],
         None => placements_of(&main_work_name(&work.name_any())),
@@ -311,7 +316,9 @@ fn candidates(work: &AppliedWork) -> Vec<ObjectKey> {
 
 /// Whether the AppliedWork belongs to one of the placements that are bound to its cluster.
 fn is_bound(work: &AppliedWork, bound: &[ObjectKey]) -> bool {
-    candidates(work).iter().any(|of| bound.contains(of))
+    candidate_placements(work)
+        .iter()
+        .any(|of| bound.contains(of))
 }
 
 /// The name of the main Work, given the name of an agent's Work for a snapshot part or an envelope.
@@ -392,7 +399,7 @@ mod tests {
         ];
         for (about, work, expected) in rows {
             let is_member = |namespace: &str| namespace == "fleet-member-west";
-            let found = among(vec![work], "east", &bound, &is_member);
+            let found = find_among_applied_works(vec![work], "east", &bound, &is_member);
             let found = found.first().map(|orphan| {
                 let placement = orphan.placement.as_ref();
                 placement.map(ToString::to_string).unwrap_or_default()

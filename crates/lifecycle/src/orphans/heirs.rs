@@ -26,16 +26,16 @@ use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::EffectiveApply;
 
 use super::find::Orphan;
-use crate::restore::snapshots::{content, groups};
+use crate::restore::snapshots::{list_groups, read_content};
 
-pub struct Successors {
+pub struct NewOwnerCandidates {
     /// The placement that the orphan belonged to.
     former: ObjectKey,
     /// The latest versions of the placements that select the cluster.
     all: BTreeMap<ObjectKey, (Parent, Catalog)>,
 }
 
-impl Successors {
+impl NewOwnerCandidates {
     /// An empty set of placements.
     fn none(orphan: &Orphan) -> Self {
         let former = orphan.placement.clone();
@@ -77,12 +77,12 @@ impl Successors {
             let Some(mut binding) = bound.remove(&key).filter(|_| reaches) else {
                 continue;
             };
-            let Some(latest) = groups(hub, &key).await.map_err(failed)?.newest() else {
+            let Some(latest) = list_groups(hub, &key).await.map_err(failed)?.newest() else {
                 continue;
             };
             // Use the latest snapshot, because the placement's rollout may not have reached the cluster yet.
             binding.spec.resource_snapshot_name = latest.name;
-            let content = content(hub, &binding, &filter).await?;
+            let content = read_content(hub, &binding, &filter).await?;
             let parent = names::parent(key.clone(), |other| existing.contains(other));
             let catalog = Catalog::of(&key, &content.manifests, &filter);
             heirs.all.insert(key, (parent, catalog));
@@ -90,7 +90,7 @@ impl Successors {
         Ok(heirs)
     }
 
-    fn wants(&self, id: &ManifestId) -> Vec<Want> {
+    fn references_to(&self, id: &ManifestId) -> Vec<Want> {
         let wanting = self
             .all
             .iter()
@@ -99,7 +99,7 @@ impl Successors {
     }
 }
 
-impl Demand for Successors {
+impl Demand for NewOwnerCandidates {
     fn placement(&self) -> &ObjectKey {
         &self.former
     }
@@ -113,7 +113,7 @@ impl Demand for Successors {
             // The placement and its snapshots are gone, and a person has asked for this very deletion.
             Assessment::from(HubFacts {
                 cause: Cause::PlacementDeleted,
-                wants: self.wants(id),
+                wants: self.references_to(id),
                 is_kept: false,
                 keeps_inherited: false,
                 retention: Retention::Off,

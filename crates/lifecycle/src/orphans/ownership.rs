@@ -9,7 +9,7 @@ use windlass_member::claim::{self, Claim};
 use windlass_plan::cluster::is_push;
 
 /// Returns an error message if another hub has claimed the cluster. `hub` is this hub's UID.
-pub fn claimed_by_another(
+pub fn ownership_lock_conflict(
     works: &[AppliedWork],
     cluster: &MemberCluster,
     hub: &str,
@@ -21,11 +21,11 @@ pub fn claimed_by_another(
     if claim.hub == us && claim.contested_by.is_none() {
         return None;
     }
-    Some(another_hub(cluster, &claim.whose()))
+    Some(other_hub_message(cluster, &claim.whose()))
 }
 
 /// The error message for a cluster that the hub `other` manages.
-pub fn another_hub(cluster: &MemberCluster, other: &str) -> String {
+pub fn other_hub_message(cluster: &MemberCluster, other: &str) -> String {
     let mode = if is_push(cluster) { "" } else { " --pull" };
     format!(
         "cluster {} is managed by another hub, {other}; to let this hub manage it: windlass join {0}{mode} \
@@ -84,9 +84,9 @@ mod tests {
             let mut cluster = MemberCluster::default();
             let copy = copy.map(|copy| (claim::COPY.to_owned(), copy.to_owned()));
             cluster.annotations_mut().extend(copy);
-            let reported = claimed_by_another(&[work], &cluster, "us");
+            let reported = ownership_lock_conflict(&[work], &cluster, "us");
             assert_eq!(reported.is_some(), is_another, "{hub:?} {contested:?}");
-            assert_eq!(claimed_by_another(&[], &cluster, "us"), None);
+            assert_eq!(ownership_lock_conflict(&[], &cluster, "us"), None);
         }
     }
 }

@@ -27,30 +27,31 @@ use windlass_status::defaults::{EffectiveRolling, rollout_type};
 use windlass_status::ready::{Facts, Readiness, classify};
 use windlass_views::placement::is_external;
 
-use super::differences::work_of;
+use super::differences::read_applied_work;
 use super::source::{self, VersionSource};
-use super::wanted::index_of;
-use super::{Selection, agent, bindings, earlier, totals};
-use crate::restore::kept::{Kept, choose};
+use super::wanted::snapshot_index_of;
+use super::{BindingSelection, agent, bindings, earlier, totals};
+use crate::restore::kept::{ClusterKeptVersion, choose_source_cluster};
 use crate::restore::settle::{
-    BindingWatch, ClusterState, KeptRecord, mark, settle, timeout_message,
+    BindingWatch, ClusterState, KeptVersionRecord, mark_for_replacement, timeout_message,
+    wait_until_recognized,
 };
-use crate::restore::{self, Object, refused};
+use crate::restore::{self, RestoredObject, refusal_message};
 
 /// Makes the hub deliver its version, to as many clusters at once as `maxUnavailable` allows. Waits up to `timeout` for
 /// each group. If the user has `chosen` a cluster, that cluster does not wait for the others.
-pub async fn hub_version(
+pub async fn deliver_hub_version(
     hub: &Writer,
-    all: &[Kept],
+    all: &[ClusterKeptVersion],
     chosen: bool,
     timeout: Duration,
 ) -> Result<(), Failure> {
     let (mut failed, mut needs_run) = (false, Vec::new());
-    for (placement, mut kept) in by_placement(all) {
+    for (placement, mut kept) in group_by_placement(all) {
         let bindings = BindingWatch::start(hub.client(), &placement);
         let settings = RolloutSettings::read(hub.client(), &placement).await?;
         if settings.type_ == RolloutStrategyType::External && !chosen {
-            let back = earlier::find(hub.client(), &placement, &kept).await;
+            let back = earlier::find_downgrades(hub.client(), &placement, &kept).await;
             let back = back.context("reading resource snapshots")?;
             for back in &back {
                 print_line(&back.explain(&placement));
@@ -67,9 +68,9 @@ pub async fn hub_version(
             let free = if chosen {
                 rest.len()
             } else {
-                free(&bindings, rest, &settings, timeout).await?
+                wait_for_budget(&bindings, rest, &settings, timeout).await?
             };
-            let marked = mark(hub, rest.get(..free).unwrap_or(rest)).await?;
+            let marked = mark_for_replacement(hub, rest.get(..free).unwrap_or(rest)).await?;
             if marked == 0 && free > 0 && retry.next_attempt().await {
                 // Retry after a conflict. The hub may have given another cluster a new version meanwhile.
                 continue;
@@ -77,12 +78,12 @@ pub async fn hub_version(
             retry = new_retry();
             let (now, later) = rest.split_at(marked);
             let until = clock::monotonic() + timeout;
-            let states = available(&bindings, now, &settings, until).await?;
+            let states = wait_until_available(&bindings, now, &settings, until).await?;
             let all = states
                 .iter()
                 .all(|state| matches!(state, ClusterState::Known | ClusterState::Deselected));
             for (kept, state) in now.iter().zip(states) {
-                print_line(&reported(&placement, kept.cluster(), state));
+                print_line(&cluster_state_message(&placement, kept.cluster(), state));
             }
             rest = later;
             if marked == 0 || !all {
@@ -91,7 +92,7 @@ pub async fn hub_version(
             }
         }
         if !rest.is_empty() {
-            print_line(&unchanged(&placement, rest));
+            print_line(&unchanged_clusters_message(&placement, rest));
         }
     }
     let problem = "some clusters don't have the hub's version; see above";
@@ -106,11 +107,11 @@ pub async fn hub_version(
     Ok(())
 }
 
-fn is_deselected(kept: &Kept) -> bool {
+fn is_deselected(kept: &ClusterKeptVersion) -> bool {
     kept.binding.spec.state == BindingState::Unscheduled
 }
 
-fn reported(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String {
+fn cluster_state_message(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String {
     let has = format!("cluster {cluster} has the hub's version of placement {placement}");
     match state {
         ClusterState::Known => has,
@@ -125,7 +126,7 @@ fn reported(placement: &ObjectKey, cluster: &str, state: ClusterState) -> String
     }
 }
 
-fn unchanged(placement: &ObjectKey, rest: &[&Kept]) -> String {
+fn unchanged_clusters_message(placement: &ObjectKey, rest: &[&ClusterKeptVersion]) -> String {
     let clusters: Vec<&str> = rest.iter().map(|kept| kept.cluster()).collect();
     let one = clusters.first().copied().unwrap_or_default();
     format!(
@@ -135,7 +136,10 @@ fn unchanged(placement: &ObjectKey, rest: &[&Kept]) -> String {
     )
 }
 
-async fn live(hub: &Client, placement: &ObjectKey) -> Result<Option<Placement>, ApiError> {
+async fn read_live_placement(
+    hub: &Client,
+    placement: &ObjectKey,
+) -> Result<Option<Placement>, ApiError> {
     let api = api_in::<Placement>(hub.clone(), &placement.namespace);
     let found = api.get_opt(&placement.name).await;
     found.map_err(ApiError::from_kube)
@@ -150,7 +154,7 @@ struct RolloutSettings {
 
 impl RolloutSettings {
     async fn read(hub: &Client, placement: &ObjectKey) -> Result<Self, Failure> {
-        let found = live(hub, placement).await;
+        let found = read_live_placement(hub, placement).await;
         let found = found.context(&format!("reading placement {placement}"))?;
         let strategy = found.and_then(|placement| placement.spec.strategy);
         let type_ = rollout_type(strategy.as_ref());
@@ -179,24 +183,24 @@ impl RolloutSettings {
 }
 
 /// Reads the versions that clusters keep.
-pub struct Reader<'a> {
+pub struct KeptVersionReader<'a> {
     pub members: Members,
     /// All kept versions, including those that the command line does not select.
-    pub everywhere: &'a [Kept],
+    pub everywhere: &'a [ClusterKeptVersion],
     /// The command line to repeat with credentials for a cluster.
     pub command: String,
 }
 
-impl Reader<'_> {
-    /// As [`Self::objects`], with the totals of divided workloads. Those need every cluster that keeps a version.
-    async fn originals(
+impl KeptVersionReader<'_> {
+    /// As [`Self::read_objects`], with the totals of divided workloads. Those need every cluster that keeps a version.
+    async fn read_objects_with_totals(
         &self,
         placement: &ObjectKey,
-        chosen: &[&Kept],
+        chosen: &[&ClusterKeptVersion],
         then: &str,
-    ) -> Result<Vec<Object>, Vec<String>> {
-        let mut objects = self.objects(chosen, then).await?;
-        if !totals::are_divided(&objects) {
+    ) -> Result<Vec<RestoredObject>, Vec<String>> {
+        let mut objects = self.read_objects(chosen, then).await?;
+        if !totals::has_divided_workload(&objects) {
             return Ok(objects);
         }
         let mut all = Vec::new();
@@ -205,15 +209,15 @@ impl Reader<'_> {
             .iter()
             .filter(|it| it.placement == *placement)
         {
-            all.push(self.objects(&[kept], then).await?);
+            all.push(self.read_objects(&[kept], then).await?);
         }
-        let of = Selection {
+        let of = BindingSelection {
             placement: Some(placement.clone()),
             namespace: placement.namespace.clone(),
             cluster: None,
         };
-        let found = bindings::bindings(self.members.hub(), &of).await;
-        totals::add_up(
+        let found = bindings::list_selected(self.members.hub(), &of).await;
+        totals::sum_replica_shares(
             &mut objects,
             &all,
             &found.map_err(|why| vec![why.to_string()])?.objects,
@@ -222,18 +226,22 @@ impl Reader<'_> {
     }
 
     /// Reads the objects of a version that all these clusters keep. `then` is the command for after a manual repair.
-    async fn objects(&self, all: &[&Kept], then: &str) -> Result<Vec<Object>, Vec<String>> {
+    async fn read_objects(
+        &self,
+        all: &[&ClusterKeptVersion],
+        then: &str,
+    ) -> Result<Vec<RestoredObject>, Vec<String>> {
         let (members, one) = (&self.members, |why: String| vec![why]);
         for kept in all {
-            let objects = match source::of(members, kept, self.everywhere).await {
+            let objects = match source::choose_source(members, kept, self.everywhere).await {
                 VersionSource::Missing => continue,
                 VersionSource::Works => {
-                    let manifests = agent::manifests(members.hub(), kept).await;
-                    manifests.map(restore::objects).map_err(one)
+                    let manifests = agent::read_work_manifests(members.hub(), kept).await;
+                    manifests.map(restore::objects_from_manifests).map_err(one)
                 }
                 VersionSource::Cluster(from) => {
                     let client = members.connect(from.cluster(), Use::Read).await;
-                    on_cluster(&client.map_err(one)?, from).await
+                    read_from_cluster(&client.map_err(one)?, from).await
                 }
             };
             let advised = |why: String| format!("{why}, then: {then}");
@@ -245,16 +253,16 @@ impl Reader<'_> {
 }
 
 /// Restores the clusters' versions on the hub.
-pub async fn clusters(
+pub async fn restore_cluster_versions(
     hub: &Writer,
-    reader: &Reader<'_>,
-    all: &[Kept],
+    reader: &KeptVersionReader<'_>,
+    all: &[ClusterKeptVersion],
     filter: ApiFilter,
     until: Instant,
 ) -> Result<(), Failure> {
     let (mut ready, mut problems) = (Vec::new(), Vec::new());
-    for (placement, kept) in by_placement(all) {
-        match read(hub.client(), reader, &placement, &kept, &filter).await {
+    for (placement, kept) in group_by_placement(all) {
+        match read_restorable_objects(hub.client(), reader, &placement, &kept, &filter).await {
             Ok(objects) => ready.push((placement, kept, objects)),
             Err(why) => problems.extend(why),
         }
@@ -262,11 +270,11 @@ pub async fn clusters(
     if !problems.is_empty() {
         // Placements on the same clusters lack the same credentials.
         problems.dedup();
-        return Err(refused(&problems).into());
+        return Err(refusal_message(&problems).into());
     }
     for (placement, kept, objects) in &ready {
         restore::write(hub, objects).await?;
-        settle(hub, placement, &records(kept), objects, &filter, until).await?;
+        wait_until_recognized(hub, placement, &records(kept), objects, &filter, until).await?;
         let names: Vec<&str> = kept.iter().map(|kept| kept.cluster()).collect();
         print_line(&format!(
             "the hub now has the version of placement {placement} that runs on {}; nothing was changed there",
@@ -276,16 +284,16 @@ pub async fn clusters(
     Ok(())
 }
 
-fn records(all: &[&Kept]) -> Vec<KeptRecord> {
-    let short = |kept: &&Kept| KeptRecord {
+fn records(all: &[&ClusterKeptVersion]) -> Vec<KeptVersionRecord> {
+    let short = |kept: &&ClusterKeptVersion| KeptVersionRecord {
         cluster: kept.cluster().to_owned(),
         record: kept.record.clone(),
     };
     all.iter().map(short).collect()
 }
 
-fn by_placement(all: &[Kept]) -> BTreeMap<ObjectKey, Vec<&Kept>> {
-    let mut groups: BTreeMap<ObjectKey, Vec<&Kept>> = BTreeMap::new();
+fn group_by_placement(all: &[ClusterKeptVersion]) -> BTreeMap<ObjectKey, Vec<&ClusterKeptVersion>> {
+    let mut groups: BTreeMap<ObjectKey, Vec<&ClusterKeptVersion>> = BTreeMap::new();
     for kept in all {
         groups.entry(kept.placement.clone()).or_default().push(kept);
     }
@@ -293,19 +301,19 @@ fn by_placement(all: &[Kept]) -> BTreeMap<ObjectKey, Vec<&Kept>> {
 }
 
 /// Reads a placement's objects from a cluster, and checks that all of them can be restored.
-async fn read(
+async fn read_restorable_objects(
     hub: &Client,
-    reader: &Reader<'_>,
+    reader: &KeptVersionReader<'_>,
     placement: &ObjectKey,
-    kept: &[&Kept],
+    kept: &[&ClusterKeptVersion],
     filter: &ApiFilter,
-) -> Result<Vec<Object>, Vec<String>> {
+) -> Result<Vec<RestoredObject>, Vec<String>> {
     let one = |why: String| vec![why];
     let then = format!(
         "windlass recover {placement} --accept hub{}",
         suggest::flags()
     );
-    let source = choose(kept).map_err(one)?;
+    let source = choose_source_cluster(kept).map_err(one)?;
     let overrides: Vec<String> = named_by(&source.binding.spec)
         .iter()
         .map(ToString::to_string)
@@ -318,7 +326,7 @@ async fn read(
             overrides.join(", ")
         )));
     }
-    let found = live(hub, placement).await.map_err(|error| {
+    let found = read_live_placement(hub, placement).await.map_err(|error| {
         one(format!(
             "reading placement {placement} failed: {}",
             error.message()
@@ -331,26 +339,33 @@ async fn read(
              selects on the hub, start a run, then: {then}"
         )));
     }
-    let objects = reader.originals(placement, kept, &then).await?;
-    restore::check(hub, &live, true, &objects, filter.clone(), &then).await?;
+    let objects = reader
+        .read_objects_with_totals(placement, kept, &then)
+        .await?;
+    restore::check_selection(hub, &live, true, &objects, filter.clone(), &then).await?;
     Ok(objects)
 }
 
 /// Reads a placement's objects from a cluster, in the form that they had on the hub.
-async fn on_cluster(client: &Client, kept: &Kept) -> Result<Vec<Object>, Vec<String>> {
+async fn read_from_cluster(
+    client: &Client,
+    kept: &ClusterKeptVersion,
+) -> Result<Vec<RestoredObject>, Vec<String>> {
     let member = Writer::new(client.clone(), super::FIELD_MANAGER);
-    let work = work_of(&member, kept).await.map_err(|why| vec![why])?;
-    restore::read(kept.cluster(), client, &work).await
+    let work = read_applied_work(&member, kept)
+        .await
+        .map_err(|why| vec![why])?;
+    restore::reconstruct_objects(kept.cluster(), client, &work).await
 }
 
 /// Waits until the new version is available or the timeout expires, and returns the clusters' states.
-async fn available(
+async fn wait_until_available(
     bindings: &BindingWatch,
-    clusters: &[&Kept],
+    clusters: &[&ClusterKeptVersion],
     settings: &RolloutSettings,
     until: Instant,
 ) -> Result<Vec<ClusterState>, Failure> {
-    let state = |of: &&Kept| {
+    let state = |of: &&ClusterKeptVersion| {
         let binding = bindings.binding(of.cluster());
         if binding.is_none() && is_deselected(of) && bindings.cache.is_synced() {
             return ClusterState::Deselected;
@@ -366,14 +381,14 @@ async fn available(
     let is_over = |states: &Vec<ClusterState>| {
         !states.contains(&ClusterState::Pending) && !states.contains(&ClusterState::NotAvailable)
     };
-    bindings.when(check, is_over, until).await
+    bindings.wait_until(check, is_over, until).await
 }
 
 /// Waits until the unavailability budget allows changes, and returns how many clusters may change now. Returns 0 after
 /// the timeout.
-async fn free(
+async fn wait_for_budget(
     bindings: &BindingWatch,
-    rest: &[&Kept],
+    rest: &[&ClusterKeptVersion],
     settings: &RolloutSettings,
     timeout: Duration,
 ) -> Result<usize, Failure> {
@@ -392,10 +407,13 @@ async fn free(
             rest.iter()
                 .any(|kept| kept.cluster() == binding.spec.target_cluster)
         };
-        let latest = all.iter().filter_map(|binding| index_of(binding)).max();
+        let latest = all
+            .iter()
+            .filter_map(|binding| snapshot_index_of(binding))
+            .max();
         // The rollout may update an outdated binding at any moment, so count it as unavailable.
         let is_next = |binding: &Binding| {
-            binding.spec.state == BindingState::Bound && index_of(binding) < latest
+            binding.spec.state == BindingState::Bound && snapshot_index_of(binding) < latest
         };
         // Don't count a binding without a version: it may be waiting for these clusters.
         let unavailable = all.iter().filter(|binding| {
@@ -408,5 +426,5 @@ async fn free(
             .saturating_sub(unavailable.count())
     };
     let until = clock::monotonic() + timeout;
-    bindings.when(check, |free| *free > 0, until).await
+    bindings.wait_until(check, |free| *free > 0, until).await
 }

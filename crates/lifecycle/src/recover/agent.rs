@@ -8,22 +8,25 @@ use serde_json::Value;
 use windlass_plan::works::packs;
 use windlass_render::manifest::Manifest;
 
-use super::compare::{Differences, LiveObject, between};
-use crate::restore::kept::Kept;
+use super::compare::{Differences, LiveObject, diff_against_live};
+use crate::restore::kept::ClusterKeptVersion;
 use crate::restore::works;
 
 /// Whether the hub has written the Works for the Windlass agent. Reading the manifests reports a failed request.
-pub async fn has_order(hub: &Client, kept: &Kept) -> bool {
-    let found = works::of(hub, &kept.placement, kept.cluster()).await;
-    found.is_ok_and(|works| works::have_order(&works))
+pub async fn has_desired_state(hub: &Client, kept: &ClusterKeptVersion) -> bool {
+    let found = works::list_for_cluster(hub, &kept.placement, kept.cluster()).await;
+    found.is_ok_and(|works| works::have_desired_state(&works))
 }
 
 /// The manifests in the Works of a placement for a cluster.
 ///
 /// # Errors
 /// The Works can't be listed or read.
-pub async fn manifests(hub: &Client, kept: &Kept) -> Result<Vec<Value>, String> {
-    let works = works::of(hub, &kept.placement, kept.cluster()).await?;
+pub async fn read_work_manifests(
+    hub: &Client,
+    kept: &ClusterKeptVersion,
+) -> Result<Vec<Value>, String> {
+    let works = works::list_for_cluster(hub, &kept.placement, kept.cluster()).await?;
     let mut all = Vec::new();
     for work in works {
         let name = work.name_any();
@@ -34,12 +37,12 @@ pub async fn manifests(hub: &Client, kept: &Kept) -> Result<Vec<Value>, String> 
 }
 
 /// Compares the hub's version with the manifests in the Works.
-pub async fn differences(
+pub async fn compare_with_works(
     hub: &Client,
-    kept: &Kept,
+    kept: &ClusterKeptVersion,
     wanted: &[Arc<Manifest>],
 ) -> Result<Differences, String> {
-    let objects = manifests(hub, kept).await?;
+    let objects = read_work_manifests(hub, kept).await?;
     let mut had = BTreeMap::new();
     for object in objects {
         let Ok(live) = serde_json::from_value(object.clone()) else {
@@ -50,7 +53,7 @@ pub async fn differences(
         had.insert(id, LiveObject { live, applied });
     }
     let names: Vec<_> = had.keys().cloned().collect();
-    let mut found = between(wanted, &names, &had);
+    let mut found = diff_against_live(wanted, &names, &had);
     found.deleted = std::mem::take(&mut found.released);
     Ok(found)
 }

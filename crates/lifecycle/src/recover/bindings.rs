@@ -10,11 +10,11 @@ use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
 use windlass_views::table::by_key;
 
-use super::Selection;
-use crate::restore::kept::Kept;
+use super::BindingSelection;
+use crate::restore::kept::ClusterKeptVersion;
 
 /// The bindings of the chosen placements, for all clusters.
-pub async fn bindings(hub: &Client, of: &Selection) -> Result<Found<Binding>, Failure> {
+pub async fn list_selected(hub: &Client, of: &BindingSelection) -> Result<Found<Binding>, Failure> {
     let mut apis = scoped_apis::<Binding>(hub, &of.namespace);
     if of.placement.is_some() {
         // A placement without a namespace is cluster-scoped.
@@ -42,8 +42,11 @@ pub async fn bindings(hub: &Client, of: &Selection) -> Result<Found<Binding>, Fa
 }
 
 /// The clusters that keep a version unknown to the hub, sorted by placement and name.
-pub fn among(bindings: Vec<Binding>) -> Vec<Kept> {
-    let mut all: Vec<Kept> = bindings.into_iter().filter_map(Kept::of).collect();
+pub fn kept_versions(bindings: Vec<Binding>) -> Vec<ClusterKeptVersion> {
+    let mut all: Vec<ClusterKeptVersion> = bindings
+        .into_iter()
+        .filter_map(ClusterKeptVersion::of)
+        .collect();
     all.stable_sort_by_key(|kept| (by_key(&kept.placement), natural(kept.cluster())));
     all
 }

@@ -15,7 +15,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Differences {
     /// Objects that would be changed.
-    pub changed: Vec<Changed>,
+    pub changed: Vec<ObjectToChange>,
     /// Objects that would be created.
     pub created: Vec<String>,
     /// Objects that the hub's version does not have. They would stay, without an owner.
@@ -27,7 +27,7 @@ pub struct Differences {
 
 /// An object that would be changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Changed {
+pub struct ObjectToChange {
     pub object: String,
     /// The changed fields, as JSON pointers.
     pub paths: Vec<String>,
@@ -41,7 +41,7 @@ pub struct LiveObject {
 }
 
 /// Compares the hub's manifests with a cluster's `inventory` and its `live` objects.
-pub fn between(
+pub fn diff_against_live(
     manifests: &[Arc<Manifest>],
     inventory: &[ManifestId],
     live: &BTreeMap<ManifestId, LiveObject>,
@@ -52,9 +52,9 @@ pub fn between(
         match live.get(&manifest.id) {
             None => found.created.push(object),
             Some(live) => {
-                let paths = changes(manifest, live);
+                let paths = changed_paths(manifest, live);
                 if !paths.is_empty() {
-                    found.changed.push(Changed { object, paths });
+                    found.changed.push(ObjectToChange { object, paths });
                 }
             }
         }
@@ -67,7 +67,7 @@ pub fn between(
 }
 
 /// The paths that applying the manifest would change, including the fields that it would remove.
-fn changes(manifest: &Manifest, had: &LiveObject) -> Vec<String> {
+fn changed_paths(manifest: &Manifest, had: &LiveObject) -> Vec<String> {
     let mut paths: BTreeSet<String> = BTreeSet::new();
     let mut add = |manifest: &Manifest, live: &DynamicObject| {
         let found = covers(manifest, live).err().into_iter().flatten();

@@ -18,11 +18,11 @@ use windlass_render::revision::text_of;
 use windlass_status::digest::Digest;
 
 use super::agent;
-use super::compare::{Differences, LiveObject, between};
+use super::compare::{Differences, LiveObject, diff_against_live};
 use super::source::VersionSource;
 use super::wanted::DesiredManifests;
-use crate::restore::entries;
-use crate::restore::kept::Kept;
+use crate::restore::applied_resources;
+use crate::restore::kept::ClusterKeptVersion;
 
 /// How many clusters to query concurrently.
 pub const CONCURRENCY: usize = 16;
@@ -30,14 +30,14 @@ pub const CONCURRENCY: usize = 16;
 /// Returns the differences, or an error, for each cluster. `missing` is the error for a version without a source.
 pub async fn read(
     members: &Arc<Members>,
-    all: &[(&Kept, VersionSource<'_>)],
+    all: &[(&ClusterKeptVersion, VersionSource<'_>)],
     wanted: &DesiredManifests,
     missing: &str,
 ) -> Vec<Result<Differences, String>> {
     let permits = Arc::new(Semaphore::new(CONCURRENCY));
     // One cluster may stand in for many, and is read once for all that would get the same manifests.
     let (mut tasks, mut started) = (Vec::new(), BTreeMap::new());
-    let begin = |&(kept, source): &(&Kept, VersionSource<'_>)| {
+    let begin = |&(kept, source): &(&ClusterKeptVersion, VersionSource<'_>)| {
         let (from, is_in_works) = match source {
             VersionSource::Cluster(from) => (from.clone(), false),
             VersionSource::Works => (kept.clone(), true),
@@ -47,7 +47,7 @@ pub async fn read(
         let labels = &cluster
             .map(|it| values::labels_and_values(it))
             .unwrap_or_default();
-        let manifests = wanted.of(&kept.binding, labels);
+        let manifests = wanted.render_for(&kept.binding, labels);
         let manifests =
             manifests.map_err(|why| format!("can't determine the hub's version: {why}"))?;
         let digests: Vec<Digest> = manifests.iter().map(|it| it.digest).collect();
@@ -58,10 +58,10 @@ pub async fn read(
                 // The semaphore is never closed.
                 let _permit = permits.acquire().await;
                 if is_in_works {
-                    return agent::differences(members.hub(), &from, &manifests).await;
+                    return agent::compare_with_works(members.hub(), &from, &manifests).await;
                 }
                 let client = members.connect(from.cluster(), Use::Read).await?;
-                on_cluster(&client, &from, &manifests).await
+                compare_with_cluster(&client, &from, &manifests).await
             }));
             tasks.len() - 1
         }))
@@ -75,14 +75,14 @@ pub async fn read(
     each.map(|position| found[position?].clone()).collect()
 }
 
-async fn on_cluster(
+async fn compare_with_cluster(
     client: &Client,
-    kept: &Kept,
+    kept: &ClusterKeptVersion,
     manifests: &[Arc<Manifest>],
 ) -> Result<Differences, String> {
     let cluster = kept.cluster();
     let member = Writer::new(client.clone(), FIELD_MANAGER);
-    let work = work_of(&member, kept).await?;
+    let work = read_applied_work(&member, kept).await?;
     let discovery = Discovery::new(client.clone());
     let mut live = BTreeMap::new();
     for manifest in manifests {
@@ -92,15 +92,18 @@ async fn on_cluster(
             live.insert(id.clone(), LiveObject::of(manifest, object));
         }
     }
-    let ids: Vec<ManifestId> = entries(&work).iter().map(id_of).collect();
-    Ok(between(manifests, &ids, &live))
+    let ids: Vec<ManifestId> = applied_resources(&work).iter().map(id_of).collect();
+    Ok(diff_against_live(manifests, &ids, &live))
 }
 
 /// Reads the AppliedWork of the version that a cluster keeps.
 ///
 /// # Errors
 /// The cluster does not answer, or has changed since the hub reported its version.
-pub async fn work_of(member: &Writer, kept: &Kept) -> Result<AppliedWork, String> {
+pub async fn read_applied_work(
+    member: &Writer,
+    kept: &ClusterKeptVersion,
+) -> Result<AppliedWork, String> {
     let parent = works::parent(kept.placement.clone(), |_: &ObjectKey| false);
     for name in [parent.usual_name(), parent.hashed_name()] {
         let found = member.get::<AppliedWork>(None, &name).await;
@@ -122,7 +125,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::recover::compare::Changed;
+    use crate::recover::compare::ObjectToChange;
 
     fn map(name: &str, data: &Value) -> Value {
         json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "web"}, "data": data})
@@ -165,9 +168,9 @@ mod tests {
             })
             .collect();
         let entry = |name: &str| Manifest::of_snapshot(map(name, &json!({}))).id;
-        let found = between(&wanted, &["same", "changed", "new"].map(entry), &live);
+        let found = diff_against_live(&wanted, &["same", "changed", "new"].map(entry), &live);
         let expected = Differences {
-            changed: vec![Changed {
+            changed: vec![ObjectToChange {
                 object: "ConfigMap web/changed".into(),
                 paths: vec!["/data/a".into(), "/data/b".into(), "/data/c".into()],
             }],

@@ -7,9 +7,9 @@ use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
 
-use super::wanted::index_of;
-use crate::restore::kept::Kept;
-use crate::restore::snapshots::groups;
+use super::wanted::snapshot_index_of;
+use crate::restore::kept::ClusterKeptVersion;
+use crate::restore::snapshots::list_groups;
 
 /// A cluster that would be downgraded.
 #[derive(Debug, PartialEq, Eq)]
@@ -38,18 +38,18 @@ impl Downgrade {
 }
 
 /// Finds the clusters in `kept` that would be downgraded. They must all belong to `placement`.
-pub async fn find(
+pub async fn find_downgrades(
     hub: &Client,
     placement: &ObjectKey,
-    kept: &[&Kept],
+    kept: &[&ClusterKeptVersion],
 ) -> Result<Vec<Downgrade>, ApiError> {
-    let latest = groups(hub, placement).await?.newest();
-    Ok(latest.map_or_else(Vec::new, |latest| earlier_than(latest.index, kept)))
+    let latest = list_groups(hub, placement).await?.newest();
+    Ok(latest.map_or_else(Vec::new, |latest| downgrades_below(latest.index, kept)))
 }
 
-fn earlier_than(latest: u64, kept: &[&Kept]) -> Vec<Downgrade> {
-    let back = |kept: &&Kept| {
-        let to = index_of(&kept.binding)?;
+fn downgrades_below(latest: u64, kept: &[&ClusterKeptVersion]) -> Vec<Downgrade> {
+    let back = |kept: &&ClusterKeptVersion| {
+        let to = snapshot_index_of(&kept.binding)?;
         // After a restore, the hub reuses indexes that clusters have recorded. A higher index is still a later version.
         let goes_back = to < latest && kept.revision().is_some_and(|has| has.index > to);
         goes_back.then(|| Downgrade {
@@ -79,7 +79,7 @@ mod tests {
         ];
         for (record, latest, goes_back) in rows {
             let one = kept("east", record, "UnknownVersion");
-            let found = earlier_than(latest, &[&one]);
+            let found = downgrades_below(latest, &[&one]);
             let expected = Downgrade {
                 cluster: "east".to_owned(),
                 to: 3,

@@ -14,10 +14,14 @@ use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::Found;
 use windlass_views::naming;
 
-use super::Selection;
+use super::BindingSelection;
 
 /// Checks that the names on the command line exist. `bindings` belong to the selected placements.
-pub async fn check(hub: &Client, of: &Selection, bindings: &Found<Binding>) -> Result<(), Failure> {
+pub async fn check(
+    hub: &Client,
+    of: &BindingSelection,
+    bindings: &Found<Binding>,
+) -> Result<(), Failure> {
     if !bindings.unreadable.is_empty() {
         return Ok(());
     }

@@ -5,8 +5,8 @@ use windlass_api::registry::reasons;
 use windlass_views::table::{cells, line, table};
 
 use super::compare::Differences;
-use super::wanted::index_of;
-use crate::restore::kept::Kept;
+use super::wanted::snapshot_index_of;
+use crate::restore::kept::ClusterKeptVersion;
 
 /// The maximum number of paths that the text shows for one object.
 const MAX_PATHS: usize = 5;
@@ -14,7 +14,7 @@ const MAX_PATHS: usize = 5;
 /// A cluster that keeps a version unknown to the hub.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct View {
+pub struct KeptVersionView {
     placement: String,
     /// The placement's namespace. Absent for a ClusterResourcePlacement.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -36,14 +36,14 @@ pub struct View {
     error: Option<String>,
 }
 
-impl View {
-    pub fn of(kept: &Kept, found: Result<Differences, String>) -> Self {
+impl KeptVersionView {
+    pub fn of(kept: &ClusterKeptVersion, found: Result<Differences, String>) -> Self {
         let namespace = Some(&kept.placement.namespace).filter(|namespace| !namespace.is_empty());
         Self {
             placement: kept.placement.name.clone(),
             namespace: namespace.cloned(),
             cluster: kept.cluster().to_owned(),
-            hub_version: index_of(&kept.binding),
+            hub_version: snapshot_index_of(&kept.binding),
             cluster_version: kept.revision().map(|revision| revision.index),
             reason: kept.reason().to_owned(),
             error: found.as_ref().err().cloned(),
@@ -53,7 +53,7 @@ impl View {
     }
 
     /// Notes which cluster was read.
-    pub fn read_from(mut self, cluster: &str) -> Self {
+    pub fn with_source_cluster(mut self, cluster: &str) -> Self {
         self.read_from = (cluster != self.cluster).then(|| cluster.to_owned());
         self
     }
@@ -65,7 +65,7 @@ impl View {
         }
     }
 
-    fn why(&self) -> &str {
+    fn reason_text(&self) -> &str {
         match self.reason.as_str() {
             reasons::UNKNOWN_VERSION => "a version that the hub does not know",
             reasons::OTHER_PLACEMENT => {
@@ -77,7 +77,11 @@ impl View {
 }
 
 /// Formats the views as text. The commands are those that accept the hub's and the clusters' versions.
-pub fn of(views: &[View], accept_hub: &str, accept_cluster: &str) -> String {
+pub fn format_kept_versions(
+    views: &[KeptVersionView],
+    accept_hub: &str,
+    accept_cluster: &str,
+) -> String {
     let index =
         |index: Option<u64>| index.map_or_else(|| "-".to_owned(), |index| index.to_string());
     let mut rows = vec![cells([
@@ -93,7 +97,7 @@ pub fn of(views: &[View], accept_hub: &str, accept_cluster: &str) -> String {
             view.cluster.clone(),
             index(view.hub_version),
             index(view.cluster_version),
-            view.why().to_owned(),
+            view.reason_text().to_owned(),
         ]
     }));
     let mut text = table(&rows);
@@ -107,7 +111,7 @@ pub fn of(views: &[View], accept_hub: &str, accept_cluster: &str) -> String {
             source.unwrap_or_default()
         );
         match (&view.differences, &view.error) {
-            (Some(found), _) => text += &list(found),
+            (Some(found), _) => text += &format_differences(found),
             (None, why) => {
                 let why = why.as_deref().unwrap_or_default();
                 text += &format!("  unknown: {}\n", line(why));
@@ -121,10 +125,10 @@ pub fn of(views: &[View], accept_hub: &str, accept_cluster: &str) -> String {
 }
 
 /// Groups the clusters on which a placement would change in the same way.
-fn group_by_differences(views: &[View]) -> Vec<(&View, Vec<&str>)> {
-    let mut groups: Vec<(&View, Vec<&str>)> = Vec::new();
+fn group_by_differences(views: &[KeptVersionView]) -> Vec<(&KeptVersionView, Vec<&str>)> {
+    let mut groups: Vec<(&KeptVersionView, Vec<&str>)> = Vec::new();
     for view in views {
-        let is_alike = |(first, _): &&mut (&View, Vec<&str>)| {
+        let is_alike = |(first, _): &&mut (&KeptVersionView, Vec<&str>)| {
             first.name() == view.name()
                 && first.differences == view.differences
                 && first.error == view.error
@@ -138,7 +142,7 @@ fn group_by_differences(views: &[View]) -> Vec<(&View, Vec<&str>)> {
     groups
 }
 
-fn list(found: &Differences) -> String {
+fn format_differences(found: &Differences) -> String {
     let mut text = String::new();
     for changed in &found.changed {
         let mut paths = changed.paths[..changed.paths.len().min(MAX_PATHS)].join(", ");
@@ -165,13 +169,13 @@ fn list(found: &Differences) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recover::compare::Changed;
+    use crate::recover::compare::ObjectToChange;
     use crate::restore::kept::tests::kept;
 
     #[test]
     fn output_groups_clusters_with_the_same_differences() {
         let found = Differences {
-            changed: vec![Changed {
+            changed: vec![ObjectToChange {
                 object: "ConfigMap web/c".into(),
                 paths: (1..=7).map(|n| format!("/data/{n}")).collect(),
             }],
@@ -180,16 +184,16 @@ mod tests {
             deleted: vec!["ConfigMap web/gone".into()],
         };
         let views = [
-            View::of(
+            KeptVersionView::of(
                 &kept("east", "d/u/5/h", "UnknownVersion"),
                 Ok(found.clone()),
             ),
-            View::of(&kept("far", "d/u/5/h", "UnknownVersion"), Ok(found)),
-            View::of(
+            KeptVersionView::of(&kept("far", "d/u/5/h", "UnknownVersion"), Ok(found)),
+            KeptVersionView::of(
                 &kept("north", "d", "OtherPlacement"),
                 Ok(Differences::default()),
             ),
-            View::of(
+            KeptVersionView::of(
                 &kept("west", "d/u/5/h", "UnknownVersion"),
                 Err("no\nanswer".into()),
             ),
@@ -219,7 +223,7 @@ To keep what the clusters have, and bring it back to the hub:
   windlass recover --accept cluster
 ";
         let [hub, cluster] = ["hub", "cluster"].map(|it| format!("windlass recover --accept {it}"));
-        assert_eq!(of(&views, &hub, &cluster), expected);
+        assert_eq!(format_kept_versions(&views, &hub, &cluster), expected);
         let json = serde_json::to_value(&views).unwrap();
         assert_eq!(
             json[0]["differences"]["changed"][0]["object"],

@@ -9,10 +9,10 @@ use windlass_plan::record::{FAILED_OVER, shares_of};
 use windlass_plan::shares::key_of;
 use windlass_render::replicas::divided_field;
 
-use crate::restore::Object;
+use crate::restore::RestoredObject;
 
 /// Whether these objects of a cluster include a share.
-pub fn are_divided(objects: &[Object]) -> bool {
+pub fn has_divided_workload(objects: &[RestoredObject]) -> bool {
     objects
         .iter()
         .any(|it| divided_field(&it.manifest).is_some())
@@ -20,8 +20,12 @@ pub fn are_divided(objects: &[Object]) -> bool {
 
 /// Replaces each share with the sum over the clusters. `kept` has the objects of all clusters that keep a version; the
 /// other `bindings` run their shares. A workload that the hub does not divide stays as it is.
-pub fn add_up(objects: &mut [Object], kept: &[Vec<Object>], bindings: &[Binding]) {
-    for Object { id, manifest } in objects {
+pub fn sum_replica_shares(
+    objects: &mut [RestoredObject],
+    kept: &[Vec<RestoredObject>],
+    bindings: &[Binding],
+) {
+    for RestoredObject { id, manifest } in objects {
         let Some(field) = divided_field(manifest).map(str::to_owned) else {
             continue;
         };

@@ -19,8 +19,8 @@ use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::render::Refusal;
 use windlass_render::manifest::Manifest;
 
-use crate::restore::kept::Kept;
-use crate::restore::snapshots::{content, master_of};
+use crate::restore::kept::ClusterKeptVersion;
+use crate::restore::snapshots::{master_snapshot_key, read_content};
 
 pub struct DesiredManifests {
     /// The content of each snapshot, or the error from reading it.
@@ -33,15 +33,15 @@ pub struct DesiredManifests {
 
 impl DesiredManifests {
     /// Reads the snapshots and overrides that the bindings name.
-    pub async fn read(hub: &Client, all: &[Kept], filter: &ApiFilter) -> Self {
+    pub async fn read(hub: &Client, all: &[ClusterKeptVersion], filter: &ApiFilter) -> Self {
         let mut contents = BTreeMap::new();
         for kept in all {
-            if let Entry::Vacant(place) = contents.entry(master_of(&kept.binding)) {
-                place.insert(content(hub, &kept.binding, filter).await);
+            if let Entry::Vacant(place) = contents.entry(master_snapshot_key(&kept.binding)) {
+                place.insert(read_content(hub, &kept.binding, filter).await);
             }
         }
         let caches = CacheSet::default();
-        let names_overrides = |kept: &Kept| !named_by(&kept.binding.spec).is_empty();
+        let names_overrides = |kept: &ClusterKeptVersion| !named_by(&kept.binding.spec).is_empty();
         let is_needed = all.iter().any(names_overrides);
         let overrides = is_needed.then(|| Overrides::read_only(hub, &caches));
         // Overrides that are not listed before the timeout are reported as missing.
@@ -62,12 +62,12 @@ impl DesiredManifests {
     ///
     /// # Errors
     /// The snapshot could not be read, or rendering failed.
-    pub fn of(
+    pub fn render_for(
         &self,
         binding: &Binding,
         labels: &BTreeMap<String, String>,
     ) -> Result<Arc<[Arc<Manifest>]>, String> {
-        let content = match self.contents.get(&master_of(binding)) {
+        let content = match self.contents.get(&master_snapshot_key(binding)) {
             Some(Ok(content)) => content,
             Some(Err(why)) => return Err(why.clone()),
             None => return Err("its snapshot was not read".to_owned()),
@@ -92,7 +92,7 @@ impl Drop for DesiredManifests {
 }
 
 /// Parses the index from the name of the binding's resource snapshot.
-pub fn index_of(binding: &Binding) -> Option<u64> {
+pub fn snapshot_index_of(binding: &Binding) -> Option<u64> {
     let placement = placement_of(binding)?;
     let name = &binding.spec.resource_snapshot_name;
     let rest = name.strip_prefix(&placement.name)?.strip_prefix('-')?;

@@ -16,18 +16,18 @@ use windlass_plan::selection::matcher;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::divided_field;
 
-use super::Object;
+use super::RestoredObject;
 
 /// Compares the objects with the placement's current and future selection. `then` is the next step to suggest after a
 /// manual fix.
 ///
 /// # Errors
 /// One message for each problem, with its remedy.
-pub async fn check(
+pub async fn check_selection(
     hub: &Client,
     placement: &Placement,
     exists: bool,
-    objects: &[Object],
+    objects: &[RestoredObject],
     filter: ApiFilter,
     then: &str,
 ) -> Result<(), Vec<String>> {
@@ -67,8 +67,8 @@ pub async fn check(
         .manifests
         .iter()
         .map(|manifest| manifest.id.clone());
-    let interest = interest(placement, objects).map_err(|why| vec![why])?;
-    let problems = problems(&key, &interest, objects, &selected.collect(), then);
+    let interest = selection_after_restore(placement, objects).map_err(|why| vec![why])?;
+    let problems = selection_problems(&key, &interest, objects, &selected.collect(), then);
     if problems.is_empty() {
         Ok(())
     } else {
@@ -77,7 +77,10 @@ pub async fn check(
 }
 
 /// The objects that a placement would select once the restored objects are on the hub.
-fn interest(placement: &Placement, objects: &[Object]) -> Result<Interest, String> {
+fn selection_after_restore(
+    placement: &Placement,
+    objects: &[RestoredObject],
+) -> Result<Interest, String> {
     let terms = matcher::read(&placement.spec.resource_selectors)?;
     let own = placement.metadata.namespace.clone();
     let mut interest = Interest {
@@ -106,10 +109,10 @@ fn interest(placement: &Placement, objects: &[Object]) -> Result<Interest, Strin
     Ok(interest)
 }
 
-fn problems(
+fn selection_problems(
     placement: &ObjectKey,
     interest: &Interest,
-    objects: &[Object],
+    objects: &[RestoredObject],
     selected: &BTreeSet<ManifestId>,
     then: &str,
 ) -> Vec<String> {
@@ -175,12 +178,12 @@ mod tests {
 
     use super::*;
 
-    fn object(api: &str, kind: &str, namespace: Option<&str>, name: &str) -> Object {
+    fn object(api: &str, kind: &str, namespace: Option<&str>, name: &str) -> RestoredObject {
         let mut metadata = json!({"name": name, "labels": {"of": name}});
         if let Some(namespace) = namespace {
             metadata["namespace"] = json!(namespace);
         }
-        Object::new(json!({"apiVersion": api, "kind": kind, "metadata": metadata}))
+        RestoredObject::new(json!({"apiVersion": api, "kind": kind, "metadata": metadata}))
     }
 
     #[test]
@@ -232,13 +235,13 @@ mod tests {
             let placement: Placement = serde_json::from_value(json!({
                 "metadata": {"name": "web"}, "spec": {"resourceSelectors": [selector]}}))
             .unwrap();
-            let objects: Vec<Object> = objects.into_iter().cloned().collect();
+            let objects: Vec<RestoredObject> = objects.into_iter().cloned().collect();
             let selected = selected
                 .into_iter()
                 .map(|object| object.id.clone())
                 .collect();
-            let interest = interest(&placement, &objects).unwrap();
-            let found = problems(
+            let interest = selection_after_restore(&placement, &objects).unwrap();
+            let found = selection_problems(
                 &ObjectKey::cluster("web"),
                 &interest,
                 &objects,

@@ -11,14 +11,14 @@ use windlass_status::conditions::find;
 
 /// A cluster that keeps a placement version that the hub does not know.
 #[derive(Clone)]
-pub struct Kept {
+pub struct ClusterKeptVersion {
     pub placement: ObjectKey,
     pub binding: Binding,
     /// The cluster's record of its version.
     pub record: String,
 }
 
-impl Kept {
+impl ClusterKeptVersion {
     /// Returns `None` unless the binding reports a kept version.
     pub fn of(binding: Binding) -> Option<Self> {
         Some(Self {
@@ -38,7 +38,7 @@ impl Kept {
     }
 
     /// The record without what differs between clusters that have the same content.
-    pub fn content(&self) -> Record {
+    pub fn content_record(&self) -> Record {
         Record::parse(&self.record).content()
     }
 
@@ -56,25 +56,30 @@ impl Kept {
 ///
 /// # Errors
 /// The clusters have different versions, or overrides made their objects differ.
-pub fn choose<'a>(kept: &[&'a Kept]) -> Result<&'a Kept, String> {
+pub fn choose_source_cluster<'a>(
+    kept: &[&'a ClusterKeptVersion],
+) -> Result<&'a ClusterKeptVersion, String> {
     let (first, rest) = kept
         .split_first()
         .ok_or_else(|| "no cluster keeps a version".to_owned())?;
     // Shares of divided replicas differ by design.
-    let is_share = |it: &Kept| {
+    let is_share = |it: &ClusterKeptVersion| {
         Counts::of(&it.record).is_some()
-            && it.content().digest.is_some()
+            && it.content_record().digest.is_some()
             && named_by(&it.binding.spec).is_empty()
     };
-    let differs = |other: &Kept| match is_share(first) && is_share(other) {
-        true => other.content().revision != first.content().revision,
-        false => other.content() != first.content(),
+    let differs = |other: &ClusterKeptVersion| match is_share(first) && is_share(other) {
+        true => other.content_record().revision != first.content_record().revision,
+        false => other.content_record() != first.content_record(),
     };
     let Some(other) = rest.iter().find(|other| differs(other)) else {
         return Ok(first);
     };
     let placement = &first.placement;
-    let (one, another) = (first.content().revision, other.content().revision);
+    let (one, another) = (
+        first.content_record().revision,
+        other.content_record().revision,
+    );
     if one.is_some() && one == another {
         return Err(format!(
             "clusters {} and {} have the same version of placement {placement}, but divided replicas or overrides \
@@ -99,7 +104,7 @@ pub fn choose<'a>(kept: &[&'a Kept]) -> Result<&'a Kept, String> {
 }
 
 /// The kind and name of a binding, for error messages.
-pub fn name_of(binding: &Binding) -> String {
+pub fn binding_kind_and_name(binding: &Binding) -> String {
     format!("{} {}", binding.kind_text(), binding.name_any())
 }
 
@@ -110,7 +115,7 @@ pub mod tests {
     use super::*;
 
     /// A cluster that keeps the version in `record`.
-    pub fn kept(cluster: &str, record: &str, reason: &str) -> Kept {
+    pub fn kept(cluster: &str, record: &str, reason: &str) -> ClusterKeptVersion {
         let message = format!("The cluster keeps what it records as {record}");
         let binding = serde_json::from_value(json!({
             "metadata": {"name": "web", "labels": {"kubernetes-fleet.io/parent-CRP": "web"}},
@@ -120,7 +125,7 @@ pub mod tests {
             "status": {"conditions": [{"type": "VersionKept", "status": "True", "reason": reason, "message": message,
                 "lastTransitionTime": "2026-01-01T00:00:00Z"}]},
         }));
-        Kept::of(binding.unwrap()).unwrap()
+        ClusterKeptVersion::of(binding.unwrap()).unwrap()
     }
 
     #[test]
@@ -140,16 +145,16 @@ pub mod tests {
             (vec![], Err("no cluster")),
         ];
         for (records, expected) in rows {
-            let all: Vec<Kept> = records
+            let all: Vec<ClusterKeptVersion> = records
                 .iter()
                 .zip(["a", "b"])
                 .map(|(record, cluster)| kept(cluster, record, "UnknownVersion"))
                 .collect();
-            let all: Vec<&Kept> = all.iter().collect();
-            match (choose(&all), expected) {
+            let all: Vec<&ClusterKeptVersion> = all.iter().collect();
+            match (choose_source_cluster(&all), expected) {
                 (Ok(kept), Ok(cluster)) => assert_eq!(kept.cluster(), cluster),
                 (Err(why), Err(words)) => assert!(why.contains(words), "{why}"),
-                (other, _) => panic!("{records:?}: {:?}", other.map(Kept::cluster)),
+                (other, _) => panic!("{records:?}: {:?}", other.map(ClusterKeptVersion::cluster)),
             }
         }
     }

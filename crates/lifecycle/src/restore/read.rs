@@ -14,25 +14,25 @@ use windlass_member::object::{FIELD_MANAGER, is_owned_by};
 use windlass_plan::selection::order;
 use windlass_status::digest::Digest;
 
-use super::{Object, entries};
+use super::{RestoredObject, applied_resources};
 
 /// Reads an AppliedWork's objects in the form that they had on the hub, in creation order.
 ///
 /// # Errors
 /// One message for each object that can't be reconstructed.
-pub async fn read(
+pub async fn reconstruct_objects(
     cluster: &str,
     client: &Client,
     work: &AppliedWork,
-) -> Result<Vec<Object>, Vec<String>> {
+) -> Result<Vec<RestoredObject>, Vec<String>> {
     let member = Writer::new(client.clone(), FIELD_MANAGER);
     let discovery = Discovery::new(client.clone());
     let (mut objects, mut problems) = (Vec::new(), Vec::new());
-    for entry in entries(work) {
+    for entry in applied_resources(work) {
         let id = id_of(entry);
         let live = read_live(&discovery, &member, entry).await;
         let live = live.map_err(|error| vec![unanswered(cluster, &error)])?;
-        match object_of(work, entry, live.as_ref()) {
+        match reconstruct_object(work, entry, live.as_ref()) {
             Ok(object) => objects.push(object),
             Err(why) => problems.push(format!("{id} on cluster {cluster} {why}")),
         }
@@ -40,15 +40,15 @@ pub async fn read(
     if !problems.is_empty() {
         return Err(problems);
     }
-    Ok(in_order(objects))
+    Ok(sort_in_creation_order(objects))
 }
 
 /// Converts manifests to objects, in creation order.
-pub fn objects(manifests: Vec<Value>) -> Vec<Object> {
-    in_order(manifests.into_iter().map(Object::new).collect())
+pub fn objects_from_manifests(manifests: Vec<Value>) -> Vec<RestoredObject> {
+    sort_in_creation_order(manifests.into_iter().map(RestoredObject::new).collect())
 }
 
-fn in_order(mut objects: Vec<Object>) -> Vec<Object> {
+fn sort_in_creation_order(mut objects: Vec<RestoredObject>) -> Vec<RestoredObject> {
     objects.stable_sort_by_key(|object| order::key(&object.id));
     objects
 }
@@ -69,11 +69,11 @@ async fn read_live(
 }
 
 /// Reconstructs the hub's object from the live one. The error says why that is impossible.
-fn object_of(
+fn reconstruct_object(
     work: &AppliedWork,
     entry: &AppliedResourceMeta,
     live: Option<&DynamicObject>,
-) -> Result<Object, &'static str> {
+) -> Result<RestoredObject, &'static str> {
     let live = live.ok_or("no longer exists: create it on the hub")?;
     if !is_owned_by(live, &work.uid().unwrap_or_default()) {
         return Err("now has another owner: create it on the hub");
@@ -87,7 +87,7 @@ fn object_of(
     if !is_exact {
         return Err(changed);
     }
-    Ok(Object::new(manifest))
+    Ok(RestoredObject::new(manifest))
 }
 
 #[cfg(test)]
@@ -133,7 +133,10 @@ mod tests {
             ),
             (None, exact(), Err("no longer exists")),
         ] {
-            match (object_of(&work, &entry(digest), live.as_ref()), expected) {
+            match (
+                reconstruct_object(&work, &entry(digest), live.as_ref()),
+                expected,
+            ) {
                 (Ok(object), Ok(())) => assert_eq!(object.manifest, manifest),
                 (Err(why), Err(words)) => assert!(why.contains(words), "{why}"),
                 (other, _) => panic!("{other:?}, and not {expected:?}"),

@@ -19,16 +19,16 @@ use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::record::REPLACE_VERSION;
 use windlass_status::conditions::find;
 
-use super::Object;
-use super::kept::{Kept, name_of};
-use super::snapshots::content;
+use super::RestoredObject;
+use super::kept::{ClusterKeptVersion, binding_kind_and_name};
+use super::snapshots::read_content;
 use crate::restore;
 
 /// How long the hub may take to detect that it has the same version as a cluster.
 const DETECTION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A cluster and its record of the version that it keeps.
-pub struct KeptRecord {
+pub struct KeptVersionRecord {
     pub cluster: String,
     pub record: String,
 }
@@ -43,20 +43,22 @@ pub fn timeout_message(cluster: &str, placement: &ObjectKey) -> String {
 
 /// Waits until the hub recognizes the clusters' versions. The hub detects an identical version by itself. If the
 /// objects are the same but are applied differently, this function marks the binding for replacement.
-pub async fn settle(
+pub async fn wait_until_recognized(
     hub: &Writer,
     placement: &ObjectKey,
-    clusters: &[KeptRecord],
-    objects: &[Object],
+    clusters: &[KeptVersionRecord],
+    objects: &[RestoredObject],
     filter: &ApiFilter,
     until: Instant,
 ) -> Result<(), Failure> {
     let bindings = BindingWatch::start(hub.client(), placement);
     loop {
         let detection_deadline = until.min(clock::monotonic() + DETECTION_TIMEOUT);
-        let states = bindings.settled(clusters, detection_deadline).await?;
+        let states = bindings
+            .wait_until_none_kept(clusters, detection_deadline)
+            .await?;
         let waiting = clusters.iter().zip(states);
-        let waiting: Vec<&KeptRecord> = waiting
+        let waiting: Vec<&KeptVersionRecord> = waiting
             .filter(|(_, state)| *state == ClusterState::Pending)
             .map(|(record, _)| record)
             .collect();
@@ -68,16 +70,17 @@ pub async fn settle(
         }
         for record in waiting {
             let kept = bindings.binding(&record.cluster);
-            let Some(kept) = kept.and_then(|binding| Kept::of((*binding).clone())) else {
+            let Some(kept) = kept.and_then(|binding| ClusterKeptVersion::of((*binding).clone()))
+            else {
                 continue;
             };
-            let content = content(hub.client(), &kept.binding, filter).await;
+            let content = read_content(hub.client(), &kept.binding, filter).await;
             if content.is_ok_and(|content| {
                 let manifests = content.manifests.iter().map(|manifest| &**manifest);
-                restore::is_same(objects, manifests)
+                restore::matches_manifests(objects, manifests)
             }) {
                 // After a conflict, the next round tries again.
-                mark(hub, &[&kept]).await?;
+                mark_for_replacement(hub, &[&kept]).await?;
             }
         }
     }
@@ -85,12 +88,19 @@ pub async fn settle(
 
 /// Annotates the bindings so that the hub replaces the kept versions. Stops at the first conflict, and returns the
 /// number of bindings before it.
-pub async fn mark(hub: &Writer, all: &[&Kept]) -> Result<usize, Failure> {
+pub async fn mark_for_replacement(
+    hub: &Writer,
+    all: &[&ClusterKeptVersion],
+) -> Result<usize, Failure> {
     for (marked, kept) in all.iter().enumerate() {
         let api = api_in::<Binding>(hub.client().clone(), &kept.placement.namespace);
         let live = api.get_opt(&kept.binding.name_any()).await;
-        let failed =
-            |error: &ApiError| api_failure(&format!("updating {}", name_of(&kept.binding)), error);
+        let failed = |error: &ApiError| {
+            api_failure(
+                &format!("updating {}", binding_kind_and_name(&kept.binding)),
+                error,
+            )
+        };
         let live = live.map_err(ApiError::from_kube);
         let Some(mut live) = live.map_err(|error| failed(&error))? else {
             continue;
@@ -181,15 +191,16 @@ impl BindingWatch {
     ///
     /// # Errors
     /// The watch on the bindings was rejected.
-    async fn settled(
+    async fn wait_until_none_kept(
         &self,
-        clusters: &[KeptRecord],
+        clusters: &[KeptVersionRecord],
         until: Instant,
     ) -> Result<Vec<ClusterState>, Failure> {
-        let state =
-            |of: &KeptRecord| ClusterState::of(self.binding(&of.cluster).as_deref(), &of.record);
+        let state = |of: &KeptVersionRecord| {
+            ClusterState::of(self.binding(&of.cluster).as_deref(), &of.record)
+        };
         let check = || clusters.iter().map(state).collect::<Vec<_>>();
-        self.when(
+        self.wait_until(
             check,
             |states| !states.contains(&ClusterState::Pending),
             until,
@@ -198,7 +209,7 @@ impl BindingWatch {
     }
 
     /// Returns the result of `check` once `is_enough` accepts it or the time is up.
-    pub async fn when<T>(
+    pub async fn wait_until<T>(
         &self,
         check: impl Fn() -> T,
         is_enough: impl Fn(&T) -> bool,

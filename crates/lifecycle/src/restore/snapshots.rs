@@ -17,7 +17,7 @@ use windlass_plan::snapshots::{Groups, meta_of};
 use windlass_status::kubefleet::ResourceHashes;
 
 /// The snapshot that a binding names.
-pub fn master_of(binding: &Binding) -> ObjectKey {
+pub fn master_snapshot_key(binding: &Binding) -> ObjectKey {
     ObjectKey::namespaced(
         binding.namespace().unwrap_or_default(),
         &binding.spec.resource_snapshot_name,
@@ -25,7 +25,7 @@ pub fn master_of(binding: &Binding) -> ObjectKey {
 }
 
 /// Lists the metadata of a placement's resource snapshots.
-pub async fn groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiError> {
+pub async fn list_groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiError> {
     let api: Api<Snapshot> = api_in(hub.clone(), &placement.namespace);
     let label = placement_selector(&placement.name);
     let of_it = ListParams::default().labels(&label);
@@ -39,18 +39,18 @@ pub async fn groups(hub: &Client, placement: &ObjectKey) -> Result<Groups, ApiEr
 ///
 /// # Errors
 /// The snapshot is missing, incomplete or can't be read.
-pub async fn content(
+pub async fn read_content(
     hub: &Client,
     binding: &Binding,
     filter: &ApiFilter,
 ) -> Result<Content, String> {
-    let master = master_of(binding);
+    let master = master_snapshot_key(binding);
     let placement =
         placement_of(binding).ok_or_else(|| "the binding names no placement".to_owned())?;
     let failed = |error: ApiError| format!("reading snapshot {master} failed: {}", error.message());
     let missing = || format!("resource snapshot {master} does not exist or is not complete");
     let api: Api<Snapshot> = api_in(hub.clone(), &master.namespace);
-    let groups = groups(hub, &placement).await.map_err(failed)?;
+    let groups = list_groups(hub, &placement).await.map_err(failed)?;
     let group = groups.by_name(&master.name);
     let (index, group) = group
         .filter(|(_, group)| group.is_complete())

@@ -10,7 +10,11 @@ use windlass_client::objects::list;
 ///
 /// # Errors
 /// The Works can't be listed.
-pub async fn of(hub: &Client, placement: &ObjectKey, cluster: &str) -> Result<Vec<Work>, String> {
+pub async fn list_for_cluster(
+    hub: &Client,
+    placement: &ObjectKey,
+    cluster: &str,
+) -> Result<Vec<Work>, String> {
     let namespace = names::member_namespace(cluster);
     let api: Api<Work> = Api::namespaced(hub.clone(), &namespace);
     let label = placement_selector(&placement.name);
@@ -28,7 +32,7 @@ pub async fn of(hub: &Client, placement: &ObjectKey, cluster: &str) -> Result<Ve
 }
 
 /// Whether these Works are for the Windlass agent.
-pub fn have_order(works: &[Work]) -> bool {
+pub fn have_desired_state(works: &[Work]) -> bool {
     let mut all = works.iter();
     all.any(|work| work.annotations().contains_key(labels::ORDER))
 }

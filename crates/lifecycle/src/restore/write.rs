@@ -14,12 +14,12 @@ use windlass_plan::selection::authored;
 use windlass_plan::selection::sanitise::sanitise;
 use windlass_plan::selection::written::Written;
 
-use super::Object;
+use super::RestoredObject;
 
 /// How long to wait for a new CustomResourceDefinition to be established.
 const CRD_TIMEOUT: Duration = Duration::from_secs(15);
 
-enum Restored {
+enum RestoreOutcome {
     Created,
     Replaced,
     Unchanged,
@@ -29,30 +29,30 @@ enum Restored {
 ///
 /// # Errors
 /// The hub lacks a kind, or a write fails.
-pub async fn write(hub: &Writer, objects: &[Object]) -> Result<(), Failure> {
+pub async fn write(hub: &Writer, objects: &[RestoredObject]) -> Result<(), Failure> {
     let discovery = Discovery::new(hub.client().clone());
     // Check the kinds before anything is written.
     for object in objects
         .iter()
-        .filter(|object| !is_defined_by(objects, object))
+        .filter(|object| !may_include_crd_of(objects, object))
     {
-        kind_of(&discovery, object, false).await?;
+        discover_kind(&discovery, object, false).await?;
     }
     for object in objects {
-        let kind = kind_of(&discovery, object, true).await?;
-        let done = put(hub, &kind, object).await;
+        let kind = discover_kind(&discovery, object, true).await?;
+        let done = create_or_replace(hub, &kind, object).await;
         let done = done.context(&format!("writing {} on the hub", object.id))?;
         match done {
-            Restored::Created => print_line(&format!("created {} on the hub", object.id)),
-            Restored::Replaced => print_line(&format!("replaced {} on the hub", object.id)),
-            Restored::Unchanged => {}
+            RestoreOutcome::Created => print_line(&format!("created {} on the hub", object.id)),
+            RestoreOutcome::Replaced => print_line(&format!("replaced {} on the hub", object.id)),
+            RestoreOutcome::Unchanged => {}
         }
     }
     Ok(())
 }
 
 /// Whether the restored objects may include the CustomResourceDefinition of `object`.
-fn is_defined_by(all: &[Object], object: &Object) -> bool {
+fn may_include_crd_of(all: &[RestoredObject], object: &RestoredObject) -> bool {
     all.iter().any(|other| {
         other.id.kind == "CustomResourceDefinition"
             && other
@@ -64,9 +64,9 @@ fn is_defined_by(all: &[Object], object: &Object) -> bool {
 }
 
 /// Discovers an object's kind on the hub. With `may_be_new`, waits for a CRD that was just created.
-async fn kind_of(
+async fn discover_kind(
     discovery: &Discovery,
-    object: &Object,
+    object: &RestoredObject,
     may_be_new: bool,
 ) -> Result<KnownKind, Failure> {
     let id = &object.id;
@@ -91,7 +91,11 @@ async fn kind_of(
     })
 }
 
-async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Restored, ApiError> {
+async fn create_or_replace(
+    hub: &Writer,
+    kind: &KnownKind,
+    object: &RestoredObject,
+) -> Result<RestoreOutcome, ApiError> {
     let id = &object.id;
     let unreadable = |_| ApiError::Rejected("its metadata is malformed".to_owned());
     let mut retry = ConflictRetry::with_jitter();
@@ -103,17 +107,17 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Restored
             None => {
                 let new = serde_json::from_value(object.manifest.clone()).map_err(unreadable)?;
                 let created = hub.create_dyn(&kind.resource, &new).await;
-                created.map(|_| Restored::Created)
+                created.map(|_| RestoreOutcome::Created)
             }
             Some(live) if live.metadata.deletion_timestamp.is_some() => {
                 return Err(ApiError::Rejected("it is being deleted".to_owned()));
             }
-            Some(live) => match replaced(&live, &object.manifest) {
-                None => return Ok(Restored::Unchanged),
+            Some(live) => match replacement_if_changed(&live, &object.manifest) {
+                None => return Ok(RestoreOutcome::Unchanged),
                 Some(new) => {
                     let new: DynamicObject = serde_json::from_value(new).map_err(unreadable)?;
                     let replaced = hub.replace_dyn(&kind.resource, &new).await;
-                    replaced.map(|_| Restored::Replaced)
+                    replaced.map(|_| RestoreOutcome::Replaced)
                 }
             },
         };
@@ -125,7 +129,7 @@ async fn put(hub: &Writer, kind: &KnownKind, object: &Object) -> Result<Restored
 }
 
 /// The live object with the manifest's content, or `None` if it already has that content.
-fn replaced(live: &DynamicObject, manifest: &Value) -> Option<Value> {
+fn replacement_if_changed(live: &DynamicObject, manifest: &Value) -> Option<Value> {
     let written = Written::of(live);
     let live = serde_json::to_value(live).ok()?;
     let mut stored = live.clone();
@@ -135,18 +139,18 @@ fn replaced(live: &DynamicObject, manifest: &Value) -> Option<Value> {
         return None;
     }
     let mut new = manifest.clone();
-    keep_own(&live, &stored, &mut new);
+    keep_hub_only_fields(&live, &stored, &mut new);
     Some(new)
 }
 
 /// Copies to `new` the fields that exist only on the hub: those that `live` has and its snapshot form `stored` lacks.
-fn keep_own(live: &Value, stored: &Value, new: &mut Value) {
+fn keep_hub_only_fields(live: &Value, stored: &Value, new: &mut Value) {
     match (live, new) {
         (Value::Object(live), Value::Object(new)) => {
             for (field, value) in live {
                 match (stored.get(field), new.get_mut(field)) {
                     (None, None) => drop(new.insert(field.clone(), value.clone())),
-                    (Some(stored), Some(new)) => keep_own(value, stored, new),
+                    (Some(stored), Some(new)) => keep_hub_only_fields(value, stored, new),
                     (None, Some(_)) | (Some(_), None) => {}
                 }
             }
@@ -154,7 +158,7 @@ fn keep_own(live: &Value, stored: &Value, new: &mut Value) {
         (Value::Array(live), Value::Array(new)) if live.len() == new.len() => {
             for (place, (live, new)) in live.iter().zip(new).enumerate() {
                 if let Some(stored) = stored.get(place) {
-                    keep_own(live, stored, new);
+                    keep_hub_only_fields(live, stored, new);
                 }
             }
         }
@@ -180,7 +184,7 @@ mod tests {
             json!({"type": "NodePort", "old": 1, "ports": [{"port": 80}]}),
             json!({"name": "s", "labels": {"old": "1"}}),
         );
-        assert_eq!(replaced(&live, &same), None);
+        assert_eq!(replacement_if_changed(&live, &same), None);
         let manifest = service(
             json!({"type": "NodePort", "ports": [{"port": 81}]}),
             json!({"name": "s", "labels": {"new": "1"}}),
@@ -189,6 +193,6 @@ mod tests {
             json!({"clusterIP": "10.0.0.1", "type": "NodePort", "ports": [{"port": 81, "nodePort": 30000}]}),
             json!({"name": "s", "uid": "u", "resourceVersion": "7", "labels": {"new": "1"}}),
         );
-        assert_eq!(replaced(&live, &manifest), Some(expected));
+        assert_eq!(replacement_if_changed(&live, &manifest), Some(expected));
     }
 }

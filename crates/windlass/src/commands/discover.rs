@@ -9,7 +9,7 @@ use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_lifecycle::discover::once::{self, SourceRow};
 use windlass_lifecycle::discover::{
-    CopiedValue, Keys, Mode, Settings, SourceKind, SourceState, watch,
+    CopiedValue, DiscoverMode, ProcessCredentials, Settings, SourceKind, SourceState, watch,
 };
 use windlass_views::table;
 
@@ -165,9 +165,9 @@ impl Args {
             id: self.id.as_deref().unwrap_or(kind.as_str()).to_owned(),
             kind,
             mode: match (self.once, self.dry_run) {
-                (false, _) => Mode::Watch,
-                (true, false) => Mode::Once,
-                (true, true) => Mode::DryRun,
+                (false, _) => DiscoverMode::Watch,
+                (true, false) => DiscoverMode::Once,
+                (true, true) => DiscoverMode::DryRun,
             },
             namespaces: namespaces.into_iter().collect(),
             selector: self.selector.clone(),
@@ -189,7 +189,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     join.check_files()?;
     args.join.check_hub_server()?;
     let (settings, source) = (args.settings(), args.source_files());
-    let keys = Keys {
+    let keys = ProcessCredentials {
         providers: args.providers.read()?,
         chosen: args.join.method.credential_provider.clone(),
         own: args

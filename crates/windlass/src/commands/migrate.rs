@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use windlass_api::member::Identity;
 use windlass_client::Failure;
-use windlass_lifecycle::migrate::{self, MigrateOptions, Mode};
+use windlass_lifecycle::migrate::{self, MigrateOptions, MigrationMode};
 
 use crate::flags::connection::{HubConnection, MemberConnection};
 use crate::flags::join::address::AddressFlags;
@@ -106,8 +106,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let options = MigrateOptions {
         name: args.name,
         to: match args.to {
-            ModeFlag::Push => Mode::Push,
-            ModeFlag::Pull => Mode::Pull,
+            ModeFlag::Push => MigrationMode::Push,
+            ModeFlag::Pull => MigrationMode::Pull,
         },
         hub: args.hub.files(),
         address: args.address.options(),

@@ -12,8 +12,8 @@ use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_cluster::clock;
 use windlass_lifecycle::orphans::{
-    COMMAND, FIELD_MANAGER, Orphan, OrphanOptions, OrphanSearch, StaleBinding, Unchecked, adopt,
-    delete, find, members,
+    COMMAND, FIELD_MANAGER, Orphan, OrphanOptions, OrphanSearch, StaleBinding, UncheckedCluster,
+    adopt, delete, find, read_members,
 };
 use windlass_views::naming::fleet_name;
 use windlass_views::table::{age, cells, line, table};
@@ -144,7 +144,7 @@ struct Listed<'a> {
     /// Bindings whose placement does not exist and has no objects on the cluster.
     bindings: Vec<BindingView<'a>>,
     /// Clusters that could not be checked.
-    unasked: &'a [Unchecked],
+    unasked: &'a [UncheckedCluster],
     /// Bindings and AppliedWorks that can't be read.
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
     unreadable: &'a [String],
@@ -177,7 +177,7 @@ async fn list(args: List) -> Result<(), Failure> {
     let command = |cluster: &str| format!("{COMMAND} --cluster {cluster}{}", suggest::flags());
     let retry = command(only.unwrap_or_default());
     let own = args.members.credentials(&args.connection.files(), only)?;
-    let members = members(&hub, own, only, &retry).await?;
+    let members = read_members(&hub, own, only, &retry).await?;
     let found = find(&hub, Arc::clone(&members), only).await?;
     let lacking: Vec<&str> = found.without_credentials.iter().map(|it| &**it).collect();
     let mut text = text(&found);
@@ -189,7 +189,7 @@ async fn list(args: List) -> Result<(), Failure> {
         );
     }
     let mut unasked = found.unasked.clone();
-    unasked.extend(lacking.iter().map(|&cluster| Unchecked {
+    unasked.extend(lacking.iter().map(|&cluster| UncheckedCluster {
         cluster: cluster.to_owned(),
         error: members.ask_for_credentials(&[cluster], &command(cluster)),
     }));
@@ -282,7 +282,7 @@ fn text(found: &OrphanSearch) -> String {
     for idle in &found.idle {
         text += &explain(idle);
     }
-    for Unchecked { cluster, error } in &found.unasked {
+    for UncheckedCluster { cluster, error } in &found.unasked {
         text += &format!("checking {cluster} failed: {}\n", line(error));
     }
     for unreadable in &found.unreadable {

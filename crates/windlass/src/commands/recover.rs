@@ -9,7 +9,7 @@ use windlass_client::member_credentials::Credentials;
 use windlass_client::stdio::print_line;
 use windlass_cluster::clock;
 use windlass_hub::ApiFilter;
-use windlass_lifecycle::recover::{FIELD_MANAGER, KeptVersions, Selection};
+use windlass_lifecycle::recover::{BindingSelection, FIELD_MANAGER, KeptVersions};
 
 use crate::flags::connection::Connection;
 use crate::flags::members::MemberAccess;
@@ -67,11 +67,11 @@ enum Accept {
 }
 
 impl Args {
-    fn of(&self) -> Result<Selection, Failure> {
+    fn of(&self) -> Result<BindingSelection, Failure> {
         let named = self.placement.as_deref();
         let named = named.map(|word| reference::placement(word, &self.namespace, &self.connection));
         let named = named.transpose()?;
-        Ok(Selection {
+        Ok(BindingSelection {
             namespace: match &named {
                 Some(placement) => placement.namespace.clone(),
                 None => self.namespace.clone(),
@@ -116,11 +116,11 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let filter = args.selection.filter()?;
     match args.accept {
         None => show(&args, &kept, &filter).await,
-        Some(Accept::Hub) => kept.accept_hub(args.timeout).await,
+        Some(Accept::Hub) => kept.accept_hub_version(args.timeout).await,
         Some(Accept::Cluster) => {
             let members = Members::of(hub.client()).await?;
             let members = members.with(args.credentials()?).await?;
-            kept.accept_cluster(members, filter, &args.command(), until)
+            kept.accept_cluster_version(members, filter, &args.command(), until)
                 .await
         }
     }

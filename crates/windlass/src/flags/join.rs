@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use windlass_api::names;
 use windlass_client::Failure;
-use windlass_lifecycle::join::{JoinOptions, Verbosity, join_with};
+use windlass_lifecycle::join::{JoinOptions, Verbosity, join_with_kubeconfigs};
 
 use self::address::AddressFlags;
 use self::agent::AgentFlags;
@@ -119,7 +119,7 @@ fn cluster_name(text: &str) -> Result<String, String> {
 pub async fn join(args: Args) -> Result<(), Failure> {
     let hub = args.hub.files();
     let member = (!args.agent.print).then(|| args.member.files(&hub));
-    join_with(&args.options(), &hub, member.transpose()?.as_ref()).await
+    join_with_kubeconfigs(&args.options(), &hub, member.transpose()?.as_ref()).await
 }
 
 #[cfg(test)]

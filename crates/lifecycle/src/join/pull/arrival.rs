@@ -17,7 +17,7 @@ use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_plan::works::agent::AgentKind;
 
-use super::Request;
+use super::AgentInstallRequest;
 use super::manifests::NAME_LABEL;
 use crate::fleet;
 
@@ -25,7 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long the command waits before it reports anything, and how often it then looks at the Pod.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-pub struct Arrival {
+pub struct AgentJoinWaiter {
     /// The last report of an earlier agent. It says nothing about the new one. The heartbeat alone can't tell them
     /// apart, because it has only seconds.
     outdated: Option<InternalMemberClusterStatus>,
@@ -33,7 +33,7 @@ pub struct Arrival {
 
 /// What the cluster's status lacks.
 #[derive(Debug, PartialEq, Eq)]
-enum Missing {
+enum PendingJoinStep {
     /// The hub's or the agent's own explanation.
     Explained(String),
     /// A report from the Windlass agent.
@@ -42,11 +42,11 @@ enum Missing {
     Takeover,
 }
 
-impl Arrival {
+impl AgentJoinWaiter {
     /// Call this after the account is in place, and before the agent is.
-    pub(super) async fn expect(hub: &Writer, name: &str, is_new: bool) -> Result<Self, Failure> {
+    pub(super) async fn prepare(hub: &Writer, name: &str, is_new: bool) -> Result<Self, Failure> {
         let outdated = match is_new {
-            true => report(hub, name).await,
+            true => read_agent_report(hub, name).await,
             false => Ok(None),
         };
         let outdated = outdated.context("reading the agent's last report")?;
@@ -56,7 +56,7 @@ impl Arrival {
     /// `had_agent`: an earlier Pod may still report, so its successor must be ready, too.
     pub(super) async fn wait(
         &self,
-        request: &Request<'_>,
+        request: &AgentInstallRequest<'_>,
         member: &Writer,
         had_agent: bool,
         server: &str,
@@ -65,8 +65,8 @@ impl Arrival {
         let (name, start) = (request.name, clock::monotonic());
         let (mut last, mut next_look) = (String::new(), start + PATIENCE.min(timeout));
         let joined = wait::poll(start + timeout, POLL_INTERVAL, async || {
-            let missing = match self.missing(request.hub, name).await {
-                Err(error) if error.is_outage() => Some(Missing::Explained(format!(
+            let missing = match self.read_pending_step(request.hub, name).await {
+                Err(error) if error.is_outage() => Some(PendingJoinStep::Explained(format!(
                     "the hub does not answer: {}",
                     error.message()
                 ))),
@@ -78,7 +78,7 @@ impl Arrival {
             }
             if clock::monotonic() >= next_look {
                 next_look = clock::monotonic() + PATIENCE;
-                let why = explain(missing, pod_trouble(member).await, server);
+                let why = explain_wait(missing, read_pod_problem(member).await, server);
                 if why != last {
                     request.report_step(&format!("{name}: waiting for the agent: {why}"));
                     last = why;
@@ -99,33 +99,42 @@ impl Arrival {
         .into())
     }
 
-    async fn missing(&self, hub: &Writer, name: &str) -> Result<Option<Missing>, ApiError> {
+    async fn read_pending_step(
+        &self,
+        hub: &Writer,
+        name: &str,
+    ) -> Result<Option<PendingJoinStep>, ApiError> {
         let cluster = hub.get::<MemberCluster>(None, name).await?;
         let Some(cluster) = cluster.filter(|it| it.metadata.deletion_timestamp.is_none()) else {
             return Err(ApiError::Rejected(format!(
                 "somebody has removed {name} from the fleet"
             )));
         };
-        let missing = missing_in(&cluster);
-        if missing.is_none() && self.outdated.is_some() && report(hub, name).await? == self.outdated
+        let missing = pending_step_of(&cluster);
+        if missing.is_none()
+            && self.outdated.is_some()
+            && read_agent_report(hub, name).await? == self.outdated
         {
-            return Ok(Some(Missing::Report));
+            return Ok(Some(PendingJoinStep::Report));
         }
         Ok(missing)
     }
 }
 
-async fn report(hub: &Writer, name: &str) -> Result<Option<InternalMemberClusterStatus>, ApiError> {
+async fn read_agent_report(
+    hub: &Writer,
+    name: &str,
+) -> Result<Option<InternalMemberClusterStatus>, ApiError> {
     let namespace = names::member_namespace(name);
     let internal: Option<InternalMemberCluster> = hub.get(Some(&namespace), name).await?;
     Ok(internal.and_then(|it| it.status))
 }
 
-fn missing_in(cluster: &MemberCluster) -> Option<Missing> {
+fn pending_step_of(cluster: &MemberCluster) -> Option<PendingJoinStep> {
     let condition = |type_| fleet::condition(cluster, type_);
     let Some(ready) = condition(condition_types::READY_TO_JOIN) else {
         let why = "the hub has not reported on the cluster yet; is the hub running?";
-        return Some(Missing::Explained(why.to_owned()));
+        return Some(PendingJoinStep::Explained(why.to_owned()));
     };
     let agents = cluster
         .status
@@ -133,25 +142,25 @@ fn missing_in(cluster: &MemberCluster) -> Option<Missing> {
         .and_then(|it| it.agent_status.as_deref());
     let is_joined = condition(condition_types::JOINED).is_some_and(|it| it.status == "True");
     match (AgentKind::of(agents), condition(condition_types::HEALTHY)) {
-        _ if ready.status != "True" => Some(Missing::Explained(ready.message.clone())),
-        (Some(AgentKind::KubeFleet), _) => Some(Missing::Takeover),
+        _ if ready.status != "True" => Some(PendingJoinStep::Explained(ready.message.clone())),
+        (Some(AgentKind::KubeFleet), _) => Some(PendingJoinStep::Takeover),
         (Some(_), Some(healthy)) if is_joined && healthy.status == "True" => None,
         (Some(_), Some(healthy)) if healthy.reason == reasons::MEMBER_CLUSTER_UNHEALTHY => {
-            Some(Missing::Explained(healthy.message.clone()))
+            Some(PendingJoinStep::Explained(healthy.message.clone()))
         }
-        _ => Some(Missing::Report),
+        _ => Some(PendingJoinStep::Report),
     }
 }
 
-fn explain(missing: Option<Missing>, pod: Option<String>, server: &str) -> String {
+fn explain_wait(missing: Option<PendingJoinStep>, pod: Option<String>, server: &str) -> String {
     let log =
         format!("see its log on the member: kubectl logs deployment/{AGENT} -n {HUB_NAMESPACE}");
     match (missing, pod) {
-        (Some(Missing::Explained(why)), _) | (_, Some(why)) => why,
-        (Some(Missing::Takeover), None) => {
+        (Some(PendingJoinStep::Explained(why)), _) | (_, Some(why)) => why,
+        (Some(PendingJoinStep::Takeover), None) => {
             format!("it starts when the Lease of KubeFleet's agent has expired; {log}")
         }
-        (Some(Missing::Report), None) => format!(
+        (Some(PendingJoinStep::Report), None) => format!(
             "it has not reported yet. If the member can't reach {server}, choose another address with --hub-server; \
              {log}"
         ),
@@ -159,7 +168,7 @@ fn explain(missing: Option<Missing>, pod: Option<String>, server: &str) -> Strin
     }
 }
 
-async fn deployment(member: &Writer) -> Option<DynamicObject> {
+async fn read_agent_deployment(member: &Writer) -> Option<DynamicObject> {
     let kind = ApiResource::erase::<Deployment>(&());
     member
         .get_dyn(&kind, Some(HUB_NAMESPACE), AGENT)
@@ -168,18 +177,20 @@ async fn deployment(member: &Writer) -> Option<DynamicObject> {
 }
 
 async fn is_rolled_out(member: &Writer) -> bool {
-    deployment(member).await.is_some_and(|deployment| {
-        let status = &deployment.data["status"];
-        status["observedGeneration"].as_i64() >= deployment.metadata.generation
-            && status["updatedReplicas"].as_i64() > Some(0)
-            && status["updatedReplicas"] == status["replicas"]
-            && status["updatedReplicas"] == status["availableReplicas"]
-    })
+    read_agent_deployment(member)
+        .await
+        .is_some_and(|deployment| {
+            let status = &deployment.data["status"];
+            status["observedGeneration"].as_i64() >= deployment.metadata.generation
+                && status["updatedReplicas"].as_i64() > Some(0)
+                && status["updatedReplicas"] == status["replicas"]
+                && status["updatedReplicas"] == status["availableReplicas"]
+        })
 }
 
 /// Why the agent's newest Pod does not run, if that is known.
-pub async fn pod_trouble(member: &Writer) -> Option<String> {
-    let deployment = deployment(member).await?;
+pub async fn read_pod_problem(member: &Writer) -> Option<String> {
+    let deployment = read_agent_deployment(member).await?;
     if let Some(why) = condition_message(&deployment.data, "ReplicaFailure", "True") {
         return Some(format!("its Pod can't be created: {why}"));
     }
@@ -194,7 +205,7 @@ pub async fn pod_trouble(member: &Writer) -> Option<String> {
         .iter()
         .filter(|pod| pod.metadata.deletion_timestamp.is_none());
     let pod = live.max_by_key(|pod| pod.creation_timestamp())?;
-    let why = trouble_of(&pod.data)?;
+    let why = pod_problem(&pod.data)?;
     Some(format!("Pod {HUB_NAMESPACE}/{} {why}", pod.name_any()))
 }
 
@@ -203,7 +214,7 @@ fn condition_message<'a>(object: &'a Value, type_: &str, status: &str) -> Option
     conditions.find(|it| it["type"] == type_ && it["status"] == status)?["message"].as_str()
 }
 
-fn trouble_of(pod: &Value) -> Option<String> {
+fn pod_problem(pod: &Value) -> Option<String> {
     if let Some(why) = condition_message(pod, "PodScheduled", "False") {
         return Some(format!("has no node: {why}"));
     }
@@ -263,7 +274,7 @@ mod tests {
             ),
             (Value::Null, None),
         ] {
-            let why = trouble_of(
+            let why = pod_problem(
                 &json!({ "spec": { "containers": [{ "image": "w:1" }] }, "status": status }),
             );
             let start = why
@@ -279,7 +290,7 @@ mod tests {
             json!({ "type": type_, "status": status, "reason": reason, "message": message,
                     "lastTransitionTime": "2026-01-01T00:00:00Z" })
         };
-        let explained = || Some(Missing::Explained("why".to_owned()));
+        let explained = || Some(PendingJoinStep::Explained("why".to_owned()));
         for (ready, agent, healthy, expected) in [
             ("True", SIGNATURE, ("True", "MemberClusterHealthy"), None),
             (
@@ -298,13 +309,13 @@ mod tests {
                 "True",
                 SIGNATURE,
                 ("False", "MemberClusterUnreachable"),
-                Some(Missing::Report),
+                Some(PendingJoinStep::Report),
             ),
             (
                 "True",
                 "",
                 ("True", "MemberClusterHealthy"),
-                Some(Missing::Takeover),
+                Some(PendingJoinStep::Takeover),
             ),
         ] {
             let status = json!({
@@ -317,7 +328,7 @@ mod tests {
                 ..MemberCluster::default()
             };
             assert_eq!(
-                missing_in(&cluster),
+                pending_step_of(&cluster),
                 expected,
                 "{ready} {agent} {healthy:?}"
             );

@@ -16,8 +16,8 @@ use windlass_hub::members::pull::account;
 use windlass_member::{credentials, lifetime};
 
 use super::super::{FIELD_MANAGER, POLL_INTERVAL, READY_TIMEOUT};
-use super::Request;
-use super::hub_address::{Chosen, HubAddress};
+use super::AgentInstallRequest;
+use super::hub_address::{HubAddress, HubAddressOverrides};
 use super::manifests::RBAC;
 
 pub(super) async fn read(hub: &Writer, name: &str) -> Result<Option<ServiceAccount>, Failure> {
@@ -31,20 +31,24 @@ pub(super) async fn revoke(hub: &Writer, account: &ServiceAccount) -> Result<(),
     deleted.context("deleting the agent's account on the hub")
 }
 
-pub(super) fn is_short_lived(account: &ServiceAccount) -> bool {
+pub(super) fn uses_short_lived_token(account: &ServiceAccount) -> bool {
     account.annotations().contains_key(keys::SHORT_LIVED_TOKEN)
 }
 
 /// The Secret with the agent's token that never expires.
-async fn lasting_secret(request: &Request<'_>) -> Result<Option<Secret>, Failure> {
+async fn permanent_token_secret(
+    request: &AgentInstallRequest<'_>,
+) -> Result<Option<Secret>, Failure> {
     let name = format!("{AGENT}-{}", request.name);
     let found = request.hub.get(Some(AGENTS_NAMESPACE), &name).await;
     found.context("reading the agent's earlier token")
 }
 
 /// Call this when the agent runs with its short-lived token.
-pub(super) async fn revoke_lasting_token(request: &Request<'_>) -> Result<(), Failure> {
-    if let Some(secret) = lasting_secret(request).await? {
+pub(super) async fn revoke_permanent_token(
+    request: &AgentInstallRequest<'_>,
+) -> Result<(), Failure> {
+    if let Some(secret) = permanent_token_secret(request).await? {
         let deleted = request.hub.delete(&secret).await;
         deleted.context("deleting the agent's earlier token")?;
         request.report_step("hub: the agent's token that never expires is revoked");
@@ -53,8 +57,10 @@ pub(super) async fn revoke_lasting_token(request: &Request<'_>) -> Result<(), Fa
 }
 
 /// Call this instead if the agent may still need its earlier token.
-pub(super) async fn warn_of_lasting_token(request: &Request<'_>) -> Result<(), Failure> {
-    if let Some(secret) = lasting_secret(request).await? {
+pub(super) async fn warn_of_permanent_token(
+    request: &AgentInstallRequest<'_>,
+) -> Result<(), Failure> {
+    if let Some(secret) = permanent_token_secret(request).await? {
         request.print(&format!(
             "warning: the agent's earlier token never expires; when the agent runs with the new one, revoke it: \
              kubectl delete secret {} -n {AGENTS_NAMESPACE}{}",
@@ -77,12 +83,12 @@ pub(super) struct HubAccount<'a> {
 
 impl HubAccount<'_> {
     /// Creates or updates the account, and returns a new token. An account that a user has made is used unchanged.
-    pub async fn grant(
+    pub async fn ensure_and_issue_token(
         &self,
-        request: &Request<'_>,
+        request: &AgentInstallRequest<'_>,
         live: Option<&ServiceAccount>,
     ) -> Result<String, Failure> {
-        let hub = &writer(request.hub);
+        let hub = &shared_manager_writer(request.hub);
         let name = self.name;
         let foreign = live.filter(|live| !account::is_made_by_join(live));
         let uid = if let Some(foreign) = foreign {
@@ -93,15 +99,18 @@ impl HubAccount<'_> {
             foreign.uid()
         } else {
             create_namespace(hub).await?;
-            put(hub, self.account(live, &HubAddress::recorded(live)))
-                .await?
-                .uid()
+            apply_object(
+                hub,
+                self.account_manifest(live, &HubAddress::recorded_overrides(live)),
+            )
+            .await?
+            .uid()
         };
         let uid = uid.unwrap_or_default();
-        for object in self.roles(&uid, foreign.is_none()) {
-            put_dependent(hub, object, &uid).await?;
+        for object in self.rbac_manifests(&uid, foreign.is_none()) {
+            apply_dependent(hub, object, &uid).await?;
         }
-        let (token, valid) = self.token(request, hub, &uid).await?;
+        let (token, valid) = self.issue_token(request, hub, &uid).await?;
         request.report_step(&format!(
             "hub: ServiceAccount {AGENTS_NAMESPACE}/{name} is in place; the agent's token {valid}"
         ));
@@ -115,17 +124,24 @@ impl HubAccount<'_> {
         live: Option<&ServiceAccount>,
     ) -> Result<(), Failure> {
         let chosen = &self.address.chosen;
-        if *chosen == HubAddress::recorded(live)
+        if *chosen == HubAddress::recorded_overrides(live)
             || live.is_some_and(|it| !account::is_made_by_join(it))
         {
             return Ok(());
         }
-        put(&writer(hub), self.account(live, chosen))
-            .await
-            .map(drop)
+        apply_object(
+            &shared_manager_writer(hub),
+            self.account_manifest(live, chosen),
+        )
+        .await
+        .map(drop)
     }
 
-    fn account(&self, live: Option<&ServiceAccount>, address: &Chosen) -> Value {
+    fn account_manifest(
+        &self,
+        live: Option<&ServiceAccount>,
+        address: &HubAddressOverrides,
+    ) -> Value {
         let mut annotations = json!(address);
         let recorded = || Some(live?.annotations().get(labels::CLUSTER_UID)?.as_str());
         if let Some(uid) = self.cluster_uid.or_else(recorded) {
@@ -142,7 +158,7 @@ impl HubAccount<'_> {
     }
 
     /// The metadata of an object that is deleted with the account.
-    fn owned(&self, prefix: &str, uid: &str) -> Value {
+    fn dependent_metadata(&self, prefix: &str, uid: &str) -> Value {
         json!({
             "name": format!("{prefix}-{}", self.name), "namespace": AGENTS_NAMESPACE,
             "ownerReferences": [{ "apiVersion": "v1", "kind": "ServiceAccount", "name": self.name, "uid": uid }],
@@ -150,9 +166,9 @@ impl HubAccount<'_> {
     }
 
     /// The agent may renew its own token. The hub may delete this one account, so it needs no right to delete others.
-    fn roles(&self, uid: &str, is_ours: bool) -> Vec<Value> {
+    fn rbac_manifests(&self, uid: &str, is_ours: bool) -> Vec<Value> {
         let grant = |prefix, resource: &str, verbs: &[&str], (namespace, user): (&str, &str)| {
-            let (metadata, version) = (self.owned(prefix, uid), format!("{RBAC}/v1"));
+            let (metadata, version) = (self.dependent_metadata(prefix, uid), format!("{RBAC}/v1"));
             let rule = json!({ "apiGroups": [""], "resources": [resource], "resourceNames": [self.name], "verbs": verbs });
             [
                 json!({ "apiVersion": version, "kind": "Role", "metadata": metadata, "rules": [rule] }),
@@ -179,9 +195,9 @@ impl HubAccount<'_> {
 
     /// A token, and the words for its lifetime. Unless the user wants a short one, it does not expire if the hub
     /// grants only short lifetimes.
-    async fn token(
+    async fn issue_token(
         &self,
-        request: &Request<'_>,
+        request: &AgentInstallRequest<'_>,
         hub: &Writer,
         uid: &str,
     ) -> Result<(String, String), Failure> {
@@ -201,7 +217,7 @@ impl HubAccount<'_> {
         .await;
         let token = token.context("requesting a token for the agent")?;
         if !self.is_short_lived && !credentials::is_lasting(&token, now) {
-            match self.lasting_token(hub, uid).await {
+            match self.issue_permanent_token(hub, uid).await {
                 Ok(lasting) => {
                     request.print(
                         "warning: the hub issues only short-lived tokens, so the agent has a token that never \
@@ -220,12 +236,12 @@ impl HubAccount<'_> {
         Ok((token.secret, valid))
     }
 
-    async fn lasting_token(&self, hub: &Writer, uid: &str) -> Result<String, Failure> {
-        let mut metadata = self.owned(AGENT, uid);
+    async fn issue_permanent_token(&self, hub: &Writer, uid: &str) -> Result<String, Failure> {
+        let mut metadata = self.dependent_metadata(AGENT, uid);
         metadata["annotations"] = json!({ "kubernetes.io/service-account.name": self.name });
         let secret = json!({ "apiVersion": "v1", "kind": "Secret", "metadata": metadata,
                              "type": "kubernetes.io/service-account-token" });
-        let name = put_dependent(hub, secret, uid).await?.name_any();
+        let name = apply_dependent(hub, secret, uid).await?.name_any();
         let until = clock::monotonic() + READY_TIMEOUT;
         let token = wait::poll(until, POLL_INTERVAL / 5, async || {
             let secret: Option<Secret> = hub.get(Some(AGENTS_NAMESPACE), &name).await?;
@@ -237,7 +253,7 @@ impl HubAccount<'_> {
 }
 
 /// All commands apply as one manager, so that each can remove what another has set.
-fn writer(hub: &Writer) -> Writer {
+fn shared_manager_writer(hub: &Writer) -> Writer {
     Writer::new(hub.client().clone(), FIELD_MANAGER)
 }
 
@@ -257,15 +273,15 @@ async fn create_namespace(hub: &Writer) -> Result<(), Failure> {
     }
 }
 
-async fn put(hub: &Writer, object: Value) -> Result<DynamicObject, Failure> {
+async fn apply_object(hub: &Writer, object: Value) -> Result<DynamicObject, Failure> {
     let object: DynamicObject = serde_json::from_value(object)?;
     let kind = resource_of(&object)?;
     let doing = format!("applying {} {} to the hub", kind.kind, object.name_any());
     hub.apply_dyn(&kind, &object, true).await.context(&doing)
 }
 
-/// Like [`put`], but first deletes the object of an earlier account, which the garbage collector is about to delete.
-async fn put_dependent(hub: &Writer, object: Value, uid: &str) -> Result<DynamicObject, Failure> {
+/// Like [`apply_object`], but first deletes the object of an earlier account, which the garbage collector is about to delete.
+async fn apply_dependent(hub: &Writer, object: Value, uid: &str) -> Result<DynamicObject, Failure> {
     let wanted: DynamicObject = serde_json::from_value(object.clone())?;
     let (kind, name, namespace) = (
         resource_of(&wanted)?,
@@ -286,5 +302,5 @@ async fn put_dependent(hub: &Writer, object: Value, uid: &str) -> Result<Dynamic
         );
         deleted.await.context(&doing)?;
     }
-    put(hub, object).await
+    apply_object(hub, object).await
 }

@@ -16,18 +16,18 @@ use windlass_cluster::{ApiError, clock, parse_stored_kubeconfig};
 use windlass_member::credentials::{self, Endpoint};
 
 use super::super::{address, endpoint};
-use super::{AgentInstallOptions, Request};
+use super::{AgentInstallOptions, AgentInstallRequest};
 
 /// How long the hub may take to accept a new token.
 const TEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What flags have set, as annotations.
-pub(super) type Chosen = BTreeMap<&'static str, String>;
+pub(super) type HubAddressOverrides = BTreeMap<&'static str, String>;
 
 pub(super) struct HubAddress {
     pub endpoint: Endpoint,
     /// What flags have set, now or earlier.
-    pub chosen: Chosen,
+    pub chosen: HubAddressOverrides,
     /// Whether this machine uses the same server.
     is_own: bool,
 }
@@ -39,10 +39,10 @@ impl HubAddress {
         kubeconfig: &Files,
         account: Option<&ServiceAccount>,
     ) -> Result<Self, Failure> {
-        let own = endpoint::of(&kubeconfig.read()?)?;
+        let own = endpoint::from_kubeconfig(&kubeconfig.read()?)?;
         let earlier = |key: &str| account?.annotations().get(key).cloned();
         let file = agent.hub_certificate_authority.as_deref();
-        let authority = address::authority("--hub-certificate-authority", file)?;
+        let authority = address::read_ca_file("--hub-certificate-authority", file)?;
         let (server, authority) = match agent.hub_server.clone() {
             Some(server) if earlier(keys::HUB_SERVER).as_ref() != Some(&server) => {
                 (Some(server), authority)
@@ -52,7 +52,7 @@ impl HubAddress {
                 authority.or_else(|| earlier(keys::HUB_CERTIFICATE_AUTHORITY)),
             ),
         };
-        let mut endpoint = address::changed(&own, server.as_deref(), authority.clone());
+        let mut endpoint = address::override_endpoint(&own, server.as_deref(), authority.clone());
         // The proxy in the kubeconfig is the user's own, at least if it has credentials.
         let is_private = |proxy: &mut String| server.is_some() || proxy.contains('@');
         if endpoint.proxy_url.take_if(is_private).is_some() && server.is_none() {
@@ -89,7 +89,7 @@ impl HubAddress {
     }
 
     /// What the flags of an earlier `join` have set.
-    pub fn recorded(account: Option<&ServiceAccount>) -> Chosen {
+    pub fn recorded_overrides(account: Option<&ServiceAccount>) -> HubAddressOverrides {
         let earlier = |key: &'static str| Some((key, account?.annotations().get(key)?.clone()));
         [keys::HUB_SERVER, keys::HUB_CERTIFICATE_AUTHORITY]
             .into_iter()
@@ -107,7 +107,11 @@ impl HubAddress {
     }
 
     /// Tests the agent's kubeconfig from this machine, and warns about what can't work in a Pod.
-    pub async fn test(&self, request: &Request<'_>, kubeconfig: &str) -> Result<(), Failure> {
+    pub async fn test_kubeconfig(
+        &self,
+        request: &AgentInstallRequest<'_>,
+        kubeconfig: &str,
+    ) -> Result<(), Failure> {
         let server = &self.endpoint.server;
         if let Some(url) = address::first_hop(&self.endpoint).filter(address::is_loopback) {
             request.print(&format!(

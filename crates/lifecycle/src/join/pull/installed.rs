@@ -22,7 +22,7 @@ use windlass_member::claim::HUB_UID;
 use windlass_plan::works::agent::AgentKind;
 
 use super::super::FIELD_MANAGER;
-use super::super::identity::{Candidate, second_name};
+use super::super::identity::{JoinCandidate, second_name_error};
 use crate::fleet;
 
 /// The Secret in which the agent stores its renewed token.
@@ -66,7 +66,7 @@ impl AgentOwner {
     }
 
     /// The address of the hub that a member's agent works for, if the record shows that its UID is not `hub_uid`.
-    pub async fn other_hub(member: &Writer, hub_uid: &str) -> Option<String> {
+    pub async fn other_hub_address(member: &Writer, hub_uid: &str) -> Option<String> {
         let record = Self::read(member).await.ok()??;
         (record.hub_uid != hub_uid).then_some(record.hub_server)
     }
@@ -93,15 +93,15 @@ impl AgentOwner {
             )
             .into());
         }
-        if is_ours && other != name && fleet::cluster(hub, other).await?.is_some() {
-            return Err(second_name(other));
+        if is_ours && other != name && fleet::get_cluster(hub, other).await?.is_some() {
+            return Err(second_name_error(other));
         }
         Ok(())
     }
 }
 
 /// Whether a member that joins in push mode has an agent, which must be uninstalled. Fails if it is still in use.
-pub(in crate::join) async fn is_left_over(
+pub(in crate::join) async fn has_leftover_agent(
     hub: &Writer,
     member: &Writer,
     name: &str,
@@ -120,13 +120,13 @@ pub(in crate::join) async fn is_left_over(
 /// Checks that a cluster that changes to push mode is the one with the agent. After `--print`, the hub has no UID for it.
 pub async fn check_for_push(
     hub: &Writer,
-    candidate: &mut Candidate,
+    candidate: &mut JoinCandidate,
     known: &MemberCluster,
     take_over: bool,
     replace: bool,
 ) -> Result<(), Failure> {
     let name = known.name_any();
-    let has_agent = is_left_over(hub, &candidate.member, &name, take_over).await?;
+    let has_agent = has_leftover_agent(hub, &candidate.member, &name, take_over).await?;
     let agents = known
         .status
         .as_ref()
@@ -134,11 +134,13 @@ pub async fn check_for_push(
     if has_agent || AgentKind::of(agents) != Some(AgentKind::Windlass) {
         return Ok(());
     }
-    candidate.check_agent(hub, known, replace).await
+    candidate
+        .check_without_installed_agent(hub, known, replace)
+        .await
 }
 
 /// Uninstalls the agent that this hub has installed for `name`. Returns false if the member has no such agent.
-pub async fn uninstall_from(hub: &Writer, member: &Files, name: &str) -> Result<bool, Failure> {
+pub async fn uninstall_if_ours(hub: &Writer, member: &Files, name: &str) -> Result<bool, Failure> {
     let member = &Writer::new(
         windlass_client::connect(member.read()?).await?,
         FIELD_MANAGER,
@@ -147,11 +149,11 @@ pub async fn uninstall_from(hub: &Writer, member: &Files, name: &str) -> Result<
     if !record.is_some_and(|record| record.cluster == name && record.hub_uid == hub_uid) {
         return Ok(false);
     }
-    uninstall_any(member, name).await
+    uninstall_if_present(member, name).await
 }
 
 /// Uninstalls the agent from a member whose identity is checked. Returns false if it has none.
-pub async fn uninstall_any(member: &Writer, name: &str) -> Result<bool, Failure> {
+pub async fn uninstall_if_present(member: &Writer, name: &str) -> Result<bool, Failure> {
     if AgentOwner::read(member).await?.is_none() {
         return Ok(false);
     }
@@ -205,7 +207,7 @@ async fn delete(
 }
 
 /// The commands that uninstall the agent. They delete no app.
-pub fn commands() -> String {
+pub fn uninstall_commands() -> String {
     format!(
         "  kubectl delete deployment,serviceaccount,role,rolebinding,secret,lease {AGENT} -n {HUB_NAMESPACE} \
          --ignore-not-found\n  \
@@ -216,11 +218,11 @@ pub fn commands() -> String {
 }
 
 /// The warning about the agent on a replaced cluster.
-pub fn replaced(name: &str) -> String {
+pub fn replaced_cluster_warning(name: &str) -> String {
     format!(
         "warning: {name} was another cluster before. Its agent has lost its access to the hub, and nothing was changed \
          there: its apps keep running. If it still exists, uninstall the agent and release the apps there with:\n{}\n  \
          kubectl delete appliedworks --all --cascade=orphan",
-        commands()
+        uninstall_commands()
     )
 }

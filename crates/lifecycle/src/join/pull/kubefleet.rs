@@ -13,8 +13,8 @@ use windlass_client::kubernetes::{ApiErrorContext, dynamic_api};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::works::agent::DeliveryKind;
 
-use super::super::identity::second_name;
-use super::Request;
+use super::super::identity::second_name_error;
+use super::AgentInstallRequest;
 use crate::fleet;
 
 const NEVER_UNINSTALL: &str = "Don't uninstall its Helm chart: that deletes the CRD AppliedWork, and with it all placed \
@@ -56,7 +56,7 @@ pub(super) struct KubeFleetAgents(Vec<AgentDeployment>);
 impl KubeFleetAgents {
     /// Looks in the namespace that KubeFleet's chart uses.
     pub async fn find(member: &Writer) -> Result<Self, Failure> {
-        let api = dynamic_api(member.client(), &kind(), HUB_NAMESPACE);
+        let api = dynamic_api(member.client(), &deployment_resource(), HUB_NAMESPACE);
         let list = api.list(&ListParams::default()).await;
         let list = list.map_err(ApiError::from_kube);
         let list = list.context("looking for KubeFleet's agent on the member")?;
@@ -64,11 +64,11 @@ impl KubeFleetAgents {
     }
 
     /// Whether the member has an agent for the cluster of this name.
-    pub fn has(&self, name: &str) -> bool {
+    pub fn has_agent_for(&self, name: &str) -> bool {
         self.0.iter().any(|it| it.cluster.as_deref() == Some(name))
     }
 
-    pub fn any_runs(&self) -> bool {
+    pub fn is_any_running(&self) -> bool {
         self.running().next().is_some()
     }
 
@@ -79,15 +79,18 @@ impl KubeFleetAgents {
     }
 
     /// Fails if an agent runs for another MemberCluster than the one that joins.
-    pub async fn refuse_other_owner(&self, request: &Request<'_>) -> Result<(), Failure> {
+    pub async fn refuse_other_owner(
+        &self,
+        request: &AgentInstallRequest<'_>,
+    ) -> Result<(), Failure> {
         let name = request.name;
         for agent in self.running() {
             let other = agent.cluster.as_deref().unwrap_or(name);
             if other == name && request.known.is_some() || request.take_over {
                 continue;
             }
-            if other != name && fleet::cluster(request.hub, other).await?.is_some() {
-                return Err(second_name(other));
+            if other != name && fleet::get_cluster(request.hub, other).await?.is_some() {
+                return Err(second_name_error(other));
             }
             return Err(format!(
                 "{name} runs KubeFleet's agent (Deployment {HUB_NAMESPACE}/{}) for a cluster {other}, which this hub \
@@ -100,8 +103,12 @@ impl KubeFleetAgents {
         Ok(())
     }
 
-    pub async fn stop(&self, request: &Request<'_>, member: &Writer) -> Result<(), Failure> {
-        let (name, kind) = (request.name, kind());
+    pub async fn stop(
+        &self,
+        request: &AgentInstallRequest<'_>,
+        member: &Writer,
+    ) -> Result<(), Failure> {
+        let (name, kind) = (request.name, deployment_resource());
         for AgentDeployment { deployment, .. } in self.running() {
             let patch = json!([{ "op": "add", "path": "/spec/replicas", "value": 0 }]);
             let patch = serde_json::from_value(patch)?;
@@ -124,14 +131,14 @@ impl KubeFleetAgents {
             ));
         }
         if !self.0.iter().any(|it| it.is_member_agent) {
-            explain_stop(request);
+            print_stop_instructions(request);
         }
         Ok(())
     }
 }
 
 /// Tells the user how to stop KubeFleet's agent, if the cluster has one.
-pub(super) fn explain_stop(request: &Request<'_>) {
+pub(super) fn print_stop_instructions(request: &AgentInstallRequest<'_>) {
     if request.known.is_some_and(has_kubefleet_agent) && !request.replace {
         request.print(&format!(
             "warning: {} has KubeFleet's agent, and the Windlass agent waits until that has stopped. Stop it on the \
@@ -145,6 +152,6 @@ fn has_kubefleet_agent(cluster: &MemberCluster) -> bool {
     DeliveryKind::reported(cluster) == Some(DeliveryKind::KubeFleetAgent)
 }
 
-fn kind() -> ApiResource {
+fn deployment_resource() -> ApiResource {
     ApiResource::erase::<Deployment>(&())
 }

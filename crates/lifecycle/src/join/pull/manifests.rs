@@ -22,7 +22,7 @@ const MOUNT: &str = "/etc/windlass/hub";
 
 /// Turns the hub's rules for push mode into the agent's, without those for single objects: the agent has no rights to
 /// the hub's account, and its Role covers the rest.
-pub(super) fn rules(of_hub: Value) -> Value {
+pub(super) fn agent_cluster_rules(of_hub: Value) -> Value {
     let Value::Array(mut rules) = of_hub else {
         return of_hub;
     };
@@ -51,7 +51,7 @@ fn namespaced_rules() -> Value {
 }
 
 /// The policy that protects AppliedWorks, as in push mode. Like every ServiceAccount, the agent is exempt.
-pub(super) fn guard() -> [Value; 2] {
+pub(super) fn guard_policy() -> [Value; 2] {
     install::guard("").map(|mut object| {
         object["metadata"] = json!({ "name": install::GUARD });
         if let Some(constraints) = object["spec"].get_mut("matchConstraints") {
@@ -75,7 +75,7 @@ fn set_defaults(constraints: &mut Value) {
     }
 }
 
-pub(super) struct Agent<'a> {
+pub(super) struct AgentManifests<'a> {
     pub record: AgentOwner,
     pub kubeconfig: &'a str,
     pub rules: &'a Value,
@@ -83,22 +83,22 @@ pub(super) struct Agent<'a> {
     pub pull_secrets: &'a [String],
 }
 
-impl Agent<'_> {
-    /// The objects in the order of their installation, without [`guard`].
+impl AgentManifests<'_> {
+    /// The objects in the order of their installation, without [`guard_policy`].
     pub fn objects(&self) -> Result<Vec<Value>, serde_json::Error> {
         let namespace = json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": HUB_NAMESPACE } });
         let mut role = cluster_role(self.rules);
         role["metadata"]["annotations"] = self.record.annotations();
         let kubeconfig = ByteString(self.kubeconfig.as_bytes().to_vec());
         Ok(vec![
-            never_pruned(namespace),
-            never_pruned(windlass_api::crd::applied_work()?),
+            protect_from_pruning(namespace),
+            protect_from_pruning(windlass_api::crd::applied_work()?),
             role,
             json!({ "apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata(true) }),
-            binding("ClusterRole"),
+            role_binding("ClusterRole"),
             json!({ "apiVersion": format!("{RBAC}/v1"), "kind": "Role", "metadata": metadata(true),
                     "rules": namespaced_rules() }),
-            binding("Role"),
+            role_binding("Role"),
             json!({ "apiVersion": "v1", "kind": "Secret", "metadata": metadata(true), "type": "Opaque",
                     "data": { KUBECONFIG_KEY: kubeconfig } }),
             self.deployment(),
@@ -175,7 +175,7 @@ fn metadata(is_namespaced: bool) -> Value {
     metadata
 }
 
-fn binding(role: &str) -> Value {
+fn role_binding(role: &str) -> Value {
     json!({
         "apiVersion": format!("{RBAC}/v1"), "kind": format!("{role}Binding"), "metadata": metadata(role == "Role"),
         "roleRef": { "apiGroup": RBAC, "kind": role, "name": AGENT },
@@ -184,7 +184,7 @@ fn binding(role: &str) -> Value {
 }
 
 /// Tells Argo CD, Flux and Helm to keep an object. With the CRD, they would delete all AppliedWorks and all apps.
-fn never_pruned(mut object: Value) -> Value {
+fn protect_from_pruning(mut object: Value) -> Value {
     let annotations = &mut object["metadata"]["annotations"];
     annotations["argocd.argoproj.io/sync-options"] = json!("Prune=false,Delete=false");
     annotations["kustomize.toolkit.fluxcd.io/prune"] = json!("disabled");

@@ -14,11 +14,11 @@ use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP};
 use windlass_client::Failure;
 use windlass_cluster::{ApiError, Writer};
 
-use super::Request;
+use super::AgentInstallRequest;
 use super::manifests::{RBAC, cluster_role};
 
 /// API group, resource, namespace (empty for all) and verbs.
-type Need = (
+type RequiredPermission = (
     &'static str,
     &'static str,
     &'static str,
@@ -28,7 +28,7 @@ type Need = (
 const APPLY: &[&str] = &["create", "patch"];
 const GET_AND_APPLY: &[&str] = &["get", "create", "patch"];
 
-const ON_HUB: [Need; 8] = [
+const ON_HUB: [RequiredPermission; 8] = [
     (
         CLUSTER_GROUP,
         "memberclusters",
@@ -50,7 +50,7 @@ const ON_HUB: [Need; 8] = [
     (RBAC, "rolebindings", AGENTS_NAMESPACE, GET_AND_APPLY),
 ];
 
-const ON_MEMBER: [Need; 10] = [
+const ON_MEMBER: [RequiredPermission; 10] = [
     ("", "namespaces", "", APPLY),
     (
         "apiextensions.k8s.io",
@@ -74,19 +74,19 @@ const ON_MEMBER: [Need; 10] = [
 ];
 
 /// Fails if the user lacks a right on the hub or on the member. `rules` are the agent's rights on the member.
-pub(super) async fn check(
-    request: &Request<'_>,
+pub(super) async fn check_permissions(
+    request: &AgentInstallRequest<'_>,
     member: Option<&Writer>,
     rules: &Value,
 ) -> Result<(), Failure> {
     let mut problems = Vec::new();
-    let mut on_hub = missing(request.hub, &ON_HUB).await;
-    on_hub.extend(admission_refusal(request.hub, request.name).await);
+    let mut on_hub = missing_permissions(request.hub, &ON_HUB).await;
+    on_hub.extend(account_dry_run_error(request.hub, request.name).await);
     problems.extend(on_hub.iter().map(|right| format!("on the hub: {right}")));
     if let Some(member) = member {
-        let mut on_member = missing(member, &ON_MEMBER).await;
+        let mut on_member = missing_permissions(member, &ON_MEMBER).await;
         if on_member.is_empty() {
-            on_member.extend(role_refusal(member, rules).await);
+            on_member.extend(role_dry_run_error(member, rules).await);
         }
         problems.extend(
             on_member
@@ -106,7 +106,7 @@ pub(super) async fn check(
     .into())
 }
 
-async fn missing(server: &Writer, needs: &[Need]) -> Vec<String> {
+async fn missing_permissions(server: &Writer, needs: &[RequiredPermission]) -> Vec<String> {
     let mut missing = Vec::new();
     for &(group, resource, namespace, verbs) in needs {
         let reviews: Vec<_> = verbs
@@ -156,7 +156,7 @@ async fn is_denied(
 }
 
 /// Tries the first write for the account in a dry run, because only that also asks the guard rails.
-async fn admission_refusal(hub: &Writer, name: &str) -> Option<String> {
+async fn account_dry_run_error(hub: &Writer, name: &str) -> Option<String> {
     let namespace = hub.get::<Namespace>(None, AGENTS_NAMESPACE).await.ok()?;
     let (kind, name, what) = match namespace {
         None => (
@@ -177,7 +177,7 @@ async fn admission_refusal(hub: &Writer, name: &str) -> Option<String> {
 }
 
 /// Tries the agent's ClusterRole in a dry run, because users can grant only rights that they have.
-async fn role_refusal(member: &Writer, rules: &Value) -> Option<String> {
+async fn role_dry_run_error(member: &Writer, rules: &Value) -> Option<String> {
     let role = serde_json::from_value(cluster_role(rules)).ok()?;
     let kind = ApiResource::erase::<ClusterRole>(&());
     match member.check_apply_dyn(&kind, &role, true).await {

@@ -1,7 +1,7 @@
 //! The flags `--label`, `--value` and `--taint`.
 
 use windlass_api::{labels, names};
-use windlass_lifecycle::join::{Edit, Marks};
+use windlass_lifecycle::join::{ClusterMetadataEdits, KeyEdit};
 
 /// Maximum length of a value, and of a key without its prefix.
 const MAX_LENGTH: usize = 63;
@@ -14,20 +14,20 @@ pub struct MarkFlags {
     /// Set a label of the cluster before anything is delivered: KEY=VALUE. KEY- removes one. Other labels stay.
     /// Repeat the flag, or separate labels with commas.
     #[arg(long = "label", env = "WINDLASS_LABEL", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = label)]
-    labels: Vec<Edit>,
+    labels: Vec<KeyEdit>,
     /// Set a value for the variable ${MEMBER-CLUSTER-VALUE-KEY} before anything is delivered: KEY=TEXT. KEY- removes
     /// one. Repeat the flag for more. Values are not secret.
     #[arg(long = "value", value_name = "KEY=TEXT", value_parser = value)]
-    values: Vec<Edit>,
+    values: Vec<KeyEdit>,
     /// Set a taint of the cluster before anything is delivered: KEY or KEY=VALUE, with or without :NoSchedule. KEY-
     /// removes one. Other taints stay. Repeat the flag, or separate taints with commas.
     #[arg(long = "taint", env = "WINDLASS_TAINT", value_name = "KEY[=VALUE]", value_delimiter = ',', value_parser = taint)]
-    taints: Vec<Edit>,
+    taints: Vec<KeyEdit>,
 }
 
 impl MarkFlags {
-    pub fn options(&self) -> Marks {
-        Marks {
+    pub fn options(&self) -> ClusterMetadataEdits {
+        ClusterMetadataEdits {
             labels: self.labels.clone(),
             values: self.values.clone(),
             taints: self.taints.clone(),
@@ -42,11 +42,11 @@ impl MarkFlags {
             ("value", &self.values),
             ("taint", &self.taints),
         ] {
-            let is_contradicted = |edit: &&Edit| {
-                let differs = |other: &Edit| other.key == edit.key && other.value != edit.value;
+            let is_contradicted = |edit: &&KeyEdit| {
+                let differs = |other: &KeyEdit| other.key == edit.key && other.value != edit.value;
                 edits.iter().any(differs)
             };
-            if let Some(Edit { key, .. }) = edits.iter().find(is_contradicted) {
+            if let Some(KeyEdit { key, .. }) = edits.iter().find(is_contradicted) {
                 return Err(format!(
                     "--{flag} has different values for {key}; keep only one"
                 ));
@@ -78,19 +78,19 @@ pub fn value_key(text: &str) -> Result<String, String> {
     }
 }
 
-fn value(text: &str) -> Result<Edit, String> {
+fn value(text: &str) -> Result<KeyEdit, String> {
     let (key, value) = match (text.split_once('='), text.strip_suffix('-')) {
         (Some((key, value)), _) => (key, Some(value.to_owned())),
         (None, Some(key)) => (key, None),
         (None, None) => return Err("use KEY=TEXT to set a value, or KEY- to remove one".into()),
     };
-    Ok(Edit {
+    Ok(KeyEdit {
         key: value_key(key)?,
         value,
     })
 }
 
-fn label(text: &str) -> Result<Edit, String> {
+fn label(text: &str) -> Result<KeyEdit, String> {
     let edit = match (text.split_once('='), text.strip_suffix('-')) {
         (Some((key, value)), _) => edit(key, Some(value))?,
         (None, Some(key)) => edit(key, None)?,
@@ -102,7 +102,7 @@ fn label(text: &str) -> Result<Edit, String> {
     Ok(edit)
 }
 
-fn taint(text: &str) -> Result<Edit, String> {
+fn taint(text: &str) -> Result<KeyEdit, String> {
     let (text, is_removed) = text
         .strip_suffix('-')
         .map_or((text, false), |text| (text, true));
@@ -117,7 +117,7 @@ fn taint(text: &str) -> Result<Edit, String> {
     }
 }
 
-fn edit(key: &str, value: Option<&str>) -> Result<Edit, String> {
+fn edit(key: &str, value: Option<&str>) -> Result<KeyEdit, String> {
     let name = match key.split_once('/') {
         Some((prefix, name)) if names::is_object_name(prefix) => name,
         Some(_) => return Err("a key's prefix must be a domain name, such as example.com".into()),
@@ -129,7 +129,7 @@ fn edit(key: &str, value: Option<&str>) -> Result<Edit, String> {
     if value.is_some_and(|value| !value.is_empty() && !is_word(value)) {
         return Err(format!("a value must have {FORM}"));
     }
-    Ok(Edit {
+    Ok(KeyEdit {
         key: key.to_owned(),
         value: value.map(str::to_owned),
     })
@@ -158,7 +158,7 @@ mod tests {
         marks: MarkFlags,
     }
 
-    fn parse(flags: &str) -> Result<Marks, String> {
+    fn parse(flags: &str) -> Result<ClusterMetadataEdits, String> {
         let words = ["join"].into_iter().chain(flags.split(' '));
         let command = Command::try_parse_from(words).map_err(|error| error.to_string())?;
         command.marks.check().map(|()| command.marks.options())

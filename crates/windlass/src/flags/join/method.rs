@@ -3,7 +3,7 @@
 use clap::builder::NonEmptyStringValueParser;
 use k8s_openapi::api::rbac::v1::Subject;
 use windlass_client::Failure;
-use windlass_lifecycle::join::{MethodOptions, Setting};
+use windlass_lifecycle::join::{AuthMethodOptions, ProviderSetting};
 
 use crate::exit::Exit;
 use crate::flags::values;
@@ -30,7 +30,7 @@ pub struct MethodFlags {
     /// A setting of the cluster for the provider's program, such as clusterName=east. It must not be a secret. You can
     /// repeat the flag.
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting, requires = "credential_provider")]
-    credential_provider_config: Vec<Setting>,
+    credential_provider_config: Vec<ProviderSetting>,
     /// Use a token that lives for 24 hours and is renewed, and never create one that does not expire. Default: what
     /// this flag set earlier, or else false.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true",
@@ -38,13 +38,13 @@ pub struct MethodFlags {
     pub short_lived_token: Option<bool>,
 }
 
-fn setting(text: &str) -> Result<Setting, String> {
+fn setting(text: &str) -> Result<ProviderSetting, String> {
     let (key, value) = text
         .split_once('=')
         .filter(|(key, value)| !key.is_empty() && !value.is_empty())
         .ok_or("use KEY=VALUE, such as clusterName=east")?;
     let (key, value) = (key.to_owned(), value.to_owned());
-    Ok(Setting { key, value })
+    Ok(ProviderSetting { key, value })
 }
 
 fn subject(text: &str) -> Result<Subject, String> {
@@ -79,8 +79,8 @@ fn subject(text: &str) -> Result<Subject, String> {
 }
 
 impl MethodFlags {
-    pub fn options(&self) -> MethodOptions {
-        MethodOptions {
+    pub fn options(&self) -> AuthMethodOptions {
+        AuthMethodOptions {
             credential_provider: self.credential_provider.clone(),
             subject: self.subject.clone(),
             credential_provider_config: self.credential_provider_config.clone(),
