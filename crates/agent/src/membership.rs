@@ -209,7 +209,7 @@ impl MembershipController {
             usage: self.collector.usage(),
             refusal: self.collector.refusal(),
             custom: self.collector.custom(),
-            hosting: self.collector.hosting(),
+            hosting: self.collector.hosting_state(),
             validity: self.parts.validity.lock().clone(),
             is_failing: self.is_failing,
         };

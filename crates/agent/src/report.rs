@@ -10,7 +10,7 @@ use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::{Condition, Time};
 use windlass_member::properties::usage::Usage;
 use windlass_member::properties::{
-    COLLECTED, Custom, Hosting, NODE_COUNT, VERSION, collected, set_value,
+    COLLECTED, Custom, HostingState, NODE_COUNT, VERSION, collected, set_value,
 };
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::agent::{AgentKind, SIGNATURE};
@@ -39,7 +39,7 @@ pub(crate) struct AgentClusterFacts {
     /// Why Nodes or Pods can't be listed.
     pub refusal: Option<String>,
     pub custom: Option<Custom>,
-    pub hosting: Hosting,
+    pub hosting: HostingState,
     pub validity: CredentialValidity,
     /// Whether the watch of Nodes fails.
     pub is_failing: bool,
@@ -133,7 +133,7 @@ pub(crate) fn joined_status(
             now,
         );
     }
-    facts.hosting.apply(
+    facts.hosting.write_to_status(
         list,
         &mut status.namespaces,
         object.metadata.generation,

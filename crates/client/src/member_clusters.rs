@@ -268,7 +268,7 @@ impl Members {
             format!("{place}: {why}; run windlass join {name} --member-context CONTEXT")
         };
         let secret = found.ok_or_else(|| unusable("it does not exist"))?;
-        if let Some(provider) = credentials::provider(&secret) {
+        if let Some(provider) = credentials::provider_name(&secret) {
             return Err(format!(
                 "only the hub gets tokens for cluster {name} from credential provider {provider}; to use your own \
                  credentials, add{}",

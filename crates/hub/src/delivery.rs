@@ -228,7 +228,7 @@ impl Delivery {
             DeliveryKind::Push => {
                 let member = self.members.get(cluster);
                 let is_there = |it: &Manifest| {
-                    member.as_ref().is_some_and(|on| on.has_definition(it))
+                    member.as_ref().is_some_and(|on| on.has_cached_crd(it))
                         && !sending.needs_full_object(it)
                 };
                 all.filter(|it| !is_there(it)).map(size).sum()

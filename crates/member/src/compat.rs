@@ -9,7 +9,7 @@ use windlass_render::deletion::Cause;
 use windlass_render::manifest::ManifestId;
 use windlass_render::revision::{Kept, Known};
 
-use crate::removal::demand::Alone;
+use crate::removal::demand::SinglePlacementReferences;
 use crate::removal::remover::RemovalStep;
 use crate::watch::memory::Memory;
 use crate::{Desired, Member, Outcome, Removal};
@@ -17,7 +17,7 @@ use crate::{Desired, Member, Outcome, Removal};
 impl Member {
     /// Brings the cluster to the desired state. This is level-triggered: call it whenever something may have changed.
     pub async fn deliver(&self, desired: &Desired) -> Outcome {
-        let result = self.pass(desired, None, None).run().await;
+        let result = self.new_sync(desired, None, None).run().await;
         // No known versions are passed, so the delivery can't stop at an unknown version.
         result.unwrap_or_else(|Kept { record, .. }| {
             let why = format!("the cluster runs an unknown version: {record}");
@@ -30,7 +30,7 @@ impl Member {
     /// # Errors
     /// The version that is kept, and why.
     pub async fn deliver_known(&self, desired: &Desired, known: &Known) -> Result<Outcome, Kept> {
-        self.pass(desired, Some(known), None).run().await
+        self.new_sync(desired, Some(known), None).run().await
     }
 
     /// Takes the next step of removing a Work. Every step is safe to repeat.
@@ -63,7 +63,7 @@ impl Member {
             RemovalMode::Purge => Cause::Purged,
             _ => Cause::PlacementDeleted,
         };
-        let demand = Alone::demand(placement, cause, false);
+        let demand = SinglePlacementReferences::new_shared(placement, cause, false);
         self.remove_among(work, uid, mode, &*demand).await
     }
 }

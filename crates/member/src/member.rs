@@ -14,19 +14,19 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::{Parent, whose};
 use windlass_render::revision::{Kept, Known, Record, Revision};
 
-use crate::client::connection::Connection;
-use crate::client::works::Works;
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::AppliedWorkStore;
 use crate::join::claim::{Elsewhere, Hub};
-use crate::join::claimant::{Claimant, Intent};
+use crate::join::claimant::{AccessIntent, OwnershipLockClient};
 use crate::join::install::Rights;
 use crate::pass::delete_hooks::DeleteHooks;
-use crate::pass::deliver::Pass;
+use crate::pass::deliver::WorkSync;
 use crate::pass::outcome::{Desired, Outcome};
 use crate::pass::preview::{ObjectPreview, Previewer, Question};
 use crate::removal::demand::Demand;
 use crate::removal::preview::{RemovalPreview, preview_removal};
-use crate::removal::regroup::{Regrouper, Share};
-use crate::removal::release::{self, Promised};
+use crate::removal::regroup::{AppliedWorkRegrouper, Share};
+use crate::removal::release::{self, OrphanedObjects};
 use crate::removal::remove_work::WorkRemover;
 use crate::removal::remover::{RemovalStep, Remover};
 use crate::rules::marks::has_hash_of;
@@ -49,11 +49,11 @@ pub struct MemberOptions {
 
 /// The apply engine for one cluster. It delivers, previews and removes the placements on it.
 pub struct Member {
-    connection: Arc<Connection>,
-    works: Arc<Works>,
+    connection: Arc<MemberApiConnection>,
+    works: Arc<AppliedWorkStore>,
     watchers: Watchers,
-    claimant: Claimant,
-    promised: Promised,
+    claimant: OwnershipLockClient,
+    promised: OrphanedObjects,
 }
 
 impl Member {
@@ -61,19 +61,19 @@ impl Member {
     #[must_use]
     pub fn start(options: MemberOptions) -> Arc<Self> {
         let (client, wake) = (options.client, options.wake);
-        let connection = Arc::new(Connection::new(
+        let connection = Arc::new(MemberApiConnection::new(
             options.cluster,
             client.clone(),
             options.gate,
             options.concurrency,
         ));
         let watchers = Watchers::new(client, wake);
-        let echoes = watchers.placed.echoes().clone();
-        let works = Arc::new(Works::start(connection.writer.clone(), echoes));
+        let echoes = watchers.placed.own_write_filter().clone();
+        let works = Arc::new(AppliedWorkStore::start(connection.writer.clone(), echoes));
         Arc::new(Self {
-            claimant: Claimant::new(Arc::clone(&connection), Arc::clone(&works)),
+            claimant: OwnershipLockClient::new(Arc::clone(&connection), Arc::clone(&works)),
             watchers,
-            promised: Promised::default(),
+            promised: OrphanedObjects::default(),
             connection,
             works,
         })
@@ -81,9 +81,12 @@ impl Member {
 
     /// Promises that the caller delivers or removes each Work without being woken. First lists then wake nobody.
     #[doc(hidden)]
-    pub fn expect_passes(&self) {
-        self.works.first_list.expect_passes();
-        self.watchers.placed.first_lists().expect_passes();
+    pub fn expect_initial_syncs(&self) {
+        self.works.first_list.expect_initial_syncs();
+        self.watchers
+            .placed
+            .initial_list_filter()
+            .expect_initial_syncs();
     }
 
     /// Ends the watches.
@@ -103,7 +106,7 @@ impl Member {
     /// then usually needs none of its content.
     #[doc(hidden)]
     #[must_use]
-    pub fn has_definition(&self, manifest: &Manifest) -> bool {
+    pub fn has_cached_crd(&self, manifest: &Manifest) -> bool {
         let id = &manifest.id;
         let live = || {
             self.watchers
@@ -137,7 +140,7 @@ impl Member {
 
     /// Stops watching the objects of a Work, and leaves them unchanged.
     pub async fn forget(&self, work: &str) {
-        self.watchers.end(work).await;
+        self.watchers.forget_work(work).await;
         self.works.remove_lock(work);
     }
 
@@ -184,7 +187,7 @@ impl Member {
 
     /// Makes the engine write on behalf of a hub, if that hub manages the cluster.
     pub fn act_for(&self, hub: Hub) {
-        self.claimant.act_for(hub);
+        self.claimant.set_hub(hub);
     }
 
     /// Returns the other hub that manages the cluster. If there is none, this hub claims the cluster. This sends no
@@ -193,7 +196,7 @@ impl Member {
     /// # Errors
     /// The cluster or the hub did not answer.
     pub async fn elsewhere(&self) -> Result<Option<Elsewhere>, ApiError> {
-        self.claimant.verify(Intent::Read).await
+        self.claimant.check_ownership(AccessIntent::Read).await
     }
 
     /// Removes all of the hub's own rights on the member at once, together with its claim. Safe to repeat. After this
@@ -203,7 +206,7 @@ impl Member {
     /// # Errors
     /// The member did not answer, or rejected the request.
     pub async fn remove_rights(&self) -> Result<Rights, ApiError> {
-        Box::pin(self.claimant.remove_rights()).await
+        Box::pin(self.claimant.remove_account_and_lock()).await
     }
 
     /// Brings the cluster to the desired state of one of several placements, unless it runs a version that the caller
@@ -218,7 +221,9 @@ impl Member {
         known: &Known,
         demand: &Arc<dyn Demand>,
     ) -> Result<Outcome, Kept> {
-        self.pass(desired, Some(known), Some(demand)).run().await
+        self.new_sync(desired, Some(known), Some(demand))
+            .run()
+            .await
     }
 
     /// Previews the differences or the delivery of a placement. Up-to-date objects may have neither version set.
@@ -292,7 +297,7 @@ impl Member {
     /// # Errors
     /// The cluster did not answer.
     pub async fn kept(&self) -> Result<release::Kept, ApiError> {
-        Box::pin(self.promised.check(&self.connection)).await
+        Box::pin(self.promised.verify_still_exist(&self.connection)).await
     }
 
     /// Moves each group of an AppliedWork's objects to another AppliedWork. Objects that are in no group stay.
@@ -306,7 +311,9 @@ impl Member {
         namespace: &str,
         shares: &[Share],
     ) -> Result<(), ApiError> {
-        self.regrouper(parent, namespace).split(from, shares).await
+        self.regrouper(parent, namespace)
+            .split_work(from, shares)
+            .await
     }
 
     /// Moves all objects of some AppliedWorks to another one, and deletes the empty ones.
@@ -320,16 +327,18 @@ impl Member {
         namespace: &str,
         others: &[String],
     ) -> Result<(), ApiError> {
-        self.regrouper(parent, namespace).absorb(into, others).await
+        self.regrouper(parent, namespace)
+            .merge_works(into, others)
+            .await
     }
 
-    pub(crate) fn pass<'a>(
+    pub(crate) fn new_sync<'a>(
         &'a self,
         desired: &'a Desired,
         known: Option<&'a Known>,
         demand: Option<&'a Arc<dyn Demand>>,
-    ) -> Pass<'a> {
-        Pass {
+    ) -> WorkSync<'a> {
+        WorkSync {
             connection: &self.connection,
             works: &self.works,
             watchers: &self.watchers,
@@ -366,8 +375,8 @@ impl Member {
         }
     }
 
-    fn regrouper<'a>(&'a self, parent: &'a Parent, namespace: &'a str) -> Regrouper<'a> {
-        Regrouper {
+    fn regrouper<'a>(&'a self, parent: &'a Parent, namespace: &'a str) -> AppliedWorkRegrouper<'a> {
+        AppliedWorkRegrouper {
             connection: &self.connection,
             works: &self.works,
             claimant: &self.claimant,

@@ -28,8 +28,8 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::process::Setup;
 use windlass_cluster::signal::Signal;
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, Writer, connect};
-use windlass_member::credentials::request_token_with_life;
-use windlass_member::lifetime::next_life;
+use windlass_member::credentials::request_token_with_lifetime;
+use windlass_member::lifetime::next_token_lifetime;
 
 use super::link::HubLink;
 use super::mounted::MountedKubeconfig;
@@ -270,11 +270,11 @@ impl HubCredentialManager {
         let Some(mounted) = &self.mounted else {
             return Ok(());
         };
-        let new = request_token_with_life(
+        let new = request_token_with_lifetime(
             &self.link.client(),
             &old.namespace,
             &old.account,
-            next_life(Some(old.granted_lifetime())),
+            next_token_lifetime(Some(old.granted_lifetime())),
             clock::now(),
         )
         .await?;

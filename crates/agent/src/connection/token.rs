@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_member::credentials::claims;
-use windlass_member::lifetime::{Lifetime, renewal_age};
+use windlass_member::lifetime::{TokenLifetime, renewal_age};
 
 /// A token with a shorter life may not outlast an outage of a month.
 const LASTING: Duration = Duration::from_hours(60 * 24);
@@ -58,16 +58,16 @@ impl RenewableToken {
 }
 
 /// The lifetime of a ServiceAccount's token; none if somebody else replaces it.
-pub(super) fn lifetime(token: &str) -> Option<Lifetime> {
+pub(super) fn lifetime(token: &str) -> Option<TokenLifetime> {
     if let Some(RenewableToken {
         issued, expires, ..
     }) = RenewableToken::of(token)
     {
-        return Some(Lifetime::Limited { issued, expires });
+        return Some(TokenLifetime::Limited { issued, expires });
     }
     claims(token)?["exp"]
         .is_null()
-        .then_some(Lifetime::Unlimited)
+        .then_some(TokenLifetime::Unlimited)
 }
 
 /// What the agent reports about credentials that the hub accepts.
@@ -76,7 +76,7 @@ pub(crate) struct CredentialValidity {
     pub(super) token: Option<RenewableToken>,
     /// Why the last renewal failed, if somebody must act.
     pub(super) refusal: Option<String>,
-    pub lifetime: Option<Lifetime>,
+    pub lifetime: Option<TokenLifetime>,
 }
 
 impl CredentialValidity {

@@ -14,7 +14,7 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, crd, text};
 use windlass_cluster::error::is_schema_mismatch;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_member::compare::first_difference;
-use windlass_member::extract::applied_by_tools;
+use windlass_member::extract::last_applied_by_tools;
 use windlass_member::merge::three_way;
 use windlass_member::object::as_json;
 use windlass_member::schema::Schema;
@@ -169,7 +169,7 @@ impl DryRunApplier<'_> {
         live: DynamicObject,
     ) -> Result<ObjectPrediction, ApiError> {
         let (wanted, before) = (Manifest::of_snapshot(manifest), as_json(&live));
-        let (schema, mut last) = (Schema::of(&wanted.id), applied_by_tools(&live));
+        let (schema, mut last) = (Schema::of(&wanted.id), last_applied_by_tools(&live));
         last.iter_mut().for_each(store_strings);
         let mut merged = three_way(schema, last.as_ref(), &before, &wanted.object);
         if merged == before {

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::providers::with_provider_auth;
 use windlass_cluster::{ConnectOptions, connect, parse_stored_kubeconfig};
-use windlass_member::lifetime::Lifetime;
+use windlass_member::lifetime::TokenLifetime;
 use windlass_member::properties::Collector;
 use windlass_member::{Member, MemberOptions, credentials};
 use windlass_plan::cluster::is_push;
@@ -77,7 +77,7 @@ impl Members {
                 labels::CLUSTER_UID
             ));
         }
-        let provider = credentials::provider(&secret);
+        let provider = credentials::provider_name(&secret);
         let digest = match &provider {
             Some(provider) => Digest::of_bytes(&[provider.as_bytes(), &bytes.0].concat()),
             None => Digest::of_bytes(&bytes.0),
@@ -143,7 +143,7 @@ impl Members {
         name: &str,
         client: Client,
         secret: Digest,
-        lifetime: Option<Lifetime>,
+        lifetime: Option<TokenLifetime>,
         previous: Option<Liveness>,
     ) -> PushConnection {
         let wake = self
@@ -158,7 +158,7 @@ impl Members {
             concurrency: 8,
         });
         // The start of the process and each new connection enqueue all bindings of the cluster.
-        member.expect_passes();
+        member.expect_initial_syncs();
         if let Some(hub) = self.hub_identity(name) {
             member.act_for(hub);
         }

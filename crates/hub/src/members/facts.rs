@@ -6,7 +6,7 @@ use kube::ResourceExt;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_cluster::clock::{self};
-use windlass_member::lifetime::Lifetime;
+use windlass_member::lifetime::TokenLifetime;
 use windlass_status::conditions::find;
 
 use super::probe::CredentialProbeState;
@@ -23,7 +23,7 @@ impl PushConnection {
     /// What the condition `CredentialsValid` says while nothing speaks against the credentials.
     pub(super) fn credential_source(&self, cluster: &MemberCluster) -> MemberCredentialSource<'_> {
         let Some(tokens) = &self.tokens else {
-            return if self.lifetime == Some(Lifetime::Unlimited) {
+            return if self.lifetime == Some(TokenLifetime::Unlimited) {
                 MemberCredentialSource::UnlimitedToken
             } else {
                 MemberCredentialSource::Token
@@ -103,7 +103,7 @@ impl Members {
             (Some(why), _) | (None, CredentialProbeState::Invalid(why)) => {
                 Credentials::Invalid(why)
             }
-            (None, _) => Credentials::Valid(connection.lifetime.and_then(Lifetime::expiry)),
+            (None, _) => Credentials::Valid(connection.lifetime.and_then(TokenLifetime::expiry)),
         };
         let usage = connection.collector.usage();
         let collection = match state.healthy {

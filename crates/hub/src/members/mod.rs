@@ -45,7 +45,7 @@ use windlass_cluster::providers::{Providers, TokenSource};
 use windlass_cluster::{ApiError, RequestCounter, Writer};
 use windlass_member::Member;
 use windlass_member::claim::Elsewhere;
-use windlass_member::lifetime::Lifetime;
+use windlass_member::lifetime::TokenLifetime;
 use windlass_member::properties::Collector;
 use windlass_plan::cluster::is_push;
 pub(crate) use windlass_plan::works::agent::DeliveryKind;
@@ -127,7 +127,7 @@ struct PushConnection {
     secret: Digest,
     /// The cluster that the credentials are for, if `join` has recorded that.
     cluster_uid: Option<String>,
-    lifetime: Option<Lifetime>,
+    lifetime: Option<TokenLifetime>,
     /// The tokens of its credential provider, if it has one.
     tokens: Option<TokenSource>,
     endpoint: Option<Endpoint>,

@@ -79,8 +79,11 @@ impl Members {
             next.conditions.get_or_insert_default(),
             cluster.metadata.generation,
         );
-        collector
-            .hosting()
-            .apply(conditions, &mut next.namespaces, generation, clock::now());
+        collector.hosting_state().write_to_status(
+            conditions,
+            &mut next.namespaces,
+            generation,
+            clock::now(),
+        );
     }
 }

@@ -150,7 +150,7 @@ impl Profiles {
         let bytes = secret.data.as_ref()?.get(credentials::KUBECONFIG_KEY)?;
         Some(profile::ClusterAccessRoute {
             cluster: current_cluster(&parse_stored_kubeconfig(&bytes.0).ok()?)?.clone(),
-            provider: credentials::provider(&secret),
+            provider: credentials::provider_name(&secret),
         })
     }
 

@@ -5,7 +5,7 @@ use prometheus::{IntGaugeVec, Opts, Registry};
 use windlass_api::member::MemberCluster;
 use windlass_cluster::{ApiError, clock};
 use windlass_member::credentials;
-use windlass_member::lifetime::Lifetime;
+use windlass_member::lifetime::TokenLifetime;
 
 use super::{Members, PushConnection};
 
@@ -39,10 +39,10 @@ impl TokenSeries {
         })
     }
 
-    pub fn set(&self, cluster: &str, lifetime: Option<Lifetime>) {
-        let [expiry, renewal] = [Lifetime::expiry, Lifetime::renewal]
+    pub fn set(&self, cluster: &str, lifetime: Option<TokenLifetime>) {
+        let [expiry, renewal] = [TokenLifetime::expiry, TokenLifetime::renewal_time]
             .map(|time| lifetime.and_then(time).map(jiff::Timestamp::as_second));
-        let unlimited = (lifetime == Some(Lifetime::Unlimited)).then_some(1);
+        let unlimited = (lifetime == Some(TokenLifetime::Unlimited)).then_some(1);
         for (gauge, value) in [
             (&self.expiry, expiry),
             (&self.renewal, renewal),

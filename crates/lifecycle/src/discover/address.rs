@@ -109,7 +109,7 @@ impl AddressUpdate<'_> {
             );
         }
         // Only a process with the same providers can tell whether the hub may send its token there.
-        let provider = credentials::provider(secret)
+        let provider = credentials::provider_name(secret)
             .filter(|name| self.providers.names().any(|it| it == name));
         if let Some(name) = provider.filter(|name| {
             !self
@@ -123,7 +123,7 @@ impl AddressUpdate<'_> {
         }
         let mut as_source = self.route.clone();
         edit_current_cluster(&mut as_source.config, |own| *own = cluster);
-        let as_hub = credentials::provider(secret)
+        let as_hub = credentials::provider_name(secret)
             .is_none()
             .then(|| SourceAccess::new(moved.clone()));
         for route in [as_source].into_iter().chain(as_hub) {

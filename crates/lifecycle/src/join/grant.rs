@@ -164,7 +164,7 @@ impl<'a> AccessGrant<'a> {
         } else {
             lifetime::LONG
         };
-        let token = credentials::request_token_with_life(
+        let token = credentials::request_token_with_lifetime(
             member.client(),
             HUB_NAMESPACE,
             SERVICE_ACCOUNT,

@@ -115,7 +115,7 @@ impl AuthMethodOptions {
             Some(false) => return Ok(HubAuthMethod::LastingToken),
             None => stored_secret(hub, name).await?.unwrap_or_default(),
         };
-        let Some(provider) = credentials::provider(&earlier) else {
+        let Some(provider) = credentials::provider_name(&earlier) else {
             return Ok(
                 match earlier
                     .annotations()
@@ -153,7 +153,7 @@ impl AuthMethodOptions {
             .annotations()
             .get(keys::SHORT_LIVED_TOKEN)
             .is_some_and(|it| it == "true");
-        if is_marked || credentials::provider(&secret).is_some() {
+        if is_marked || credentials::provider_name(&secret).is_some() {
             self.short_lived_token.get_or_insert(true);
         }
         Ok(())

@@ -167,7 +167,7 @@ pub async fn store_credentials(hub: &Writer, secret: &Secret) -> Result<(), Fail
 /// Updates the credentials in an existing Secret, and keeps its other labels and annotations.
 pub(super) async fn update_credentials(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
     let edit = |live: &mut Secret| {
-        credentials::replace(live, secret);
+        credentials::replace_credentials(live, secret);
         true
     };
     update::edit_with_retry(hub, Some(names::HUB_NAMESPACE), &secret.name_any(), edit)

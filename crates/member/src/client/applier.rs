@@ -69,7 +69,7 @@ impl Applier {
     /// # Errors
     /// See [`Refusal`].
     pub async fn apply(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
-        let migrated = self.migrate(what, what.migration).await?;
+        let migrated = self.migrate_field_ownership(what, what.migration).await?;
         // The migration has checked the resourceVersion and changed it, so a conditional apply needs the new one.
         let moved_on = migrated
             .filter(|_| what.object.metadata.resource_version.is_some())
@@ -91,15 +91,16 @@ impl Applier {
             let migration = live.and_then(|live| {
                 ownership::migration(&live, self.writer.field_manager(), &BTreeSet::new())
             });
-            self.migrate(what, migration.as_ref()).await?;
+            self.migrate_field_ownership(what, migration.as_ref())
+                .await?;
         }
         match self
             .writer
             .apply_dyn(what.kind, what.object, what.force)
             .await
         {
-            Err(error) if repeats_a_key(&error) => self.merge(what).await,
-            Err(error) if needs_last_version(&error) => {
+            Err(error) if is_duplicate_key_error(&error) => self.merge_client_side(what).await,
+            Err(error) if is_conversion_error(&error) => {
                 self.apply_in_new_version(what, error).await
             }
             Err(error @ ApiError::Conflict(_)) if !what.force => {
@@ -136,17 +137,17 @@ impl Applier {
                 return Err(Refusal::Raced);
             }
             let patch = match removed_version(&error) {
-                Some(gone) => ownership::with_version(&live, version, |entry| {
+                Some(gone) => ownership::api_version_patch(&live, version, |entry| {
                     entry.api_version.as_deref() == Some(gone)
                 }),
                 None => ownership::in_version(&live, manager, version),
             };
-            let Some(moved_on) = self.migrate(what, patch.as_ref()).await? else {
+            let Some(moved_on) = self.migrate_field_ownership(what, patch.as_ref()).await? else {
                 break;
             };
             expected.iter_mut().for_each(|it| it.clone_from(&moved_on));
             match self.writer.apply_dyn(what.kind, &object, what.force).await {
-                Err(next) if needs_last_version(&next) => error = next,
+                Err(next) if is_conversion_error(&next) => error = next,
                 answer => return Ok(answer?),
             }
         }
@@ -161,7 +162,7 @@ impl Applier {
     }
 
     /// Sends the ownership migration patch, if there is one, and returns the new resourceVersion.
-    async fn migrate(
+    async fn migrate_field_ownership(
         &self,
         what: &Application<'_>,
         migration: Option<&json_patch::Patch>,
@@ -182,10 +183,14 @@ impl Applier {
     }
 
     /// Merges an object on the client. The server can't apply an object if a list in it repeats a key.
-    async fn merge(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
+    async fn merge_client_side(&self, what: &Application<'_>) -> Result<DynamicObject, Refusal> {
         let wanted = merge::recorded(as_json(what.object));
         let Some(live) = self.read(what).await? else {
-            return match self.writer.create_dyn(what.kind, &sendable(wanted)?).await {
+            return match self
+                .writer
+                .create_dyn(what.kind, &to_dynamic_object(wanted)?)
+                .await
+            {
                 Err(ApiError::AlreadyExists(_)) => Err(Refusal::Raced),
                 other => Ok(other?),
             };
@@ -195,9 +200,13 @@ impl Applier {
         let live = as_json(&live);
         let merged = merge::three_way(Schema::of(what.id), last.as_ref(), &live, &wanted);
         if merged == live {
-            return Ok(sendable(live)?);
+            return Ok(to_dynamic_object(live)?);
         }
-        match self.writer.replace_dyn(what.kind, &sendable(merged)?).await {
+        match self
+            .writer
+            .replace_dyn(what.kind, &to_dynamic_object(merged)?)
+            .await
+        {
             Err(ApiError::Conflict(_)) => Err(Refusal::Raced),
             other => Ok(other?),
         }
@@ -211,19 +220,19 @@ pub fn quotes_a_secret(id: &ManifestId, message: &str) -> bool {
     id.group.is_empty() && id.kind == "Secret" && is_schema_mismatch(message)
 }
 
-fn sendable(object: Value) -> Result<DynamicObject, ApiError> {
+fn to_dynamic_object(object: Value) -> Result<DynamicObject, ApiError> {
     serde_json::from_value(object)
         .map_err(|_| ApiError::Rejected("the merged object is malformed".to_owned()))
 }
 
 /// Whether the server can't apply an object because a list in it repeats a key.
-pub(crate) fn repeats_a_key(error: &ApiError) -> bool {
+pub(crate) fn is_duplicate_key_error(error: &ApiError) -> bool {
     matches!(error, ApiError::Rejected(_) | ApiError::Transient { .. })
         && error.message().contains("duplicate entries for key")
 }
 
 /// Whether the server can't convert the object to a version in its managed fields.
-pub(crate) fn needs_last_version(error: &ApiError) -> bool {
+pub(crate) fn is_conversion_error(error: &ApiError) -> bool {
     error.message().contains("to last applied version") || removed_version(error).is_some()
 }
 
@@ -240,10 +249,10 @@ mod tests {
     #[test]
     fn duplicate_key_errors_are_recognized() {
         let text = "failed to create typed patch object: .spec.env: duplicate entries for key [name=\"A\"]";
-        assert!(repeats_a_key(&ApiError::transient(text)));
-        assert!(repeats_a_key(&ApiError::Rejected(text.into())));
-        assert!(!repeats_a_key(&ApiError::Conflict(text.into())));
-        assert!(!repeats_a_key(&ApiError::Rejected(
+        assert!(is_duplicate_key_error(&ApiError::transient(text)));
+        assert!(is_duplicate_key_error(&ApiError::Rejected(text.into())));
+        assert!(!is_duplicate_key_error(&ApiError::Conflict(text.into())));
+        assert!(!is_duplicate_key_error(&ApiError::Rejected(
             "field is immutable".into()
         )));
     }

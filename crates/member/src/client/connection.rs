@@ -27,12 +27,12 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
 const MAX_KNOWN_OWNERS: usize = 10_000;
 
 /// An object, and its kind in the version in which it was read.
-pub(crate) type Served = (ApiResource, DynamicObject);
+pub(crate) type ServedObject = (ApiResource, DynamicObject);
 /// The direct owners of owners, by UID; none if the hub may not read the object.
 pub(crate) type KnownOwners = Mutex<HashMap<String, Option<Vec<Owner>>>>;
 
 /// Sends requests to one cluster.
-pub(crate) struct Connection {
+pub(crate) struct MemberApiConnection {
     /// The cluster's name.
     pub cluster: String,
     pub writer: MemberWriter,
@@ -43,7 +43,7 @@ pub(crate) struct Connection {
     owners: KnownOwners,
 }
 
-impl Connection {
+impl MemberApiConnection {
     pub fn new(cluster: String, client: Client, gate: Gate, concurrency: usize) -> Self {
         let writer = Writer::new(client.clone(), FIELD_MANAGER)
             .with_gate(gate)
@@ -63,13 +63,13 @@ impl Connection {
         *self.contact.lock()
     }
 
-    pub fn note_contact(&self) {
+    pub fn record_contact(&self) {
         *self.contact.lock() = Some(clock::monotonic());
     }
 
     /// Sends requests in parallel up to the limit, and returns the answers in order. The requests are boxed because
     /// the compiler can't prove that a stream of borrowing futures can move between threads.
-    pub async fn all<T>(&self, requests: Vec<BoxFuture<'_, T>>) -> Vec<T> {
+    pub async fn send_concurrently<T>(&self, requests: Vec<BoxFuture<'_, T>>) -> Vec<T> {
         stream::iter(requests)
             .buffered(self.concurrency)
             .collect()
@@ -77,7 +77,7 @@ impl Connection {
     }
 
     /// Checks that the API server responds.
-    pub async fn answers(&self) -> Result<(), ApiError> {
+    pub async fn check_reachable(&self) -> Result<(), ApiError> {
         match tokio::time::timeout(PROBE_TIMEOUT, self.writer.client().apiserver_version()).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(error)) => Err(ApiError::from_kube(error)),
@@ -89,13 +89,19 @@ impl Connection {
     }
 
     /// The object of an entry, with its kind in a version that the cluster serves; none if it is gone.
-    pub async fn locate(&self, entry: &AppliedResourceMeta) -> Result<Option<Served>, ApiError> {
+    pub async fn read_entry_object(
+        &self,
+        entry: &AppliedResourceMeta,
+    ) -> Result<Option<ServedObject>, ApiError> {
         let (id, plural) = (id_of(entry), entry.resource.as_deref());
         // An earlier answer of the server is enough, and safer than a new request: if the server of a kind is down for
         // a while, the kind still exists.
         let kind = match plural.filter(|plural| !plural.is_empty()) {
             Some(plural) => Some(ApiResource::from_gvk_with_plural(&id.gvk(), plural)),
-            None => self.any_version_of(&id).await?.map(|known| known.resource),
+            None => self
+                .kind_in_any_version(&id)
+                .await?
+                .map(|known| known.resource),
         };
         match kind {
             Some(kind) => self.read_served(kind, &id).await,
@@ -108,12 +114,12 @@ impl Connection {
         &self,
         kind: ApiResource,
         id: &ManifestId,
-    ) -> Result<Option<Served>, ApiError> {
+    ) -> Result<Option<ServedObject>, ApiError> {
         match self.writer.get_served_dyn(&kind, id).await {
             Err(ApiError::NotFound(_)) => {}
             answer => return Ok(answer?.map(|live| (kind, live))),
         }
-        let Some(kind) = self.served_now(&kind, id).await? else {
+        let Some(kind) = self.discover_served_version(&kind, id).await? else {
             return Ok(None);
         };
         match self.writer.get_served_dyn(&kind, id).await {
@@ -126,7 +132,7 @@ impl Connection {
     }
 
     /// Asks the cluster in which version it serves a kind; none if it no longer has the kind.
-    async fn served_now(
+    async fn discover_served_version(
         &self,
         former: &ApiResource,
         id: &ManifestId,
@@ -149,18 +155,27 @@ impl Connection {
             });
         }
         self.discovery.invalidate();
-        Ok(self.preferred(id).await?.map(|known| known.resource))
+        Ok(self
+            .kind_in_preferred_version(id)
+            .await?
+            .map(|known| known.resource))
     }
 
     /// The kind of an object in its own version, or else in the one that the cluster prefers.
-    pub async fn any_version_of(&self, id: &ManifestId) -> Result<Option<KnownKind>, ApiError> {
+    pub async fn kind_in_any_version(
+        &self,
+        id: &ManifestId,
+    ) -> Result<Option<KnownKind>, ApiError> {
         match self.discovery.kind(&id.gvk()).await? {
-            None => self.preferred(id).await,
+            None => self.kind_in_preferred_version(id).await,
             known => Ok(known),
         }
     }
 
-    async fn preferred(&self, id: &ManifestId) -> Result<Option<KnownKind>, ApiError> {
+    async fn kind_in_preferred_version(
+        &self,
+        id: &ManifestId,
+    ) -> Result<Option<KnownKind>, ApiError> {
         let all = self.discovery.all().await?;
         let is_it = |it: &KnownKind| it.resource.group == id.group && it.resource.kind == id.kind;
         let found = all.preferred.into_iter().find(is_it);

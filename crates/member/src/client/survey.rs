@@ -16,7 +16,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_render::pods;
 use windlass_render::volumes::{CLAIM, Candidate, Owner, VOLUME, Volume, is_volume};
 
-use crate::client::connection::{Connection, KnownOwners};
+use crate::client::connection::{KnownOwners, MemberApiConnection};
 use crate::rules::marks::OWNER_KIND;
 use crate::rules::waves::{LAST, wave};
 use crate::watch::claims::core_kind;
@@ -27,19 +27,19 @@ const PAGE: u32 = 500;
 const MAX_OWNERS: usize = 32;
 
 /// The objects of a kind in a namespace, or in all.
-type Listing = (&'static str, Option<String>);
-type Listed = Result<Arc<[DynamicObject]>, ApiError>;
+type SurveyListKey = (&'static str, Option<String>);
+type SurveyListResult = Result<Arc<[DynamicObject]>, ApiError>;
 
-pub(crate) struct Survey<'a> {
-    connection: &'a Connection,
-    lists: tokio::sync::Mutex<HashMap<Listing, Listed>>,
+pub(crate) struct DeletionSurvey<'a> {
+    connection: &'a MemberApiConnection,
+    lists: tokio::sync::Mutex<HashMap<SurveyListKey, SurveyListResult>>,
     owners: KnownOwners,
     /// Owners are traced by one object at a time, so that each is read once.
     turn: tokio::sync::Mutex<()>,
 }
 
-impl<'a> Survey<'a> {
-    pub fn new(connection: &'a Connection) -> Self {
+impl<'a> DeletionSurvey<'a> {
+    pub fn new(connection: &'a MemberApiConnection) -> Self {
         Self {
             connection,
             lists: tokio::sync::Mutex::default(),
@@ -52,7 +52,7 @@ impl<'a> Survey<'a> {
     ///
     /// # Errors
     /// That is unknown. Then the object must stay (docs/development/design.md#no-deletion-in-doubt).
-    pub async fn taken(
+    pub async fn volumes_deleted_with(
         &self,
         id: &ManifestId,
         live: &DynamicObject,
@@ -60,28 +60,29 @@ impl<'a> Survey<'a> {
         let uid = live.metadata.uid.as_deref().unwrap_or_default();
         let object = &live.data;
         let candidate = Candidate { id, uid, object };
-        let Some(mut all) = none_if_refused(self.volumes_near(id, live).await)? else {
+        let Some(mut all) = none_if_refused(self.candidate_volumes(id, live).await)? else {
             // The hub's rights on the cluster are limited, so only the kind can tell.
-            return Ok(by_kind(id, live));
+            return Ok(assume_volumes_by_kind(id, live));
         };
         // Tracing for a ClusterRole would read the owners of every claim on the cluster.
         let reach = match id.namespace {
-            Some(_) => Some(Reach::Owners),
-            None => (is_definition(id) || is_workload(id)).then_some(Reach::Containers),
+            Some(_) => Some(OwnerTraceDepth::Owners),
+            None => (is_definition(id) || is_workload(id)).then_some(OwnerTraceDepth::Containers),
         };
         if let Some(reach) = reach {
             let _turn = self.turn.lock().await;
             for volume in all.iter_mut().filter(|it| !candidate.takes(it)) {
-                trace(self.connection, volume, reach, &self.owners, |_| false).await?;
+                trace_volume_owners(self.connection, volume, reach, &self.owners, |_| false)
+                    .await?;
             }
         }
         let others = all.iter().filter(|it| it.uid != uid && candidate.takes(it));
         let claims = others.map(|it| (it.id.clone(), it.uid.clone())).collect();
-        Ok(only_volumes(candidate.volumes(&all), claims))
+        Ok(facts_from_volumes(candidate.volumes(&all), claims))
     }
 
     /// The claims and volumes that an object could own or contain.
-    async fn volumes_near(
+    async fn candidate_volumes(
         &self,
         id: &ManifestId,
         live: &DynamicObject,
@@ -106,7 +107,7 @@ impl<'a> Survey<'a> {
     ///
     /// # Errors
     /// The Pods can't be listed.
-    pub async fn user_of(&self, id: &ManifestId) -> Result<Option<String>, ApiError> {
+    pub async fn find_pod_using(&self, id: &ManifestId) -> Result<Option<String>, ApiError> {
         let all = self.list("Pod", id.namespace.clone()).await?;
         // A Pod that is being deleted starts no container any more.
         let user = all
@@ -115,7 +116,7 @@ impl<'a> Survey<'a> {
         Ok(user.and_then(|pod| pod.metadata.name.clone()))
     }
 
-    async fn list(&self, kind: &'static str, namespace: Option<String>) -> Listed {
+    async fn list(&self, kind: &'static str, namespace: Option<String>) -> SurveyListResult {
         let (mut lists, key) = (self.lists.lock().await, (kind, namespace));
         if let Some(known) = lists.get(&key) {
             return known.clone();
@@ -125,7 +126,7 @@ impl<'a> Survey<'a> {
         listed
     }
 
-    async fn read_all(&self, kind: &ApiResource, namespace: Option<&str>) -> Listed {
+    async fn read_all(&self, kind: &ApiResource, namespace: Option<&str>) -> SurveyListResult {
         let client = self.connection.writer.client().clone();
         let api: Api<DynamicObject> = match namespace {
             Some(namespace) => Api::namespaced_with(client, namespace, kind),
@@ -144,16 +145,16 @@ impl<'a> Survey<'a> {
 }
 
 /// What an object may take with it if the claims can't be listed.
-fn by_kind(id: &ManifestId, live: &DynamicObject) -> SurveyFacts {
+fn assume_volumes_by_kind(id: &ManifestId, live: &DynamicObject) -> SurveyFacts {
     let is_custom = is_workload(id) && wave(id) == LAST;
     let volumes = match is_custom || holds_data(id, &live.data) {
         true => Volumes::Bound,
         false => Volumes::None,
     };
-    only_volumes(volumes, Vec::new())
+    facts_from_volumes(volumes, Vec::new())
 }
 
-const fn only_volumes(volumes: Volumes, claims: Vec<(ManifestId, String)>) -> SurveyFacts {
+const fn facts_from_volumes(volumes: Volumes, claims: Vec<(ManifestId, String)>) -> SurveyFacts {
     SurveyFacts {
         volumes: Surveyed::Known(volumes),
         claims,
@@ -162,9 +163,9 @@ const fn only_volumes(volumes: Volumes, claims: Vec<(ManifestId, String)>) -> Su
     }
 }
 
-/// How far [`trace`] goes.
+/// How far [`trace_volume_owners`] goes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reach {
+pub(crate) enum OwnerTraceDepth {
     /// To the owners of owners.
     Owners,
     /// Also to the owners of the claim's Namespace and of its owners' CRDs. Only cluster-scoped objects can own those.
@@ -176,19 +177,19 @@ pub(crate) enum Reach {
 ///
 /// # Errors
 /// The cluster did not answer.
-pub(crate) async fn trace(
-    connection: &Connection,
+pub(crate) async fn trace_volume_owners(
+    connection: &MemberApiConnection,
     volume: &mut Volume,
-    reach: Reach,
+    reach: OwnerTraceDepth,
     known: &KnownOwners,
     is_last: impl Fn(&str) -> bool,
 ) -> Result<(), ApiError> {
     let namespace = volume.id.namespace.clone();
-    let mut above = Vec::from_iter(namespace.map(|name| container("", "Namespace", name)));
+    let mut above = Vec::from_iter(namespace.map(|name| container_as_owner("", "Namespace", name)));
     for at in 0..MAX_OWNERS {
         for next in above.drain(..) {
             let is_new = volume.owners.iter().all(|it| it.uid != next.uid);
-            if is_new && (reach == Reach::Containers || !is_container(&next.id)) {
+            if is_new && (reach == OwnerTraceDepth::Containers || !is_container(&next.id)) {
                 volume.owners.push(next);
             }
         }
@@ -212,7 +213,7 @@ pub(crate) async fn trace(
 }
 
 /// A Namespace or CRD in the role of an owner. Its UID is not known, so its name stands in.
-fn container(group: &str, kind: &str, name: String) -> Owner {
+fn container_as_owner(group: &str, kind: &str, name: String) -> Owner {
     let id = ManifestId {
         group: group.to_owned(),
         version: "v1".to_owned(),
@@ -225,8 +226,11 @@ fn container(group: &str, kind: &str, name: String) -> Owner {
 }
 
 /// The direct owners of an owner, and the CRD of its kind.
-async fn owners_of(connection: &Connection, owner: &Owner) -> Result<Vec<Owner>, ApiError> {
-    let Some(kind) = connection.any_version_of(&owner.id).await? else {
+async fn owners_of(
+    connection: &MemberApiConnection,
+    owner: &Owner,
+) -> Result<Vec<Owner>, ApiError> {
+    let Some(kind) = connection.kind_in_any_version(&owner.id).await? else {
         return Ok(Vec::new());
     };
     let id = ManifestId {
@@ -245,7 +249,7 @@ async fn owners_of(connection: &Connection, owner: &Owner) -> Result<Vec<Owner>,
         owners.retain(|it| it.id.kind != OWNER_KIND);
     } else if wave(&id) == LAST && id.group.contains('.') {
         let name = format!("{}.{}", kind.plural, kind.group);
-        owners.push(container(
+        owners.push(container_as_owner(
             "apiextensions.k8s.io",
             "CustomResourceDefinition",
             name,

@@ -20,31 +20,31 @@ use windlass_render::revision::{set_version, text_of};
 
 use crate::client::writer::MemberWriter;
 use crate::rules::marks::state_of_meta;
-use crate::watch::echoes::Echoes;
-use crate::watch::first_list::FirstLists;
+use crate::watch::echoes::OwnWriteFilter;
+use crate::watch::first_list::InitialListFilter;
 use crate::watch::placed::SYNC_TIMEOUT;
 
-pub(crate) struct Works {
+pub(crate) struct AppliedWorkStore {
     writer: MemberWriter,
     cache: Cache<ExtendedAppliedWork>,
-    pub first_list: FirstLists,
+    pub first_list: InitialListFilter,
     /// The resourceVersion that this engine last wrote, by the object's UID.
     own: Arc<DashMap<String, String>>,
-    echoes: Echoes,
+    echoes: OwnWriteFilter,
     /// Locks, because a Work can't be delivered and removed at the same time.
     locks: DashMap<String, Arc<tokio::sync::Mutex<()>>>,
 }
 
-impl Works {
+impl AppliedWorkStore {
     /// Starts the watch. When another client changes an AppliedWork, the Work with the same name is woken.
-    pub fn start(writer: MemberWriter, echoes: Echoes) -> Self {
+    pub fn start(writer: MemberWriter, echoes: OwnWriteFilter) -> Self {
         let own = Arc::<DashMap<String, String>>::default();
         let written = Arc::clone(&own);
-        let first_list = FirstLists::default();
+        let first_list = InitialListFilter::default();
         let (listed, waker) = (first_list.clone(), echoes.clone());
         let options = CacheOptions {
             on_change: Arc::new(move |change: &Change<ExtendedAppliedWork>| {
-                if listed.is_seen_anyway(change) {
+                if listed.can_skip_wakeup(change) {
                     return;
                 }
                 let new = change.new.as_ref().map(|new| &new.metadata);
@@ -53,7 +53,7 @@ impl Works {
                     written.get(&uid).is_some_and(|written| *written == version)
                 });
                 if !ours {
-                    waker.reported(&change.key.name, new);
+                    waker.handle_watch_event(&change.key.name, new);
                 }
             }),
             ..Default::default()
@@ -99,13 +99,13 @@ impl Works {
 
     /// The AppliedWork of that name, only from the cache.
     pub fn cached(&self, name: &str) -> Option<Arc<ExtendedAppliedWork>> {
-        self.note_use();
+        self.record_use_if_unsynced();
         self.cache.get(&ObjectKey::cluster(name))
     }
 
-    fn note_use(&self) {
+    fn record_use_if_unsynced(&self) {
         if !self.cache.is_synced() {
-            self.first_list.miss();
+            self.first_list.record_missed_list();
         }
     }
 
@@ -131,7 +131,7 @@ impl Works {
 
     /// The AppliedWork of that name from the server.
     pub async fn read(&self, name: &str) -> Result<Option<ExtendedAppliedWork>, ApiError> {
-        self.note_use();
+        self.record_use_if_unsynced();
         let work = self.writer.get::<ExtendedAppliedWork>(None, name).await?;
         match (&work, self.cached(name)) {
             (Some(work), _) => self.store(work.clone()),
@@ -180,7 +180,7 @@ impl Works {
         if self.may_exist(name) {
             return Ok(None);
         }
-        match self.own_or_create(None, parent, name, namespace).await {
+        match self.label_or_create(None, parent, name, namespace).await {
             // The cache is behind.
             Err(ApiError::AlreadyExists(_)) => Ok(None),
             created => created.map(Some),
@@ -188,7 +188,7 @@ impl Works {
     }
 
     /// Returns the given AppliedWork, labelled with its placement, or creates one if there is none.
-    pub async fn own_or_create(
+    pub async fn label_or_create(
         &self,
         known: Option<ExtendedAppliedWork>,
         parent: &Parent,
@@ -197,7 +197,7 @@ impl Works {
     ) -> Result<ExtendedAppliedWork, ApiError> {
         if let Some(work) = known {
             if whose(&work).is_none() || parent.rival == Some(Rival::Loses) {
-                return self.marked(work, parent).await;
+                return self.label_with_placement(work, parent).await;
             }
             return Ok(work);
         }
@@ -214,7 +214,7 @@ impl Works {
 
     /// Labels an AppliedWork with its placement if two placements may claim its name. Call this before any other use of
     /// the AppliedWork.
-    pub async fn marked(
+    pub async fn label_with_placement(
         &self,
         mut work: ExtendedAppliedWork,
         parent: &Parent,
@@ -270,7 +270,7 @@ impl Works {
 
     /// Adds a write response to the cache without waking a Work.
     pub fn observe(&self, work: ExtendedAppliedWork) {
-        self.echoes.written(&work.name_any(), &work.metadata);
+        self.echoes.record_write(&work.name_any(), &work.metadata);
         self.store(work);
     }
 
@@ -285,7 +285,7 @@ impl Works {
 /// Why an AppliedWork does not belong to the cluster whose namespace on the hub is `namespace`, if it does not. A
 /// cluster that has joined under two names would have AppliedWorks with the same names. If the two shared one, each
 /// delivery would remove the objects of the other.
-pub(crate) fn belongs_to_another(work: &AppliedWork, namespace: &str) -> Option<String> {
+pub(crate) fn other_cluster_conflict(work: &AppliedWork, namespace: &str) -> Option<String> {
     let theirs = &work.spec.work_namespace;
     let cluster = |namespace: &str| {
         let name = namespace.strip_prefix(&member_namespace(""));
@@ -314,7 +314,7 @@ mod tests {
                 work_name: "web-work".into(),
                 work_namespace: namespace.into(),
             };
-            belongs_to_another(&AppliedWork::new("web-work", spec), "fleet-member-east")
+            other_cluster_conflict(&AppliedWork::new("web-work", spec), "fleet-member-east")
         };
         assert_eq!(told("fleet-member-east"), None);
         assert_eq!(told(""), None, "it says nothing");

@@ -24,16 +24,21 @@ impl MemberWriter {
 
     /// Deletes a placed object, and logs why.
     pub async fn delete(&self, kind: &ApiResource, permit: &Permit) -> ApiResult<()> {
-        self.delete_with(kind, permit, Propagation::Background)
+        self.delete_with_propagation(kind, permit, Propagation::Background)
             .await
     }
 
     /// As [`Self::delete`], but what the object owns stays.
-    pub async fn delete_alone(&self, kind: &ApiResource, permit: &Permit) -> ApiResult<()> {
-        self.delete_with(kind, permit, Propagation::Orphan).await
+    pub async fn delete_without_cascade(
+        &self,
+        kind: &ApiResource,
+        permit: &Permit,
+    ) -> ApiResult<()> {
+        self.delete_with_propagation(kind, permit, Propagation::Orphan)
+            .await
     }
 
-    async fn delete_with(
+    async fn delete_with_propagation(
         &self,
         kind: &ApiResource,
         permit: &Permit,
@@ -57,17 +62,25 @@ impl MemberWriter {
     /// an object was created by a late request, after its removal.
     pub async fn delete_work(&self, work: &AppliedWork, left: &Inventory) -> ApiResult<()> {
         match left.entries().is_empty() {
-            true => self.end_work(work, Propagation::Background).await,
+            true => {
+                self.delete_work_with_propagation(work, Propagation::Background)
+                    .await
+            }
             false => self.orphan_work(work).await,
         }
     }
 
     /// Deletes an AppliedWork, and none of its objects.
     pub async fn orphan_work(&self, work: &AppliedWork) -> ApiResult<()> {
-        self.end_work(work, Propagation::Orphan).await
+        self.delete_work_with_propagation(work, Propagation::Orphan)
+            .await
     }
 
-    async fn end_work(&self, work: &AppliedWork, propagation: Propagation) -> ApiResult<()> {
+    async fn delete_work_with_propagation(
+        &self,
+        work: &AppliedWork,
+        propagation: Propagation,
+    ) -> ApiResult<()> {
         let kind = ApiResource::erase::<AppliedWork>(&());
         let (name, uid) = (work.name_any(), work.uid());
         self.0
@@ -76,12 +89,12 @@ impl MemberWriter {
     }
 
     /// Deletes the hub's claim of the cluster, which owns nothing.
-    pub async fn delete_claim(&self, claim: &AppliedWork) -> ApiResult<()> {
+    pub async fn delete_ownership_lock(&self, claim: &AppliedWork) -> ApiResult<()> {
         self.0.delete_unchanged(claim).await.map(drop)
     }
 
     /// Deletes the hub's ClusterRole, after the account that it owns.
-    pub async fn delete_rights(&self) -> ApiResult<()> {
+    pub async fn delete_hub_cluster_role(&self) -> ApiResult<()> {
         let role = ApiResource::erase::<ClusterRole>(&());
         self.0
             .delete_dyn(&role, None, SERVICE_ACCOUNT, None, Propagation::Foreground)

@@ -93,7 +93,7 @@ impl Claim {
     }
 
     /// Returns the AppliedWork that stores this claim, based on the one that was read.
-    pub(super) fn onto(
+    pub(super) fn to_applied_work(
         &self,
         read: Option<&AppliedWork>,
         owner: Option<OwnerReference>,
@@ -136,7 +136,7 @@ impl Claim {
         read: Option<&AppliedWork>,
         owner: Option<OwnerReference>,
     ) -> Result<AppliedWork, ApiError> {
-        let work = self.onto(read, owner);
+        let work = self.to_applied_work(read, owner);
         match read {
             Some(_) => member.replace(&work).await,
             None => member.create(&work).await,
@@ -146,7 +146,7 @@ impl Claim {
     /// Describes the claiming hub for messages.
     #[must_use]
     pub fn whose(&self) -> String {
-        let uid = format!("UID {} of its namespace kube-system", uid_of(&self.hub));
+        let uid = format!("UID {} of its namespace kube-system", hub_uid(&self.hub));
         match &self.server {
             Some(server) => format!("{server} ({uid})"),
             None => format!("the one with {uid}"),
@@ -168,7 +168,7 @@ pub fn account(role: &str) -> OwnerReference {
 }
 
 /// The UID in a hub's name. Copies of a hub have the same UID.
-pub(super) fn uid_of(hub: &str) -> &str {
+pub(super) fn hub_uid(hub: &str) -> &str {
     hub.split('/').next().unwrap_or(hub)
 }
 
@@ -296,7 +296,7 @@ impl Elsewhere {
 }
 
 /// Explains who manages the cluster, if it is not this hub.
-pub(super) fn explain(
+pub(super) fn explain_lock_holder(
     me: Me<'_>,
     verdict: Verdict,
     claim: Option<&Claim>,
@@ -305,7 +305,7 @@ pub(super) fn explain(
     const ANOTHER: &str = reasons::MANAGED_BY_ANOTHER_HUB;
     let none = Claim::default();
     let claim = claim.unwrap_or(&none);
-    let is_copy = uid_of(&claim.hub) == uid_of(me.hub);
+    let is_copy = hub_uid(&claim.hub) == hub_uid(me.hub);
     let take = format!("windlass join {cluster} --take-over --member-context CONTEXT");
     let (reason, message) = match verdict {
         Verdict::Ours | Verdict::Sign | Verdict::Contest => return None,

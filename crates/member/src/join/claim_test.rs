@@ -70,7 +70,7 @@ fn claim_conflict_message_names_the_other_hub_and_the_fix() {
         (contested, ["runs as p2;", "windlass join east --take-over"]),
     ];
     for (claim, words) in rows {
-        let told = explain(me, decide(me, Some(&claim)), Some(&claim), "east").unwrap();
+        let told = explain_lock_holder(me, decide(me, Some(&claim)), Some(&claim), "east").unwrap();
         for part in words {
             assert!(told.message.contains(part), "{part}: {}", told.message);
         }
@@ -85,10 +85,13 @@ fn claim_round_trips_through_an_applied_work() {
         leaves: true,
         ..claim("hub", "p1")
     };
-    let work = full.onto(None, None);
+    let work = full.to_applied_work(None, None);
     assert_eq!(Claim::of(&work), Some(full));
     let plain = claim("hub", "p3");
-    assert_eq!(Claim::of(&plain.onto(Some(&work), None)), Some(plain));
+    assert_eq!(
+        Claim::of(&plain.to_applied_work(Some(&work), None)),
+        Some(plain)
+    );
     assert_eq!(Claim::of(&AppliedWork::new(NAME, Default::default())), None);
 }
 

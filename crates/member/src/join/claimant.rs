@@ -18,10 +18,10 @@ use windlass_cluster::gate::NOT_LEADER;
 use windlass_cluster::{ApiError, clock, version};
 use windlass_render::manifest::ManifestId;
 
-use crate::client::connection::Connection;
-use crate::client::works::Works;
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::AppliedWorkStore;
 use crate::join::claim::{
-    Claim, Elsewhere, Hub, Me, NAME, Verdict, account, decide, explain, next, uid_of,
+    Claim, Elsewhere, Hub, Me, NAME, Verdict, account, decide, explain_lock_holder, hub_uid, next,
 };
 use crate::join::install::Rights;
 
@@ -34,7 +34,7 @@ const TRIES: usize = 5;
 
 /// What the caller is about to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Intent {
+pub(crate) enum AccessIntent {
     /// Only read, and claim the cluster if nobody manages it.
     Read,
     /// Write to the cluster.
@@ -46,9 +46,9 @@ pub(crate) enum Intent {
 }
 
 /// Acts for a hub on one cluster. Without a hub, it checks no claim.
-pub(crate) struct Claimant {
-    connection: Arc<Connection>,
-    works: Arc<Works>,
+pub(crate) struct OwnershipLockClient {
+    connection: Arc<MemberApiConnection>,
+    works: Arc<AppliedWorkStore>,
     hub: Mutex<Option<Hub>>,
     /// The resourceVersion of the claim with the signature of this process; 0: it has not signed.
     signed: AtomicU64,
@@ -56,8 +56,8 @@ pub(crate) struct Claimant {
     cluster_uid: OnceCell<Option<String>>,
 }
 
-impl Claimant {
-    pub fn new(connection: Arc<Connection>, works: Arc<Works>) -> Self {
+impl OwnershipLockClient {
+    pub fn new(connection: Arc<MemberApiConnection>, works: Arc<AppliedWorkStore>) -> Self {
         Self {
             connection,
             works,
@@ -67,7 +67,7 @@ impl Claimant {
         }
     }
 
-    pub fn act_for(&self, hub: Hub) {
+    pub fn set_hub(&self, hub: Hub) {
         *self.hub.lock() = Some(hub);
     }
 
@@ -75,23 +75,26 @@ impl Claimant {
     ///
     /// # Errors
     /// `Rejected`, with a message for people, if another hub manages the cluster.
-    pub async fn may_write(&self) -> Result<(), ApiError> {
-        match self.verify(Intent::Write).await? {
+    pub async fn check_write_allowed(&self) -> Result<(), ApiError> {
+        match self.check_ownership(AccessIntent::Write).await? {
             Some(elsewhere) => Err(ApiError::Rejected(elsewhere.message)),
             None => Ok(()),
         }
     }
 
     /// Returns why this hub must not carry out `intent`, or `None` if it may.
-    pub async fn verify(&self, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
+    pub async fn check_ownership(
+        &self,
+        intent: AccessIntent,
+    ) -> Result<Option<Elsewhere>, ApiError> {
         let Some(hub) = self.hub.lock().clone() else {
             return Ok(None);
         };
         // Leaving is allowed even on the hub's own cluster, so that the hub's account and claim get removed.
-        if intent != Intent::Leave && self.cluster_uid().await? == Some(uid_of(&hub.name)) {
+        if intent != AccessIntent::Leave && self.cluster_uid().await? == Some(hub_uid(&hub.name)) {
             return Ok(Some(Elsewhere::the_hub(&self.connection.cluster)));
         }
-        self.settle_claim(&hub, intent).await
+        self.reconcile_lock(&hub, intent).await
     }
 
     /// The UID of the cluster's namespace `kube-system`. Credentials that were created by hand may not allow reading
@@ -107,11 +110,15 @@ impl Claimant {
     }
 
     /// Reads the claim, and signs or contests it if the intended step requires that.
-    async fn settle_claim(&self, hub: &Hub, intent: Intent) -> Result<Option<Elsewhere>, ApiError> {
+    async fn reconcile_lock(
+        &self,
+        hub: &Hub,
+        intent: AccessIntent,
+    ) -> Result<Option<Elsewhere>, ApiError> {
         let (signed, cluster) = (&self.signed, &self.connection.cluster);
         let work_lock = self.works.lock(NAME);
         let mut held = None;
-        let mut bypass_cache = matches!(intent, Intent::Remove | Intent::Leave);
+        let mut bypass_cache = matches!(intent, AccessIntent::Remove | AccessIntent::Leave);
         for _ in 0..TRIES {
             let read = match bypass_cache {
                 true => self.works.read(NAME).await?.map(Arc::new),
@@ -130,14 +137,14 @@ impl Claimant {
                 has_lost: hub.has_lost,
             };
             let verdict = decide(me, claim.as_ref());
-            if let Some(elsewhere) = explain(me, verdict, claim.as_ref(), cluster) {
+            if let Some(elsewhere) = explain_lock_holder(me, verdict, claim.as_ref(), cluster) {
                 signed.store(0, Ordering::SeqCst);
                 return Ok(Some(elsewhere));
             }
             if verdict == Verdict::Ours {
                 signed.store(version.unwrap_or(1), Ordering::SeqCst);
             }
-            if is_enough(intent, verdict, claim.as_ref()) {
+            if is_lock_sufficient(intent, verdict, claim.as_ref()) {
                 return Ok(None);
             }
             if held.is_none() {
@@ -150,8 +157,8 @@ impl Claimant {
                 return Err(ApiError::transient(NOT_LEADER));
             }
             let mut next = next(me, verdict, claim.as_ref(), cluster);
-            next.leaves = intent == Intent::Leave;
-            let is_written = Box::pin(self.put_claim(&next, read)).await?;
+            next.leaves = intent == AccessIntent::Leave;
+            let is_written = Box::pin(self.write_lock(&next, read)).await?;
             if !is_written {
                 bypass_cache = true;
             } else if verdict == Verdict::Sign && claim.is_some_and(|old| !old.session.is_empty()) {
@@ -163,12 +170,15 @@ impl Claimant {
     }
 
     /// Writes a claim. Returns false if another hub wrote first.
-    async fn put_claim(&self, next: &Claim, read: Option<&AppliedWork>) -> Result<bool, ApiError> {
+    async fn write_lock(&self, next: &Claim, read: Option<&AppliedWork>) -> Result<bool, ApiError> {
         let owner = match read {
             Some(_) => None,
-            None => self.account().await?,
+            None => self.account_owner_reference().await?,
         };
-        let (work, writer) = (next.onto(read, owner).into(), &self.connection.writer);
+        let (work, writer) = (
+            next.to_applied_work(read, owner).into(),
+            &self.connection.writer,
+        );
         let written = match read {
             Some(_) => writer.replace(&work).await,
             None => writer.create(&work).await,
@@ -185,29 +195,29 @@ impl Claimant {
 
     /// The account that owns the claim. If the hub's credentials were created by hand, there may be no such account,
     /// or no right to read it.
-    async fn account(&self) -> Result<Option<OwnerReference>, ApiError> {
+    async fn account_owner_reference(&self) -> Result<Option<OwnerReference>, ApiError> {
         let writer = &self.connection.writer;
         let role = none_if_refused(writer.get::<ClusterRole>(None, SERVICE_ACCOUNT).await)?;
         Ok(role.and_then(|role| role?.uid()).as_deref().map(account))
     }
 
     /// Removes the hub's account and claim, unless another hub manages the cluster.
-    pub async fn remove_rights(&self) -> Result<Rights, ApiError> {
-        if self.verify(Intent::Leave).await?.is_some() {
+    pub async fn remove_account_and_lock(&self) -> Result<Rights, ApiError> {
+        if self.check_ownership(AccessIntent::Leave).await?.is_some() {
             return Ok(Rights::Gone);
         }
         // A claim that the account owns is deleted with it.
         if let Some(claim) = self.works.cached(NAME)
             && claim.owner_references().is_empty()
         {
-            self.connection.writer.delete_claim(&claim).await?;
+            self.connection.writer.delete_ownership_lock(&claim).await?;
         }
         let role = ApiResource::erase::<ClusterRole>(&());
         let id = ManifestId {
             name: SERVICE_ACCOUNT.to_owned(),
             ..ManifestId::default()
         };
-        self.connection.writer.delete_rights().await?;
+        self.connection.writer.delete_hub_cluster_role().await?;
         match self.connection.writer.get_dyn(&role, &id).await {
             Ok(Some(_)) => Ok(Rights::Going),
             Ok(None) | Err(ApiError::Rejected(_) | ApiError::Unauthorized(_)) => Ok(Rights::Gone),
@@ -217,11 +227,11 @@ impl Claimant {
 }
 
 /// Whether the intended step requires no change of the claim.
-fn is_enough(intent: Intent, verdict: Verdict, claim: Option<&Claim>) -> bool {
+fn is_lock_sufficient(intent: AccessIntent, verdict: Verdict, claim: Option<&Claim>) -> bool {
     let leaves = claim.is_some_and(|claim| claim.leaves);
     match intent {
-        Intent::Leave => claim.is_none() || verdict != Verdict::Contest && leaves,
-        Intent::Read => verdict != Verdict::Contest && claim.is_some(),
-        Intent::Write | Intent::Remove => verdict == Verdict::Ours && !leaves,
+        AccessIntent::Leave => claim.is_none() || verdict != Verdict::Contest && leaves,
+        AccessIntent::Read => verdict != Verdict::Contest && claim.is_some(),
+        AccessIntent::Write | AccessIntent::Remove => verdict == Verdict::Ours && !leaves,
     }
 }

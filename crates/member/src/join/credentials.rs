@@ -23,7 +23,7 @@ use windlass_api::registry::keys;
 use windlass_api::{labels, names};
 use windlass_cluster::ApiError;
 
-use super::lifetime::{self, Lifetime, NEVER};
+use super::lifetime::{self, NEVER, TokenLifetime};
 
 /// Key of the kubeconfig in the Secret.
 pub const KUBECONFIG_KEY: &str = "kubeconfig";
@@ -64,12 +64,12 @@ pub async fn request_token_for(
     account: &str,
     now: Timestamp,
 ) -> Result<Token, ApiError> {
-    request_token_with_life(server, namespace, account, lifetime::LONG, now).await
+    request_token_with_lifetime(server, namespace, account, lifetime::LONG, now).await
 }
 
 /// As [`request_token_for`], with the lifetime to ask for.
 #[doc(hidden)]
-pub async fn request_token_with_life(
+pub async fn request_token_with_lifetime(
     server: &Client,
     namespace: &str,
     account: &str,
@@ -94,7 +94,7 @@ pub async fn request_token_with_life(
         .ok_or_else(|| ApiError::transient("the cluster returned no token"))?;
     let granted = answer.spec.expiration_seconds;
     Ok(Token {
-        expires: expiry_here(&status, granted, now),
+        expires: expiry_by_hub_clock(&status, granted, now),
         secret: status.token,
     })
 }
@@ -130,8 +130,12 @@ pub fn made_token(secret: &Secret) -> Option<String> {
 /// When a token that was issued at `now` expires, by the hub's clock. The cluster reports the time by its own clock,
 /// which may be wrong by hours. A token could then look expired at once, and be renewed again and again. So this uses
 /// the lifetime in the token itself, or the granted one if the token can't be read.
-fn expiry_here(status: &TokenRequestStatus, granted: Option<i64>, now: Timestamp) -> Timestamp {
-    let life = life(&status.token)
+fn expiry_by_hub_clock(
+    status: &TokenRequestStatus,
+    granted: Option<i64>,
+    now: Timestamp,
+) -> Timestamp {
+    let life = token_lifetime_seconds(&status.token)
         .or(granted)
         .filter(|seconds| *seconds > 0);
     life.and_then(|seconds| now.checked_add(SignedDuration::from_secs(seconds)).ok())
@@ -139,7 +143,7 @@ fn expiry_here(status: &TokenRequestStatus, granted: Option<i64>, now: Timestamp
 }
 
 /// The lifetime of a token in seconds, from its issue and expiry times. Both come from the cluster's clock.
-fn life(token: &str) -> Option<i64> {
+fn token_lifetime_seconds(token: &str) -> Option<i64> {
     let claims = claims(token)?;
     Some(claims.get("exp")?.as_i64()? - claims.get("iat")?.as_i64()?)
 }
@@ -198,8 +202,8 @@ pub fn kubeconfig(cluster: &str, endpoint: &Endpoint, token: &str) -> Value {
 /// Builds the Secret on the hub that stores a member's kubeconfig.
 #[must_use]
 pub fn secret(cluster: &str, kubeconfig: &Value, token: &Token, now: Timestamp) -> Secret {
-    let mut secret = with_kubeconfig(cluster, kubeconfig);
-    stamp(&mut secret, token, now);
+    let mut secret = kubeconfig_secret(cluster, kubeconfig);
+    annotate_token_times(&mut secret, token, now);
     secret
 }
 
@@ -218,7 +222,7 @@ pub fn provider_secret(
     if !extensions.is_empty() {
         config["clusters"][0]["cluster"]["extensions"] = json!(extensions);
     }
-    let mut secret = with_kubeconfig(cluster, &config);
+    let mut secret = kubeconfig_secret(cluster, &config);
     let data = secret.data.get_or_insert_default();
     data.insert(PROVIDER_KEY.to_owned(), ByteString(provider.into()));
     secret
@@ -227,14 +231,14 @@ pub fn provider_secret(
 /// The credential provider that a Secret names.
 #[doc(hidden)]
 #[must_use]
-pub fn provider(secret: &Secret) -> Option<String> {
+pub fn provider_name(secret: &Secret) -> Option<String> {
     let name = String::from_utf8_lossy(&secret.data.as_ref()?.get(PROVIDER_KEY)?.0);
     Some(name.trim().to_owned()).filter(|name| !name.is_empty())
 }
 
 /// Gives a stored Secret the credentials of a new one, and keeps its other labels and annotations.
 #[doc(hidden)]
-pub fn replace(live: &mut Secret, new: &Secret) {
+pub fn replace_credentials(live: &mut Secret, new: &Secret) {
     live.data.clone_from(&new.data);
     live.labels_mut().extend(new.labels().clone());
     let annotations = live.annotations_mut();
@@ -250,7 +254,7 @@ pub fn replace(live: &mut Secret, new: &Secret) {
     annotations.extend(new.annotations().clone());
 }
 
-fn with_kubeconfig(cluster: &str, kubeconfig: &Value) -> Secret {
+fn kubeconfig_secret(cluster: &str, kubeconfig: &Value) -> Secret {
     let mut secret = Secret {
         data: Some(BTreeMap::from([(
             KUBECONFIG_KEY.to_owned(),
@@ -279,37 +283,37 @@ pub fn note_lasting(secret: &mut Secret) {
     secret.annotations_mut().insert(expires, NEVER.to_owned());
 }
 
-fn stamp(secret: &mut Secret, token: &Token, now: Timestamp) {
+fn annotate_token_times(secret: &mut Secret, token: &Token, now: Timestamp) {
     let annotations = secret.annotations_mut();
     annotations.insert(keys::TOKEN_ISSUED.to_owned(), now.to_string());
     annotations.insert(keys::TOKEN_EXPIRES.to_owned(), token.expires.to_string());
 }
 
-fn time(secret: &Secret, key: &str) -> Option<Timestamp> {
+fn timestamp_annotation(secret: &Secret, key: &str) -> Option<Timestamp> {
     secret.annotations().get(key)?.parse().ok()
 }
 
 /// When the token in a Secret expires, if that is known.
 #[must_use]
 pub fn expiry(secret: &Secret) -> Option<Timestamp> {
-    time(secret, keys::TOKEN_EXPIRES)
+    timestamp_annotation(secret, keys::TOKEN_EXPIRES)
 }
 
 /// The lifetime of the token in a Secret, if that is known.
 #[doc(hidden)]
 #[must_use]
-pub fn lifetime(secret: &Secret) -> Option<Lifetime> {
+pub fn lifetime(secret: &Secret) -> Option<TokenLifetime> {
     if secret.annotations().get(keys::TOKEN_EXPIRES)? == NEVER {
-        return Some(Lifetime::Unlimited);
+        return Some(TokenLifetime::Unlimited);
     }
-    let (issued, expires) = time(secret, keys::TOKEN_ISSUED).zip(expiry(secret))?;
-    Some(Lifetime::Limited { issued, expires })
+    let (issued, expires) = timestamp_annotation(secret, keys::TOKEN_ISSUED).zip(expiry(secret))?;
+    Some(TokenLifetime::Limited { issued, expires })
 }
 
 /// Whether it is time to renew the token: after half its lifetime, or a quarter if it lives for a day or two.
 #[must_use]
 pub fn is_due(secret: &Secret, now: Timestamp) -> bool {
-    let renewal = lifetime(secret).and_then(Lifetime::renewal);
+    let renewal = lifetime(secret).and_then(TokenLifetime::renewal_time);
     renewal.is_some_and(|renewal| renewal <= now)
 }
 
@@ -330,9 +334,10 @@ pub async fn renew(member: &Client, old: &Secret, now: Timestamp) -> Result<Secr
         .and_then(|data| data.get(KUBECONFIG_KEY))
         .ok_or_else(unreadable)?;
     let mut config: Value = serde_json::from_slice(&bytes.0).map_err(|_| unreadable())?;
-    let life = lifetime::next_life(lifetime(old).and_then(Lifetime::length));
+    let life = lifetime::next_token_lifetime(lifetime(old).and_then(TokenLifetime::length));
     let token =
-        request_token_with_life(member, names::HUB_NAMESPACE, SERVICE_ACCOUNT, life, now).await?;
+        request_token_with_lifetime(member, names::HUB_NAMESPACE, SERVICE_ACCOUNT, life, now)
+            .await?;
     *config
         .pointer_mut("/users/0/user/token")
         .ok_or_else(unreadable)? = json!(token.secret);
@@ -341,7 +346,7 @@ pub async fn renew(member: &Client, old: &Secret, now: Timestamp) -> Result<Secr
         KUBECONFIG_KEY.to_owned(),
         ByteString(config.to_string().into_bytes()),
     );
-    stamp(&mut renewed, &token, now);
+    annotate_token_times(&mut renewed, &token, now);
     Ok(renewed)
 }
 
@@ -429,13 +434,13 @@ mod tests {
                 expiration_timestamp: windlass_api::Time(at(told)),
             };
             assert_eq!(
-                expiry_here(&status, granted, at(now)),
+                expiry_by_hub_clock(&status, granted, at(now)),
                 at(expected),
                 "{about}"
             );
         }
         for token in ["", "a.b", "a.%.c", "é.é.é"] {
-            assert_eq!(life(token), None, "{token}");
+            assert_eq!(token_lifetime_seconds(token), None, "{token}");
         }
     }
 

@@ -68,7 +68,7 @@ pub fn objects(rules: &Value) -> Vec<Value> {
 }
 
 /// An owner reference to the ClusterRole with that UID.
-fn owners(role_uid: &str) -> Value {
+fn cluster_role_owner_refs(role_uid: &str) -> Value {
     json!([{ "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
              "name": SERVICE_ACCOUNT, "uid": role_uid, "blockOwnerDeletion": true }])
 }
@@ -76,7 +76,7 @@ fn owners(role_uid: &str) -> Value {
 /// The objects that the ClusterRole with that UID owns, so that they are deleted with it.
 #[must_use]
 pub fn dependents(role_uid: &str) -> Vec<Value> {
-    let owners = owners(role_uid);
+    let owners = cluster_role_owner_refs(role_uid);
     vec![
         json!({ "apiVersion": "v1", "kind": "ServiceAccount",
                 "metadata": { "name": SERVICE_ACCOUNT, "namespace": HUB_NAMESPACE, "ownerReferences": owners } }),
@@ -92,7 +92,7 @@ pub fn dependents(role_uid: &str) -> Vec<Value> {
 /// or newer.
 #[must_use]
 pub fn guard(role_uid: &str) -> [Value; 2] {
-    let metadata = json!({ "name": GUARD, "ownerReferences": owners(role_uid) });
+    let metadata = json!({ "name": GUARD, "ownerReferences": cluster_role_owner_refs(role_uid) });
     let of = |group: &str, resource: &str| json!({ "apiGroups": [group], "apiVersions": ["*"], "operations": ["DELETE"], "resources": [resource] });
     let policy = json!({
         "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicy", "metadata": metadata,

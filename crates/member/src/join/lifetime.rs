@@ -13,7 +13,7 @@ pub const LONG: Duration = Duration::from_hours(90 * 24);
 
 /// When a token is valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lifetime {
+pub enum TokenLifetime {
     Unlimited,
     Limited {
         issued: Timestamp,
@@ -21,7 +21,7 @@ pub enum Lifetime {
     },
 }
 
-impl Lifetime {
+impl TokenLifetime {
     /// Reads what [`fmt::Display`] writes.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
@@ -52,7 +52,7 @@ impl Lifetime {
 
     /// When the token is due for renewal.
     #[must_use]
-    pub fn renewal(self) -> Option<Timestamp> {
+    pub fn renewal_time(self) -> Option<Timestamp> {
         let Self::Limited { issued, .. } = self else {
             return None;
         };
@@ -60,7 +60,7 @@ impl Lifetime {
     }
 }
 
-impl fmt::Display for Lifetime {
+impl fmt::Display for TokenLifetime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unlimited => f.write_str(NEVER),
@@ -81,7 +81,7 @@ pub fn renewal_age(life: Duration) -> Duration {
 
 /// The life to request for the successor of a token. A short-lived token stays one.
 #[must_use]
-pub fn next_life(life: Option<Duration>) -> Duration {
+pub fn next_token_lifetime(life: Option<Duration>) -> Duration {
     match life.is_some_and(|life| life.abs_diff(SHORT) <= Duration::from_secs(60)) {
         true => SHORT,
         false => LONG,
@@ -102,12 +102,15 @@ mod tests {
             (2160, 1080, LONG),
         ] {
             let (issued, expires) = (at(0), at(hours));
-            let lifetime = Lifetime::Limited { issued, expires };
-            assert_eq!(lifetime.renewal(), Some(at(renewal)), "{hours}");
-            assert_eq!(next_life(lifetime.length()), next, "{hours}");
-            assert_eq!(Lifetime::parse(&lifetime.to_string()), Some(lifetime));
+            let lifetime = TokenLifetime::Limited { issued, expires };
+            assert_eq!(lifetime.renewal_time(), Some(at(renewal)), "{hours}");
+            assert_eq!(next_token_lifetime(lifetime.length()), next, "{hours}");
+            assert_eq!(TokenLifetime::parse(&lifetime.to_string()), Some(lifetime));
         }
-        assert_eq!(Lifetime::parse("never").map(Lifetime::renewal), Some(None));
-        assert_eq!(Lifetime::parse("soon"), None);
+        assert_eq!(
+            TokenLifetime::parse("never").map(TokenLifetime::renewal_time),
+            Some(None)
+        );
+        assert_eq!(TokenLifetime::parse("soon"), None);
     }
 }

@@ -10,23 +10,23 @@ use windlass_render::immutable::{RecreateOption, advise};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
-use crate::client::connection::Connection;
-use crate::pass::facts::PassFacts;
-use crate::pass::item::{COMPARE_INTERVAL, Item, Todo};
-use crate::pass::new_namespaces::{Interruption, UNUSED_VERSION, retract};
+use crate::client::connection::MemberApiConnection;
+use crate::pass::facts::SyncContext;
+use crate::pass::item::{COMPARE_INTERVAL, ItemAction, SyncItem};
+use crate::pass::new_namespaces::{SyncInterruption, UNUSED_VERSION, retract_namespace_assumption};
 use crate::pass::overwrite::overwrite;
-use crate::pass::recreate::{NotApplied, Rejected};
-use crate::pass::update::{Update, malformed};
+use crate::pass::recreate::{ApplyFailure, RejectedUpdate};
+use crate::pass::update::{PendingUpdate, malformed_metadata_error};
 use crate::rules::daemon_sets;
-use crate::rules::field_path::Extent;
-use crate::rules::filled::left_to_cluster;
+use crate::rules::field_path::FieldSelection;
+use crate::rules::filled::omit_cluster_filled_fields;
 use crate::rules::marks::{is_written_by_others, prepared, state_of};
 use crate::rules::waves::wave;
-use crate::watch::placed::trim_definition;
+use crate::watch::placed::trim_crd;
 use crate::watch::watchers::Watchers;
 
 /// The result of an apply.
-struct Applied {
+struct ApplyResponse {
     /// The stored object. A definition has no schemas, unless a health rule needs them.
     live: DynamicObject,
     has_other_writers: bool,
@@ -34,9 +34,9 @@ struct Applied {
 
 /// Applies the objects of one pass.
 pub(crate) struct WaveApplier<'a> {
-    pub connection: &'a Connection,
+    pub connection: &'a MemberApiConnection,
     pub watchers: &'a Watchers,
-    pub facts: &'a PassFacts,
+    pub facts: &'a SyncContext,
 }
 
 impl WaveApplier<'_> {
@@ -44,8 +44,8 @@ impl WaveApplier<'_> {
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials, or did not create a Namespace that was presumed to be new.
-    pub async fn run(&self, items: &mut [Item<'_>]) -> Result<(), Interruption> {
-        let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_));
+    pub async fn run(&self, items: &mut [SyncItem<'_>]) -> Result<(), SyncInterruption> {
+        let is_due = |item: &SyncItem<'_>| matches!(item.todo, ItemAction::Apply(_));
         let mut waves: Vec<u16> = items
             .iter()
             .filter(|item| is_due(item))
@@ -54,29 +54,30 @@ impl WaveApplier<'_> {
         waves.sort_unstable();
         waves.dedup();
         for number in waves {
-            let batch: Vec<&mut Item<'_>> = items
+            let batch: Vec<&mut SyncItem<'_>> = items
                 .iter_mut()
                 .filter(|item| is_due(item) && wave(item.id()) == number)
                 .collect();
             let requests = batch.iter().map(|item| self.apply_and_trim(item).boxed());
-            let answers = self.connection.all(requests.collect()).await;
+            let answers = self.connection.send_concurrently(requests.collect()).await;
             for (item, answer) in batch.into_iter().zip(answers) {
-                self.settle(item, answer)?;
+                self.record_apply_result(item, answer)?;
             }
         }
         Ok(())
     }
 
-    fn settle(
+    fn record_apply_result(
         &self,
-        item: &mut Item<'_>,
-        answer: Result<Applied, NotApplied>,
-    ) -> Result<(), Interruption> {
-        let Todo::Apply(basis) = std::mem::replace(&mut item.todo, Todo::Nothing) else {
+        item: &mut SyncItem<'_>,
+        answer: Result<ApplyResponse, ApplyFailure>,
+    ) -> Result<(), SyncInterruption> {
+        let ItemAction::Apply(basis) = std::mem::replace(&mut item.todo, ItemAction::Nothing)
+        else {
             return Ok(());
         };
         match answer {
-            Ok(Applied {
+            Ok(ApplyResponse {
                 live,
                 has_other_writers,
             }) => {
@@ -85,7 +86,7 @@ impl WaveApplier<'_> {
                 self.watchers.memory.applied(
                     self.facts.work_name(),
                     item.id(),
-                    item.state_of(&live),
+                    item.state_fingerprint(&live),
                     basis.put_back && changed,
                     clock::monotonic(),
                 );
@@ -99,53 +100,63 @@ impl WaveApplier<'_> {
                 }
                 Ok(())
             }
-            Err(_) if basis.is_presumed => Err(retract(&self.watchers.memory, item)),
-            Err(NotApplied {
+            Err(_) if basis.is_presumed => {
+                Err(retract_namespace_assumption(&self.watchers.memory, item))
+            }
+            Err(ApplyFailure {
                 refusal: Refusal::Raced,
                 ..
             }) => {
-                item.wait(
+                item.mark_waiting(
                     "the object has changed or is being replaced on the cluster; the hub will retry".to_owned(),
                 );
                 Ok(())
             }
-            Err(NotApplied {
+            Err(ApplyFailure {
                 refusal: Refusal::Answer(error),
                 recreation,
             }) => {
                 if is_unknown_kind(&error) {
                     self.connection.discovery.invalidate();
                 }
-                let message = explain_with(item.id(), &error, recreation);
+                let message = explain_with_recreate_hint(item.id(), &error, recreation);
                 Ok(item.fail_write(&self.watchers.memory, self.facts, error, message)?)
             }
         }
     }
 
     /// Drops the schemas of a definition at once. They are large, and each answer stays in memory until the pass ends.
-    async fn apply_and_trim(&self, item: &Item<'_>) -> Result<Applied, NotApplied> {
+    async fn apply_and_trim(&self, item: &SyncItem<'_>) -> Result<ApplyResponse, ApplyFailure> {
         let mut live = self.apply(item).await?;
         let has_other_writers = is_written_by_others(&live);
         let placed = &self.watchers.placed;
         if is_definition(item.id()) && !placed.needs_schema(self.facts.work_name(), item.id()) {
-            trim_definition(&mut live);
+            trim_crd(&mut live);
         }
-        Ok(Applied {
+        Ok(ApplyResponse {
             live,
             has_other_writers,
         })
     }
 
-    async fn apply(&self, item: &Item<'_>) -> Result<DynamicObject, NotApplied> {
-        let (Some(kind), Todo::Apply(basis)) =
+    async fn apply(&self, item: &SyncItem<'_>) -> Result<DynamicObject, ApplyFailure> {
+        let (Some(kind), ItemAction::Apply(basis)) =
             (item.kind.as_ref().map(|kind| &kind.resource), &item.todo)
         else {
             return Err(Refusal::Raced.into());
         };
-        let (id, force, work) = (item.id(), self.facts.takes_fields(), &self.facts.work);
+        let (id, force, work) = (
+            item.id(),
+            self.facts.forces_field_ownership(),
+            &self.facts.work,
+        );
         let Some(live) = item.live.as_deref().filter(|_| !basis.absent) else {
-            let manifest = left_to_cluster(item.wanted(), None, Extent::InManifest);
-            let mut object = prepared(&manifest, work).ok_or_else(malformed)?;
+            let manifest = omit_cluster_filled_fields(
+                item.effective_manifest(),
+                None,
+                FieldSelection::InManifest,
+            );
+            let mut object = prepared(&manifest, work).ok_or_else(malformed_metadata_error)?;
             object.metadata.resource_version = basis.is_presumed.then(|| UNUSED_VERSION.to_owned());
             let application = Application {
                 kind,
@@ -157,7 +168,7 @@ impl WaveApplier<'_> {
             };
             return Ok(overwrite(self.connection, item, &application).await?);
         };
-        let mut update = Update::new(&self.connection.writer, kind, item, work, live);
+        let mut update = PendingUpdate::new(&self.connection.writer, kind, item, work, live);
         update.migration = basis.migration.as_ref();
         let object = &update.prepare().await?;
         let application = &Application {
@@ -168,7 +179,7 @@ impl WaveApplier<'_> {
             migration: update.migration,
             force,
         };
-        let answer = match update.check_removals(object).await {
+        let answer = match update.check_dropped_fields(object).await {
             Ok(()) => overwrite(self.connection, item, application).await,
             Err(error) => Err(error.into()),
         };
@@ -177,24 +188,24 @@ impl WaveApplier<'_> {
                 Err(Refusal::Raced.into())
             }
             Err(Refusal::Answer(ApiError::Rejected(why))) => {
-                let rejected = Rejected {
+                let rejected = RejectedUpdate {
                     connection: self.connection,
                     facts: self.facts,
                     item,
                     application,
                     live: &update.live,
                 };
-                Err(Box::pin(rejected.settle(why)).await?)
+                Err(Box::pin(rejected.try_delete_to_recreate(why)).await?)
             }
             answer => Ok(answer?),
         }
     }
 
     /// Removes the record of earlier Pods from each DaemonSet that matches nodes again. A failure is retried.
-    pub async fn unmark_daemon_sets(&self, items: &mut [Item<'_>]) {
+    pub async fn unmark_daemon_sets(&self, items: &mut [SyncItem<'_>]) {
         for item in items.iter_mut().filter(|item| item.problem.is_none()) {
             let live = item.live.as_deref();
-            let patch = live.and_then(|live| daemon_sets::unmarking(item.id(), live));
+            let patch = live.and_then(|live| daemon_sets::had_pods_removal_patch(item.id(), live));
             let (Some(patch), Some(kind)) = (patch, &item.kind) else {
                 continue;
             };
@@ -223,11 +234,15 @@ fn is_unknown_kind(error: &ApiError) -> bool {
 }
 
 /// The server's message with the next step, and without secret values.
-pub(crate) fn explain(id: &ManifestId, error: &ApiError) -> String {
-    explain_with(id, error, RecreateOption::NeedsAnnotation)
+pub(crate) fn explain_apply_error(id: &ManifestId, error: &ApiError) -> String {
+    explain_with_recreate_hint(id, error, RecreateOption::NeedsAnnotation)
 }
 
-fn explain_with(id: &ManifestId, error: &ApiError, recreation: RecreateOption) -> String {
+fn explain_with_recreate_hint(
+    id: &ManifestId,
+    error: &ApiError,
+    recreation: RecreateOption,
+) -> String {
     let message = error.message();
     if quotes_a_secret(id, message) {
         return "the manifest does not match the schema of a Secret; its values must be base64-encoded strings".to_owned();
@@ -282,7 +297,7 @@ mod tests {
             ),
         ];
         for (kind, error, expected) in rows {
-            assert_eq!(explain(&id(kind), &error), expected);
+            assert_eq!(explain_apply_error(&id(kind), &error), expected);
         }
     }
 }

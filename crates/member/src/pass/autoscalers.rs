@@ -12,17 +12,19 @@ use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::{scaled_by_keda, target_of};
 
-use crate::pass::item::{Item, Todo};
-use crate::pass::planner::Planner;
+use crate::pass::item::{ItemAction, SyncItem};
+use crate::pass::planner::SyncPlanner;
 use crate::rules::ignored::REPLICAS;
 use crate::watch::autoscalers::kind;
 use crate::watch::watchers::Watchers;
 
 /// Finds the autoscalers of divided workloads before they change a count, which they may first do in an outage.
-pub(crate) async fn follow_autoscalers(watchers: &Watchers, work: &str, items: &[Item<'_>]) {
-    let divided = items.iter().filter(|it| it.divided_field().is_some());
+pub(crate) async fn watch_autoscalers(watchers: &Watchers, work: &str, items: &[SyncItem<'_>]) {
+    let divided = items
+        .iter()
+        .filter(|it| it.divided_replicas_pointer().is_some());
     let ids = BTreeSet::from_iter(divided.map(|it| it.id().any_version()));
-    if let Some(scaled) = watchers.autoscalers.follow(work, &ids).await {
+    if let Some(scaled) = watchers.autoscalers.watch_targets(work, &ids).await {
         for id in &ids {
             watchers.memory.note_scaled(id, scaled.contains(id));
         }
@@ -31,22 +33,24 @@ pub(crate) async fn follow_autoscalers(watchers: &Watchers, work: &str, items: &
 
 /// Ignores replicas that an autoscaler on the cluster has set, before they would be reset. This is checked
 /// whenever an object with other replicas would be applied. The result is remembered until the next check.
-pub(crate) async fn leave_to_autoscalers(
+pub(crate) async fn ignore_autoscaled_replicas(
     client: &Client,
-    planner: &Planner<'_>,
-    items: &mut [Item<'_>],
+    planner: &SyncPlanner<'_>,
+    items: &mut [SyncItem<'_>],
 ) {
-    let mut by_namespace: HashMap<Option<String>, Vec<&mut Item<'_>>> = HashMap::new();
-    for item in items.iter_mut().filter(|item| is_rescaled(item)) {
+    let mut by_namespace: HashMap<Option<String>, Vec<&mut SyncItem<'_>>> = HashMap::new();
+    for item in items.iter_mut().filter(|item| would_reset_replicas(item)) {
         let namespace = item.id().namespace.clone();
         by_namespace.entry(namespace).or_default().push(item);
     }
     for (namespace, items) in by_namespace {
-        let scaled = match scaled_in(client, namespace.as_deref()).await {
+        let scaled = match list_autoscaler_targets(client, namespace.as_deref()).await {
             Ok(scaled) => scaled,
             Err(error) => {
                 let why = format!("can't list the autoscalers: {}", error.message());
-                items.into_iter().for_each(|item| item.wait(why.clone()));
+                items
+                    .into_iter()
+                    .for_each(|item| item.mark_waiting(why.clone()));
                 continue;
             }
         };
@@ -63,7 +67,7 @@ pub(crate) async fn leave_to_autoscalers(
 }
 
 /// The targets of the autoscalers in a namespace. If the hub has no right to list them, there are none.
-pub(crate) async fn scaled_in(
+pub(crate) async fn list_autoscaler_targets(
     client: &Client,
     namespace: Option<&str>,
 ) -> Result<HashSet<ManifestId>, ApiError> {
@@ -77,7 +81,7 @@ pub(crate) async fn scaled_in(
         "ScaledObject",
     ));
     let mut targets = HashSet::new();
-    for (kind, target) in [(kind(), target_of as Target), (keda, scaled_by_keda)] {
+    for (kind, target) in [(kind(), target_of as ScaleTargetFn), (keda, scaled_by_keda)] {
         let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &kind);
         let found = api.list(&ListParams::default()).await;
         let Some(found) = none_if_refused_or_missing(found.map_err(ApiError::from_kube))? else {
@@ -92,14 +96,14 @@ pub(crate) async fn scaled_in(
     Ok(targets)
 }
 
-type Target = fn(Option<&str>, &Value) -> Option<ManifestId>;
+type ScaleTargetFn = fn(Option<&str>, &Value) -> Option<ManifestId>;
 
 /// Whether an existing object is about to be applied whose replicas differ from the manifest's.
-fn is_rescaled(item: &Item<'_>) -> bool {
-    let (Todo::Apply(basis), Some(live)) = (&item.todo, &item.live) else {
+fn would_reset_replicas(item: &SyncItem<'_>) -> bool {
+    let (ItemAction::Apply(basis), Some(live)) = (&item.todo, &item.live) else {
         return false;
     };
-    let field = item.divided_field().unwrap_or(REPLICAS);
+    let field = item.divided_replicas_pointer().unwrap_or(REPLICAS);
     let wanted = item.manifest.object.pointer(field);
     let found = live.data.pointer(field);
     !basis.absent

@@ -12,25 +12,25 @@ use windlass_render::deletion::{is_container, is_definition, is_workload};
 use windlass_render::manifest::ManifestId;
 use windlass_render::volumes::{Candidate, Volume, is_volume};
 
-use crate::client::connection::Connection;
-use crate::client::survey::{Reach, trace};
+use crate::client::connection::MemberApiConnection;
+use crate::client::survey::{OwnerTraceDepth, trace_volume_owners};
 use crate::client::writer::MemberWriter;
-use crate::pass::facts::PassFacts;
-use crate::pass::item::Item;
+use crate::pass::facts::SyncContext;
+use crate::pass::item::SyncItem;
 use crate::rules::inventory::id_of;
-use crate::rules::marks::{OWNER_KIND, is_owned_by, with_retention};
-use crate::watch::claims::{Claims, Interest};
+use crate::rules::marks::{OWNER_KIND, is_owned_by, retention_patch};
+use crate::watch::claims::{VolumeWatchScope, VolumeWatches};
 use crate::watch::memory::Memory;
 
 /// Ends the retention of objects that are desired again. Otherwise the next mistake would find it used up.
 ///
 /// # Errors
 /// The cluster no longer accepts the credentials.
-pub(crate) async fn take_back(
+pub(crate) async fn cancel_retention(
     writer: &MemberWriter,
     memory: &Memory,
-    items: &mut [Item<'_>],
-    facts: &PassFacts,
+    items: &mut [SyncItem<'_>],
+    facts: &SyncContext,
 ) -> Result<(), ApiError> {
     for item in items {
         let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
@@ -40,7 +40,7 @@ pub(crate) async fn take_back(
         if !is_retained || !is_owned_by(live, &facts.work_uid) {
             continue;
         }
-        let patch = with_retention(live, None);
+        let patch = retention_patch(live, None);
         match writer
             .json_patch_dyn(&kind.resource, item.id(), &patch)
             .await
@@ -57,22 +57,22 @@ pub(crate) async fn take_back(
 
 /// The claims and volumes that the placement's objects hold; none if they are unknown now. This sends a request only
 /// for an owner that is new, and is not one of the placement's objects.
-pub(crate) async fn holdings(
-    connection: &Connection,
-    claims: &Claims,
-    items: &[Item<'_>],
-    facts: &PassFacts,
+pub(crate) async fn find_data_holdings(
+    connection: &MemberApiConnection,
+    claims: &VolumeWatches,
+    items: &[SyncItem<'_>],
+    facts: &SyncContext,
 ) -> Option<Holdings> {
     let entries = facts.inventory.entries().iter();
     let placed: Vec<(ManifestId, &str)> = entries
         .filter_map(|entry| Some((id_of(entry), entry.uid.as_deref()?)))
         .collect();
-    let interest = interest(&placed);
+    let interest = volume_watch_scope(&placed);
     let reach = match interest.is_everywhere {
-        true => Reach::Containers,
-        false => Reach::Owners,
+        true => OwnerTraceDepth::Containers,
+        false => OwnerTraceDepth::Owners,
     };
-    let mut volumes = claims.follow(facts.work_name(), interest).await?;
+    let mut volumes = claims.watch_volumes(facts.work_name(), interest).await?;
     let mut holdings = Holdings::default();
     if volumes.is_empty() {
         return Some(holdings);
@@ -81,7 +81,7 @@ pub(crate) async fn holdings(
     let known = connection.known_owners();
     for volume in &mut volumes {
         // The decision about a deletion asks again, so an owner that can't be read now is only missing in the status.
-        drop(trace(connection, volume, reach, known, |uid| uids.contains(uid)).await);
+        drop(trace_volume_owners(connection, volume, reach, known, |uid| uids.contains(uid)).await);
         volume.has_unknown_owners = false;
     }
     let is_of_another = |volume: &Volume| {
@@ -110,17 +110,17 @@ pub(crate) async fn holdings(
 }
 
 /// Where the claims of some objects can be. Configuration alone is not worth a watch.
-fn interest(placed: &[(ManifestId, &str)]) -> Interest {
+fn volume_watch_scope(placed: &[(ManifestId, &str)]) -> VolumeWatchScope {
     let ids = || placed.iter().map(|(id, _)| id);
     let may_own = |id: &&ManifestId| is_workload(id) || is_volume(id) || is_definition(id);
     if !ids().any(|id| may_own(&id)) {
-        return Interest::default();
+        return VolumeWatchScope::default();
     }
     let namespace = |id: &ManifestId| match is_container(id) && !is_definition(id) {
         true => Some(id.name.clone()),
         false => id.namespace.clone(),
     };
-    Interest {
+    VolumeWatchScope {
         namespaces: ids().filter_map(namespace).collect(),
         is_everywhere: ids().filter(may_own).any(|id| id.namespace.is_none()),
     }

@@ -15,39 +15,39 @@ use windlass_render::manifest::Manifest;
 use windlass_render::parent::Parent;
 use windlass_status::digest::Digest;
 
-use crate::client::connection::Connection;
-use crate::client::works::Works;
-use crate::pass::facts::PassFacts;
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::AppliedWorkStore;
+use crate::pass::facts::SyncContext;
 use crate::pass::hook_objects::{HookObjects, POLL};
 use crate::pass::hook_runner::HookRunner;
-use crate::pass::hooks::Hooks;
-use crate::pass::item::items;
+use crate::pass::hooks::EventHooks;
+use crate::pass::item::build_sync_items;
 use crate::pass::outcome::Desired;
-use crate::pass::resolve::resolve;
+use crate::pass::resolve::resolve_kinds;
 use crate::removal::demand::Demand;
-use crate::removal::outlook::{Outlook, outlook};
-use crate::removal::remove_work::{Preparation, Prepared};
+use crate::removal::outlook::{WorkloadRemovalForecast, forecast_workload_removal};
+use crate::removal::remove_work::{PreRemovalResult, PreRemovalStep};
 use crate::removal::remover::{Progress, Removal, RemovalStep};
 use crate::watch::watchers::Watchers;
 
 pub(crate) struct DeleteHooks<'a> {
-    pub connection: &'a Connection,
-    pub works: &'a Works,
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
     pub watchers: &'a Watchers,
 }
 
-impl Preparation for DeleteHooks<'_> {
+impl PreRemovalStep for DeleteHooks<'_> {
     fn prepare<'a>(
         &'a self,
         work: ExtendedAppliedWork,
         demand: &'a dyn Demand,
-    ) -> BoxFuture<'a, Prepared> {
+    ) -> BoxFuture<'a, PreRemovalResult> {
         self.step(work, demand).boxed()
     }
 }
 
 impl DeleteHooks<'_> {
-    async fn step(&self, mut work: ExtendedAppliedWork, demand: &dyn Demand) -> Prepared {
+    async fn step(&self, mut work: ExtendedAppliedWork, demand: &dyn Demand) -> PreRemovalResult {
         let Some(mut record) = HookRecord::of(&work) else {
             return Ok(Continue(work));
         };
@@ -57,24 +57,24 @@ impl DeleteHooks<'_> {
             (Event::Delete, false) => return Ok(Continue(work)),
             _ => {}
         }
-        match outlook(self.connection, &work, demand).await? {
-            Outlook::Deleted if has_hooks => self.run(work, record, demand).await,
+        match forecast_workload_removal(self.connection, &work, demand).await? {
+            WorkloadRemovalForecast::Deleted if has_hooks => self.run(work, record, demand).await,
             // The AppliedWork may stay for retained data. If the placement returns, its hooks must run again.
-            Outlook::Deleted => {
+            WorkloadRemovalForecast::Deleted => {
                 let mut record = HookRecord::begin(Some(record), String::new(), Event::Delete);
                 (record.phase, record.on_delete) = (None, Vec::new());
                 self.works.put_hooks(&mut work, &record).await?;
                 Ok(Continue(work))
             }
-            Outlook::Held => Ok(Continue(work)),
-            Outlook::Unknown if !has_hooks => Ok(Continue(work)),
+            WorkloadRemovalForecast::Held => Ok(Continue(work)),
+            WorkloadRemovalForecast::Unknown if !has_hooks => Ok(Continue(work)),
             // The next step would no longer see the workloads that this one gives away.
-            Outlook::Stays => {
+            WorkloadRemovalForecast::Stays => {
                 record.on_delete.clear();
                 self.works.put_hooks(&mut work, &record).await?;
                 Ok(Continue(work))
             }
-            Outlook::Unknown => {
+            WorkloadRemovalForecast::Unknown => {
                 let for_what =
                     vec!["the hub to decide whether the pre-delete hooks run".to_owned()];
                 Ok(Break(
@@ -93,7 +93,7 @@ impl DeleteHooks<'_> {
         work: ExtendedAppliedWork,
         last: HookRecord,
         demand: &dyn Demand,
-    ) -> Prepared {
+    ) -> PreRemovalResult {
         let Self {
             connection,
             works,
@@ -106,22 +106,29 @@ impl DeleteHooks<'_> {
                 watchers,
             },
         };
-        let desired = stored(&work, &last, demand);
-        let mut facts = PassFacts::new(&desired, None, work);
-        let mut items = items(&desired, &desired.manifests);
-        resolve(&connection.discovery, &watchers.memory, &mut items, &facts).await?;
+        let desired = stored_hooks_as_desired(&work, &last, demand);
+        let mut facts = SyncContext::new(&desired, None, work);
+        let mut items = build_sync_items(&desired, &desired.manifests);
+        resolve_kinds(&connection.discovery, &watchers.memory, &mut items, &facts).await?;
         let mut hooks = if last.event == Event::Delete {
-            Hooks::take(&mut items, last, &mut facts)
+            EventHooks::extract_from_items(&mut items, last, &mut facts)
         } else {
             let record = HookRecord::begin(Some(last.clone()), String::new(), Event::Delete);
             runner
-                .follow_on(Some(last), record, &mut items, &mut facts)
+                .begin_next_event(Some(last), record, &mut items, &mut facts)
                 .await?
         };
-        let (name, kinds) = (&desired.work_name, Vec::from_iter(hooks.kinds(&facts)));
+        let (name, kinds) = (
+            &desired.work_name,
+            Vec::from_iter(hooks.awaited_kinds(&facts)),
+        );
         watchers.placed.claim(name, &Vec::from_iter(&kinds)).await;
-        runner.before(&mut hooks, &mut items, &mut facts).await?;
-        watchers.causes.note(name, Vec::from_iter(hooks.workload()));
+        runner
+            .run_pre_hooks(&mut hooks, &mut items, &mut facts)
+            .await?;
+        watchers
+            .causes
+            .record_workloads(name, Vec::from_iter(hooks.awaited_job()));
         let report = hooks.report(&facts, &watchers.causes.diagnoses(name));
         let Some(report) = report.filter(|it| it.state != State::Succeeded) else {
             return Ok(Continue(facts.work));
@@ -146,7 +153,11 @@ impl DeleteHooks<'_> {
 }
 
 /// The stored hooks as a desired state.
-fn stored(work: &ExtendedAppliedWork, record: &HookRecord, demand: &dyn Demand) -> Desired {
+fn stored_hooks_as_desired(
+    work: &ExtendedAppliedWork,
+    record: &HookRecord,
+    demand: &dyn Demand,
+) -> Desired {
     let manifest = |object: &serde_json::Value| Arc::new(Manifest::of_snapshot(object.clone()));
     Desired {
         parent: Parent {

@@ -10,11 +10,11 @@ use windlass_render::deletion::facts::{
 use windlass_render::deletion::{Cause, Rollout, Verdict, verdict};
 use windlass_render::manifest::ManifestId;
 
-use crate::pass::facts::PassFacts;
+use crate::pass::facts::SyncContext;
 use crate::rules::marks::as_json;
 
 /// The facts that differ between those deletions.
-pub(crate) struct PassDeletion<'a> {
+pub(crate) struct SyncDeletion<'a> {
     pub id: &'a ManifestId,
     pub live: &'a DynamicObject,
     pub cause: Cause,
@@ -25,8 +25,8 @@ pub(crate) struct PassDeletion<'a> {
     pub is_running: bool,
 }
 
-impl PassDeletion<'_> {
-    pub fn verdict(&self, pass: &PassFacts, survey: SurveyFacts) -> Verdict {
+impl SyncDeletion<'_> {
+    pub fn verdict(&self, pass: &SyncContext, survey: SurveyFacts) -> Verdict {
         verdict(&DeletionFacts {
             object: ObjectFacts::of(self.id, &as_json(self.live)),
             placement: pass.demand.placement(),

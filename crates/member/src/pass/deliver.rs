@@ -13,71 +13,73 @@ pub use windlass_render::revision::Kept;
 use windlass_render::revision::{Known, Standing, Unknown, judge_with, text_of};
 use windlass_status::defaults::EffectiveApply;
 
-use crate::client::connection::Connection;
-use crate::client::works::{Works, belongs_to_another};
-use crate::join::claimant::{Claimant, Intent};
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
+use crate::join::claimant::{AccessIntent, OwnershipLockClient};
 use crate::pass::apply::WaveApplier;
-use crate::pass::autoscalers::follow_autoscalers;
-use crate::pass::data::{holdings, take_back};
-use crate::pass::facts::PassFacts;
-use crate::pass::follow::{assess_by_rules, follow, follow_availability, watch_kinds};
-use crate::pass::generated::with_own_values;
+use crate::pass::autoscalers::watch_autoscalers;
+use crate::pass::data::{cancel_retention, find_data_holdings};
+use crate::pass::facts::SyncContext;
+use crate::pass::follow::{
+    evaluate_health_rules, track_availability, watch_kinds, watch_unlabelled_objects,
+};
+use crate::pass::generated::fill_generated_values;
 use crate::pass::hook_objects::HookObjects;
 use crate::pass::hook_runner::HookRunner;
-use crate::pass::hooks::Hooks;
+use crate::pass::hooks::EventHooks;
 use crate::pass::inspect::{Inspector, rule_out_outage};
-use crate::pass::item::{Item, WAIT, items, outcome};
-use crate::pass::new_namespaces::Interruption;
+use crate::pass::item::{SyncItem, WAIT, build_outcome, build_sync_items};
+use crate::pass::new_namespaces::SyncInterruption;
 use crate::pass::outcome::{Desired, Outcome};
 use crate::pass::prune::{dropped_kinds, prune};
-use crate::pass::record::{record_result, rule_out_deletion, write_ahead, writes};
+use crate::pass::record::{ensure_work_not_deleted, needs_writes, record_result, write_ahead};
 use crate::pass::replace_jobs::JobReplacer;
 use crate::pass::report_only::report_diff;
-use crate::pass::share::Sharer;
+use crate::pass::share::SharedNamespaceUpdater;
 use crate::pass::{new_namespaces, related, replicas};
 use crate::removal::demand::Demand;
 use crate::removal::release::ensure_work;
-use crate::removal::remover::{Removed, Remover};
+use crate::removal::remover::{RemovalProgress, Remover};
 use crate::watch::watchers::Watchers;
 
 /// Retry delay for a cluster that is not set up for deliveries.
 const UNPREPARED: Duration = Duration::from_secs(30);
 
 /// How a pass ended, if the cluster answered.
-type Passed = Result<Outcome, Kept>;
+type WorkSyncResult = Result<Outcome, Kept>;
 
 /// One delivery of a desired state.
-pub(crate) struct Pass<'a> {
-    pub connection: &'a Connection,
-    pub works: &'a Works,
+pub(crate) struct WorkSync<'a> {
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
     pub watchers: &'a Watchers,
-    pub claimant: &'a Claimant,
+    pub claimant: &'a OwnershipLockClient,
     pub remover: Remover<'a>,
     pub desired: &'a Desired,
     pub known: Option<&'a Known>,
     pub demand: Option<&'a Arc<dyn Demand>>,
 }
 
-impl Pass<'_> {
+impl WorkSync<'_> {
     /// Runs the pass under the Work's lock. Retries if a Namespace is not new, and if the AppliedWork may have changed.
-    pub async fn run(&self) -> Passed {
+    pub async fn run(&self) -> WorkSyncResult {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
         let _pass = self
             .watchers
             .placed
-            .echoes()
-            .during(&self.desired.work_name);
+            .own_write_filter()
+            .begin_sync(&self.desired.work_name);
         let mut result = self.attempt().await;
-        if matches!(result, Err(Interruption::NamespaceRefused(_))) {
+        if matches!(result, Err(SyncInterruption::NamespaceRefused(_))) {
             result = self.attempt_again().await;
         }
         if self.may_be_outdated(&result) {
             result = self.attempt_again().await;
         }
-        match result.map_err(Interruption::into_error) {
+        match result.map_err(SyncInterruption::into_error) {
             Ok(passed) => {
-                self.connection.note_contact();
+                self.connection.record_contact();
                 passed
             }
             Err(ApiError::NotFound(_)) => {
@@ -96,14 +98,14 @@ impl Pass<'_> {
     }
 
     /// Reads the AppliedWork again, and checks everything once more.
-    async fn attempt_again(&self) -> Result<Passed, Interruption> {
+    async fn attempt_again(&self) -> Result<WorkSyncResult, SyncInterruption> {
         self.works.read(&self.desired.work_name).await?;
         self.attempt().await
     }
 
     /// Whether an attempt may have used an outdated AppliedWork. An attempt that keeps a version writes nothing, so no
     /// conflict would reveal that.
-    fn may_be_outdated(&self, result: &Result<Passed, Interruption>) -> bool {
+    fn may_be_outdated(&self, result: &Result<WorkSyncResult, SyncInterruption>) -> bool {
         match result {
             Ok(Err(kept)) => self
                 .known
@@ -111,36 +113,38 @@ impl Pass<'_> {
             Ok(Ok(_)) => false,
             Err(why) => matches!(
                 why,
-                Interruption::Failed(ApiError::Conflict(_) | ApiError::NotFound(_))
+                SyncInterruption::Failed(ApiError::Conflict(_) | ApiError::NotFound(_))
             ),
         }
     }
 
-    async fn report_only(&self) -> Result<Passed, ApiError> {
-        if let Some(refused) = self.refused(Intent::Read).await? {
+    async fn report_only(&self) -> Result<WorkSyncResult, ApiError> {
+        if let Some(refused) = self.outcome_if_locked_out(AccessIntent::Read).await? {
             return Ok(Ok(refused));
         }
         let work = self.works.find_or_empty(&self.desired.work_name).await?;
         // Only the binding's status records an unknown version. A report of differences would erase that record.
         let why = Unknown::Version;
-        if self.standing(&work) == Standing::Kept(why) {
-            return Ok(kept(&work, why));
+        if self.judge_applied_version(&work) == Standing::Kept(why) {
+            return Ok(keep_applied_version(&work, why));
         }
         let manifests = &self.desired.manifests;
         let adapted =
-            with_own_values(self.connection, &self.watchers.placed, &work, manifests).await?;
+            fill_generated_values(self.connection, &self.watchers.placed, &work, manifests).await?;
         // Values that can't be kept are differences.
         let manifests = adapted.unwrap_or_else(|_| Arc::clone(manifests));
-        let facts = PassFacts::new(self.desired, None, work);
-        let items = items(self.desired, &manifests);
+        let facts = SyncContext::new(self.desired, None, work);
+        let items = build_sync_items(self.desired, &manifests);
         report_diff(&self.inspector(&facts), items).await.map(Ok)
     }
 
-    async fn attempt(&self) -> Result<Passed, Interruption> {
+    async fn attempt(&self) -> Result<WorkSyncResult, SyncInterruption> {
         if EffectiveApply::of(Some(&self.desired.strategy)).reports_diff() {
-            self.watchers.causes.end(&self.desired.work_name);
-            self.watchers.claims.end(&self.desired.work_name);
-            self.watchers.autoscalers.end(&self.desired.work_name);
+            self.watchers.causes.forget_work(&self.desired.work_name);
+            self.watchers.claims.forget_work(&self.desired.work_name);
+            self.watchers
+                .autoscalers
+                .forget_work(&self.desired.work_name);
             // Nothing is deleted in this mode, so no deadline applies.
             let (holdings, dropped) = (None, Some(Dropped::default()));
             self.demand
@@ -150,39 +154,38 @@ impl Pass<'_> {
         // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
         // it must write.
         let intent = if self.works.may_exist(&self.desired.work_name) {
-            Intent::Read
+            AccessIntent::Read
         } else {
-            Intent::Write
+            AccessIntent::Write
         };
-        if let Some(refused) = self.refused(intent).await? {
+        if let Some(refused) = self.outcome_if_locked_out(intent).await? {
             return Ok(Ok(refused));
         }
-        let work = match self.work_for().await? {
+        let work = match self.ensure_applied_work().await? {
             Ok(work) => work,
             Err(outcome) => return Ok(Ok(outcome)),
         };
-        let standing = self.standing(&work);
+        let standing = self.judge_applied_version(&work);
         if let Standing::Kept(why) = standing {
-            return Ok(kept(&work, why));
+            return Ok(keep_applied_version(&work, why));
         }
         let manifests = &self.desired.manifests;
         if work.metadata.deletion_timestamp.is_some() {
-            return Ok(Ok(ending(&work, items(self.desired, manifests))));
+            return Ok(Ok(wait_for_work_deletion(
+                &work,
+                build_sync_items(self.desired, manifests),
+            )));
         }
-        let manifests = match with_own_values(
-            self.connection,
-            &self.watchers.placed,
-            &work,
-            manifests,
-        )
-        .await?
-        {
-            Ok(manifests) => manifests,
-            Err(why) => return Ok(Ok(Outcome::unsupported(why, Some(UNPREPARED)))),
-        };
-        let items = items(self.desired, &manifests);
+        let manifests =
+            match fill_generated_values(self.connection, &self.watchers.placed, &work, manifests)
+                .await?
+            {
+                Ok(manifests) => manifests,
+                Err(why) => return Ok(Ok(Outcome::unsupported(why, Some(UNPREPARED)))),
+            };
+        let items = build_sync_items(self.desired, &manifests);
         let revision = self.known.map(|known| known.wanted.clone());
-        let mut facts = PassFacts::new(self.desired, revision, work);
+        let mut facts = SyncContext::new(self.desired, revision, work);
         facts.is_taken = standing == Standing::Taken;
         if let Some(demand) = self.demand {
             facts.demand = Arc::clone(demand);
@@ -193,60 +196,63 @@ impl Pass<'_> {
     /// Finds out what the cluster lacks, changes it, and reports.
     async fn converge<'m>(
         &self,
-        mut items: Vec<Item<'m>>,
-        mut facts: PassFacts,
-    ) -> Result<Outcome, Interruption> {
+        mut items: Vec<SyncItem<'m>>,
+        mut facts: SyncContext,
+    ) -> Result<Outcome, SyncInterruption> {
         let (connection, works, watchers) = (self.connection, self.works, self.watchers);
-        self.inspector(&facts).resolve(&mut items).await?;
+        self.inspector(&facts).resolve_kinds(&mut items).await?;
         let runner = self.hook_runner();
-        let mut hooks = Box::pin(runner.begin(self.desired, &mut items, &mut facts)).await?;
+        let mut hooks = Box::pin(runner.begin_event(self.desired, &mut items, &mut facts)).await?;
         let mut kinds = dropped_kinds(&connection.discovery, &items, &facts).await;
-        kinds.extend(hooks.iter().flat_map(|it| it.kinds(&facts)));
+        kinds.extend(hooks.iter().flat_map(|it| it.awaited_kinds(&facts)));
         watch_kinds(&watchers.placed, self.desired, &items, &kinds).await;
-        follow_autoscalers(watchers, &self.desired.work_name, &items).await;
+        watch_autoscalers(watchers, &self.desired.work_name, &items).await;
         let inspector = self.inspector(&facts);
         inspector.inspect_cached(&mut items);
         // Hooks run first, and depend on what exists.
         if hooks.is_none() {
-            new_namespaces::presume(&inspector.planner(), &mut items);
+            new_namespaces::assume_namespaces_missing(&inspector.planner(), &mut items);
         }
-        inspector.inspect_rest(&mut items).await?;
-        replicas::keep_earlier(&mut items, &facts);
+        inspector.inspect_uncached(&mut items).await?;
+        replicas::keep_undivided_replicas(&mut items, &facts);
         rule_out_outage(connection, &mut items).await?;
-        rule_out_deletion(works, &items, &facts).await?;
-        if (writes(&items, &facts) || hooks.as_ref().is_some_and(|it| it.writes(&facts)))
-            && let Some(refused) = self.refused(Intent::Write).await?
+        ensure_work_not_deleted(works, &items, &facts).await?;
+        if (needs_writes(&items, &facts)
+            || hooks.as_ref().is_some_and(|it| it.needs_writes(&facts)))
+            && let Some(refused) = self.outcome_if_locked_out(AccessIntent::Write).await?
         {
             return Ok(refused);
         }
-        let pruned = self.change(&mut items, hooks.as_mut(), &mut facts).await?;
-        Ok(self.report(items, hooks, pruned, &facts).await?)
+        let pruned = self
+            .apply_and_prune(&mut items, hooks.as_mut(), &mut facts)
+            .await?;
+        Ok(self.report_and_watch(items, hooks, pruned, &facts).await?)
     }
 
     /// Applies the objects between their hooks, prunes obsolete ones, and records the result.
-    async fn change<'m>(
+    async fn apply_and_prune<'m>(
         &self,
-        items: &mut Vec<Item<'m>>,
-        mut hooks: Option<&mut Hooks<'m>>,
-        facts: &mut PassFacts,
-    ) -> Result<Removed, Interruption> {
+        items: &mut Vec<SyncItem<'m>>,
+        mut hooks: Option<&mut EventHooks<'m>>,
+        facts: &mut SyncContext,
+    ) -> Result<RemovalProgress, SyncInterruption> {
         let (runner, placed) = (self.hook_runner(), &self.watchers.placed);
         if let Some(hooks) = &mut hooks {
-            Box::pin(runner.before(hooks, items, facts)).await?;
+            Box::pin(runner.run_pre_hooks(hooks, items, facts)).await?;
             if hooks.obstacle.is_some() {
-                assess_by_rules(placed, &self.desired.work_name, items);
-                return Ok(Removed::undecided());
+                evaluate_health_rules(placed, &self.desired.work_name, items);
+                return Ok(RemovalProgress::undecided());
             }
         }
         write_ahead(self.works, items, facts).await?;
-        self.write(items, facts).await?;
+        self.write_objects(items, facts).await?;
         rule_out_outage(self.connection, items).await?;
         if let Some(hooks) = &mut hooks {
-            Box::pin(runner.after(hooks, items, facts)).await?;
+            Box::pin(runner.run_post_hooks(hooks, items, facts)).await?;
         }
-        assess_by_rules(placed, &self.desired.work_name, items);
+        evaluate_health_rules(placed, &self.desired.work_name, items);
         let pruned = match hooks.is_some_and(|it| it.obstacle.is_some()) {
-            true => Removed::undecided(),
+            true => RemovalProgress::undecided(),
             false => prune(&self.remover, self.watchers, items, facts).await?,
         };
         record_result(self.works, items, facts).await?;
@@ -254,28 +260,28 @@ impl Pass<'_> {
     }
 
     /// Reports what the cluster runs, and makes sure that its changes cause another pass.
-    async fn report<'m>(
+    async fn report_and_watch<'m>(
         &self,
-        mut items: Vec<Item<'m>>,
-        hooks: Option<Hooks<'m>>,
-        pruned: Removed,
-        facts: &PassFacts,
+        mut items: Vec<SyncItem<'m>>,
+        hooks: Option<EventHooks<'m>>,
+        pruned: RemovalProgress,
+        facts: &SyncContext,
     ) -> Result<Outcome, ApiError> {
         let (connection, watchers) = (self.connection, self.watchers);
         let name = &self.desired.work_name;
         facts.demand.report_data(DataReport {
-            holdings: holdings(connection, &watchers.claims, &items, facts).await,
-            dropped: pruned.dropped(false),
+            holdings: find_data_holdings(connection, &watchers.claims, &items, facts).await,
+            dropped: pruned.retention_report(false),
         });
-        let mut replicas = replicas::report(&items);
+        let mut replicas = replicas::replica_report(&items);
         let inspector = self.inspector(facts);
-        inspector.comparer().find_additions(&mut items).await?;
+        inspector.comparer().find_added_fields(&mut items).await?;
         rule_out_outage(connection, &mut items).await?;
-        follow_availability(
+        track_availability(
             watchers,
             name,
             &mut items,
-            hooks.as_ref().and_then(Hooks::workload),
+            hooks.as_ref().and_then(EventHooks::awaited_job),
         );
         for (id, running) in &mut replicas.divided {
             running.is_between_crashes = watchers.causes.is_between_crashes(name, id);
@@ -285,14 +291,14 @@ impl Pass<'_> {
             if let Some(report) = hooks.report(facts, &watchers.causes.diagnoses(name)) {
                 facts.demand.report_hooks(report);
             }
-            hooks.give_back(&mut items);
+            hooks.return_to_items(&mut items);
         }
-        let related = related::check(connection, &watchers.unmarked, facts).await;
-        let again = follow(watchers, &items, &related, facts).await;
+        let related = related::read_related_objects(connection, &watchers.unmarked, facts).await;
+        let again = watch_unlabelled_objects(watchers, &items, &related, facts).await;
         let mut outcome = Outcome {
             leftovers: pruned.waits,
             stuck: pruned.stuck,
-            ..outcome(&items, again.into_iter().chain(pruned.retry).min())
+            ..build_outcome(&items, again.into_iter().chain(pruned.retry).min())
         };
         if self.desired.mirror {
             for (item, manifest) in items.iter().zip(&mut outcome.manifests) {
@@ -313,7 +319,11 @@ impl Pass<'_> {
     }
 
     /// Writes the objects that need it.
-    async fn write(&self, items: &mut [Item<'_>], facts: &PassFacts) -> Result<(), Interruption> {
+    async fn write_objects(
+        &self,
+        items: &mut [SyncItem<'_>],
+        facts: &SyncContext,
+    ) -> Result<(), SyncInterruption> {
         let (connection, watchers) = (self.connection, self.watchers);
         let (writer, memory) = (&connection.writer, &*watchers.memory);
         let jobs = JobReplacer {
@@ -329,7 +339,7 @@ impl Pass<'_> {
         };
         waves.run(items).await?;
         waves.unmark_daemon_sets(items).await;
-        let shared = Sharer {
+        let shared = SharedNamespaceUpdater {
             writer,
             works: self.works,
             claimant: self.claimant,
@@ -337,10 +347,10 @@ impl Pass<'_> {
             facts,
         };
         shared.run(items).await?;
-        Ok(take_back(writer, memory, items, facts).await?)
+        Ok(cancel_retention(writer, memory, items, facts).await?)
     }
 
-    fn inspector<'f>(&'f self, facts: &'f PassFacts) -> Inspector<'f> {
+    fn inspector<'f>(&'f self, facts: &'f SyncContext) -> Inspector<'f> {
         Inspector {
             connection: self.connection,
             works: self.works,
@@ -349,24 +359,27 @@ impl Pass<'_> {
         }
     }
 
-    fn standing(&self, work: &ExtendedAppliedWork) -> Standing {
+    fn judge_applied_version(&self, work: &ExtendedAppliedWork) -> Standing {
         let counts = self.demand.and_then(|it| it.counts());
         let judged = |known| judge_with(work, self.desired.digest, known, counts);
         self.known.map_or(Standing::Ours, judged)
     }
 
     /// The outcome for a cluster that another hub manages; none if this hub may continue.
-    async fn refused(&self, intent: Intent) -> Result<Option<Outcome>, ApiError> {
-        let elsewhere = self.claimant.verify(intent).await?;
+    async fn outcome_if_locked_out(
+        &self,
+        intent: AccessIntent,
+    ) -> Result<Option<Outcome>, ApiError> {
+        let elsewhere = self.claimant.check_ownership(intent).await?;
         Ok(elsewhere.map(|elsewhere| Outcome::unsupported(elsewhere.message, None)))
     }
 
     /// The AppliedWork for the desired state, or the outcome to report if it can't be created.
-    async fn work_for(&self) -> Result<Result<ExtendedAppliedWork, Outcome>, ApiError> {
+    async fn ensure_applied_work(&self) -> Result<Result<ExtendedAppliedWork, Outcome>, ApiError> {
         let (name, namespace) = (&self.desired.work_name, &self.desired.work_namespace);
         let work = ensure_work(&self.remover, &self.desired.parent, name, namespace).await?;
         let refused = |message, retry| Ok(Err(Outcome::unsupported(message, Some(retry))));
-        if let Some(message) = belongs_to_another(&work, namespace) {
+        if let Some(message) = other_cluster_conflict(&work, namespace) {
             return refused(message, UNPREPARED);
         }
         if whose(&work).is_some_and(|placement| placement != self.desired.parent.placement) {
@@ -381,13 +394,13 @@ impl Pass<'_> {
     }
 }
 
-fn kept(work: &ExtendedAppliedWork, why: Unknown) -> Passed {
+fn keep_applied_version(work: &ExtendedAppliedWork, why: Unknown) -> WorkSyncResult {
     let record = text_of(work).unwrap_or_default().to_owned();
     Err(Kept { why, record })
 }
 
 /// Makes all manifests wait while their AppliedWork is being deleted.
-fn ending(work: &ExtendedAppliedWork, mut items: Vec<Item<'_>>) -> Outcome {
+fn wait_for_work_deletion(work: &ExtendedAppliedWork, mut items: Vec<SyncItem<'_>>) -> Outcome {
     let message = format!(
         "AppliedWork {} is being deleted on the cluster; waiting for the deletion to finish",
         work.name_any()
@@ -395,6 +408,6 @@ fn ending(work: &ExtendedAppliedWork, mut items: Vec<Item<'_>>) -> Outcome {
     items
         .iter_mut()
         .filter(|item| item.problem.is_none())
-        .for_each(|item| item.wait(message.clone()));
-    outcome(&items, None)
+        .for_each(|item| item.mark_waiting(message.clone()));
+    build_outcome(&items, None)
 }

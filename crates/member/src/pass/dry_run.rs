@@ -22,21 +22,21 @@ use windlass_render::differences::DiffKind;
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
-use crate::client::applier::{needs_last_version, repeats_a_key};
-use crate::client::connection::Connection;
-use crate::pass::apply::{MODIFIED, explain};
-use crate::pass::autoscalers::scaled_in;
-use crate::pass::facts::PassFacts;
-use crate::pass::item::{Item, Todo};
-use crate::pass::overwrite::Subject;
-use crate::rules::additions::Additions;
-use crate::rules::changed_fields::{between, comparable, estimate};
-use crate::rules::field_path::Extent;
+use crate::client::applier::{is_conversion_error, is_duplicate_key_error};
+use crate::client::connection::MemberApiConnection;
+use crate::pass::apply::{MODIFIED, explain_apply_error};
+use crate::pass::autoscalers::list_autoscaler_targets;
+use crate::pass::facts::SyncContext;
+use crate::pass::item::{ItemAction, SyncItem};
+use crate::pass::overwrite::DryRunTarget;
+use crate::rules::additions::AddedFields;
+use crate::rules::changed_fields::{between, comparable, estimate_apply_result};
+use crate::rules::field_path::FieldSelection;
 use crate::rules::ignored::REPLICAS;
-use crate::rules::marks::{Marks, as_json, sendable};
-use crate::rules::schema::{Schema, counts_generations};
-use crate::rules::stamps::{Versions, unstamped};
-use crate::watch::memory::{Comparison, Memory};
+use crate::rules::marks::{Marks, as_json, prepare_for_apply};
+use crate::rules::schema::{Schema, has_reliable_generation};
+use crate::rules::stamps::{ValueVersions, reset_webhook_stamps};
+use crate::watch::memory::{CachedComparison, Memory};
 use crate::watch::unmarked::fingerprint;
 
 /// How often a comparison starts again because the object has changed.
@@ -44,12 +44,12 @@ const TRIES: usize = 8;
 
 /// What a live object is compared with.
 #[derive(Clone, Copy)]
-pub(crate) enum Against {
+pub(crate) enum ComparisonBaseline {
     Manifest,
     DryRun { force: bool },
 }
 
-impl From<ComparisonOption> for Against {
+impl From<ComparisonOption> for ComparisonBaseline {
     fn from(option: ComparisonOption) -> Self {
         match option {
             ComparisonOption::PartialComparison => Self::DryRun { force: true },
@@ -59,7 +59,7 @@ impl From<ComparisonOption> for Against {
 }
 
 /// The hub's and the cluster's version of an object, in [`comparable`] form.
-pub(crate) struct Sides {
+pub(crate) struct ComparisonSides {
     pub hub: Value,
     pub member: Value,
     /// Why the cluster rejected the dry run.
@@ -67,25 +67,25 @@ pub(crate) struct Sides {
 }
 
 /// Compares the objects of one pass with their manifests.
-pub(crate) struct Comparer<'a> {
-    pub connection: &'a Connection,
+pub(crate) struct DriftComparer<'a> {
+    pub connection: &'a MemberApiConnection,
     pub memory: &'a Memory,
-    pub facts: &'a PassFacts,
+    pub facts: &'a SyncContext,
 }
 
-impl Comparer<'_> {
+impl DriftComparer<'_> {
     /// Compares items with their live objects. Returns each item with the result of its comparison.
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials.
     pub async fn compare_all<'i, 'm>(
         &self,
-        items: &'i mut [Item<'m>],
-        which: impl Fn(&Item<'_>) -> bool,
-    ) -> Result<Vec<(&'i mut Item<'m>, Result<(), ApiError>)>, ApiError> {
+        items: &'i mut [SyncItem<'m>],
+        which: impl Fn(&SyncItem<'_>) -> bool,
+    ) -> Result<Vec<(&'i mut SyncItem<'m>, Result<(), ApiError>)>, ApiError> {
         let mut chosen: Vec<_> = items.iter_mut().filter(|item| which(item)).collect();
         let requests = chosen.iter_mut().map(|item| self.compare(item).boxed());
-        let answers = self.connection.all(requests.collect()).await;
+        let answers = self.connection.send_concurrently(requests.collect()).await;
         let pairs = chosen.into_iter().zip(answers);
         pairs
             .map(|pair| match pair {
@@ -95,17 +95,17 @@ impl Comparer<'_> {
             .collect()
     }
 
-    async fn compare(&self, item: &mut Item<'_>) -> Result<(), ApiError> {
+    async fn compare(&self, item: &mut SyncItem<'_>) -> Result<(), ApiError> {
         let Some(live) = item.live.clone() else {
             return Ok(());
         };
         // With whenToApply Always, this comparison only decides whether an apply is needed.
-        let option = match matches!(item.todo, Todo::Compare) && !item.is_conditional {
+        let option = match matches!(item.todo, ItemAction::Compare) && !item.is_conditional {
             true => ComparisonOption::PartialComparison,
             false => self.facts.apply.comparison,
         };
         let inputs = json!([
-            fingerprint(&live.metadata, counts_generations(&item.id().kind)),
+            fingerprint(&live.metadata, has_reliable_generation(&item.id().kind)),
             item.digest().to_string(),
             option
         ]);
@@ -114,10 +114,10 @@ impl Comparer<'_> {
             .memory
             .comparison(self.facts.work_name(), item.id(), inputs);
         if item.comparison.is_none() {
-            let sides = self.sides(item, &live, option.into()).await?;
+            let sides = self.comparison_sides(item, &live, option.into()).await?;
             let mut fields = between(item.id(), &sides.hub, &sides.member);
             fields.is_degraded = sides.rejection.is_some();
-            item.comparison = Some(Comparison {
+            item.comparison = Some(CachedComparison {
                 inputs,
                 fields: Arc::new(fields),
             });
@@ -126,12 +126,12 @@ impl Comparer<'_> {
     }
 
     /// The hub's and the cluster's version of an object. If the object changes meanwhile, its newer state is used.
-    pub async fn sides(
+    pub async fn comparison_sides(
         &self,
-        item: &Item<'_>,
+        item: &SyncItem<'_>,
         live: &DynamicObject,
-        against: Against,
-    ) -> Result<Sides, ApiError> {
+        against: ComparisonBaseline,
+    ) -> Result<ComparisonSides, ApiError> {
         let changing = || ApiError::transient("it is changing on the cluster");
         let (id, kind) = (
             item.id(),
@@ -140,16 +140,16 @@ impl Comparer<'_> {
         let (writer, mut live) = (&self.connection.writer, Cow::Borrowed(live));
         let is_incomplete =
             live.metadata.managed_fields.is_none() && item.needs_uncached_fields(&live);
-        let is_forced = matches!(against, Against::DryRun { force: true });
+        let is_forced = matches!(against, ComparisonBaseline::DryRun { force: true });
         for attempt in 0..TRIES {
             if attempt > 0 || is_incomplete {
                 live = Cow::Owned(writer.get_dyn(kind, id).await?.ok_or_else(changing)?);
             }
-            let manifest = self.without_ignored(item, &live, against).await?;
+            let manifest = self.mask_ignored_fields(item, &live, against).await?;
             let answer = match against {
-                Against::Manifest => Ok(manifest.object.clone()),
-                Against::DryRun { force } => {
-                    let subject = Subject {
+                ComparisonBaseline::Manifest => Ok(manifest.object.clone()),
+                ComparisonBaseline::DryRun { force } => {
+                    let subject = DryRunTarget {
                         writer,
                         kind,
                         id,
@@ -163,13 +163,15 @@ impl Comparer<'_> {
                 // A forced dry run has no conflicts with other managers.
                 Err(ApiError::Conflict(why)) if is_forced || why.contains(MODIFIED) => continue,
                 // A real apply works around these two errors.
-                Err(error) if repeats_a_key(&error) || needs_last_version(&error) => {
-                    (estimate(&manifest, &live), None)
+                Err(error) if is_duplicate_key_error(&error) || is_conversion_error(&error) => {
+                    (estimate_apply_result(&manifest, &live), None)
                 }
-                Err(error) if is_rejection(&error) => (estimate(&manifest, &live), Some(error)),
+                Err(error) if is_rejection(&error) => {
+                    (estimate_apply_result(&manifest, &live), Some(error))
+                }
                 Err(error) => return Err(error),
             };
-            return Ok(Sides {
+            return Ok(ComparisonSides {
                 hub: comparable(&manifest, &hub),
                 member: comparable(&manifest, &as_json(&live)),
                 rejection,
@@ -179,46 +181,52 @@ impl Comparer<'_> {
     }
 
     /// The manifest with the cluster's values in all fields that must not count as differences.
-    async fn without_ignored<'m>(
+    async fn mask_ignored_fields<'m>(
         &self,
-        item: &'m Item<'_>,
+        item: &'m SyncItem<'_>,
         live: &DynamicObject,
-        against: Against,
+        against: ComparisonBaseline,
     ) -> Result<Cow<'m, Manifest>, ApiError> {
         let (id, mut ignored) = (item.id(), item.ignored.clone());
         let wanted = item.manifest.object.pointer(REPLICAS);
         let differs = !ignored.pointers.contains(REPLICAS) && live.data.pointer(REPLICAS) != wanted;
-        if differs && wanted.is_none() && matches!(against, Against::DryRun { .. }) {
+        if differs && wanted.is_none() && matches!(against, ComparisonBaseline::DryRun { .. }) {
             // An apply leaves a count that the manifest has dropped.
             ignored.is_scaled = true;
         } else if differs {
             let scaled =
-                scaled_in(self.connection.writer.client(), id.namespace.as_deref()).await?;
+                list_autoscaler_targets(self.connection.writer.client(), id.namespace.as_deref())
+                    .await?;
             ignored.is_scaled = scaled.contains(&id.any_version());
         }
         let extent = match against {
-            Against::Manifest => Extent::All,
-            Against::DryRun { .. } => Extent::InManifest,
+            ComparisonBaseline::Manifest => FieldSelection::All,
+            ComparisonBaseline::DryRun { .. } => FieldSelection::InManifest,
         };
-        Ok(ignored.with_live_values(item.wanted(), live, extent))
+        Ok(ignored.with_live_values(item.effective_manifest(), live, extent))
     }
 
-    pub fn comparison_failed(&self, item: &mut Item<'_>, reason: ManifestReason, error: &ApiError) {
+    pub fn record_comparison_failure(
+        &self,
+        item: &mut SyncItem<'_>,
+        reason: ManifestReason,
+        error: &ApiError,
+    ) {
         let message = format!(
             "can't compare it with its manifest: {}",
-            explain(item.id(), error)
+            explain_apply_error(item.id(), error)
         );
         item.fail(self.memory, self.facts, reason, error, message);
     }
 
     /// With FullComparison, an applied object has drifted if it has fields that the manifest lacks.
-    pub async fn find_additions(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
+    pub async fn find_added_fields(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
         if self.facts.apply.comparison != ComparisonOption::FullComparison {
             return Ok(());
         }
-        let is_applied = |item: &Item<'_>| {
+        let is_applied = |item: &SyncItem<'_>| {
             item.problem.is_none()
-                && matches!(item.todo, Todo::Nothing)
+                && matches!(item.todo, ItemAction::Nothing)
                 && item.live.is_some()
                 && !item.is_shared
         };
@@ -226,12 +234,16 @@ impl Comparer<'_> {
             match answer {
                 Ok(()) => item.listed_as = Some(DiffKind::Drift),
                 Err(error) if self.facts.apply.keeps_drift() => {
-                    self.comparison_failed(item, ManifestReason::FailedToRunDriftDetection, &error);
+                    self.record_comparison_failure(
+                        item,
+                        ManifestReason::FailedToRunDriftDetection,
+                        &error,
+                    );
                 }
-                Err(error) => item.compare_later(&error),
+                Err(error) => item.schedule_comparison_retry(&error),
             }
             if self.facts.apply.keeps_drift() && item.differences().is_some() {
-                item.todo = Todo::KeepDrift(None);
+                item.todo = ItemAction::KeepDrift(None);
             }
         }
         Ok(())
@@ -240,13 +252,13 @@ impl Comparer<'_> {
 
 /// Returns the object that an apply would produce.
 async fn dry_run(
-    subject: Subject<'_>,
-    item: &Item<'_>,
+    subject: DryRunTarget<'_>,
+    item: &SyncItem<'_>,
     manifest: &Manifest,
     force: bool,
 ) -> Result<Value, ApiError> {
     let live = subject.live;
-    let mut object = sendable(manifest, &Marks::default())
+    let mut object = prepare_for_apply(manifest, &Marks::default())
         .ok_or_else(|| ApiError::Rejected("the manifest's metadata is malformed".to_owned()))?;
     // The dry run must start from the same resourceVersion that its result is compared with.
     object
@@ -256,33 +268,33 @@ async fn dry_run(
     let answer = subject.writer.check_apply_dyn(subject.kind, &object, force);
     let mut answer = answer.await.map(|answer| as_json(&answer));
     if force {
-        let additions = Additions::of(manifest, &object, live, &item.ignored.managers);
-        answer = subject.overwritten(&additions, answer).await;
+        let additions = AddedFields::of(manifest, &object, live, &item.ignored.managers);
+        answer = subject.predict_overwrite(&additions, answer).await;
     }
-    without_stamps(subject, manifest, &answer?).await
+    strip_webhook_stamps(subject, manifest, &answer?).await
 }
 
 /// The answer to a dry run in [`comparable`] form, without what webhooks add to every write.
-async fn without_stamps(
-    subject: Subject<'_>,
+async fn strip_webhook_stamps(
+    subject: DryRunTarget<'_>,
     manifest: &Manifest,
     answer: &Value,
 ) -> Result<Value, ApiError> {
     let [answer, wanted, live] = [answer, &manifest.object, &as_json(subject.live)]
         .map(|object| comparable(manifest, object));
     let without = |touched: Option<&Value>| {
-        let versions = Versions {
+        let versions = ValueVersions {
             manifest: &wanted,
             live: &live,
             touched,
         };
-        unstamped(Schema::of(subject.id), "", "", &answer, versions)
+        reset_webhook_stamps(Schema::of(subject.id), "", "", &answer, versions)
     };
     // Most responses have no field that a webhook could have added, so they need no second dry run.
     if without(None) == answer {
         return Ok(answer);
     }
-    match subject.try_patch(json_patch::Patch::default()).await {
+    match subject.dry_run_patch(json_patch::Patch::default()).await {
         Ok(touched) => Ok(without(Some(&comparable(manifest, &as_json(&touched))))),
         // A policy may reject the object as it is, and accept the manifest.
         Err(ApiError::Rejected(_)) => Ok(answer),

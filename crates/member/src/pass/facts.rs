@@ -13,10 +13,10 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use crate::pass::outcome::Desired;
-use crate::removal::demand::{Alone, Demand};
+use crate::removal::demand::{Demand, SinglePlacementReferences};
 use crate::rules::inventory::{Inventory, inventory_of};
 
-pub(crate) struct PassFacts {
+pub(crate) struct SyncContext {
     pub work: ExtendedAppliedWork,
     pub work_uid: String,
     pub inventory: Inventory,
@@ -34,7 +34,7 @@ pub(crate) struct PassFacts {
     pub hooks: Vec<ManifestId>,
 }
 
-impl PassFacts {
+impl SyncContext {
     pub fn new(desired: &Desired, revision: Option<Revision>, work: ExtendedAppliedWork) -> Self {
         Self {
             work_uid: work.uid().unwrap_or_default(),
@@ -46,7 +46,7 @@ impl PassFacts {
             is_taken: false,
             inherited: 0,
             hooks: Vec::new(),
-            demand: Alone::demand(
+            demand: SinglePlacementReferences::new_shared(
                 &desired.parent.placement,
                 Cause::Removed,
                 desired.is_protected,
@@ -55,7 +55,7 @@ impl PassFacts {
     }
 
     /// Identifies what a pass tries. A failure delays the next attempt only while this stays the same.
-    pub fn attempted(&self) -> Digest {
+    pub fn attempt_digest(&self) -> Digest {
         match self.demand.allows_recreation() {
             true => Digest::of_bytes(self.digest.to_string().as_bytes()),
             false => self.digest,
@@ -63,7 +63,7 @@ impl PassFacts {
     }
 
     /// The entries of the inventory that are neither among these objects nor hooks.
-    pub fn surplus<'a>(
+    pub fn obsolete_entries<'a>(
         &'a self,
         ids: impl Iterator<Item = &'a ManifestId>,
     ) -> Vec<AppliedResourceMeta> {
@@ -73,7 +73,7 @@ impl PassFacts {
     /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same
     /// content costs no write. A record without a version gets one: otherwise a hub that is restored from a backup
     /// would not detect that the cluster has a later version.
-    pub fn record(&self) -> AppliedVersion {
+    pub fn completed_record(&self) -> AppliedVersion {
         let digest = Some(self.digest.to_string());
         let known = version_of(&self.work).unwrap_or_default();
         let is_recorded = known.digest == digest && known.revision.is_some();
@@ -91,7 +91,7 @@ impl PassFacts {
 
     /// The record to write while some objects are not applied yet, because the cluster no longer has the complete
     /// earlier version.
-    pub fn begun(&self) -> Option<AppliedVersion> {
+    pub fn in_progress_record(&self) -> Option<AppliedVersion> {
         let Some(revision) = &self.revision else {
             return version_of(&self.work);
         };
@@ -101,16 +101,16 @@ impl PassFacts {
     }
 
     /// Whether the AppliedWork names neither the desired state nor the attempt to reach it.
-    pub fn is_unannounced(&self) -> bool {
+    pub fn is_attempt_unrecorded(&self) -> bool {
         let has_digest = Record::read(&self.work)
             .digest
             .is_some_and(|it| self.digest.is(&it));
-        !has_digest && version_of(&self.work) != self.begun()
+        !has_digest && version_of(&self.work) != self.in_progress_record()
     }
 
     /// Whether an apply takes over fields that others own. The API's client-side apply takes over every field in the
     /// manifest, like a forced apply.
-    pub fn takes_fields(&self) -> bool {
+    pub fn forces_field_ownership(&self) -> bool {
         self.apply.type_ != ApplyStrategyType::ServerSideApply || self.apply.force_conflicts
     }
 

@@ -6,14 +6,14 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_render::availability::{Availability, UNOBSERVED, holds};
 use windlass_render::cause::Workload;
 
-use crate::pass::facts::PassFacts;
-use crate::pass::item::{COMPARE_INTERVAL, Item, WAIT};
+use crate::pass::facts::SyncContext;
+use crate::pass::item::{COMPARE_INTERVAL, SyncItem, WAIT};
 use crate::pass::outcome::Desired;
-use crate::pass::related::Related;
-use crate::pass::webhooks::follow_webhooks;
+use crate::pass::related::LiveRelatedObject;
+use crate::pass::webhooks::update_endpoint_watches;
 use crate::watch::causes::WorkloadState;
 use crate::watch::placed::Watches;
-use crate::watch::unmarked::{Coverage, Read};
+use crate::watch::unmarked::{ObjectRead, WatchCoverage};
 use crate::watch::watchers::Watchers;
 
 /// How often to check for a kind that is not available and can't be watched.
@@ -23,7 +23,7 @@ const POLL: Duration = Duration::from_secs(5);
 pub(crate) async fn watch_kinds(
     watches: &Watches,
     desired: &Desired,
-    items: &[Item<'_>],
+    items: &[SyncItem<'_>],
     others: &[KnownKind],
 ) {
     watches.mirror(&desired.work_name, desired.mirror);
@@ -33,18 +33,22 @@ pub(crate) async fn watch_kinds(
 }
 
 /// Evaluates the health rules of a Work. Call it after the writes of a pass.
-pub(crate) fn assess_by_rules(watches: &Watches, work: &str, items: &mut [Item<'_>]) {
+pub(crate) fn evaluate_health_rules(watches: &Watches, work: &str, items: &mut [SyncItem<'_>]) {
     let all = watches.health_rules();
-    let rules = all.of(work);
+    let rules = all.get(work);
     for item in items {
-        rules.iter().for_each(|rules| item.assess_by(&**rules));
+        rules
+            .iter()
+            .for_each(|rules| item.evaluate_health_rule(&**rules));
         // The status of an APIService names no generation, so right after a write it may be about the earlier Service.
         let aggregated = item.live.as_deref().filter(|live| {
             item.id().group == "apiregistration.k8s.io"
                 && item.verdict.is_none()
                 && holds(live, "Available")
         });
-        if let Some(left) = aggregated.and_then(|live| all.after_write(live, item.applied)) {
+        if let Some(left) =
+            aggregated.and_then(|live| all.remaining_grace_period(live, item.applied))
+        {
             item.verdict = Some(Availability::NotYet(
                 "the API server has not checked its Service again yet".to_owned(),
             ));
@@ -52,7 +56,7 @@ pub(crate) fn assess_by_rules(watches: &Watches, work: &str, items: &mut [Item<'
             continue;
         }
         let live = item.live.as_deref().filter(|_| item.verdict.is_some());
-        let left = live.and_then(|live| all.patience(live, item.applied));
+        let left = live.and_then(|live| all.remaining_status_wait(live, item.applied));
         let is_decided = matches!(
             item.verdict,
             Some(Availability::Available | Availability::Failed(_))
@@ -65,10 +69,10 @@ pub(crate) fn assess_by_rules(watches: &Watches, work: &str, items: &mut [Item<'
 }
 
 /// Polls unavailable objects whose kinds can't be watched, and starts the search for the causes.
-pub(crate) fn follow_availability(
+pub(crate) fn track_availability(
     watchers: &Watchers,
     work: &str,
-    items: &mut [Item<'_>],
+    items: &mut [SyncItem<'_>],
     hook: Option<WorkloadState>,
 ) {
     for item in items.iter_mut().filter(|item| item.retry.is_none()) {
@@ -87,16 +91,18 @@ pub(crate) fn follow_availability(
             is_applied_now: item.applied,
         })
     });
-    watchers.causes.note(work, seen.chain(hook).collect());
+    watchers
+        .causes
+        .record_workloads(work, seen.chain(hook).collect());
 }
 
 /// Remembers the comparisons of a pass, and watches the objects that lack the hub's label. Returns a retry delay if the
 /// watches may miss a change.
-pub(crate) async fn follow(
+pub(crate) async fn watch_unlabelled_objects(
     watchers: &Watchers,
-    items: &[Item<'_>],
-    related: &[Related],
-    facts: &PassFacts,
+    items: &[SyncItem<'_>],
+    related: &[LiveRelatedObject],
+    facts: &SyncContext,
 ) -> Option<Duration> {
     let comparisons = items.iter().filter_map(|item| {
         item.comparison
@@ -109,27 +115,27 @@ pub(crate) async fn follow(
     let unmarked = items.iter().filter(|item| item.is_unmarked);
     let reads: Vec<_> = unmarked
         .filter_map(|item| {
-            Some(Read {
+            Some(ObjectRead {
                 kind: item.kind.as_ref()?,
                 id: item.id(),
                 live: item.live.as_deref(),
             })
         })
-        .chain(related.iter().map(Related::as_read))
+        .chain(related.iter().map(LiveRelatedObject::as_read))
         .collect();
-    let needs_polling = |item: &Item<'_>| {
+    let needs_polling = |item: &SyncItem<'_>| {
         let reports_drift = !item.is_unmarked && (item.is_conditional || item.listed_as.is_some());
         reports_drift && item.is_unwatched(&watchers.placed)
     };
-    let soon = follow_webhooks(&watchers.unmarked.endpoints, facts.work_name(), items);
+    let soon = update_endpoint_watches(&watchers.unmarked.endpoints, facts.work_name(), items);
     let again = match watchers
         .unmarked
-        .follow(facts.work_name(), facts.digest, &reads)
+        .watch_objects(facts.work_name(), facts.digest, &reads)
         .await
     {
-        Coverage::Complete => items.iter().any(needs_polling).then_some(COMPARE_INTERVAL),
-        Coverage::Unwatched => Some(COMPARE_INTERVAL),
-        Coverage::Raced => Some(WAIT),
+        WatchCoverage::Complete => items.iter().any(needs_polling).then_some(COMPARE_INTERVAL),
+        WatchCoverage::Unwatched => Some(COMPARE_INTERVAL),
+        WatchCoverage::Raced => Some(WAIT),
     };
     again.into_iter().chain(soon).min()
 }

@@ -9,21 +9,21 @@ use windlass_cluster::ApiError;
 use windlass_render::generated::{self, Live, Marked};
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use crate::client::connection::Connection;
+use crate::client::connection::MemberApiConnection;
 use crate::rules::marks::{as_json, is_owned_by};
 use crate::watch::placed::Watches;
 
 /// The manifests for this cluster, or why they can't be applied.
-pub(crate) type Adapted = Result<Arc<[Arc<Manifest>]>, String>;
+pub(crate) type AdaptedManifests = Result<Arc<[Arc<Manifest>]>, String>;
 
 /// # Errors
 /// An object can't be read. Its value must not be overwritten then.
-pub(crate) async fn with_own_values(
-    connection: &Connection,
+pub(crate) async fn fill_generated_values(
+    connection: &MemberApiConnection,
     watches: &Watches,
     work: &AppliedWork,
     manifests: &Arc<[Arc<Manifest>]>,
-) -> Result<Adapted, ApiError> {
+) -> Result<AdaptedManifests, ApiError> {
     if !generated::any(manifests) {
         return Ok(Ok(Arc::clone(manifests)));
     }
@@ -45,7 +45,7 @@ pub(crate) async fn with_own_values(
 }
 
 async fn read(
-    connection: &Connection,
+    connection: &MemberApiConnection,
     watches: &Watches,
     work: &AppliedWork,
     id: &ManifestId,

@@ -31,13 +31,13 @@ use windlass_render::hooks::{State, is_unstarted_pod, runs};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal};
-use crate::client::connection::Connection;
-use crate::client::survey::Survey;
-use crate::client::works::Works;
-use crate::pass::apply::explain;
-use crate::pass::deletion::PassDeletion;
-use crate::pass::facts::PassFacts;
-use crate::pass::item::{Basis, Item, Todo};
+use crate::client::connection::MemberApiConnection;
+use crate::client::survey::DeletionSurvey;
+use crate::client::works::AppliedWorkStore;
+use crate::pass::apply::explain_apply_error;
+use crate::pass::deletion::SyncDeletion;
+use crate::pass::facts::SyncContext;
+use crate::pass::item::{ItemAction, PreApplyState, SyncItem};
 use crate::pass::record::write_ahead_of_hooks;
 use crate::rules::marks::{annotation, co_owner, finalizers, is_going, is_owned_by, prepared};
 use crate::rules::takeover::dead_owners;
@@ -48,15 +48,15 @@ pub(crate) const POLL: Duration = Duration::from_secs(5);
 
 /// An object on the cluster.
 #[derive(Clone, Copy)]
-pub(crate) struct Found<'a> {
+pub(crate) struct LiveHook<'a> {
     pub kind: &'a KnownKind,
     pub id: &'a ManifestId,
     pub live: &'a DynamicObject,
 }
 
 pub(crate) struct HookObjects<'a> {
-    pub connection: &'a Connection,
-    pub works: &'a Works,
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
     pub watchers: &'a Watchers,
 }
 
@@ -84,9 +84,9 @@ impl HookObjects<'_> {
     /// The cluster did not answer, or its AppliedWork has changed.
     pub async fn run(
         &self,
-        item: &mut Item<'_>,
+        item: &mut SyncItem<'_>,
         record: &mut HookRecord,
-        facts: &mut PassFacts,
+        facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
         let Some(kind) = item.kind.clone() else {
             return Ok(());
@@ -105,14 +105,14 @@ impl HookObjects<'_> {
             State::Succeeded if is_current => record.succeeded.push(item.id().clone()),
             _ if is_going(&live) => {
                 let why = format!("its earlier run is being deleted{}", finalizers(&live));
-                item.stop(PreparingToProcess, why, Some(POLL));
+                item.skip_with_problem(PreparingToProcess, why, Some(POLL));
             }
             State::Running if is_current => {
                 let why = match is_unstarted_pod(item.id(), &live) {
                     true => "it has not started; kubectl describe on the cluster shows why",
                     false => "it has not finished",
                 };
-                item.stop(PreparingToProcess, why.to_owned(), poll);
+                item.skip_with_problem(PreparingToProcess, why.to_owned(), poll);
             }
             State::Failed if is_current => {
                 let why = match assess(item.id(), &live) {
@@ -120,34 +120,40 @@ impl HookObjects<'_> {
                     _ => "the Pod has failed".to_owned(),
                 };
                 let advice = "to run it again, delete it on the cluster, or roll out a new version";
-                item.stop(ManifestApplyFailed, format!("{why}; {advice}"), poll);
+                item.skip_with_problem(ManifestApplyFailed, format!("{why}; {advice}"), poll);
             }
-            _ => self.clear_the_way(item, &kind, &live, facts).await?,
+            _ => {
+                self.delete_conflicting_object(item, &kind, &live, facts)
+                    .await?
+            }
         }
         Ok(())
     }
 
     async fn create(
         &self,
-        item: &mut Item<'_>,
+        item: &mut SyncItem<'_>,
         kind: &KnownKind,
         record: &mut HookRecord,
-        facts: &mut PassFacts,
+        facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
         let (memory, id) = (&self.watchers.memory, &item.manifest.id);
-        if let Some((problem, left)) =
-            memory.held(facts.work_name(), id, facts.attempted(), clock::monotonic())
-        {
-            item.stop(problem.reason, problem.message, Some(left));
+        if let Some((problem, left)) = memory.held(
+            facts.work_name(),
+            id,
+            facts.attempt_digest(),
+            clock::monotonic(),
+        ) {
+            item.skip_with_problem(problem.reason, problem.message, Some(left));
             return Ok(());
         }
-        item.todo = Todo::Apply(Basis {
+        item.todo = ItemAction::Apply(PreApplyState {
             absent: true,
             note: Some(Origin::Created),
-            ..Basis::default()
+            ..PreApplyState::default()
         });
         write_ahead_of_hooks(self.works, std::slice::from_ref(item), facts).await?;
-        item.todo = Todo::Nothing;
+        item.todo = ItemAction::Nothing;
         record.started = Some(id.clone());
         self.works.put_hooks(&mut facts.work, record).await?;
 
@@ -158,7 +164,7 @@ impl HookObjects<'_> {
             spec.remove("ttlSecondsAfterFinished");
         }
         let Some(object) = prepared(&item.manifest.with_object(object), &facts.work) else {
-            item.stop(
+            item.skip_with_problem(
                 ManifestApplyFailed,
                 "the manifest's metadata is malformed".to_owned(),
                 None,
@@ -179,9 +185,11 @@ impl HookObjects<'_> {
                 self.watchers.placed.observe(kind, live.clone());
                 item.live = Some(Arc::new(live));
             }
-            Err(Refusal::Raced) => item.wait("the object has changed on the cluster".to_owned()),
+            Err(Refusal::Raced) => {
+                item.mark_waiting("the object has changed on the cluster".to_owned())
+            }
             Err(Refusal::Answer(error)) => {
-                let message = explain(id, &error);
+                let message = explain_apply_error(id, &error);
                 item.fail_write(memory, facts, error, message)?;
             }
         }
@@ -189,20 +197,23 @@ impl HookObjects<'_> {
     }
 
     /// Deletes what has the hook's name. Helm leaves its hooks behind, so a takeover finds them.
-    async fn clear_the_way(
+    async fn delete_conflicting_object(
         &self,
-        item: &mut Item<'_>,
+        item: &mut SyncItem<'_>,
         kind: &KnownKind,
         live: &DynamicObject,
-        facts: &PassFacts,
+        facts: &SyncContext,
     ) -> Result<(), ApiError> {
         let id = &item.manifest.id;
-        match self.end(Found { kind, id, live }, facts).await {
-            Ok(None) => item.wait("its earlier run is being deleted".to_owned()),
+        match self
+            .delete_finished_hook(LiveHook { kind, id, live }, facts)
+            .await
+        {
+            Ok(None) => item.mark_waiting("its earlier run is being deleted".to_owned()),
             Ok(Some(Hold::Dependents)) => {
                 let why =
                     "its earlier run has not finished; to stop that, delete it on the cluster";
-                item.stop(PreparingToProcess, why.to_owned(), Some(POLL));
+                item.skip_with_problem(PreparingToProcess, why.to_owned(), Some(POLL));
             }
             Ok(Some(hold)) => {
                 let whose = match hold {
@@ -213,7 +224,7 @@ impl HookObjects<'_> {
                 let why = format!(
                     "an object of that name {whose}; rename the hook, or delete that object on the cluster"
                 );
-                item.stop(ManifestApplyFailed, why, Some(POLL));
+                item.skip_with_problem(ManifestApplyFailed, why, Some(POLL));
             }
             Err(error) => {
                 let message = format!("deleting its earlier run failed: {}", error.message());
@@ -224,8 +235,12 @@ impl HookObjects<'_> {
     }
 
     /// Deletes a hook that has ended. Returns why it stays, if it does.
-    pub async fn end(&self, found: Found<'_>, facts: &PassFacts) -> Result<Option<Hold>, ApiError> {
-        let Found { kind, id, live } = found;
+    pub async fn delete_finished_hook(
+        &self,
+        found: LiveHook<'_>,
+        facts: &SyncContext,
+    ) -> Result<Option<Hold>, ApiError> {
+        let LiveHook { kind, id, live } = found;
         let is_hook = [keys::HOOK, HELM_HOOK]
             .iter()
             .any(|key| annotation(live, key).is_some());
@@ -236,7 +251,7 @@ impl HookObjects<'_> {
                 .get(id)
                 .is_none_or(|it| it.origin != Some(Origin::Adopted));
         let dead = dead_owners(live, |name, uid| self.works.may_have_uid(name, uid));
-        let deletion = PassDeletion {
+        let deletion = SyncDeletion {
             id,
             live,
             cause: Cause::HookEnded,
@@ -246,11 +261,13 @@ impl HookObjects<'_> {
                 is_inherited: false,
                 co_owner: co_owner(live, |uid| uid == facts.work_uid || dead.contains(uid)),
             },
-            is_running: self.is_working(found, facts),
+            is_running: self.is_hook_running(found, facts),
         };
         let mut verdict = deletion.verdict(facts, SurveyFacts::UNKNOWN);
         if verdict == Verdict::Inspect {
-            let taken = Survey::new(self.connection).taken(id, live).await?;
+            let taken = DeletionSurvey::new(self.connection)
+                .volumes_deleted_with(id, live)
+                .await?;
             verdict = deletion.verdict(facts, taken);
         }
         match verdict {
@@ -268,7 +285,7 @@ impl HookObjects<'_> {
 
     /// Whether deleting an object would interrupt a hook. A Job whose Pods can't start never ends, and would keep the
     /// version that fixes it from every cluster.
-    pub fn is_working(&self, found: Found<'_>, facts: &PassFacts) -> bool {
+    pub fn is_hook_running(&self, found: LiveHook<'_>, facts: &SyncContext) -> bool {
         use Trouble::{ClaimNotBound, ConfigMissing, ImagePull, PodRejected, Unschedulable};
         if !runs(found.id) || State::of(found.id, found.live) != State::Running {
             return false;

@@ -15,12 +15,12 @@ use windlass_render::hooks::{Event, Phase, State, on_delete, runs};
 use windlass_render::revision::Record;
 
 use crate::pass::apply::WaveApplier;
-use crate::pass::facts::PassFacts;
-use crate::pass::hook_objects::{Found, HookObjects, POLL};
-use crate::pass::hooks::{Hooks, Obstacle};
+use crate::pass::facts::SyncContext;
+use crate::pass::hook_objects::{HookObjects, LiveHook, POLL};
+use crate::pass::hooks::{EventHooks, HookBlocker};
 use crate::pass::inspect::{Inspector, rule_out_outage};
-use crate::pass::item::{Item, Todo};
-use crate::pass::new_namespaces::Interruption;
+use crate::pass::item::{ItemAction, SyncItem};
+use crate::pass::new_namespaces::SyncInterruption;
 use crate::pass::outcome::Desired;
 use crate::pass::record::write_ahead_of_hooks;
 use crate::rules::marks::{annotation, is_going, is_owned_by};
@@ -32,24 +32,26 @@ pub(crate) struct HookRunner<'a> {
 impl HookRunner<'_> {
     /// Decides the event, and takes its hooks out of the resolved items. None if the placement has never had hooks on
     /// this cluster. This writes nothing.
-    pub async fn begin<'m>(
+    pub async fn begin_event<'m>(
         &self,
         desired: &Desired,
-        items: &mut Vec<Item<'m>>,
-        facts: &mut PassFacts,
-    ) -> Result<Option<Hooks<'m>>, ApiError> {
+        items: &mut Vec<SyncItem<'m>>,
+        facts: &mut SyncContext,
+    ) -> Result<Option<EventHooks<'m>>, ApiError> {
         let last = HookRecord::of(&facts.work);
         if last.is_none() && items.iter().all(|item| item.hook.is_none()) {
             return Ok(None);
         }
         let content = content(&desired.manifests);
         let mut hooks = match last {
-            Some(last) if last.content == content => Hooks::take(items, last, facts),
+            Some(last) if last.content == content => {
+                EventHooks::extract_from_items(items, last, facts)
+            }
             last => {
                 let applied = Record::read(&facts.work);
                 let was_removed = last.as_ref().is_some_and(|it| it.event == Event::Delete);
                 let before = match was_removed || applied == Record::default() {
-                    true => self.found(items).await?,
+                    true => self.detect_existing_workloads(items).await?,
                     false => Before::Version,
                 };
                 let versions = applied.revision.as_ref().zip(facts.revision.as_ref());
@@ -65,7 +67,7 @@ impl HookRunner<'_> {
                 {
                     record.phase = None;
                 }
-                self.follow_on(last, record, items, facts).await?
+                self.begin_next_event(last, record, items, facts).await?
             }
         };
         hooks.on_delete = on_delete(&desired.manifests).cloned().collect();
@@ -73,14 +75,14 @@ impl HookRunner<'_> {
     }
 
     /// The hooks of a new event, which first waits for the hook that the last one has started.
-    pub async fn follow_on<'m>(
+    pub async fn begin_next_event<'m>(
         &self,
         last: Option<HookRecord>,
         record: HookRecord,
-        items: &mut Vec<Item<'m>>,
-        facts: &mut PassFacts,
-    ) -> Result<Hooks<'m>, ApiError> {
-        let mut hooks = Hooks::take(items, record, facts);
+        items: &mut Vec<SyncItem<'m>>,
+        facts: &mut SyncContext,
+    ) -> Result<EventHooks<'m>, ApiError> {
+        let mut hooks = EventHooks::extract_from_items(items, record, facts);
         if let Some(id) = last.and_then(|it| it.started) {
             let kind = self.objects.connection.discovery.kind(&id.gvk()).await?;
             hooks.earlier = kind.map(|kind| (kind, id));
@@ -88,7 +90,7 @@ impl HookRunner<'_> {
         Ok(hooks)
     }
 
-    async fn found(&self, items: &[Item<'_>]) -> Result<Before, ApiError> {
+    async fn detect_existing_workloads(&self, items: &[SyncItem<'_>]) -> Result<Before, ApiError> {
         for item in items
             .iter()
             .filter(|it| it.hook.is_none() && is_workload(it.id()))
@@ -103,15 +105,15 @@ impl HookRunner<'_> {
     }
 
     /// Runs the pre hooks. The inspected `items` may change only if there is no obstacle afterwards.
-    pub async fn before<'m>(
+    pub async fn run_pre_hooks<'m>(
         &self,
-        hooks: &mut Hooks<'m>,
-        items: &mut Vec<Item<'m>>,
-        facts: &mut PassFacts,
+        hooks: &mut EventHooks<'m>,
+        items: &mut Vec<SyncItem<'m>>,
+        facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
         let is_pre = hooks.record.phase == Some(Phase::Pre);
-        let earlier = self.earlier_hook(hooks, facts).await?;
-        hooks.obstacle = earlier.or_else(|| refused_takeover(hooks, items).filter(|_| is_pre));
+        let earlier = self.wait_for_earlier_hook(hooks, facts).await?;
+        hooks.obstacle = earlier.or_else(|| takeover_blocker(hooks, items).filter(|_| is_pre));
         if hooks.obstacle.is_some() {
             let poll = items.iter_mut().chain(&mut hooks.items).next();
             poll.into_iter()
@@ -119,12 +121,12 @@ impl HookRunner<'_> {
             return Ok(());
         }
         if is_pre {
-            if hooks.has_due() {
+            if hooks.has_hooks_in_phase() {
                 self.objects
                     .works
                     .put_hooks(&mut facts.work, &hooks.record)
                     .await?;
-                self.create_containers(items, facts).await?;
+                self.create_namespaces_and_crds(items, facts).await?;
             }
             self.run_phase(hooks, items, facts).await?;
         }
@@ -138,19 +140,19 @@ impl HookRunner<'_> {
     }
 
     /// Runs the post hooks once all ordinary objects are applied, and deletes the hooks that are used up.
-    pub async fn after<'m>(
+    pub async fn run_post_hooks<'m>(
         &self,
-        hooks: &mut Hooks<'m>,
-        items: &mut Vec<Item<'m>>,
-        facts: &mut PassFacts,
+        hooks: &mut EventHooks<'m>,
+        items: &mut Vec<SyncItem<'m>>,
+        facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
-        let is_running = has_its_workloads(items);
+        let is_running = are_workloads_applied(items);
         // A `pre-delete` hook must not run against workloads that the placement has failed to take over.
         if is_running {
             hooks.record.on_delete.clone_from(&hooks.on_delete);
         }
         // If a refused object kept the install from ending, the next version would run no migration.
-        let may_end = is_running && !hooks.has_due();
+        let may_end = is_running && !hooks.has_hooks_in_phase();
         if may_end || items.iter().all(|it| it.problem.is_none()) {
             self.run_phase(hooks, items, facts).await?;
         }
@@ -159,19 +161,19 @@ impl HookRunner<'_> {
             .put_hooks(&mut facts.work, &hooks.record)
             .await?;
         for item in &mut hooks.items {
-            if Hooks::is_used_up(&hooks.record, item, facts) {
-                self.clean_up(item, facts).await?;
+            if EventHooks::needs_cleanup(&hooks.record, item, facts) {
+                self.delete_spent_hook(item, facts).await?;
             }
         }
         Ok(())
     }
 
     /// The running hook of an earlier event. One that can't start is deleted, or it could start at any later time.
-    async fn earlier_hook(
+    async fn wait_for_earlier_hook(
         &self,
-        hooks: &Hooks<'_>,
-        facts: &PassFacts,
-    ) -> Result<Option<Obstacle>, ApiError> {
+        hooks: &EventHooks<'_>,
+        facts: &SyncContext,
+    ) -> Result<Option<HookBlocker>, ApiError> {
         let Some((kind, id)) = &hooks.earlier else {
             return Ok(None);
         };
@@ -188,8 +190,8 @@ impl HookRunner<'_> {
         if !is_going(&live)
             && self
                 .objects
-                .end(
-                    Found {
+                .delete_finished_hook(
+                    LiveHook {
                         kind,
                         id,
                         live: &live,
@@ -201,7 +203,7 @@ impl HookRunner<'_> {
         {
             return Ok(None);
         }
-        Ok(Some(Obstacle {
+        Ok(Some(HookBlocker {
             id: id.clone(),
             state: State::Running,
             what: format!("Waiting for the hook {id} of the earlier version"),
@@ -211,13 +213,14 @@ impl HookRunner<'_> {
     }
 
     /// Creates the missing Namespaces and CRDs, which hooks may need.
-    async fn create_containers(
+    async fn create_namespaces_and_crds(
         &self,
-        items: &mut Vec<Item<'_>>,
-        facts: &mut PassFacts,
+        items: &mut Vec<SyncItem<'_>>,
+        facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
-        let is_missing = |item: &mut Item<'_>| {
-            is_container(item.id()) && matches!(&item.todo, Todo::Apply(basis) if basis.absent)
+        let is_missing = |item: &mut SyncItem<'_>| {
+            is_container(item.id())
+                && matches!(&item.todo, ItemAction::Apply(basis) if basis.absent)
         };
         let mut missing = Vec::from_iter(items.extract_if(.., is_missing));
         self.apply(&mut missing, facts).await?;
@@ -225,7 +228,11 @@ impl HookRunner<'_> {
         Ok(())
     }
 
-    async fn apply(&self, items: &mut [Item<'_>], facts: &mut PassFacts) -> Result<(), ApiError> {
+    async fn apply(
+        &self,
+        items: &mut [SyncItem<'_>],
+        facts: &mut SyncContext,
+    ) -> Result<(), ApiError> {
         let HookObjects {
             connection,
             works,
@@ -239,15 +246,15 @@ impl HookRunner<'_> {
         }
         .run(items)
         .await
-        .map_err(Interruption::into_error)
+        .map_err(SyncInterruption::into_error)
     }
 
     /// Takes the hooks of the current phase one at a time, until one has not succeeded.
     async fn run_phase<'m>(
         &self,
-        hooks: &mut Hooks<'m>,
-        items: &mut Vec<Item<'m>>,
-        facts: &mut PassFacts,
+        hooks: &mut EventHooks<'m>,
+        items: &mut Vec<SyncItem<'m>>,
+        facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
         let HookObjects {
             connection,
@@ -258,7 +265,9 @@ impl HookRunner<'_> {
             return Ok(());
         };
         for item in &mut hooks.items {
-            if !Hooks::is_due(record, item) || record.succeeded.contains(item.id()) {
+            if !EventHooks::is_in_current_phase(record, item)
+                || record.succeeded.contains(item.id())
+            {
                 continue;
             }
             if item.problem.is_none() && runs(item.id()) {
@@ -284,7 +293,7 @@ impl HookRunner<'_> {
                     _ => (State::Failed, format!("The {trigger} hook {id} has failed")),
                 };
                 let (why, live) = (problem.message.clone(), item.live.clone());
-                hooks.obstacle = Some(Obstacle {
+                hooks.obstacle = Some(HookBlocker {
                     id,
                     state,
                     what,
@@ -295,12 +304,16 @@ impl HookRunner<'_> {
             }
         }
         record.advance();
-        hooks.release_permanent(items);
+        hooks.return_permanent_hooks(items);
         Ok(())
     }
 
     /// Deletes a hook that is used up. A Job that has not succeeded stays, so that its logs do.
-    async fn clean_up(&self, item: &mut Item<'_>, facts: &mut PassFacts) -> Result<(), ApiError> {
+    async fn delete_spent_hook(
+        &self,
+        item: &mut SyncItem<'_>,
+        facts: &mut SyncContext,
+    ) -> Result<(), ApiError> {
         let (id, entry) = (&item.manifest.id, facts.inventory.get(item.id()));
         let is_created = entry.is_some_and(|it| it.origin != Some(Origin::Adopted));
         let Some(kind) = item.kind.as_ref().filter(|_| is_created) else {
@@ -315,8 +328,8 @@ impl HookRunner<'_> {
             }
             match self
                 .objects
-                .end(
-                    Found {
+                .delete_finished_hook(
+                    LiveHook {
                         kind,
                         id,
                         live: &live,
@@ -342,8 +355,8 @@ impl HookRunner<'_> {
 
 /// Whether the built-in workloads are applied, and no custom resource is somebody else's. Without such workloads, all
 /// objects must be applied.
-fn has_its_workloads(items: &[Item<'_>]) -> bool {
-    let is_built_in = |it: &Item<'_>| is_workload(it.id()) && !it.id().group.contains('.');
+fn are_workloads_applied(items: &[SyncItem<'_>]) -> bool {
+    let is_built_in = |it: &SyncItem<'_>| is_workload(it.id()) && !it.id().group.contains('.');
     let has_any = items.iter().any(is_built_in);
     items.iter().all(|it| match is_built_in(it) || !has_any {
         true => it.problem.is_none(),
@@ -351,20 +364,23 @@ fn has_its_workloads(items: &[Item<'_>]) -> bool {
     })
 }
 
-fn is_not_taken_over(item: &Item<'_>) -> bool {
+fn is_not_taken_over(item: &SyncItem<'_>) -> bool {
     let problem = item.problem.as_ref();
     problem.is_some_and(|it| matches!(it.reason, FailedToTakeOver | NotTakenOver))
 }
 
 /// No hook starts for a version that can't take its objects over: a migration would run under the old Pods.
-fn refused_takeover(hooks: &Hooks<'_>, items: &[Item<'_>]) -> Option<Obstacle> {
+fn takeover_blocker(hooks: &EventHooks<'_>, items: &[SyncItem<'_>]) -> Option<HookBlocker> {
     let record = &hooks.record;
     let refused = items
         .iter()
         .find(|it| is_not_taken_over(it))
         .filter(|_| record.started.is_none())?;
-    let first = hooks.items.iter().find(|it| Hooks::is_due(record, it))?;
-    Some(Obstacle {
+    let first = hooks
+        .items
+        .iter()
+        .find(|it| EventHooks::is_in_current_phase(record, it))?;
+    Some(HookBlocker {
         id: first.id().clone(),
         state: State::Running,
         what: format!("The {} hooks have not started", record.trigger()?),

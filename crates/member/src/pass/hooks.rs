@@ -13,25 +13,25 @@ use windlass_render::hooks::record::HookRecord;
 use windlass_render::hooks::{Hook, HookReport, Lifetime, Phase, State};
 use windlass_render::manifest::ManifestId;
 
-use crate::pass::facts::PassFacts;
-use crate::pass::item::{Item, Todo};
+use crate::pass::facts::SyncContext;
+use crate::pass::item::{ItemAction, SyncItem};
 use crate::rules::waves::wave;
 use crate::watch::causes::WorkloadState;
 
 /// The event of a pass.
-pub(crate) struct Hooks<'a> {
+pub(crate) struct EventHooks<'a> {
     pub record: HookRecord,
     /// The hooks in their order. A permanent one joins the ordinary items once its phase has finished.
-    pub items: Vec<Item<'a>>,
+    pub items: Vec<SyncItem<'a>>,
     /// The hook of an earlier event that may still run.
     pub earlier: Option<(KnownKind, ManifestId)>,
     /// The `pre-delete` hooks of the desired version.
     pub on_delete: Vec<Value>,
-    pub obstacle: Option<Obstacle>,
+    pub obstacle: Option<HookBlocker>,
 }
 
 /// Why an event doesn't go on.
-pub(crate) struct Obstacle {
+pub(crate) struct HookBlocker {
     pub id: ManifestId,
     /// Running or Failed.
     pub state: State,
@@ -41,9 +41,13 @@ pub(crate) struct Obstacle {
     pub live: Option<Arc<DynamicObject>>,
 }
 
-impl<'a> Hooks<'a> {
+impl<'a> EventHooks<'a> {
     /// Takes the hooks out of the items.
-    pub fn take(items: &mut Vec<Item<'a>>, record: HookRecord, facts: &mut PassFacts) -> Self {
+    pub fn extract_from_items(
+        items: &mut Vec<SyncItem<'a>>,
+        record: HookRecord,
+        facts: &mut SyncContext,
+    ) -> Self {
         let mut own = Vec::from_iter(items.extract_if(.., |item| item.hook.is_some()));
         own.stable_sort_by_key(|item| {
             let position = item.hook.as_ref().map(|hook| hook.position(item.id()));
@@ -57,29 +61,31 @@ impl<'a> Hooks<'a> {
             on_delete: Vec::new(),
             obstacle: None,
         };
-        hooks.release_permanent(items);
+        hooks.return_permanent_hooks(items);
         hooks
     }
 
     /// Whether the event still has to run or apply a hook.
-    pub fn is_pending(record: &HookRecord, item: &Item<'_>) -> bool {
+    pub fn is_pending(record: &HookRecord, item: &SyncItem<'_>) -> bool {
         let is_due = |hook: &Hook| record.remaining().any(|at| hook.is_due(at));
         item.hook.as_ref().is_some_and(is_due)
     }
 
     /// Whether a hook belongs to the current phase.
-    pub fn is_due(record: &HookRecord, item: &Item<'_>) -> bool {
+    pub fn is_in_current_phase(record: &HookRecord, item: &SyncItem<'_>) -> bool {
         let hook = item.hook.as_ref().zip(record.trigger());
         hook.is_some_and(|(hook, at)| hook.is_due(at))
     }
 
     /// Whether the current phase has any hook.
-    pub fn has_due(&self) -> bool {
-        self.items.iter().any(|it| Self::is_due(&self.record, it))
+    pub fn has_hooks_in_phase(&self) -> bool {
+        self.items
+            .iter()
+            .any(|it| Self::is_in_current_phase(&self.record, it))
     }
 
     /// Whether a hook was created, and must be deleted now that nothing needs it.
-    pub fn is_used_up(record: &HookRecord, item: &Item<'_>, facts: &PassFacts) -> bool {
+    pub fn needs_cleanup(record: &HookRecord, item: &SyncItem<'_>, facts: &SyncContext) -> bool {
         let is_temporary = |hook: &Hook| hook.lifetime == Lifetime::Temporary;
         item.hook.as_ref().is_some_and(is_temporary)
             && !Self::is_pending(record, item)
@@ -87,24 +93,25 @@ impl<'a> Hooks<'a> {
     }
 
     /// Makes the permanent hooks ordinary items, unless they wait for their phase.
-    pub fn release_permanent(&mut self, items: &mut Vec<Item<'a>>) {
+    pub fn return_permanent_hooks(&mut self, items: &mut Vec<SyncItem<'a>>) {
         let record = &self.record;
-        let is_free = |item: &mut Item<'_>| !item.is_transient() && !Self::is_pending(record, item);
+        let is_free =
+            |item: &mut SyncItem<'_>| !item.is_transient_hook() && !Self::is_pending(record, item);
         items.extend(self.items.extract_if(.., is_free));
     }
 
     /// Whether the pass writes something for the hooks.
-    pub fn writes(&self, facts: &PassFacts) -> bool {
+    pub fn needs_writes(&self, facts: &SyncContext) -> bool {
         self.record.phase.is_some() || self.record.on_delete != self.on_delete || {
             let mut items = self.items.iter();
-            items.any(|item| Self::is_used_up(&self.record, item, facts))
+            items.any(|item| Self::needs_cleanup(&self.record, item, facts))
         }
     }
 
     /// The kinds whose changes the event waits for.
-    pub fn kinds(&self, facts: &PassFacts) -> impl Iterator<Item = KnownKind> {
-        let matters = move |item: &&Item<'_>| {
-            Self::is_pending(&self.record, item) || Self::is_used_up(&self.record, item, facts)
+    pub fn awaited_kinds(&self, facts: &SyncContext) -> impl Iterator<Item = KnownKind> {
+        let matters = move |item: &&SyncItem<'_>| {
+            Self::is_pending(&self.record, item) || Self::needs_cleanup(&self.record, item, facts)
         };
         let own = self.items.iter().filter(matters);
         let own = own.filter_map(|item| item.kind.as_ref());
@@ -113,8 +120,8 @@ impl<'a> Hooks<'a> {
     }
 
     /// The Job that the event waits for, so that the hub looks for what is wrong with its Pods.
-    pub fn workload(&self) -> Option<WorkloadState> {
-        let Obstacle { id, live, .. } = self.obstacle.as_ref()?;
+    pub fn awaited_job(&self) -> Option<WorkloadState> {
+        let HookBlocker { id, live, .. } = self.obstacle.as_ref()?;
         Some(WorkloadState {
             workload: Workload::of(id, live.as_deref()?)?,
             id: id.clone(),
@@ -123,7 +130,7 @@ impl<'a> Hooks<'a> {
     }
 
     /// None if there is nothing to say: the version has no hooks, or ordinary objects hold the event up.
-    pub fn report(&self, facts: &PassFacts, diagnoses: &Diagnoses) -> Option<HookReport> {
+    pub fn report(&self, facts: &SyncContext, diagnoses: &Diagnoses) -> Option<HookReport> {
         let Some(obstacle) = &self.obstacle else {
             let has_succeeded = self.record.phase.is_none() && !facts.hooks.is_empty();
             return has_succeeded.then(|| HookReport {
@@ -147,14 +154,14 @@ impl<'a> Hooks<'a> {
 
     /// Returns the hooks to the items, in the order of the manifests. A pre hook keeps the version from being applied,
     /// and a post hook keeps it from being available.
-    pub fn give_back(self, items: &mut Vec<Item<'a>>) {
+    pub fn return_to_items(self, items: &mut Vec<SyncItem<'a>>) {
         // Outside an event, only the running hook of another version is an obstacle. It holds objects like a pre hook.
         let is_pre = self.record.phase != Some(Phase::Post);
         for mut item in self.items {
             let obstacle = self.obstacle.as_ref().filter(|it| it.id == *item.id());
             match obstacle {
                 Some(_) if is_pre && item.problem.is_some() => {}
-                Some(Obstacle { state, why, .. }) => {
+                Some(HookBlocker { state, why, .. }) => {
                     item.problem = None;
                     item.verdict = Some(match state {
                         State::Failed => Availability::Failed(why.clone()),
@@ -167,7 +174,7 @@ impl<'a> Hooks<'a> {
                         && item.live.is_none()
                         && !self.record.succeeded.contains(item.id());
                     item.retry = item.retry.filter(|_| item.problem.is_none());
-                    (item.problem, item.listed_as, item.todo) = (None, None, Todo::Nothing);
+                    (item.problem, item.listed_as, item.todo) = (None, None, ItemAction::Nothing);
                     item.verdict = Some(match waits {
                         true => Availability::NotYet("the hook waits for its turn".to_owned()),
                         false => Availability::Available,
@@ -178,19 +185,19 @@ impl<'a> Hooks<'a> {
         }
         items.stable_sort_by_key(|item| item.ordinal);
         if let Some(obstacle) = self.obstacle.filter(|_| is_pre) {
-            hold(items, &obstacle);
+            mark_waiting_for_hook(items, &obstacle);
         }
     }
 }
 
 /// Reports the objects that wait for a pre hook. At least one does, or the version would count as applied.
-fn hold(items: &mut [Item<'_>], obstacle: &Obstacle) {
-    let is_due = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_));
+fn mark_waiting_for_hook(items: &mut [SyncItem<'_>], obstacle: &HookBlocker) {
+    let is_due = |item: &SyncItem<'_>| matches!(item.todo, ItemAction::Apply(_));
     let is_unnoticed = !items.iter().any(|it| it.problem.is_some() || is_due(it));
     for (at, item) in items.iter_mut().enumerate() {
         if is_due(item) || is_unnoticed && at == 0 {
             let message = format!("it waits for the hook {}", obstacle.id);
-            item.stop(ManifestReason::PreparingToProcess, message, item.retry);
+            item.skip_with_problem(ManifestReason::PreparingToProcess, message, item.retry);
         }
     }
 }

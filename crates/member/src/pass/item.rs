@@ -22,18 +22,18 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::manifest_hash;
 
-use crate::pass::deletion::PassDeletion;
-use crate::pass::facts::PassFacts;
+use crate::pass::deletion::SyncDeletion;
+use crate::pass::facts::SyncContext;
 use crate::pass::outcome::{Desired, Outcome};
-use crate::rules::field_path::Extent;
+use crate::rules::field_path::FieldSelection;
 use crate::rules::filled;
-use crate::rules::ignored::{self, Ignored};
+use crate::rules::ignored::{self, IgnoredFields};
 use crate::rules::inventory::digest_of;
 use crate::rules::jobs::JobState;
 use crate::rules::kept_keys;
 use crate::rules::marks::{annotation, co_owner, has_hash_of, state_of};
-use crate::rules::webhooks::{self, Opening};
-use crate::watch::memory::{Comparison, Memory};
+use crate::rules::webhooks::{self, FailOpenState};
+use crate::watch::memory::{CachedComparison, Memory};
 use crate::watch::placed::Watches;
 
 /// How long to wait for another object before the next pass, if no change is reported.
@@ -42,7 +42,7 @@ pub(crate) const WAIT: Duration = Duration::from_millis(500);
 pub(crate) const COMPARE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The next action for an item.
-pub(crate) enum Todo {
+pub(crate) enum ItemAction {
     /// The object is up to date, or no action is possible now.
     Nothing,
     /// The object itself must be read.
@@ -50,14 +50,14 @@ pub(crate) enum Todo {
     /// The action depends on how the object differs from its manifest.
     Compare,
     /// The manifest must be applied.
-    Apply(Basis),
+    Apply(PreApplyState),
     /// The object has drifted, and is left unchanged. Its origin must be recorded if the inventory lacks the object.
     KeepDrift(Option<Origin>),
 }
 
 /// The state of an object before an apply.
 #[derive(Default)]
-pub(crate) struct Basis {
+pub(crate) struct PreApplyState {
     /// The object does not exist.
     pub absent: bool,
     /// The object was not read, so the apply must fail if it exists ([`crate::pass::new_namespaces`]).
@@ -74,14 +74,14 @@ pub(crate) struct Basis {
     pub takes_fields: bool,
 }
 
-pub(crate) struct Item<'a> {
+pub(crate) struct SyncItem<'a> {
     pub ordinal: usize,
     pub manifest: &'a Manifest,
-    pub ignored: Ignored,
+    pub ignored: IgnoredFields,
     /// The manifest's webhooks that fail open for now.
-    pub opening: Opening,
+    pub opening: FailOpenState,
     /// How the object differs from the manifest, if they were compared.
-    pub comparison: Option<Comparison>,
+    pub comparison: Option<CachedComparison>,
     /// The list in which the status shows the differences.
     pub listed_as: Option<DiffKind>,
     /// The manifest may be applied only if the object has not changed since it was read.
@@ -97,7 +97,7 @@ pub(crate) struct Item<'a> {
     pub verdict: Option<Availability>,
     pub kind: Option<KnownKind>,
     pub live: Option<Arc<DynamicObject>>,
-    pub todo: Todo,
+    pub todo: ItemAction,
     /// The manifest was applied in this pass.
     pub applied: bool,
     /// The object existed although the hub expected to create it.
@@ -112,16 +112,19 @@ pub(crate) struct Item<'a> {
 }
 
 /// One item per manifest. If two are for the same object, the first one counts.
-pub(crate) fn items<'a>(desired: &Desired, manifests: &'a [Arc<Manifest>]) -> Vec<Item<'a>> {
+pub(crate) fn build_sync_items<'a>(
+    desired: &Desired,
+    manifests: &'a [Arc<Manifest>],
+) -> Vec<SyncItem<'a>> {
     let mut seen: HashMap<ManifestId, usize> = HashMap::new();
     let scaled = ignored::scaled(manifests.iter().map(|manifest| &**manifest));
     let mut items = Vec::with_capacity(manifests.len());
     for (ordinal, manifest) in manifests.iter().enumerate() {
-        let mut item = Item {
+        let mut item = SyncItem {
             ordinal,
             manifest,
-            ignored: Ignored::of(manifest, &desired.ignored, &scaled),
-            opening: Opening::of(manifest, manifests),
+            ignored: IgnoredFields::of(manifest, &desired.ignored, &scaled),
+            opening: FailOpenState::of(manifest, manifests),
             comparison: None,
             listed_as: None,
             is_conditional: false,
@@ -132,7 +135,7 @@ pub(crate) fn items<'a>(desired: &Desired, manifests: &'a [Arc<Manifest>]) -> Ve
             verdict: None,
             kind: None,
             live: None,
-            todo: Todo::Nothing,
+            todo: ItemAction::Nothing,
             applied: false,
             met: false,
             took_fields: false,
@@ -147,7 +150,7 @@ pub(crate) fn items<'a>(desired: &Desired, manifests: &'a [Arc<Manifest>]) -> Ve
                     "{} is in the placement more than once; the hub uses the one at position {first}",
                     manifest.id
                 );
-                item.stop(ManifestReason::Duplicated, message, None);
+                item.skip_with_problem(ManifestReason::Duplicated, message, None);
             }
         }
         if item.problem.is_none() && is_own(&manifest.id) {
@@ -155,12 +158,12 @@ pub(crate) fn items<'a>(desired: &Desired, manifests: &'a [Arc<Manifest>]) -> Ve
                 "{} is needed by the hub on the cluster and can't be placed; remove it from the placement",
                 manifest.id
             );
-            item.stop(ManifestReason::ManifestApplyFailed, message, None);
+            item.skip_with_problem(ManifestReason::ManifestApplyFailed, message, None);
         }
         if item.problem.is_none()
-            && let Some(message) = item.ignored.mistake(manifest)
+            && let Some(message) = item.ignored.rule_error(manifest)
         {
-            item.stop(ManifestReason::ManifestApplyFailed, message, None);
+            item.skip_with_problem(ManifestReason::ManifestApplyFailed, message, None);
         }
         item.hook = Hook::in_manifest(manifest).filter(|_| item.problem.is_none());
         items.push(item);
@@ -169,10 +172,10 @@ pub(crate) fn items<'a>(desired: &Desired, manifests: &'a [Arc<Manifest>]) -> Ve
 }
 
 /// The result of a pass. `again` is when to retry for a reason other than an item.
-pub(crate) fn outcome(items: &[Item<'_>], again: Option<Duration>) -> Outcome {
+pub(crate) fn build_outcome(items: &[SyncItem<'_>], again: Option<Duration>) -> Outcome {
     Outcome {
-        manifests: items.iter().map(Item::outcome).collect(),
-        differences: items.iter().filter_map(Item::object_diff).collect(),
+        manifests: items.iter().map(SyncItem::outcome).collect(),
+        differences: items.iter().filter_map(SyncItem::object_diff).collect(),
         retry: items
             .iter()
             .filter_map(|item| item.retry)
@@ -182,24 +185,29 @@ pub(crate) fn outcome(items: &[Item<'_>], again: Option<Duration>) -> Outcome {
     }
 }
 
-impl Item<'_> {
+impl SyncItem<'_> {
     /// Skips the item in this pass.
-    pub fn stop(&mut self, reason: ManifestReason, message: String, retry: Option<Duration>) {
+    pub fn skip_with_problem(
+        &mut self,
+        reason: ManifestReason,
+        message: String,
+        retry: Option<Duration>,
+    ) {
         self.problem = Some(Problem { reason, message });
-        self.todo = Todo::Nothing;
+        self.todo = ItemAction::Nothing;
         self.retry = retry;
     }
 
     /// Skips the item until another change has happened.
-    pub fn wait(&mut self, message: String) {
-        self.stop(ManifestReason::PreparingToProcess, message, Some(WAIT));
+    pub fn mark_waiting(&mut self, message: String) {
+        self.skip_with_problem(ManifestReason::PreparingToProcess, message, Some(WAIT));
     }
 
     /// Records a failed request for the item, and delays the retry.
     pub fn fail(
         &mut self,
         memory: &Memory,
-        facts: &PassFacts,
+        facts: &SyncContext,
         reason: ManifestReason,
         error: &ApiError,
         message: String,
@@ -208,12 +216,12 @@ impl Item<'_> {
         let wait = memory.failed(
             facts.work_name(),
             self.id(),
-            facts.attempted(),
+            facts.attempt_digest(),
             &problem,
             error.retry_after(),
             clock::monotonic(),
         );
-        self.stop(problem.reason, problem.message, Some(wait));
+        self.skip_with_problem(problem.reason, problem.message, Some(wait));
         self.outage = error.is_outage();
     }
 
@@ -221,7 +229,7 @@ impl Item<'_> {
     pub fn fail_write(
         &mut self,
         memory: &Memory,
-        facts: &PassFacts,
+        facts: &SyncContext,
         error: ApiError,
         message: String,
     ) -> Result<(), ApiError> {
@@ -234,19 +242,22 @@ impl Item<'_> {
     }
 
     /// Schedules a retry of a failed comparison. The object still counts as applied.
-    pub fn compare_later(&mut self, error: &ApiError) {
-        (self.todo, self.retry, self.outage) =
-            (Todo::Nothing, Some(COMPARE_INTERVAL), error.is_outage());
+    pub fn schedule_comparison_retry(&mut self, error: &ApiError) {
+        (self.todo, self.retry, self.outage) = (
+            ItemAction::Nothing,
+            Some(COMPARE_INTERVAL),
+            error.is_outage(),
+        );
     }
 
     /// The deletion of the live object in order to create it again.
-    pub fn replacement<'d>(
+    pub fn deletion_for_recreate<'d>(
         &'d self,
         live: &'d DynamicObject,
-        facts: &PassFacts,
-    ) -> PassDeletion<'d> {
+        facts: &SyncContext,
+    ) -> SyncDeletion<'d> {
         let entry = facts.inventory.get(self.id());
-        PassDeletion {
+        SyncDeletion {
             id: self.id(),
             live,
             cause: Cause::Replaced,
@@ -261,12 +272,12 @@ impl Item<'_> {
     }
 
     /// The manifest to apply now. It differs from the placement's while a new webhook fails open.
-    pub fn wanted(&self) -> &Manifest {
+    pub fn effective_manifest(&self) -> &Manifest {
         self.opening.manifest().unwrap_or(self.manifest)
     }
 
     /// Lets the webhooks that fail open on an existing object continue to do so.
-    pub fn follow_opening(&mut self, live: &DynamicObject, facts: &PassFacts) {
+    pub fn update_fail_open(&mut self, live: &DynamicObject, facts: &SyncContext) {
         if self.opening.is_empty() {
             return;
         }
@@ -278,28 +289,28 @@ impl Item<'_> {
         });
         match is_closed {
             true => self.opening.clear(),
-            false => self.opening.follow(self.manifest, Some(live)),
+            false => self.opening.update_from_live(self.manifest, Some(live)),
         }
     }
 
     /// The manifest with the live object's values in the ignored fields.
-    pub fn manifest_for(&self, live: &DynamicObject) -> Cow<'_, Manifest> {
-        let (wanted, extent) = (self.wanted(), Extent::InManifest);
+    pub fn manifest_with_live_values(&self, live: &DynamicObject) -> Cow<'_, Manifest> {
+        let (wanted, extent) = (self.effective_manifest(), FieldSelection::InManifest);
         let mut sent = self.ignored.with_live_values(wanted, live, extent);
-        webhooks::enforce(&mut sent, wanted, live);
+        webhooks::enforce_fail_closed(&mut sent, wanted, live);
         sent
     }
 
-    /// Whether [`Self::manifest_for`] needs the managed fields of the live object.
-    pub fn needs_managers(&self) -> bool {
-        !self.ignored.managers.is_empty() || filled::needs_managers(self.manifest)
+    /// Whether [`Self::manifest_with_live_values`] needs the managed fields of the live object.
+    pub fn needs_managed_fields(&self) -> bool {
+        !self.ignored.managers.is_empty() || filled::needs_managed_fields(self.manifest)
     }
 
     /// Whether a comparison needs what the cache drops: managed fields, or the schemas of a definition.
     pub fn needs_uncached_fields(&self, live: &DynamicObject) -> bool {
         is_definition(self.id())
-            || self.needs_managers()
-            || kept_keys::needs_managers(self.manifest, live)
+            || self.needs_managed_fields()
+            || kept_keys::needs_managed_fields(self.manifest, live)
     }
 
     /// Whether the cluster has the object's kind, but no watch reports its changes.
@@ -311,29 +322,30 @@ impl Item<'_> {
 
     /// Digest of the desired content: the manifest without the fields that the placement leaves to the cluster.
     pub fn digest(&self) -> Digest {
-        self.ignored.digest(self.wanted().digest)
+        self.ignored.digest(self.effective_manifest().digest)
     }
 
     /// Whether an entry of the inventory records that this manifest was applied.
     pub fn is_recorded_in(&self, entry: &AppliedResourceMeta) -> bool {
-        digest_of(entry)
-            .is_some_and(|digest| self.wanted().digest.is(digest) || self.digest().is(digest))
+        digest_of(entry).is_some_and(|digest| {
+            self.effective_manifest().digest.is(digest) || self.digest().is(digest)
+        })
     }
 
     /// The digest for the item's inventory entry. If drift is kept, the manifest's own digest comes first, so that a
     /// change of the ignore rules doesn't look like a new manifest.
-    pub fn record(&self, apply: EffectiveApply) -> String {
+    pub fn inventory_digest(&self, apply: EffectiveApply) -> String {
         match apply.keeps_drift() && self.ignored.has_rules() {
-            true => format!("{}/{}", self.wanted().digest, self.digest()),
+            true => format!("{}/{}", self.effective_manifest().digest, self.digest()),
             false => self.digest().to_string(),
         }
     }
 
     /// Whether this manifest is the last one that the hub or an agent applied to the object. The hash on the object is
     /// not enough: `kubectl replace` removes it, and `kubectl rollout undo` restores an older one.
-    pub fn was_applied_to(&self, live: &DynamicObject, facts: &PassFacts) -> bool {
+    pub fn was_applied_to(&self, live: &DynamicObject, facts: &SyncContext) -> bool {
         let entry = facts.inventory.get(self.id());
-        has_hash_of(live, self.wanted())
+        has_hash_of(live, self.effective_manifest())
             || entry
                 .is_some_and(|entry| entry.uid == live.metadata.uid && self.is_recorded_in(entry))
             || annotation(live, labels::SPEC_HASH)
@@ -341,7 +353,7 @@ impl Item<'_> {
     }
 
     /// Identifies a state of the object together with its desired content.
-    pub fn state_of(&self, live: &DynamicObject) -> (String, String) {
+    pub fn state_fingerprint(&self, live: &DynamicObject) -> (String, String) {
         let (uid, version) = state_of(live);
         match self.ignored.has_rules() {
             false => (uid, version),
@@ -354,12 +366,12 @@ impl Item<'_> {
     }
 
     /// JSON pointer to the replica count, if that is the cluster's share of a divided workload.
-    pub fn divided_field(&self) -> Option<&str> {
+    pub fn divided_replicas_pointer(&self) -> Option<&str> {
         windlass_render::replicas::divided_field(&self.manifest.object)
     }
 
     /// Whether the item is a hook that is missing most of the time, so that nobody should miss it.
-    pub fn is_transient(&self) -> bool {
+    pub fn is_transient_hook(&self) -> bool {
         self.hook.as_ref().is_some_and(Hook::is_transient)
     }
 
@@ -368,7 +380,7 @@ impl Item<'_> {
     }
 
     /// Evaluates the health rule for the object, if there is one. Call it after the writes of a pass.
-    pub fn assess_by(&mut self, rules: &dyn HealthRules) {
+    pub fn evaluate_health_rule(&mut self, rules: &dyn HealthRules) {
         let id = self.id();
         self.verdict = match self.live.as_deref() {
             _ if self.problem.is_some() || !rules.cover(id) => None,
@@ -399,7 +411,7 @@ impl Item<'_> {
     pub fn outcome(&self) -> ManifestOutcome {
         let live = self.live.as_deref();
         let problem = self.problem.clone().or_else(|| self.drift_problem());
-        let verdict = self.opening.wait().map(Availability::NotYet);
+        let verdict = self.opening.wait_message().map(Availability::NotYet);
         let available = match (&problem, verdict.or_else(|| self.verdict.clone())) {
             (Some(_), _) => None,
             (None, Some(verdict)) => Some(verdict),
@@ -419,7 +431,7 @@ impl Item<'_> {
     fn drift_problem(&self) -> Option<Problem> {
         let fields = self
             .differences()
-            .filter(|_| matches!(self.todo, Todo::KeepDrift(_)))?;
+            .filter(|_| matches!(self.todo, ItemAction::KeepDrift(_)))?;
         Some(Problem {
             reason: match fields.is_degraded {
                 true => ManifestReason::FoundDriftsInDegradedMode,
@@ -511,7 +523,7 @@ pub(super) mod tests {
             Arc::clone(&nameless),
             nameless,
         ]);
-        let reasons: Vec<_> = items(&desired, &desired.manifests)
+        let reasons: Vec<_> = build_sync_items(&desired, &desired.manifests)
             .iter()
             .map(|item| item.problem.as_ref().map(|p| p.reason))
             .collect();
@@ -531,7 +543,7 @@ pub(super) mod tests {
             ))
         };
         let desired = desired(&[role("windlass-hub"), role("web")]);
-        let items = items(&desired, &desired.manifests);
+        let items = build_sync_items(&desired, &desired.manifests);
         let refused = items[0].problem.as_ref().unwrap();
         assert_eq!(refused.reason, ManifestReason::ManifestApplyFailed);
         assert!(

@@ -8,15 +8,15 @@
 use windlass_api::placement::WhenToTakeOver;
 use windlass_cluster::ApiError;
 
-use crate::pass::item::{Item, Todo};
-use crate::pass::planner::Planner;
+use crate::pass::item::{ItemAction, SyncItem};
+use crate::pass::planner::SyncPlanner;
 use crate::watch::memory::Memory;
 
 /// The last revision that etcd could reach.
 pub(crate) const UNUSED_VERSION: &str = "9223372036854775807";
 
 /// Treats the unread Namespaces of a first delivery as missing, unless something suggests that they exist.
-pub(crate) fn presume(planner: &Planner<'_>, items: &mut [Item<'_>]) {
+pub(crate) fn assume_namespaces_missing(planner: &SyncPlanner<'_>, items: &mut [SyncItem<'_>]) {
     let expects_objects = planner.facts.work.status.is_some()
         || planner.facts.apply.when_to_take_over != WhenToTakeOver::Always
         || planner.memory.has_refused_namespace()
@@ -26,9 +26,9 @@ pub(crate) fn presume(planner: &Planner<'_>, items: &mut [Item<'_>]) {
         return;
     }
     for item in items {
-        if item.is_namespace() && matches!(item.todo, Todo::Read) {
-            planner.decide(item, Ok(None));
-            if let Todo::Apply(basis) = &mut item.todo {
+        if item.is_namespace() && matches!(item.todo, ItemAction::Read) {
+            planner.decide_after_read(item, Ok(None));
+            if let ItemAction::Apply(basis) = &mut item.todo {
                 basis.is_presumed = true;
             }
         }
@@ -36,19 +36,19 @@ pub(crate) fn presume(planner: &Planner<'_>, items: &mut [Item<'_>]) {
 }
 
 /// Why an attempt to deliver has ended early.
-pub(crate) enum Interruption {
+pub(crate) enum SyncInterruption {
     /// The cluster did not create a Namespace that was presumed to be new.
     NamespaceRefused(String),
     Failed(ApiError),
 }
 
-impl From<ApiError> for Interruption {
+impl From<ApiError> for SyncInterruption {
     fn from(error: ApiError) -> Self {
         Self::Failed(error)
     }
 }
 
-impl Interruption {
+impl SyncInterruption {
     /// The error to report if no attempt is left.
     pub fn into_error(self) -> ApiError {
         match self {
@@ -61,7 +61,10 @@ impl Interruption {
 /// Restarts a pass whose Namespace was not created. That costs more than a read, and some clusters get all their
 /// Namespaces from another tool. So later deliveries to this cluster read first. Any error counts, because a server
 /// that doesn't accept [`UNUSED_VERSION`] may answer with 500.
-pub(crate) fn retract(memory: &Memory, item: &Item<'_>) -> Interruption {
-    memory.note_refused_namespace();
-    Interruption::NamespaceRefused(item.id().to_string())
+pub(crate) fn retract_namespace_assumption(
+    memory: &Memory,
+    item: &SyncItem<'_>,
+) -> SyncInterruption {
+    memory.record_refused_namespace();
+    SyncInterruption::NamespaceRefused(item.id().to_string())
 }

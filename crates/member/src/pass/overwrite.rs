@@ -1,4 +1,4 @@
-//! Applies a manifest over the live object, and removes the [`Additions`] that conflict with it.
+//! Applies a manifest over the live object, and removes the [`AddedFields`] that conflict with it.
 //!
 //! Only the cluster knows which fields exclude each other, also in custom resources. So if it rejects an apply, dry
 //! runs find a smallest set of additions without which it accepts the manifest. The object is never recreated.
@@ -9,17 +9,17 @@ use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal};
-use crate::client::connection::Connection;
+use crate::client::connection::MemberApiConnection;
 use crate::client::writer::MemberWriter;
-use crate::pass::item::Item;
-use crate::rules::additions::{Additions, Path};
-use crate::rules::marks::{as_json, test_unchanged};
+use crate::pass::item::SyncItem;
+use crate::rules::additions::{AddedFields, ManagedFieldPath};
+use crate::rules::marks::{as_json, precondition_op};
 use crate::rules::schema::Schema;
 use crate::rules::subset::lists_differ;
 
 /// A live object as the target of dry runs.
 #[derive(Clone, Copy)]
-pub(crate) struct Subject<'a> {
+pub(crate) struct DryRunTarget<'a> {
     pub writer: &'a MemberWriter,
     pub kind: &'a ApiResource,
     pub id: &'a ManifestId,
@@ -27,24 +27,29 @@ pub(crate) struct Subject<'a> {
 }
 
 /// The removals that make the cluster accept a rejected manifest.
-struct Room {
+struct RequiredRemovals {
     /// The additions to remove, besides the obsolete ones.
-    removed: Vec<Path>,
+    removed: Vec<ManagedFieldPath>,
     /// The object that results.
     result: DynamicObject,
 }
 
 /// Applies an object. Without `force`, nothing of other managers is removed.
 pub(crate) async fn overwrite(
-    connection: &Connection,
-    item: &Item<'_>,
+    connection: &MemberApiConnection,
+    item: &SyncItem<'_>,
     what: &Application<'_>,
 ) -> Result<DynamicObject, Refusal> {
     let Some(live) = what.live.filter(|_| what.force) else {
         return connection.applier.apply(what).await;
     };
     let additions = |live: &DynamicObject| {
-        Additions::of(item.wanted(), what.object, live, &item.ignored.managers)
+        AddedFields::of(
+            item.effective_manifest(),
+            what.object,
+            live,
+            &item.ignored.managers,
+        )
     };
     // The cache has no managed fields, which are also the only source of the keys of a custom resource's lists.
     let needs_managers = live.metadata.managed_fields.is_none()
@@ -55,26 +60,27 @@ pub(crate) async fn overwrite(
         false => None,
     };
     let live = read.as_ref().unwrap_or(live);
-    let rejection = match apply_without(connection, what, live, &additions(live), &[]).await {
-        Err(Refusal::Answer(error)) if may_be_a_clash(&error) => error,
+    let rejection = match apply_removing_fields(connection, what, live, &additions(live), &[]).await
+    {
+        Err(Refusal::Answer(error)) if may_be_field_conflict(&error) => error,
         answer => return answer,
     };
     let live = &read_again(connection, what).await?;
     let (writer, kind, id, found) = (&connection.writer, what.kind, what.id, additions(live));
-    let subject = Subject {
+    let subject = DryRunTarget {
         writer,
         kind,
         id,
         live,
     };
-    match subject.make_room(&found).await {
-        Ok(Some(Room { removed, .. })) if !removed.is_empty() => {
+    match subject.find_conflicting_fields(&found).await {
+        Ok(Some(RequiredRemovals { removed, .. })) if !removed.is_empty() => {
             // The first attempt has already migrated the field ownership.
             let what = Application {
                 migration: None,
                 ..*what
             };
-            apply_without(connection, &what, live, &found, &removed).await
+            apply_removing_fields(connection, &what, live, &found, &removed).await
         }
         Err(ApiError::Conflict(_)) => Err(Refusal::Raced),
         _ => Err(Refusal::Answer(rejection)),
@@ -83,7 +89,7 @@ pub(crate) async fn overwrite(
 
 /// The object with its managed fields. For a conditional apply, it must not have changed.
 async fn read_again(
-    connection: &Connection,
+    connection: &MemberApiConnection,
     what: &Application<'_>,
 ) -> Result<DynamicObject, Refusal> {
     let (id, expected) = (what.id, &what.object.metadata.resource_version);
@@ -93,22 +99,24 @@ async fn read_again(
 }
 
 /// Applies an object, and removes its obsolete additions and `more`.
-async fn apply_without(
-    connection: &Connection,
+async fn apply_removing_fields(
+    connection: &MemberApiConnection,
     what: &Application<'_>,
     live: &DynamicObject,
-    additions: &Additions<'_>,
-    more: &[Path],
+    additions: &AddedFields<'_>,
+    more: &[ManagedFieldPath],
 ) -> Result<DynamicObject, Refusal> {
     let mut steps = what
         .migration
         .cloned()
-        .unwrap_or_else(|| if_unchanged(live));
+        .unwrap_or_else(|| precondition_patch(live));
     let mut migrated = json!({"metadata": live.metadata});
     json_patch::patch(&mut migrated, &steps).map_err(|_| Refusal::Raced)?;
     let entries = migrated["metadata"]["managedFields"].as_array();
     let entries = entries.map_or(&[][..], Vec::as_slice);
-    let Some(entries) = additions.seized(entries, more, &what.kind.api_version) else {
+    let Some(entries) =
+        additions.managed_fields_after_takeover(entries, more, &what.kind.api_version)
+    else {
         return connection.applier.apply(what).await;
     };
     let step = json!({"op": "add", "path": "/metadata/managedFields", "value": entries});
@@ -120,13 +128,17 @@ async fn apply_without(
     connection.applier.apply(&what).await
 }
 
-impl Subject<'_> {
+impl DryRunTarget<'_> {
     /// Finds the additions because of which the cluster rejects a manifest; none if they are not the cause.
-    async fn make_room(self, additions: &Additions<'_>) -> Result<Option<Room>, ApiError> {
-        let attempt = |removed| self.try_without(additions, removed);
+    async fn find_conflicting_fields(
+        self,
+        additions: &AddedFields<'_>,
+    ) -> Result<Option<RequiredRemovals>, ApiError> {
+        let attempt = |removed| self.dry_run_without_fields(additions, removed);
         // Fields right below `spec` are often immutable, so the first attempt keeps them.
         let all = &additions.removable;
-        let deep: Vec<Path> = all.iter().filter(|path| path.len() > 2).cloned().collect();
+        let deep: Vec<ManagedFieldPath> =
+            all.iter().filter(|path| path.len() > 2).cloned().collect();
         let has_more = deep.len() < all.len();
         let mut found = attempt(deep).await?;
         if found.is_none() && has_more {
@@ -141,7 +153,7 @@ impl Subject<'_> {
             let mut groups = vec![room.removed.clone()];
             while let Some(mut group) = groups.pop().filter(|group| !group.is_empty()) {
                 let rest = room.removed.iter().filter(|path| !group.contains(path));
-                let rest: Vec<Path> = rest.cloned().collect();
+                let rest: Vec<ManagedFieldPath> = rest.cloned().collect();
                 match attempt(rest).await? {
                     Some(smaller) => room = smaller,
                     None if group.len() > 1 => {
@@ -156,21 +168,21 @@ impl Subject<'_> {
         }
     }
 
-    async fn try_without(
+    async fn dry_run_without_fields(
         self,
-        additions: &Additions<'_>,
-        removed: Vec<Path>,
-    ) -> Result<Option<Room>, ApiError> {
-        match self.try_patch(additions.trial(&removed)).await {
-            Ok(result) => Ok(Some(Room { removed, result })),
+        additions: &AddedFields<'_>,
+        removed: Vec<ManagedFieldPath>,
+    ) -> Result<Option<RequiredRemovals>, ApiError> {
+        match self.dry_run_patch(additions.dry_run_patch(&removed)).await {
+            Ok(result) => Ok(Some(RequiredRemovals { removed, result })),
             Err(ApiError::Rejected(_)) => Ok(None),
             Err(error) => Err(error),
         }
     }
 
     /// The object as it would be after a patch. Fails with a conflict if it has changed since it was read.
-    pub async fn try_patch(self, patch: json_patch::Patch) -> Result<DynamicObject, ApiError> {
-        let mut steps = if_unchanged(self.live);
+    pub async fn dry_run_patch(self, patch: json_patch::Patch) -> Result<DynamicObject, ApiError> {
+        let mut steps = precondition_patch(self.live);
         steps.0.extend(patch.0);
         self.writer
             .check_json_patch_dyn(self.kind, self.id, &steps)
@@ -178,9 +190,9 @@ impl Subject<'_> {
     }
 
     /// The object that [`overwrite`] would produce, given the response to a dry run of the plain apply.
-    pub async fn overwritten(
+    pub async fn predict_overwrite(
         self,
-        additions: &Additions<'_>,
+        additions: &AddedFields<'_>,
         answer: Result<Value, ApiError>,
     ) -> Result<Value, ApiError> {
         match answer {
@@ -188,8 +200,8 @@ impl Subject<'_> {
                 additions.remove_obsolete(&mut result);
                 Ok(result)
             }
-            Err(rejection) if additions.exist && may_be_a_clash(&rejection) => {
-                let room = self.make_room(additions).await?;
+            Err(rejection) if additions.exist && may_be_field_conflict(&rejection) => {
+                let room = self.find_conflicting_fields(additions).await?;
                 let room =
                     room.filter(|room| !room.removed.is_empty() || !additions.obsolete.is_empty());
                 room.map(|room| as_json(&room.result)).ok_or(rejection)
@@ -201,12 +213,12 @@ impl Subject<'_> {
 
 /// Whether fields that exclude each other may have caused an error. A policy that objects to somebody's sidecar is no
 /// reason to remove it.
-fn may_be_a_clash(error: &ApiError) -> bool {
+fn may_be_field_conflict(error: &ApiError) -> bool {
     let denials = [" is forbidden: ", " denied the request"];
     matches!(error, ApiError::Rejected(why) if !denials.iter().any(|words| why.contains(words)))
 }
 
 /// A patch that changes nothing, and fails if the object has changed.
-fn if_unchanged(live: &DynamicObject) -> json_patch::Patch {
-    serde_json::from_value(json!([test_unchanged(live)])).unwrap_or_default()
+fn precondition_patch(live: &DynamicObject) -> json_patch::Patch {
+    serde_json::from_value(json!([precondition_op(live)])).unwrap_or_default()
 }

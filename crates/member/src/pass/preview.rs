@@ -15,15 +15,15 @@ use windlass_render::deletion::{Cause, Contents, Verdict};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::revision::{Record, Revision};
 
-use crate::client::connection::Connection;
-use crate::client::works::Works;
-use crate::pass::apply::explain;
-use crate::pass::deletion::PassDeletion;
-use crate::pass::dry_run::{Against, Comparer};
-use crate::pass::facts::PassFacts;
-use crate::pass::generated::with_own_values;
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::AppliedWorkStore;
+use crate::pass::apply::explain_apply_error;
+use crate::pass::deletion::SyncDeletion;
+use crate::pass::dry_run::{ComparisonBaseline, DriftComparer};
+use crate::pass::facts::SyncContext;
+use crate::pass::generated::fill_generated_values;
 use crate::pass::inspect::{Inspector, rule_out_outage};
-use crate::pass::item::{Item, Todo, items};
+use crate::pass::item::{ItemAction, SyncItem, build_sync_items};
 use crate::pass::outcome::Desired;
 use crate::pass::report_only::read_all;
 use crate::removal::examiner::owner_facts;
@@ -60,8 +60,8 @@ pub struct ObjectPreview {
 
 /// Computes a preview for one placement.
 pub(crate) struct Previewer<'a> {
-    pub connection: &'a Connection,
-    pub works: &'a Works,
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
     pub watchers: &'a Watchers,
     pub desired: &'a Desired,
     pub placement_uid: &'a str,
@@ -70,7 +70,7 @@ pub(crate) struct Previewer<'a> {
 
 impl Previewer<'_> {
     pub async fn all_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
-        let facts = self.preview_facts().await?;
+        let facts = self.preview_context().await?;
         let mut objects = self.preview_items(&facts).await?;
         let record = Record::read(&facts.work);
         if record
@@ -78,31 +78,31 @@ impl Previewer<'_> {
             .is_some_and(|known| known.placement_uid != self.placement_uid)
         {
             let is_delivery = self.question == Question::Delivery;
-            objects.extend(is_delivery.then(|| of_another_placement(self.desired)));
+            objects.extend(is_delivery.then(|| earlier_placement_preview(self.desired)));
         } else if !record.is_taking {
             let listed = self.desired.manifests.iter().map(|manifest| &manifest.id);
             for entry in facts.inventory.surplus(listed) {
-                objects.extend(self.preview_surplus(&entry, &facts).await?);
+                objects.extend(self.preview_obsolete_entry(&entry, &facts).await?);
             }
         }
         Ok(objects)
     }
 
     pub async fn listed_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
-        let facts = self.preview_facts().await?;
+        let facts = self.preview_context().await?;
         self.preview_items(&facts).await
     }
 
-    async fn preview_facts(&self) -> Result<PassFacts, ApiError> {
+    async fn preview_context(&self) -> Result<SyncContext, ApiError> {
         let revision = Revision {
             placement_uid: self.placement_uid.to_owned(),
             ..Revision::default()
         };
         let work = self.works.find_or_empty(&self.desired.work_name).await?;
-        Ok(PassFacts::new(self.desired, Some(revision), work))
+        Ok(SyncContext::new(self.desired, Some(revision), work))
     }
 
-    async fn preview_items(&self, facts: &PassFacts) -> Result<Vec<ObjectPreview>, ApiError> {
+    async fn preview_items(&self, facts: &SyncContext) -> Result<Vec<ObjectPreview>, ApiError> {
         let inspector = Inspector {
             connection: self.connection,
             works: self.works,
@@ -110,7 +110,7 @@ impl Previewer<'_> {
             facts,
         };
         let manifests = &self.desired.manifests;
-        let manifests = match with_own_values(
+        let manifests = match fill_generated_values(
             self.connection,
             &self.watchers.placed,
             &facts.work,
@@ -120,23 +120,23 @@ impl Previewer<'_> {
         {
             Ok(adapted) => adapted,
             Err(why) if self.question == Question::Delivery => {
-                return Ok(vec![refused(self.desired, why)]);
+                return Ok(vec![refusal_preview(self.desired, why)]);
             }
             Err(_) => Arc::clone(manifests),
         };
-        let mut items = items(self.desired, &manifests);
+        let mut items = build_sync_items(self.desired, &manifests);
         match self.question {
             Question::Differences => {
                 read_all(&inspector, &mut items).await?;
                 // With ReportDiff, nothing would ever give such a webhook its real policy.
                 for item in items.iter_mut().filter(|_| !facts.apply.reports_diff()) {
                     if let Some(live) = item.live.clone() {
-                        item.follow_opening(&live, facts);
+                        item.update_fail_open(&live, facts);
                     }
                 }
             }
             Question::Delivery => {
-                inspector.resolve(&mut items).await?;
+                inspector.resolve_kinds(&mut items).await?;
                 inspector.inspect(&mut items).await?;
             }
         }
@@ -145,14 +145,14 @@ impl Previewer<'_> {
         let requests = items
             .iter()
             .map(|item| preview_item(&comparer, item, self.question).boxed());
-        Ok(self.connection.all(requests.collect()).await)
+        Ok(self.connection.send_concurrently(requests.collect()).await)
     }
 
     /// Previews the deletion of an object that the placement has dropped. Adopted, shared and kept objects stay.
-    async fn preview_surplus(
+    async fn preview_obsolete_entry(
         &self,
         entry: &AppliedResourceMeta,
-        facts: &PassFacts,
+        facts: &SyncContext,
     ) -> Result<Option<ObjectPreview>, ApiError> {
         let id = id_of(entry);
         let kind = self.connection.discovery.kind(&id.gvk()).await?;
@@ -160,9 +160,9 @@ impl Previewer<'_> {
             return Ok(None);
         };
         let live = self.connection.writer.get_dyn(&kind.resource, &id);
-        let live = live
-            .await?
-            .filter(|live| is_owned_by(live, &facts.work_uid) && is_pruned(entry, live, facts));
+        let live = live.await?.filter(|live| {
+            is_owned_by(live, &facts.work_uid) && would_be_pruned(entry, live, facts)
+        });
         let live = live.map(|live| Manifest::of_snapshot(as_json(&live)));
         Ok(live.map(|live| ObjectPreview {
             id,
@@ -173,8 +173,8 @@ impl Previewer<'_> {
 }
 
 async fn preview_item(
-    comparer: &Comparer<'_>,
-    item: &Item<'_>,
+    comparer: &DriftComparer<'_>,
+    item: &SyncItem<'_>,
     question: Question,
 ) -> ObjectPreview {
     let (facts, problem) = (comparer.facts, item.outcome().problem);
@@ -189,8 +189,8 @@ async fn preview_item(
             .map(|problem| problem.message),
         ..ObjectPreview::default()
     };
-    object.problem.take_if(|_| item.is_transient());
-    if object.problem.is_some() || item.deleted_job.is_some() || item.is_transient() {
+    object.problem.take_if(|_| item.is_transient_hook());
+    if object.problem.is_some() || item.deleted_job.is_some() || item.is_transient_hook() {
         return object;
     }
     let Some(live) = &item.live else {
@@ -199,44 +199,49 @@ async fn preview_item(
     };
     let against = match (question, &item.todo) {
         (Question::Differences, _) => facts.apply.comparison.into(),
-        (Question::Delivery, Todo::Apply(basis)) => {
+        (Question::Delivery, ItemAction::Apply(basis)) => {
             object.is_takeover = basis.note == Some(Origin::Adopted);
-            Against::DryRun {
-                force: facts.takes_fields() || is_managed_by_us_only(live),
+            ComparisonBaseline::DryRun {
+                force: facts.forces_field_ownership() || is_managed_by_us_only(live),
             }
         }
         (Question::Delivery, _) => return object,
     };
-    let error = match comparer.sides(item, live, against).await {
+    let error = match comparer.comparison_sides(item, live, against).await {
         Ok(sides) => {
             (object.member, object.hub) = (Some(sides.member), Some(sides.hub));
             object.warning = match &sides.rejection {
                 Some(error) => Some(format!(
                     "the result is an estimate, because the cluster rejects the dry run: {}",
-                    explain(item.id(), error)
+                    explain_apply_error(item.id(), error)
                 )),
-                None if question == Question::Delivery => later_drift(comparer, item, live).await,
+                None if question == Question::Delivery => {
+                    remaining_drift_warning(comparer, item, live).await
+                }
                 None => None,
             };
             sides.rejection.filter(|_| question == Question::Delivery)
         }
         Err(error) => Some(error),
     };
-    object.problem = error.map(|error| explain(item.id(), &error));
+    object.problem = error.map(|error| explain_apply_error(item.id(), &error));
     object
 }
 
 /// Warns about fields that would remain after an apply, and would keep the object from counting as applied.
-async fn later_drift(
-    comparer: &Comparer<'_>,
-    item: &Item<'_>,
+async fn remaining_drift_warning(
+    comparer: &DriftComparer<'_>,
+    item: &SyncItem<'_>,
     live: &DynamicObject,
 ) -> Option<String> {
     let apply = comparer.facts.apply;
     if !apply.keeps_drift() || apply.comparison != ComparisonOption::FullComparison {
         return None;
     }
-    let sides = comparer.sides(item, live, Against::Manifest).await.ok()?;
+    let sides = comparer
+        .comparison_sides(item, live, ComparisonBaseline::Manifest)
+        .await
+        .ok()?;
     let mut fields = between(item.id(), &sides.hub, &sides.member);
     fields.listed.retain(|field| field.value_in_hub.is_none());
     (!fields.is_empty())
@@ -244,8 +249,8 @@ async fn later_drift(
 }
 
 /// Whether the hub would delete an object that has left the placement, unless another placement wants it.
-fn is_pruned(entry: &AppliedResourceMeta, live: &DynamicObject, facts: &PassFacts) -> bool {
-    let deletion = PassDeletion {
+fn would_be_pruned(entry: &AppliedResourceMeta, live: &DynamicObject, facts: &SyncContext) -> bool {
+    let deletion = SyncDeletion {
         id: &id_of(entry),
         live,
         cause: Cause::Removed,
@@ -258,14 +263,14 @@ fn is_pruned(entry: &AppliedResourceMeta, live: &DynamicObject, facts: &PassFact
     matches!(deletion.verdict(facts, survey), Verdict::Delete(_))
 }
 
-fn of_another_placement(desired: &Desired) -> ObjectPreview {
+fn earlier_placement_preview(desired: &Desired) -> ObjectPreview {
     let problem = "it belongs to an earlier placement of this name; if its content differs, the hub changes nothing \
                    on this cluster until you run windlass recover";
-    refused(desired, problem.to_owned())
+    refusal_preview(desired, problem.to_owned())
 }
 
 /// Says why a delivery would change nothing at all.
-fn refused(desired: &Desired, problem: String) -> ObjectPreview {
+fn refusal_preview(desired: &Desired, problem: String) -> ObjectPreview {
     ObjectPreview {
         id: ManifestId {
             kind: OWNER_KIND.to_owned(),

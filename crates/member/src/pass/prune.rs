@@ -18,9 +18,11 @@ use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
 use windlass_render::succession::{Succession, blames};
 
-use crate::pass::facts::PassFacts;
-use crate::pass::item::{Item, WAIT};
-use crate::removal::remover::{Fate, Removed, Remover, Successor, Task};
+use crate::pass::facts::SyncContext;
+use crate::pass::item::{SyncItem, WAIT};
+use crate::removal::remover::{
+    NewVersionState, RemovalIntent, RemovalProgress, RemovalTask, Remover,
+};
 use crate::rules::inventory::id_of;
 use crate::rules::waves::{LAST, wave};
 use crate::watch::memory::LINGERING;
@@ -30,11 +32,11 @@ use crate::watch::watchers::Watchers;
 /// The kinds of the objects that are no longer desired. They stay watched, because a person may keep or delete one.
 pub(crate) async fn dropped_kinds(
     discovery: &Discovery,
-    items: &[Item<'_>],
-    facts: &PassFacts,
+    items: &[SyncItem<'_>],
+    facts: &SyncContext,
 ) -> Vec<KnownKind> {
     let mut kinds = Vec::new();
-    for entry in facts.surplus(items.iter().map(Item::id)) {
+    for entry in facts.obsolete_entries(items.iter().map(SyncItem::id)) {
         let kind = id_of(&entry).gvk();
         if kinds.iter().all(|known| gvk(known) != kind) {
             // An API that is down must not keep the version from being applied.
@@ -48,59 +50,59 @@ pub(crate) async fn dropped_kinds(
 pub(crate) async fn prune(
     remover: &Remover<'_>,
     watchers: &Watchers,
-    items: &mut [Item<'_>],
-    facts: &mut PassFacts,
-) -> Result<Removed, ApiError> {
+    items: &mut [SyncItem<'_>],
+    facts: &mut SyncContext,
+) -> Result<RemovalProgress, ApiError> {
     // The inventory may refer to an object that can't be read, so nothing is removed
     // (docs/development/design.md#no-deletion-in-doubt).
-    let is_unreadable = |item: &Item<'_>| {
+    let is_unreadable = |item: &SyncItem<'_>| {
         let problem = item.manifest.problem.as_ref();
         problem.is_some_and(|problem| problem.reason == ManifestReason::DecodingErred)
     };
-    let mut surplus = facts.surplus(items.iter().map(Item::id));
+    let mut surplus = facts.obsolete_entries(items.iter().map(SyncItem::id));
     if surplus.is_empty() {
-        return Ok(Removed::default());
+        return Ok(RemovalProgress::default());
     } else if items.iter().any(is_unreadable) {
-        return Ok(Removed::undecided());
+        return Ok(RemovalProgress::undecided());
     }
     // After a restore, a retention goes on. The next pass decides about such objects, once they are this placement's.
     let is_retained = |entry: &mut AppliedResourceMeta| {
-        let live = cached(remover, watchers, &id_of(entry));
+        let live = cached_dropped_object(remover, watchers, &id_of(entry));
         live.is_some_and(|live| live.annotations().contains_key(keys::RETAINED_SINCE))
     };
     if facts.is_taken {
         facts.inherited = surplus.extract_if(.., is_retained).count();
     }
-    let (successor, again) = successor(remover, watchers, items, &surplus, facts);
+    let (successor, again) = new_version_state(remover, watchers, items, &surplus, facts);
     let again = again.or((facts.inherited > 0).then_some(WAIT));
-    let task = Task {
+    let task = RemovalTask {
         work: &facts.work,
         // Release objects that another placement placed: their absence from this one is no reason to delete them.
         fate: match facts.is_taken {
-            true => Fate::Released,
-            false => Fate::Pruned(&*facts.demand, &successor),
+            true => RemovalIntent::Released,
+            false => RemovalIntent::Pruned(&*facts.demand, &successor),
         },
         about: facts.digest,
     };
     let mut removed = match remover.remove_entries(&surplus, task).await {
         Err(error @ ApiError::Unauthorized(_)) => return Err(error),
         Err(error) => {
-            remover.connection.answers().await?;
-            return Ok(Removed::failed(&error, WAIT));
+            remover.connection.check_reachable().await?;
+            return Ok(RemovalProgress::failed(&error, WAIT));
         }
         Ok(removed) => removed,
     };
     facts.inventory = std::mem::take(&mut facts.inventory).without(&removed.gone);
-    let left = facts.surplus(items.iter().map(Item::id));
+    let left = facts.obsolete_entries(items.iter().map(SyncItem::id));
     for item in items {
-        name_obstacle(&watchers.placed, item, &left);
+        append_conflict_advice(&watchers.placed, item, &left);
     }
     removed.retry = removed.retry.into_iter().chain(again).min();
     Ok(removed)
 }
 
 /// A dropped object, if its kind is watched.
-fn cached(
+fn cached_dropped_object(
     remover: &Remover<'_>,
     watchers: &Watchers,
     id: &ManifestId,
@@ -110,16 +112,16 @@ fn cached(
 }
 
 /// The state of the desired version, and when to look at it again. This sends no request.
-fn successor(
+fn new_version_state(
     remover: &Remover<'_>,
     watchers: &Watchers,
-    items: &[Item<'_>],
+    items: &[SyncItem<'_>],
     surplus: &[AppliedResourceMeta],
-    facts: &PassFacts,
-) -> (Successor, Option<Duration>) {
+    facts: &SyncContext,
+) -> (NewVersionState, Option<Duration>) {
     let workloads = || items.iter().filter(|item| is_workload(item.id()));
-    let mut successor = Successor {
-        rollout: rollout(items),
+    let mut successor = NewVersionState {
+        rollout: rollout_progress(items),
         first: HashSet::new(),
         has_workloads: workloads().any(|item| wave(item.id()) != LAST),
     };
@@ -127,16 +129,17 @@ fn successor(
         return (successor, None);
     }
     // A workload that keeps its drift may not have the version yet.
-    let is_behind = |item: &&Item<'_>| item.is_unavailable() || item.outcome().problem.is_some();
-    let behind: Vec<&Item<'_>> = workloads().filter(is_behind).collect();
+    let is_behind =
+        |item: &&SyncItem<'_>| item.is_unavailable() || item.outcome().problem.is_some();
+    let behind: Vec<&SyncItem<'_>> = workloads().filter(is_behind).collect();
     let version: Vec<_> = items
         .iter()
         .map(|it| (it.id(), &it.manifest.object))
         .collect();
     let (diagnoses, mut again) = (watchers.causes.diagnoses(facts.work_name()), None);
     for old in surplus.iter().map(id_of).filter(is_workload) {
-        let live = cached(remover, watchers, &old);
-        let mut is_in_the_way = |new: &&Item<'_>| {
+        let live = cached_dropped_object(remover, watchers, &old);
+        let mut is_in_the_way = |new: &&SyncItem<'_>| {
             let pair = live.as_deref().and_then(|live| {
                 Succession::of(
                     (&old, &live.data),
@@ -168,7 +171,11 @@ fn successor(
 }
 
 /// Extends a rejected object's message with the dropped object that may conflict with it.
-fn name_obstacle(watches: &Watches, item: &mut Item<'_>, left: &[AppliedResourceMeta]) {
+fn append_conflict_advice(
+    watches: &Watches,
+    item: &mut SyncItem<'_>,
+    left: &[AppliedResourceMeta],
+) {
     let refused = item.problem.as_mut();
     let (Some(problem), Some(kind)) = (refused, &item.kind) else {
         return;
@@ -183,7 +190,7 @@ fn name_obstacle(watches: &Watches, item: &mut Item<'_>, left: &[AppliedResource
         .filter(|old| old.kind == new.kind && old.group == new.group);
     let mut advice = same_kind.filter_map(|old| {
         let live = watches.get(kind, &old)?;
-        obstacle(&problem.message, new, &old, &live)
+        conflict_advice(&problem.message, new, &old, &live)
     });
     if let Some(advice) = advice.next() {
         problem.message = format!("{}; {advice}", problem.message);
@@ -191,19 +198,19 @@ fn name_obstacle(watches: &Watches, item: &mut Item<'_>, left: &[AppliedResource
 }
 
 /// The rollout progress of the desired state.
-fn rollout(items: &[Item<'_>]) -> Rollout {
+fn rollout_progress(items: &[SyncItem<'_>]) -> Rollout {
     // Ignore duplicates: only the first manifest for an object counts.
-    let is_refused = |item: &Item<'_>| {
+    let is_refused = |item: &SyncItem<'_>| {
         let problem = item.problem.as_ref();
         problem.is_some_and(|problem| problem.reason != ManifestReason::Duplicated)
     };
-    let is_unavailable = |item: &Item<'_>| is_workload(item.id()) && item.is_unavailable();
+    let is_unavailable = |item: &SyncItem<'_>| is_workload(item.id()) && item.is_unavailable();
     // A workload that keeps its drift may still use the dropped objects.
-    let has_drifted = |item: &Item<'_>| {
+    let has_drifted = |item: &SyncItem<'_>| {
         is_workload(item.id()) && item.problem.is_none() && item.outcome().problem.is_some()
     };
     // Old Pods that remain because of OnDelete or a partition may still use the dropped objects.
-    let is_mixed = |item: &Item<'_>| {
+    let is_mixed = |item: &SyncItem<'_>| {
         let live = item.live.as_deref();
         live.is_some_and(|live| has_earlier_pods(item.id(), live))
     };
@@ -220,7 +227,7 @@ fn rollout(items: &[Item<'_>]) -> Rollout {
 }
 
 /// Advice for the user, if a rejection shows that a dropped object conflicts with the new one.
-fn obstacle(
+fn conflict_advice(
     refusal: &str,
     new: &ManifestId,
     old: &ManifestId,
@@ -259,7 +266,7 @@ mod tests {
     use windlass_render::manifest::Manifest;
 
     use super::*;
-    use crate::pass::item::items;
+    use crate::pass::item::build_sync_items;
     use crate::pass::item::tests::desired;
 
     #[test]
@@ -289,13 +296,13 @@ mod tests {
             let mut live = set.clone();
             live["status"] = json!({"observedGeneration": 1, "replicas": 2,
                 "availableReplicas": available, "updatedReplicas": updated});
-            let mut items = items(&desired, &desired.manifests);
+            let mut items = build_sync_items(&desired, &desired.manifests);
             items[0].live = Some(Arc::new(serde_json::from_value(live).unwrap()));
             if let Some(reason) = problem {
-                items[0].stop(reason, String::new(), None);
+                items[0].skip_with_problem(reason, String::new(), None);
             }
             assert_eq!(
-                rollout(&items),
+                rollout_progress(&items),
                 expected,
                 "{available} {updated} {problem:?}"
             );
@@ -344,7 +351,7 @@ mod tests {
                 namespace: Some(namespace.into()),
                 ..old.clone()
             };
-            let advice = obstacle(
+            let advice = conflict_advice(
                 &refusal,
                 &new,
                 &old,

@@ -8,10 +8,10 @@ use windlass_render::manifest::ManifestId;
 use windlass_render::revision::version_of;
 use windlass_status::defaults::EffectiveApply;
 
-use crate::client::works::Works;
-use crate::pass::facts::PassFacts;
-use crate::pass::item::{Item, Todo};
-use crate::rules::inventory::{HANDED_OVER, is_intent};
+use crate::client::works::AppliedWorkStore;
+use crate::pass::facts::SyncContext;
+use crate::pass::item::{ItemAction, SyncItem};
+use crate::rules::inventory::{HANDED_OVER, is_creation_intent};
 use crate::rules::jobs::JobState;
 use crate::rules::marks::is_owned_by;
 
@@ -19,13 +19,13 @@ use crate::rules::marks::is_owned_by;
 /// may see that before the deletion. If it restored the owner references then, the cluster would delete the
 /// objects with the AppliedWork. Likewise, after a restore of the cluster, the hub may see that objects are missing
 /// before it sees that their AppliedWork is. An object that must be recorded first needs no check: that write fails.
-pub(crate) async fn rule_out_deletion(
-    works: &Works,
-    items: &[Item<'_>],
-    facts: &PassFacts,
+pub(crate) async fn ensure_work_not_deleted(
+    works: &AppliedWorkStore,
+    items: &[SyncItem<'_>],
+    facts: &SyncContext,
 ) -> Result<(), ApiError> {
-    let gets_owner_again = |item: &Item<'_>| match &item.todo {
-        Todo::Apply(basis) => basis.disowned || basis.absent && basis.note.is_none(),
+    let gets_owner_again = |item: &SyncItem<'_>| match &item.todo {
+        ItemAction::Apply(basis) => basis.disowned || basis.absent && basis.note.is_none(),
         _ => false,
     };
     if !items.iter().any(gets_owner_again) {
@@ -47,34 +47,36 @@ pub(crate) async fn rule_out_deletion(
 /// Records what is about to be applied, so that a crash leaves no unknown objects. Nor does it leave objects of a later
 /// version than the recorded one, which a restored hub would take for drift and undo.
 pub(crate) async fn write_ahead(
-    works: &Works,
-    items: &[Item<'_>],
-    facts: &mut PassFacts,
+    works: &AppliedWorkStore,
+    items: &[SyncItem<'_>],
+    facts: &mut SyncContext,
 ) -> Result<(), ApiError> {
-    let announces =
-        items.iter().any(|it| matches!(it.todo, Todo::Apply(_))) && facts.is_unannounced();
-    if note_objects(items, facts) || announces {
-        put_inventory(works, facts.begun(), facts).await?;
+    let announces = items
+        .iter()
+        .any(|it| matches!(it.todo, ItemAction::Apply(_)))
+        && facts.is_attempt_unrecorded();
+    if add_pending_to_inventory(items, facts) || announces {
+        put_inventory(works, facts.in_progress_record(), facts).await?;
     }
     Ok(())
 }
 
 /// As [`write_ahead`], for hooks. The cluster keeps its version while they run.
 pub(crate) async fn write_ahead_of_hooks(
-    works: &Works,
-    items: &[Item<'_>],
-    facts: &mut PassFacts,
+    works: &AppliedWorkStore,
+    items: &[SyncItem<'_>],
+    facts: &mut SyncContext,
 ) -> Result<(), ApiError> {
-    if note_objects(items, facts) {
+    if add_pending_to_inventory(items, facts) {
         put_inventory(works, version_of(&facts.work), facts).await?;
     }
     Ok(())
 }
 
 async fn put_inventory(
-    works: &Works,
+    works: &AppliedWorkStore,
     record: Option<AppliedVersion>,
-    facts: &mut PassFacts,
+    facts: &mut SyncContext,
 ) -> Result<(), ApiError> {
     let entries = facts.inventory.clone().into_status();
     facts.work = works.put_status(&facts.work, entries, record).await?;
@@ -82,28 +84,32 @@ async fn put_inventory(
 }
 
 /// The objects that an earlier pass has recorded in order to create them, and that turned out to belong to others.
-fn never_created(items: &[Item<'_>], facts: &PassFacts) -> Vec<ManifestId> {
-    let is_intended = |id: &&ManifestId| facts.inventory.get(id).is_some_and(is_intent);
+fn never_created_ids(items: &[SyncItem<'_>], facts: &SyncContext) -> Vec<ManifestId> {
+    let is_intended = |id: &&ManifestId| facts.inventory.get(id).is_some_and(is_creation_intent);
     let others = items.iter().filter(|item| {
         let live = item.live.as_deref();
-        matches!(item.todo, Todo::Nothing)
+        matches!(item.todo, ItemAction::Nothing)
             && live.is_some_and(|live| !is_owned_by(live, &facts.work_uid))
     });
-    others.map(Item::id).filter(is_intended).cloned().collect()
+    others
+        .map(SyncItem::id)
+        .filter(is_intended)
+        .cloned()
+        .collect()
 }
 
 /// Makes the inventory list the objects that are about to be applied. Returns whether it has changed.
-fn note_objects(items: &[Item<'_>], facts: &mut PassFacts) -> bool {
-    let wrong = never_created(items, facts);
+fn add_pending_to_inventory(items: &[SyncItem<'_>], facts: &mut SyncContext) -> bool {
+    let wrong = never_created_ids(items, facts);
     let mut any = !wrong.is_empty();
     if any {
         facts.inventory = std::mem::take(&mut facts.inventory).without(&wrong);
     }
     for item in items {
         let note = match &item.todo {
-            Todo::Apply(basis) => basis.note,
-            Todo::KeepDrift(note) => *note,
-            Todo::Nothing | Todo::Read | Todo::Compare => continue,
+            ItemAction::Apply(basis) => basis.note,
+            ItemAction::KeepDrift(note) => *note,
+            ItemAction::Nothing | ItemAction::Read | ItemAction::Compare => continue,
         };
         if let (Some(origin), Some(kind)) = (note, &item.kind) {
             any |= facts
@@ -117,7 +123,7 @@ fn note_objects(items: &[Item<'_>], facts: &mut PassFacts) -> bool {
         // created look finished.
         let misleads = match &item.live {
             Some(_) => facts.apply.keeps_drift() && !item.is_conditional,
-            None => JobState::recorded(entry, item.manifest).is_some(),
+            None => JobState::from_inventory_entry(entry, item.manifest).is_some(),
         };
         any |= misleads && entry.digest.take().is_some();
     }
@@ -126,9 +132,9 @@ fn note_objects(items: &[Item<'_>], facts: &mut PassFacts) -> bool {
 
 /// Records what was applied, if that has changed.
 pub(crate) async fn record_result(
-    works: &Works,
-    items: &[Item<'_>],
-    facts: &mut PassFacts,
+    works: &AppliedWorkStore,
+    items: &[SyncItem<'_>],
+    facts: &mut SyncContext,
 ) -> Result<(), ApiError> {
     for item in items
         .iter()
@@ -142,7 +148,7 @@ pub(crate) async fn record_result(
     let previous = facts.work.status.as_ref().unwrap_or(&none);
     // Release another placement's leftover objects first. Once the record names this placement, they would be deleted.
     let is_released = || {
-        let surplus = facts.surplus(items.iter().map(Item::id));
+        let surplus = facts.obsolete_entries(items.iter().map(SyncItem::id));
         !facts.is_taken || surplus.len() == facts.inherited
     };
     let complete = items.iter().all(|item| item.problem.is_none()) && is_released();
@@ -150,9 +156,9 @@ pub(crate) async fn record_result(
         facts.inventory.entries() == previous.applied_resources.as_deref().unwrap_or_default();
     let recorded = version_of(&facts.work);
     let version = match (complete, is_same) {
-        (true, _) => Some(facts.record()),
+        (true, _) => Some(facts.completed_record()),
         (false, true) => recorded.clone(),
-        (false, false) => facts.begun(),
+        (false, false) => facts.in_progress_record(),
     };
     if !is_same || version != recorded {
         let entries = facts.inventory.clone().into_status();
@@ -162,17 +168,17 @@ pub(crate) async fn record_result(
 }
 
 /// Records the result of an item without a problem.
-fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>, apply: EffectiveApply) {
+fn update_entry(entry: &mut AppliedResourceMeta, item: &SyncItem<'_>, apply: EffectiveApply) {
     let live = item.live.as_deref();
     let job = live.map_or(item.deleted_job, |live| {
-        Some(JobState::of(item.id(), live)?.by_rule(item.verdict.as_ref()))
+        Some(JobState::of(item.id(), live)?.with_health_verdict(item.verdict.as_ref()))
     });
-    let job = job.map(|state| state.record(item.manifest));
+    let job = job.map(|state| state.inventory_digest(item.manifest));
     let Some(live) = live else {
         entry.digest = job.or(entry.digest.take());
         return;
     };
-    let digest = job.or_else(|| Some(item.record(apply)));
+    let digest = job.or_else(|| Some(item.inventory_digest(apply)));
     let is_known = entry.uid == live.metadata.uid && entry.digest == digest;
     let source = item.manifest.source.as_ref();
     let source = source.map(|source| source.uid.clone());
@@ -203,11 +209,18 @@ fn update_entry(entry: &mut AppliedResourceMeta, item: &Item<'_>, apply: Effecti
 }
 
 /// Whether something will be written on the cluster.
-pub(crate) fn writes(items: &[Item<'_>], facts: &PassFacts) -> bool {
-    let applies = |item: &Item<'_>| matches!(item.todo, Todo::Apply(_) | Todo::KeepDrift(Some(_)));
+pub(crate) fn needs_writes(items: &[SyncItem<'_>], facts: &SyncContext) -> bool {
+    let applies = |item: &SyncItem<'_>| {
+        matches!(
+            item.todo,
+            ItemAction::Apply(_) | ItemAction::KeepDrift(Some(_))
+        )
+    };
     let is_complete = items.iter().all(|item| item.problem.is_none());
     items.iter().any(applies)
-        || !never_created(items, facts).is_empty()
-        || is_complete && version_of(&facts.work) != Some(facts.record())
-        || !facts.surplus(items.iter().map(Item::id)).is_empty()
+        || !never_created_ids(items, facts).is_empty()
+        || is_complete && version_of(&facts.work) != Some(facts.completed_record())
+        || !facts
+            .obsolete_entries(items.iter().map(SyncItem::id))
+            .is_empty()
 }

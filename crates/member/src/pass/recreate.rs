@@ -15,20 +15,20 @@ use windlass_render::generated::Generated;
 use windlass_render::immutable::{RecreateOption, is_immutable};
 
 use crate::client::applier::{Application, Refusal};
-use crate::client::connection::Connection;
-use crate::client::survey::Survey;
-use crate::pass::facts::PassFacts;
-use crate::pass::item::Item;
+use crate::client::connection::MemberApiConnection;
+use crate::client::survey::DeletionSurvey;
+use crate::pass::facts::SyncContext;
+use crate::pass::item::SyncItem;
 use crate::rules::marks::{as_json, has_hash_of};
 use crate::rules::schema::Schema;
 
 /// Why an object was not applied, and whether recreating it is worth suggesting.
-pub(crate) struct NotApplied {
+pub(crate) struct ApplyFailure {
     pub refusal: Refusal,
     pub recreation: RecreateOption,
 }
 
-impl<T: Into<Refusal>> From<T> for NotApplied {
+impl<T: Into<Refusal>> From<T> for ApplyFailure {
     fn from(refusal: T) -> Self {
         Self {
             refusal: refusal.into(),
@@ -38,27 +38,27 @@ impl<T: Into<Refusal>> From<T> for NotApplied {
 }
 
 /// An update that a cluster has rejected.
-pub(crate) struct Rejected<'a> {
-    pub connection: &'a Connection,
-    pub facts: &'a PassFacts,
-    pub item: &'a Item<'a>,
+pub(crate) struct RejectedUpdate<'a> {
+    pub connection: &'a MemberApiConnection,
+    pub facts: &'a SyncContext,
+    pub item: &'a SyncItem<'a>,
     pub application: &'a Application<'a>,
     pub live: &'a DynamicObject,
 }
 
-impl Rejected<'_> {
+impl RejectedUpdate<'_> {
     /// Deletes the object if that helps and is allowed. Otherwise returns what to report.
-    pub async fn settle(&self, why: String) -> Result<NotApplied, ApiError> {
+    pub async fn try_delete_to_recreate(&self, why: String) -> Result<ApplyFailure, ApiError> {
         let refused = |why| Ok(ApiError::Rejected(why).into());
         let ruled_out = |why| {
-            Ok(NotApplied {
+            Ok(ApplyFailure {
                 refusal: ApiError::Rejected(why).into(),
                 recreation: RecreateOption::RuledOut,
             })
         };
         let is_worded = is_immutable(&why);
-        let may_help =
-            is_worded || why.contains(" is invalid: ") && self.refusal_as_new().await?.is_none();
+        let may_help = is_worded
+            || why.contains(" is invalid: ") && self.dry_run_create_error().await?.is_none();
         if !may_help {
             return refused(why);
         }
@@ -66,28 +66,28 @@ impl Rejected<'_> {
             true => why,
             false => format!("{why}; a new object would be valid, so this is immutable"),
         };
-        let taken = Survey::new(self.connection)
-            .taken(self.item.id(), self.live)
+        let taken = DeletionSurvey::new(self.connection)
+            .volumes_deleted_with(self.item.id(), self.live)
             .await?;
-        let Some(permit) = self.permit(taken.clone()).await else {
+        let Some(permit) = self.deletion_permit(taken.clone()).await else {
             return match taken.claims.first() {
                 Some((claim, _)) => ruled_out(format!(
                     "{why}; deleting it also deletes {claim}, with its data"
                 )),
-                None if self.is_allowed() || self.facts.demand.allows_recreation() => {
+                None if self.is_recreate_allowed() || self.facts.demand.allows_recreation() => {
                     ruled_out(format!("{why}; {NOT_COVERED}"))
                 }
                 None => refused(why),
             };
         };
-        if is_worded && let Some(refusal) = self.refusal_as_new().await? {
+        if is_worded && let Some(refusal) = self.dry_run_create_error().await? {
             return ruled_out(format!(
                 "{why}; it is not recreated, because the cluster would refuse the new one: {refusal}"
             ));
         }
         let (writer, kind) = (&self.connection.writer, self.application.kind);
         match self.adopts_pods() {
-            true => writer.delete_alone(kind, &permit).await?,
+            true => writer.delete_without_cascade(kind, &permit).await?,
             false => writer.delete(kind, &permit).await?,
         }
         self.facts.demand.deleted(&permit);
@@ -108,11 +108,11 @@ impl Rejected<'_> {
     }
 
     /// Why the cluster would not create the object. The server validates it before it finds that the name is taken.
-    async fn refusal_as_new(&self) -> Result<Option<String>, ApiError> {
+    async fn dry_run_create_error(&self) -> Result<Option<String>, ApiError> {
         let mut probe = self.application.object.clone();
         probe.metadata.resource_version = None;
         if self.item.id().group.is_empty() && self.item.id().kind == "Service" {
-            without_own_addresses(&mut probe.data, &self.live.data);
+            strip_allocated_addresses(&mut probe.data, &self.live.data);
         }
         match self
             .connection
@@ -128,7 +128,7 @@ impl Rejected<'_> {
 
     /// Whether an annotation allows it. That of the object comes first. A custom resource's finalizer may delete data
     /// outside the cluster, so that of the placement is not enough then.
-    fn is_allowed(&self) -> bool {
+    fn is_recreate_allowed(&self) -> bool {
         let has_outside =
             !Schema::of(self.item.id()).is_builtin() && !self.live.finalizers().is_empty();
         let own = annotation(&self.item.manifest.object, keys::ALLOW_RECREATE);
@@ -140,17 +140,17 @@ impl Rejected<'_> {
 
     /// Without an annotation, somebody must have replaced the hub's object since this one was applied. Jobs have their
     /// own rules ([`crate::pass::replace_jobs`]).
-    async fn permit(&self, taken: SurveyFacts) -> Option<Permit> {
+    async fn deletion_permit(&self, taken: SurveyFacts) -> Option<Permit> {
         let (item, facts, object) = (self.item, self.facts, as_json(self.live));
         if is_job(item.id()) {
             return None;
         }
-        let mut deletion = item.replacement(self.live, facts);
+        let mut deletion = item.deletion_for_recreate(self.live, facts);
         // The cluster's generated passwords exist only in the object.
         let has_own_values = [&item.manifest.object, &object].map(Generated::of);
         // A new object from the manifest that this one has would end up the same.
-        let is_new = !has_hash_of(self.live, item.wanted());
-        if self.is_allowed() && is_new && has_own_values.iter().all(Option::is_none) {
+        let is_new = !has_hash_of(self.live, item.effective_manifest());
+        if self.is_recreate_allowed() && is_new && has_own_values.iter().all(Option::is_none) {
             deletion.owners.is_adopted = false;
         } else if !self.is_replaced().await {
             return None;
@@ -178,7 +178,7 @@ const NOT_COVERED: &str = "windlass.dev/allow-recreate doesn't cover an object t
                            kept or protected, or has not changed; one with finalizers needs its own annotation";
 
 /// Removes the addresses and node ports that the deletion of the live Service would free.
-fn without_own_addresses(service: &mut Value, live: &Value) {
+fn strip_allocated_addresses(service: &mut Value, live: &Value) {
     let live = &live["spec"];
     let Some(spec) = service.get_mut("spec").and_then(Value::as_object_mut) else {
         return;

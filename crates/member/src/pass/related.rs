@@ -4,20 +4,20 @@ use kube::core::DynamicObject;
 use windlass_cluster::discovery::KnownKind;
 use windlass_render::manifest::ManifestId;
 
-use crate::client::connection::Connection;
-use crate::pass::facts::PassFacts;
-use crate::watch::unmarked::{Cached, Read, Unmarked};
+use crate::client::connection::MemberApiConnection;
+use crate::pass::facts::SyncContext;
+use crate::watch::unmarked::{ObjectRead, UnlabelledLookup, UnlabelledWatches};
 
 /// A related object, as the cluster has it.
-pub(crate) struct Related {
+pub(crate) struct LiveRelatedObject {
     kind: KnownKind,
     id: ManifestId,
     live: Option<DynamicObject>,
 }
 
-impl Related {
-    pub fn as_read(&self) -> Read<'_> {
-        Read {
+impl LiveRelatedObject {
+    pub fn as_read(&self) -> ObjectRead<'_> {
+        ObjectRead {
             kind: &self.kind,
             id: &self.id,
             live: self.live.as_ref(),
@@ -26,20 +26,20 @@ impl Related {
 }
 
 /// Reads the objects, and reports those that are missing. One that can't be read doesn't count as missing.
-pub(crate) async fn check(
-    connection: &Connection,
-    watched: &Unmarked,
-    facts: &PassFacts,
-) -> Vec<Related> {
+pub(crate) async fn read_related_objects(
+    connection: &MemberApiConnection,
+    watched: &UnlabelledWatches,
+    facts: &SyncContext,
+) -> Vec<LiveRelatedObject> {
     let mut all = Vec::new();
     for id in facts.demand.related() {
         let Ok(Some(kind)) = connection.discovery.kind(&id.gvk()).await else {
             continue;
         };
         let live = match watched.get(facts.work_name(), facts.digest, &kind, id) {
-            Cached::Absent => Ok(None),
-            Cached::Object(live) => Ok(Some(*live)),
-            Cached::Unknown => connection.writer.get_dyn(&kind.resource, id).await,
+            UnlabelledLookup::Absent => Ok(None),
+            UnlabelledLookup::Object(live) => Ok(Some(*live)),
+            UnlabelledLookup::Unknown => connection.writer.get_dyn(&kind.resource, id).await,
         };
         if let Ok(mut live) = live {
             // A CRD can be large, and only its existence matters.
@@ -47,7 +47,7 @@ pub(crate) async fn check(
                 (live.data, live.metadata.managed_fields) = (serde_json::json!({}), None);
             }
             let id = id.clone();
-            all.push(Related { kind, id, live });
+            all.push(LiveRelatedObject { kind, id, live });
         }
     }
     let missing = all.iter().filter(|it| it.live.is_none());

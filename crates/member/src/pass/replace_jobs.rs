@@ -20,12 +20,12 @@ use windlass_render::deletion::{Hold, Verdict, is_job};
 use windlass_render::immutable::is_immutable;
 use windlass_render::manifest::Manifest;
 
-use crate::client::applier::repeats_a_key;
-use crate::client::connection::Connection;
-use crate::client::survey::Survey;
-use crate::pass::facts::PassFacts;
-use crate::pass::item::{Item, Todo};
-use crate::rules::marks::{has_hash_of, is_owned_by, prepared, probe_name};
+use crate::client::applier::is_duplicate_key_error;
+use crate::client::connection::MemberApiConnection;
+use crate::client::survey::DeletionSurvey;
+use crate::pass::facts::SyncContext;
+use crate::pass::item::{ItemAction, SyncItem};
+use crate::rules::marks::{dry_run_name, has_hash_of, is_owned_by, prepared};
 use crate::rules::subset::first_difference;
 use crate::watch::memory::Memory;
 
@@ -51,9 +51,9 @@ enum JobAction {
 
 /// Replaces the Jobs of one pass.
 pub(crate) struct JobReplacer<'a> {
-    pub connection: &'a Connection,
+    pub connection: &'a MemberApiConnection,
     pub memory: &'a Memory,
-    pub facts: &'a PassFacts,
+    pub facts: &'a SyncContext,
 }
 
 impl JobReplacer<'_> {
@@ -61,8 +61,9 @@ impl JobReplacer<'_> {
     ///
     /// # Errors
     /// The cluster no longer accepts the credentials.
-    pub async fn run(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
-        let is_due = |item: &Item<'_>| is_job(item.id()) && matches!(item.todo, Todo::Apply(_));
+    pub async fn run(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
+        let is_due =
+            |item: &SyncItem<'_>| is_job(item.id()) && matches!(item.todo, ItemAction::Apply(_));
         for item in items.iter_mut().filter(|item| is_due(item)) {
             let (error, what) = match self.replace_job(item).await {
                 Ok(JobAction::Apply) => continue,
@@ -70,11 +71,13 @@ impl JobReplacer<'_> {
                     let why = "its Pod template has changed, and the hub will replace the Job once it has finished; \
                                to replace it now, delete it on the cluster";
                     let reason = ManifestReason::PreparingToProcess;
-                    item.stop(reason, why.to_owned(), Some(LOOK_AGAIN));
+                    item.skip_with_problem(reason, why.to_owned(), Some(LOOK_AGAIN));
                     continue;
                 }
                 Ok(JobAction::Deleted) => {
-                    item.wait("its Pod template has changed, so the hub replaces it".to_owned());
+                    item.mark_waiting(
+                        "its Pod template has changed, so the hub replaces it".to_owned(),
+                    );
                     continue;
                 }
                 Ok(JobAction::Rejected(error)) => (error, "the cluster would reject the new Job"),
@@ -82,20 +85,20 @@ impl JobReplacer<'_> {
             };
             let why = error
                 .message()
-                .replace(&probe_name(item.id()), &item.id().name);
+                .replace(&dry_run_name(item.id()), &item.id().name);
             item.fail_write(self.memory, self.facts, error, format!("{what}: {why}"))?;
         }
         Ok(())
     }
 
-    async fn replace_job(&self, item: &Item<'_>) -> Result<JobAction, ApiError> {
+    async fn replace_job(&self, item: &SyncItem<'_>) -> Result<JobAction, ApiError> {
         let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
             return Ok(JobAction::Apply);
         };
         if has_hash_of(live, item.manifest) || !is_owned_by(live, &self.facts.work_uid) {
             return Ok(JobAction::Apply);
         }
-        let (kind, manifest) = (&kind.resource, item.manifest_for(live));
+        let (kind, manifest) = (&kind.resource, item.manifest_with_live_values(live));
         let Some(object) = prepared(&manifest, &self.facts.work) else {
             return Ok(JobAction::Apply);
         };
@@ -105,7 +108,7 @@ impl JobReplacer<'_> {
             .check_apply_dyn(kind, &object, true)
             .await
         {
-            Err(error) if repeats_a_key(&error) => template_differs(&manifest, live),
+            Err(error) if is_duplicate_key_error(&error) => template_differs(&manifest, live),
             Err(error @ ApiError::Rejected(_)) => is_immutable(error.message()),
             Err(error @ ApiError::Unauthorized(_)) => return Err(error),
             _ => false,
@@ -113,17 +116,19 @@ impl JobReplacer<'_> {
         if !is_refused {
             return Ok(JobAction::Apply);
         }
-        let taken = Survey::new(self.connection).taken(item.id(), live).await?;
+        let taken = DeletionSurvey::new(self.connection)
+            .volumes_deleted_with(item.id(), live)
+            .await?;
         let permit = match item
-            .replacement(live, self.facts)
+            .deletion_for_recreate(live, self.facts)
             .verdict(self.facts, taken)
         {
             Verdict::Delete(permit) => Some(permit),
             Verdict::Hold(Hold::Dependents) => None,
             _ => return Ok(JobAction::Apply),
         };
-        match self.template_of_successor(kind, item, object).await {
-            Ok(new) if new == template(&live.data) => return Ok(JobAction::Apply),
+        match self.dry_run_new_template(kind, item, object).await {
+            Ok(new) if new == normalized_template(&live.data) => return Ok(JobAction::Apply),
             Ok(_) => {}
             Err(error @ ApiError::Rejected(_)) => return Ok(JobAction::Rejected(error)),
             Err(error) => return Err(error),
@@ -138,15 +143,15 @@ impl JobReplacer<'_> {
 
     /// The template after the cluster's defaults and webhooks, from a dry run. A webhook that rewrites the image of new
     /// Jobs makes the cluster refuse every update, although the template is the same.
-    async fn template_of_successor(
+    async fn dry_run_new_template(
         &self,
         kind: &ApiResource,
-        item: &Item<'_>,
+        item: &SyncItem<'_>,
         mut probe: DynamicObject,
     ) -> Result<Value, ApiError> {
-        probe.metadata.name = Some(probe_name(item.id()));
+        probe.metadata.name = Some(dry_run_name(item.id()));
         if probe.data["spec"]["manualSelector"] != true {
-            remove_generated(probe.data.pointer_mut("/spec/template"));
+            remove_generated_labels(probe.data.pointer_mut("/spec/template"));
         }
         match self
             .connection
@@ -154,14 +159,14 @@ impl JobReplacer<'_> {
             .check_apply_dyn(kind, &probe, true)
             .await
         {
-            Err(error) if repeats_a_key(&error) => {
+            Err(error) if is_duplicate_key_error(&error) => {
                 self.connection
                     .writer
                     .check_create_dyn(kind, &probe)
                     .await?;
-                Ok(template(&probe.data))
+                Ok(normalized_template(&probe.data))
             }
-            created => Ok(template(&created?.data)),
+            created => Ok(normalized_template(&created?.data)),
         }
     }
 }
@@ -174,13 +179,13 @@ fn template_differs(manifest: &Manifest, live: &DynamicObject) -> bool {
 }
 
 /// A Job's template, without what is specific to one Job.
-fn template(job: &Value) -> Value {
+fn normalized_template(job: &Value) -> Value {
     let mut template = job["spec"]["template"].clone();
-    remove_generated(Some(&mut template));
+    remove_generated_labels(Some(&mut template));
     template
 }
 
-fn remove_generated(template: Option<&mut Value>) {
+fn remove_generated_labels(template: Option<&mut Value>) {
     let labels = template.and_then(|template| template.pointer_mut("/metadata/labels"));
     if let Some(labels) = labels.and_then(Value::as_object_mut) {
         labels.retain(|key, _| !GENERATED.contains(&key.as_str()));

@@ -5,19 +5,19 @@ use windlass_api::conditions::ManifestReason;
 use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
 
-use crate::pass::facts::PassFacts;
-use crate::pass::item::Item;
+use crate::pass::facts::SyncContext;
+use crate::pass::item::SyncItem;
 use crate::watch::memory::Memory;
 
 /// Looks up the API resources of the kinds.
 ///
 /// # Errors
 /// The cluster did not answer.
-pub(crate) async fn resolve(
+pub(crate) async fn resolve_kinds(
     discovery: &Discovery,
     memory: &Memory,
-    items: &mut [Item<'_>],
-    facts: &PassFacts,
+    items: &mut [SyncItem<'_>],
+    facts: &SyncContext,
 ) -> Result<(), ApiError> {
     let crds: Vec<&Manifest> = items
         .iter()
@@ -27,8 +27,8 @@ pub(crate) async fn resolve(
     for item in items.iter_mut().filter(|item| item.problem.is_none()) {
         let id = item.manifest.id.clone();
         match discovery.kind(&id.gvk()).await? {
-            None if crds.iter().any(|crd| defines(crd, &id)) => {
-                item.wait(format!(
+            None if crds.iter().any(|crd| crd_defines_kind(crd, &id)) => {
+                item.mark_waiting(format!(
                     "waiting for the kind {} to be established on the cluster",
                     id.kind
                 ));
@@ -41,7 +41,7 @@ pub(crate) async fn resolve(
                     id.kind
                 );
                 let reason = ManifestReason::DecodingErred;
-                set_aside(memory, item, facts, Problem { reason, message });
+                skip_with_backoff(memory, item, facts, Problem { reason, message });
             }
             Some(known) if known.namespaced != id.namespace.is_some() => {
                 let message = if known.namespaced {
@@ -55,7 +55,7 @@ pub(crate) async fn resolve(
                         id.kind
                     )
                 };
-                item.stop(ManifestReason::ManifestApplyFailed, message, None);
+                item.skip_with_problem(ManifestReason::ManifestApplyFailed, message, None);
             }
             Some(known) => item.kind = Some(known),
         }
@@ -64,7 +64,12 @@ pub(crate) async fn resolve(
 }
 
 /// Skips an item that only another change can fix, and retries it with backoff.
-pub(crate) fn set_aside(memory: &Memory, item: &mut Item<'_>, facts: &PassFacts, problem: Problem) {
+pub(crate) fn skip_with_backoff(
+    memory: &Memory,
+    item: &mut SyncItem<'_>,
+    facts: &SyncContext,
+    problem: Problem,
+) {
     let about = item.manifest.digest;
     let now = clock::monotonic();
     let work = facts.work_name();
@@ -72,11 +77,11 @@ pub(crate) fn set_aside(memory: &Memory, item: &mut Item<'_>, facts: &PassFacts,
         Some((_, left)) => left,
         None => memory.failed(work, item.id(), about, &problem, None, now),
     };
-    item.stop(problem.reason, problem.message, Some(wait));
+    item.skip_with_problem(problem.reason, problem.message, Some(wait));
 }
 
 /// Whether a manifest is the CustomResourceDefinition of that kind in that version.
-pub(crate) fn defines(crd: &Manifest, id: &ManifestId) -> bool {
+pub(crate) fn crd_defines_kind(crd: &Manifest, id: &ManifestId) -> bool {
     let text = |pointer: &str| crd.object.pointer(pointer).and_then(Value::as_str);
     let versions = crd
         .object
@@ -103,10 +108,10 @@ mod tests {
             "metadata": {"name": "things.example.com"},
             "spec": {"group": "example.com", "names": {"kind": "Thing"},
                      "versions": [{"name": "v1", "served": true}, {"name": "v2", "served": false}]}}));
-        assert!(defines(&crd, &id_for("example.com/v1", "Thing")));
-        assert!(!defines(&crd, &id_for("example.com/v2", "Thing")));
-        assert!(!defines(&crd, &id_for("example.com/v3", "Thing")));
-        assert!(!defines(&crd, &id_for("example.org/v1", "Thing")));
-        assert!(!defines(&crd, &id_for("example.com/v1", "Other")));
+        assert!(crd_defines_kind(&crd, &id_for("example.com/v1", "Thing")));
+        assert!(!crd_defines_kind(&crd, &id_for("example.com/v2", "Thing")));
+        assert!(!crd_defines_kind(&crd, &id_for("example.com/v3", "Thing")));
+        assert!(!crd_defines_kind(&crd, &id_for("example.org/v1", "Thing")));
+        assert!(!crd_defines_kind(&crd, &id_for("example.com/v1", "Other")));
     }
 }

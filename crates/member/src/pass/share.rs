@@ -18,20 +18,20 @@ use windlass_cluster::ApiError;
 use windlass_render::differences::DiffKind;
 use windlass_status::digest::Digest;
 
-use crate::client::works::Works;
+use crate::client::works::AppliedWorkStore;
 use crate::client::writer::MemberWriter;
-use crate::join::claimant::Claimant;
-use crate::pass::facts::PassFacts;
-use crate::pass::item::Item;
+use crate::join::claimant::OwnershipLockClient;
+use crate::pass::facts::SyncContext;
+use crate::pass::item::SyncItem;
 use crate::rules::changed_fields::{between, comparable};
-use crate::rules::marks::{Marks, as_json, is_owned_by, marked, test_unchanged};
-use crate::watch::memory::{Comparison, Memory};
+use crate::rules::marks::{Marks, as_json, is_owned_by, marked, precondition_op};
+use crate::watch::memory::{CachedComparison, Memory};
 
-type Pairs = BTreeMap<String, String>;
+type MetadataPairs = BTreeMap<String, String>;
 
 /// The keys that a placement has added.
 #[derive(Default, Deserialize, Serialize)]
-struct Added {
+struct AddedMetadataKeys {
     work: String,
     labels: Vec<String>,
     annotations: Vec<String>,
@@ -39,12 +39,12 @@ struct Added {
 
 /// The labels and annotations of a Namespace.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Metadata {
-    labels: Pairs,
-    annotations: Pairs,
+struct NamespaceMetadata {
+    labels: MetadataPairs,
+    annotations: MetadataPairs,
 }
 
-impl Metadata {
+impl NamespaceMetadata {
     fn of(object: &DynamicObject) -> Self {
         Self {
             labels: object.labels().clone(),
@@ -53,12 +53,16 @@ impl Metadata {
     }
 
     /// Removes what the matching AppliedWorks have added, except keys of `wanted`. Returns all keys that they added.
-    fn withdraw(&mut self, wanted: &Self, matches: impl Fn(&str) -> bool) -> Added {
-        let mut all = Added::default();
+    fn remove_added_keys(
+        &mut self,
+        wanted: &Self,
+        matches: impl Fn(&str) -> bool,
+    ) -> AddedMetadataKeys {
+        let mut all = AddedMetadataKeys::default();
         self.annotations.retain(|key, text| {
             let record = key
                 .starts_with(labels::SHARED_BY)
-                .then(|| serde_json::from_str::<Added>(text).ok());
+                .then(|| serde_json::from_str::<AddedMetadataKeys>(text).ok());
             let Some(added) = record.flatten().filter(|added| matches(&added.work)) else {
                 return true;
             };
@@ -75,12 +79,12 @@ impl Metadata {
     }
 
     /// The metadata with the additions of a placement that shares the Namespace.
-    fn shared(mut self, wanted: &Self, work: &str) -> Self {
-        let before = self.withdraw(wanted, |other| other == work);
-        let added = Added {
+    fn with_added_keys(mut self, wanted: &Self, work: &str) -> Self {
+        let before = self.remove_added_keys(wanted, |other| other == work);
+        let added = AddedMetadataKeys {
             work: work.to_owned(),
-            labels: add(&mut self.labels, &wanted.labels, &before.labels),
-            annotations: add(
+            labels: add_missing_pairs(&mut self.labels, &wanted.labels, &before.labels),
+            annotations: add_missing_pairs(
                 &mut self.annotations,
                 &wanted.annotations,
                 &before.annotations,
@@ -98,7 +102,11 @@ impl Metadata {
 /// Adds the missing pairs. Returns their keys, and those that were added before and still have the wanted value. A
 /// value is never changed, because the owner may want it by now: it is removed, and the next pass adds it if the owner
 /// has not.
-fn add(live: &mut Pairs, wanted: &Pairs, before: &[String]) -> Vec<String> {
+fn add_missing_pairs(
+    live: &mut MetadataPairs,
+    wanted: &MetadataPairs,
+    before: &[String],
+) -> Vec<String> {
     let mut added = Vec::new();
     for (key, value) in wanted {
         match live.get(key) {
@@ -116,25 +124,25 @@ fn add(live: &mut Pairs, wanted: &Pairs, before: &[String]) -> Vec<String> {
 }
 
 /// Updates the shared Namespaces of one pass.
-pub(crate) struct Sharer<'a> {
+pub(crate) struct SharedNamespaceUpdater<'a> {
     pub writer: &'a MemberWriter,
-    pub works: &'a Works,
-    pub claimant: &'a Claimant,
+    pub works: &'a AppliedWorkStore,
+    pub claimant: &'a OwnershipLockClient,
     pub memory: &'a Memory,
-    pub facts: &'a PassFacts,
+    pub facts: &'a SyncContext,
 }
 
-impl Sharer<'_> {
+impl SharedNamespaceUpdater<'_> {
     /// Updates the Namespaces that this placement shares, and removes outdated additions from those that it owns.
-    pub async fn run(&self, items: &mut [Item<'_>]) -> Result<(), ApiError> {
+    pub async fn run(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
         for item in items
             .iter_mut()
             .filter(|item| item.is_namespace() && item.problem.is_none())
         {
-            match self.share_one(item).await {
+            match self.update_namespace(item).await {
                 Ok(()) => {}
                 Err(ApiError::Conflict(_) | ApiError::NotFound(_)) => {
-                    item.wait(
+                    item.mark_waiting(
                         "the Namespace has changed on the cluster; the hub will retry".to_owned(),
                     );
                 }
@@ -147,7 +155,7 @@ impl Sharer<'_> {
         Ok(())
     }
 
-    async fn share_one(&self, item: &mut Item<'_>) -> Result<(), ApiError> {
+    async fn update_namespace(&self, item: &mut SyncItem<'_>) -> Result<(), ApiError> {
         let (Some(mut live), Some(kind)) = (item.live.clone(), &item.kind) else {
             return Ok(());
         };
@@ -160,24 +168,27 @@ impl Sharer<'_> {
             return Ok(());
         }
         let (work, id) = (self.facts.work_name(), item.id());
-        let manifest = item.manifest_for(&live);
+        let manifest = item.manifest_with_live_values(&live);
         let wanted = marked(&manifest.object, &Marks::default());
-        let wanted = wanted.as_ref().map(Metadata::of).unwrap_or_default();
-        let now = Metadata::of(&live);
+        let wanted = wanted
+            .as_ref()
+            .map(NamespaceMetadata::of)
+            .unwrap_or_default();
+        let now = NamespaceMetadata::of(&live);
         let mut next = now.clone();
         if item.is_shared {
-            next = next.shared(&wanted, work);
+            next = next.with_added_keys(&wanted, work);
         } else {
-            next.withdraw(&wanted, |other| {
+            next.remove_added_keys(&wanted, |other| {
                 other == work || !self.works.may_exist(other)
             });
         }
         if next != now {
-            self.claimant.may_write().await?;
+            self.claimant.check_write_allowed().await?;
             // The cache omits some annotations, so the patch names only the keys that change.
-            let document = |of: &Metadata| json!({"metadata": {"labels": of.labels, "annotations": of.annotations}});
+            let document = |of: &NamespaceMetadata| json!({"metadata": {"labels": of.labels, "annotations": of.annotations}});
             let mut patch = json_patch::diff(&document(&now), &document(&next));
-            let version = test_unchanged(&live);
+            let version = precondition_op(&live);
             patch.0.splice(0..0, serde_json::from_value(version).ok());
             let patched = self.writer.json_patch_dyn(&kind.resource, id, &patch);
             live = Arc::new(patched.await?);
@@ -190,7 +201,7 @@ impl Sharer<'_> {
             let mut fields = between(id, &hub, &member);
             fields.listed.retain(|field| field.value_in_hub.is_some());
             let inputs = manifest.digest;
-            item.comparison = Some(Comparison {
+            item.comparison = Some(CachedComparison {
                 inputs,
                 fields: Arc::new(fields),
             });
@@ -205,44 +216,54 @@ impl Sharer<'_> {
 mod tests {
     use super::*;
 
-    fn labelled(pairs: &[(&str, &str)]) -> Metadata {
+    fn labelled(pairs: &[(&str, &str)]) -> NamespaceMetadata {
         let pairs = pairs
             .iter()
             .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
-        Metadata {
+        NamespaceMetadata {
             labels: pairs.collect(),
-            ..Metadata::default()
+            ..NamespaceMetadata::default()
         }
     }
 
     #[test]
     fn sharing_a_namespace_adds_labels_but_overwrites_none() {
         let wanted = labelled(&[("team", "b"), ("mesh", "on")]);
-        let shared = labelled(&[("team", "a")]).shared(&wanted, "b");
+        let shared = labelled(&[("team", "a")]).with_added_keys(&wanted, "b");
         assert_eq!(
             shared.labels,
             labelled(&[("team", "a"), ("mesh", "on")]).labels
         );
-        assert_eq!(shared.clone().shared(&wanted, "b"), shared);
+        assert_eq!(shared.clone().with_added_keys(&wanted, "b"), shared);
     }
 
     #[test]
     fn added_namespace_label_is_updated_and_removed_with_its_manifest() {
         let owned = labelled(&[("team", "a")]);
-        let shared = owned.clone().shared(&labelled(&[("mesh", "on")]), "b");
-        assert_eq!(shared.clone().shared(&Metadata::default(), "b"), owned);
+        let shared = owned
+            .clone()
+            .with_added_keys(&labelled(&[("mesh", "on")]), "b");
+        assert_eq!(
+            shared
+                .clone()
+                .with_added_keys(&NamespaceMetadata::default(), "b"),
+            owned
+        );
         let changed = labelled(&[("mesh", "off")]);
-        let twice = shared.shared(&changed, "b").shared(&changed, "b");
+        let twice = shared
+            .with_added_keys(&changed, "b")
+            .with_added_keys(&changed, "b");
         assert_eq!(twice.labels["mesh"], "off");
     }
 
     #[test]
     fn namespace_owner_removes_labels_of_a_departed_placement() {
-        let mut live = Metadata::default().shared(&labelled(&[("mesh", "on"), ("team", "a")]), "b");
+        let mut live = NamespaceMetadata::default()
+            .with_added_keys(&labelled(&[("mesh", "on"), ("team", "a")]), "b");
         let owned = labelled(&[("team", "a")]);
-        live.withdraw(&owned, |work| work == "c");
+        live.remove_added_keys(&owned, |work| work == "c");
         assert_eq!(live.labels.len(), 2);
-        live.withdraw(&owned, |work| work == "b");
+        live.remove_added_keys(&owned, |work| work == "b");
         assert_eq!(live, owned);
     }
 }

@@ -13,48 +13,68 @@ use windlass_render::availability::{Availability, assess};
 use windlass_render::manifest::ManifestId;
 use windlass_status::health::is_custom;
 
-use crate::pass::item::{Item, Todo, WAIT};
+use crate::pass::item::{ItemAction, SyncItem, WAIT};
 use crate::rules::marks::{has_hash_of, is_going};
-use crate::rules::webhooks::Backend;
-use crate::watch::unmarked::endpoints::{EndpointSource, Endpoints, Shown};
+use crate::rules::webhooks::WebhookBackend;
+use crate::watch::unmarked::endpoints::{EndpointReadiness, EndpointSource, EndpointWatches};
 
 /// When to look again at endpoints whose watch does not work.
 const POLL: Duration = Duration::from_secs(5);
 
 /// Gives the webhooks whose Services are ready their own policy. An existing configuration must then be read again.
-pub(crate) async fn close_served(endpoints: &Endpoints, work: &str, items: &mut [Item<'_>]) {
+pub(crate) async fn enforce_ready_webhooks(
+    endpoints: &EndpointWatches,
+    work: &str,
+    items: &mut [SyncItem<'_>],
+) {
     let mut shown = BTreeMap::new();
-    for backend in awaited(items) {
+    for backend in awaited_backends(items) {
         if !shown.contains_key(&backend.service) {
-            let found = look(endpoints, work, backend, items).await;
+            let found = backend_readiness(endpoints, work, backend, items).await;
             shown.insert(backend.service.clone(), found);
         }
     }
-    let is = |backend: &Backend, state| shown.get(&backend.service) == Some(&state);
+    let is = |backend: &WebhookBackend, state| shown.get(&backend.service) == Some(&state);
     for item in items.iter_mut().filter(|item| item.problem.is_none()) {
-        if item.opening.awaited().any(|it| is(it, Shown::Ready)) {
-            item.opening.close(item.manifest, |it| is(it, Shown::Ready));
+        if item
+            .opening
+            .awaited_backends()
+            .any(|it| is(it, EndpointReadiness::Ready))
+        {
+            item.opening
+                .restore_failure_policy(item.manifest, |it| is(it, EndpointReadiness::Ready));
             if item.live.is_some() {
-                (item.todo, item.retry) = (Todo::Read, None);
+                (item.todo, item.retry) = (ItemAction::Read, None);
             }
         }
-        if item.opening.awaited().any(|it| is(it, Shown::Unknown)) {
+        if item
+            .opening
+            .awaited_backends()
+            .any(|it| is(it, EndpointReadiness::Unknown))
+        {
             item.retry = item.retry.or(Some(POLL));
         }
     }
 }
 
 /// Applies the module's table.
-async fn look(endpoints: &Endpoints, work: &str, backend: &Backend, items: &[Item<'_>]) -> Shown {
+async fn backend_readiness(
+    endpoints: &EndpointWatches,
+    work: &str,
+    backend: &WebhookBackend,
+    items: &[SyncItem<'_>],
+) -> EndpointReadiness {
     let live = |id: &ManifestId| {
         let item = items.iter().find(|item| item.id() == id)?;
         Some((item, item.live.as_deref().filter(|live| !is_going(live))?))
     };
     if live(&backend.service).is_none() {
-        return Shown::NotReady;
+        return EndpointReadiness::NotReady;
     }
-    let slices = endpoints.look(work, EndpointSource::Slices, backend).await;
-    if slices != Shown::Nothing {
+    let slices = endpoints
+        .watch_readiness(work, EndpointSource::Slices, backend)
+        .await;
+    if slices != EndpointReadiness::Nothing {
         return slices;
     }
     // Simulated clusters have no Pods. The status of a custom resource may not be about its Pods.
@@ -66,20 +86,24 @@ async fn look(endpoints: &Endpoints, work: &str, backend: &Backend, items: &[Ite
             && assess(item.id(), live) == Availability::Available
     });
     match is_available {
-        true => Shown::Ready,
-        false => endpoints.look(work, EndpointSource::Pods, backend).await,
+        true => EndpointReadiness::Ready,
+        false => {
+            endpoints
+                .watch_readiness(work, EndpointSource::Pods, backend)
+                .await
+        }
     }
 }
 
 /// Ends the watches that the Work no longer needs. Returns a retry delay if this pass has written an awaited Service or
 /// its workload: their watches may not exist yet, and the hub's own writes wake nothing.
-pub(crate) fn follow_webhooks(
-    endpoints: &Endpoints,
+pub(crate) fn update_endpoint_watches(
+    endpoints: &EndpointWatches,
     work: &str,
-    items: &[Item<'_>],
+    items: &[SyncItem<'_>],
 ) -> Option<Duration> {
-    let awaited = awaited(items);
-    endpoints.keep_only(work, &awaited);
+    let awaited = awaited_backends(items);
+    endpoints.retain_watches(work, &awaited);
     let is_awaited = |id: &ManifestId| {
         let mut all = awaited.iter();
         all.any(|it| it.service == *id || it.workloads.contains(id))
@@ -88,7 +112,9 @@ pub(crate) fn follow_webhooks(
     written.any(|item| is_awaited(item.id())).then_some(WAIT)
 }
 
-fn awaited<'a>(items: &'a [Item<'_>]) -> Vec<&'a Backend> {
-    let each = items.iter().flat_map(|item| item.opening.awaited());
+fn awaited_backends<'a>(items: &'a [SyncItem<'_>]) -> Vec<&'a WebhookBackend> {
+    let each = items
+        .iter()
+        .flat_map(|item| item.opening.awaited_backends());
     each.collect()
 }

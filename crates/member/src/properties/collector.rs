@@ -13,7 +13,7 @@ use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, clock};
 
 use super::custom::Custom;
-use super::hosting::{Hosting, MOST_NAMESPACES, Namespaces};
+use super::hosting::{HostingState, MOST_NAMESPACES, ObservedNamespaces};
 use super::usage::Usage;
 use super::workload::{self, NamespaceName, NodeResources, PodRequests};
 
@@ -24,7 +24,7 @@ const FORBIDDEN: (Duration, Duration) = (Duration::from_secs(5), Duration::from_
 /// How often the cause of a failing watch is checked. This sends no request.
 const RECHECK: Duration = Duration::from_secs(5);
 
-type Notify = Arc<dyn Fn() + Send + Sync>;
+type PropertiesChangedFn = Arc<dyn Fn() + Send + Sync>;
 
 /// Watches the Nodes, Pods and custom properties of a cluster.
 pub struct Collector {
@@ -34,20 +34,20 @@ pub struct Collector {
     pauses: JoinHandle<()>,
     namespaces: OnceLock<Cache<NamespaceName>>,
     client: Client,
-    changed: Notify,
+    changed: PropertiesChangedFn,
 }
 
 impl Collector {
     /// Starts the watches. `changed` is called for changes of the nodes' resources and of the custom properties, but
     /// not for Pods, which change too often.
     #[must_use]
-    pub fn start(client: &Client, changed: Notify) -> Self {
+    pub fn start(client: &Client, changed: PropertiesChangedFn) -> Self {
         let notify = Arc::clone(&changed);
         let nodes = CacheOptions {
             trim: Some(NodeResources::trim),
             on_change: Arc::new(move |change: &Change<NodeResources>| {
                 let states = change.old.as_deref().zip(change.new.as_deref());
-                if !states.is_some_and(|(old, new)| old.has_resources_of(new)) {
+                if !states.is_some_and(|(old, new)| old.has_same_resources(new)) {
                     notify();
                 }
             }),
@@ -59,7 +59,7 @@ impl Collector {
         };
         let all = || watcher::Config::default().page_size(PAGE);
         let running = all().fields("spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed");
-        let custom = Arc::new(Mutex::new(watch_custom(client, &changed)));
+        let custom = Arc::new(Mutex::new(watch_custom_properties(client, &changed)));
         let pauses =
             pause_while_forbidden(Arc::clone(&custom), client.clone(), Arc::clone(&changed));
         Self {
@@ -81,7 +81,8 @@ impl Collector {
             let options = CacheOptions {
                 trim: Some(NamespaceName::trim),
                 on_change: Arc::new(move |change: &Change<NamespaceName>| {
-                    let [old, new] = [&change.old, &change.new].map(|it| it.as_deref()?.usable());
+                    let [old, new] =
+                        [&change.old, &change.new].map(|it| it.as_deref()?.name_if_active());
                     if old != new {
                         changed();
                     }
@@ -96,23 +97,23 @@ impl Collector {
     /// The state of the nodes, and the namespaces if they are watched.
     #[doc(hidden)]
     #[must_use]
-    pub fn hosting(&self) -> Hosting {
+    pub fn hosting_state(&self) -> HostingState {
         let nodes = self.nodes.is_synced().then(|| self.nodes.list());
         let namespaces = match self.namespaces.get() {
             Some(cache) if matches!(cache.failure(), Some(ApiError::Rejected(_))) => {
-                Namespaces::Withheld
+                ObservedNamespaces::Withheld
             }
-            Some(cache) if cache.len() > MOST_NAMESPACES => Namespaces::Withheld,
-            Some(cache) if cache.is_synced() => Namespaces::Known(
+            Some(cache) if cache.len() > MOST_NAMESPACES => ObservedNamespaces::Withheld,
+            Some(cache) if cache.is_synced() => ObservedNamespaces::Known(
                 cache
                     .list()
                     .iter()
-                    .filter_map(|it| it.usable().cloned())
+                    .filter_map(|it| it.name_if_active().cloned())
                     .collect(),
             ),
-            _ => Namespaces::Unknown,
+            _ => ObservedNamespaces::Unknown,
         };
-        Hosting {
+        HostingState {
             are_nodes_down: nodes.map(|all| !all.is_empty() && all.iter().all(|it| it.is_down())),
             namespaces,
         }
@@ -122,7 +123,7 @@ impl Collector {
     #[must_use]
     pub fn usage(&self) -> Option<Usage> {
         let is_known = self.nodes.is_synced() && self.pods.is_synced();
-        is_known.then(|| workload::usage(&self.nodes.list(), &self.pods.list()))
+        is_known.then(|| workload::total_usage(&self.nodes.list(), &self.pods.list()))
     }
 
     /// Why Nodes or Pods can't be listed, if a user must fix the error.
@@ -188,7 +189,7 @@ impl Drop for Collector {
     }
 }
 
-fn watch_custom(client: &Client, changed: &Notify) -> Cache<ConfigMap> {
+fn watch_custom_properties(client: &Client, changed: &PropertiesChangedFn) -> Cache<ConfigMap> {
     let changed = Arc::clone(changed);
     let options = CacheOptions {
         on_change: Arc::new(move |_| changed()),
@@ -204,7 +205,7 @@ fn watch_custom(client: &Client, changed: &Notify) -> Cache<ConfigMap> {
 async fn pause_while_forbidden(
     slot: Arc<Mutex<Cache<ConfigMap>>>,
     client: Client,
-    changed: Notify,
+    changed: PropertiesChangedFn,
 ) {
     let mut refusals = 0;
     loop {
@@ -221,6 +222,6 @@ async fn pause_while_forbidden(
             0.2,
         ))
         .await;
-        *slot.lock() = watch_custom(&client, &changed);
+        *slot.lock() = watch_custom_properties(&client, &changed);
     }
 }

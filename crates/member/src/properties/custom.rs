@@ -45,7 +45,7 @@ impl Custom {
         for (key, value) in map.data.iter().flatten() {
             let (name, value) = (key.replace("__", "/"), value.trim());
             let excess = (values.len() >= MOST).then(|| format!("more than {MOST} properties"));
-            match fault(&name, value).map(str::to_owned).or(excess) {
+            match property_error(&name, value).map(str::to_owned).or(excess) {
                 Some(why) => ignored.push(format!("{key} ({why})")),
                 None => drop(values.insert(name, value.to_owned())),
             }
@@ -109,11 +109,11 @@ impl Custom {
 }
 
 /// Why the scheduler can't use a property.
-fn fault(name: &str, value: &str) -> Option<&'static str> {
+fn property_error(name: &str, value: &str) -> Option<&'static str> {
     if is_reserved(name) {
         return Some("the name is reserved for collected properties");
     }
-    if !is_name(name) {
+    if !is_valid_property_name(name) {
         return Some("not a valid name, such as example.com__gpus for example.com/gpus");
     }
     let is_quantity = value.len() <= LONGEST && Quantity::parse(value).is_ok();
@@ -122,7 +122,7 @@ fn fault(name: &str, value: &str) -> Option<&'static str> {
 }
 
 /// Whether a name has the form of a label's key. Unlike that, it may have several parts after the prefix.
-fn is_name(name: &str) -> bool {
+fn is_valid_property_name(name: &str) -> bool {
     let is_end = |c: char| c.is_ascii_alphanumeric();
     let is_part = |part: &str| {
         part.len() <= LONGEST

@@ -13,14 +13,14 @@ pub(super) const MOST_NAMESPACES: usize = 2000;
 
 /// What a collector knows. What it does not know stays as it was last reported.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Hosting {
+pub struct HostingState {
     /// Whether the cluster has nodes, and none of them is ready.
     pub(super) are_nodes_down: Option<bool>,
-    pub(super) namespaces: Namespaces,
+    pub(super) namespaces: ObservedNamespaces,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) enum Namespaces {
+pub(super) enum ObservedNamespaces {
     #[default]
     Unknown,
     /// They may not be listed, or are too many.
@@ -28,9 +28,9 @@ pub(super) enum Namespaces {
     Known(BTreeSet<String>),
 }
 
-impl Hosting {
+impl HostingState {
     /// Writes the facts into the fields of a status.
-    pub fn apply(
+    pub fn write_to_status(
         &self,
         conditions: &mut Vec<Condition>,
         namespaces: &mut Option<BTreeMap<String, String>>,
@@ -56,12 +56,12 @@ impl Hosting {
             None => false,
         };
         match &self.namespaces {
-            Namespaces::Unknown => {}
-            Namespaces::Withheld => {
+            ObservedNamespaces::Unknown => {}
+            ObservedNamespaces::Withheld => {
                 remove(conditions, condition_types::NAMESPACE_COLLECTION_SUCCEEDED);
                 *namespaces = None;
             }
-            Namespaces::Known(names) => {
+            ObservedNamespaces::Known(names) => {
                 let message = "The cluster's namespaces are up to date";
                 set(
                     conditions,

@@ -15,14 +15,14 @@ const TRACKED: [&str; 2] = ["cpu", "memory"];
 const NOISE: i128 = 5;
 
 /// Quantities by the name of their resource.
-pub(super) type Amounts = BTreeMap<String, Quantity>;
+pub(super) type ResourceQuantities = BTreeMap<String, Quantity>;
 
 /// The amounts of the tracked resources, in thousandths. There is one of these for each Pod, so it has no names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Tracked([Option<i128>; TRACKED.len()]);
+pub(super) struct TrackedAmounts([Option<i128>; TRACKED.len()]);
 
-impl Tracked {
-    pub(super) fn of(amounts: Option<&Amounts>) -> Self {
+impl TrackedAmounts {
+    pub(super) fn of(amounts: Option<&ResourceQuantities>) -> Self {
         Self(TRACKED.map(|name| thousandths(amounts?.get(name)?)))
     }
 
@@ -65,8 +65,8 @@ impl Usage {
         for node in nodes {
             let status = node.status.as_ref();
             usage.add_node(
-                Tracked::of(status.and_then(|status| status.capacity.as_ref())),
-                Tracked::of(status.and_then(|status| status.allocatable.as_ref())),
+                TrackedAmounts::of(status.and_then(|status| status.capacity.as_ref())),
+                TrackedAmounts::of(status.and_then(|status| status.allocatable.as_ref())),
             );
         }
         for container in pods
@@ -75,18 +75,18 @@ impl Usage {
         {
             let resources = container.resources.as_ref();
             let requests = resources.and_then(|resources| resources.requests.as_ref());
-            usage.add_requests(Tracked::of(requests));
+            usage.add_requests(TrackedAmounts::of(requests));
         }
         usage
     }
 
-    pub(super) fn add_node(&mut self, capacity: Tracked, allocatable: Tracked) {
+    pub(super) fn add_node(&mut self, capacity: TrackedAmounts, allocatable: TrackedAmounts) {
         self.nodes += 1;
         capacity.add_to(&mut self.capacity);
         allocatable.add_to(&mut self.allocatable);
     }
 
-    pub(super) fn add_requests(&mut self, requests: Tracked) {
+    pub(super) fn add_requests(&mut self, requests: TrackedAmounts) {
         requests.add_to(&mut self.requested);
     }
 

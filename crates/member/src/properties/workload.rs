@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_derive::Resource;
 use serde::{Deserialize, Deserializer};
 
-use super::usage::{Amounts, Tracked, Usage};
+use super::usage::{ResourceQuantities, TrackedAmounts, Usage};
 
 #[derive(Clone, Debug, Deserialize, Resource)]
 #[resource(inherit = Node)]
@@ -19,11 +19,11 @@ pub(super) struct NodeResources {
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq)]
 #[serde(default)]
 struct NodeStatus {
-    #[serde(deserialize_with = "tracked")]
-    capacity: Tracked,
-    #[serde(deserialize_with = "tracked")]
-    allocatable: Tracked,
-    #[serde(rename = "conditions", deserialize_with = "is_down")]
+    #[serde(deserialize_with = "deserialize_amounts")]
+    capacity: TrackedAmounts,
+    #[serde(deserialize_with = "deserialize_amounts")]
+    allocatable: TrackedAmounts,
+    #[serde(rename = "conditions", deserialize_with = "deserialize_node_down")]
     is_down: bool,
 }
 
@@ -34,7 +34,7 @@ struct NodeCondition {
     status: String,
 }
 
-fn is_down<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
+fn deserialize_node_down<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
     let all = Option::<Vec<NodeCondition>>::deserialize(from)?.unwrap_or_default();
     Ok(all
         .iter()
@@ -50,7 +50,7 @@ impl NodeResources {
         self.status.is_some_and(|it| it.is_down)
     }
 
-    pub(super) fn has_resources_of(&self, other: &Self) -> bool {
+    pub(super) fn has_same_resources(&self, other: &Self) -> bool {
         self.status == other.status
     }
 }
@@ -59,8 +59,8 @@ impl NodeResources {
 #[resource(inherit = Pod)]
 pub(super) struct PodRequests {
     metadata: ObjectMeta,
-    #[serde(rename = "spec", default, deserialize_with = "requests")]
-    requests: Tracked,
+    #[serde(rename = "spec", default, deserialize_with = "deserialize_request_sum")]
+    requests: TrackedAmounts,
 }
 
 #[derive(Deserialize)]
@@ -75,8 +75,8 @@ struct Container {
 
 #[derive(Deserialize)]
 struct Resources {
-    #[serde(default, deserialize_with = "tracked")]
-    requests: Tracked,
+    #[serde(default, deserialize_with = "deserialize_amounts")]
+    requests: TrackedAmounts,
 }
 
 impl PodRequests {
@@ -97,7 +97,7 @@ impl NamespaceName {
     }
 
     /// None while the namespace is being deleted, because nothing can be created in it.
-    pub(super) fn usable(&self) -> Option<&String> {
+    pub(super) fn name_if_active(&self) -> Option<&String> {
         self.metadata
             .name
             .as_ref()
@@ -112,21 +112,23 @@ fn trim(metadata: &mut ObjectMeta) {
     metadata.generate_name = None;
 }
 
-fn tracked<'de, D: Deserializer<'de>>(from: D) -> Result<Tracked, D::Error> {
-    Ok(Tracked::of(Option::<Amounts>::deserialize(from)?.as_ref()))
+fn deserialize_amounts<'de, D: Deserializer<'de>>(from: D) -> Result<TrackedAmounts, D::Error> {
+    Ok(TrackedAmounts::of(
+        Option::<ResourceQuantities>::deserialize(from)?.as_ref(),
+    ))
 }
 
 /// The sum of the requests of a Pod's containers.
-fn requests<'de, D: Deserializer<'de>>(from: D) -> Result<Tracked, D::Error> {
+fn deserialize_request_sum<'de, D: Deserializer<'de>>(from: D) -> Result<TrackedAmounts, D::Error> {
     let containers = Option::<PodSpec>::deserialize(from)?.and_then(|spec| spec.containers);
     let resources = containers
         .into_iter()
         .flatten()
         .filter_map(|it| it.resources);
-    Ok(resources.fold(Tracked::default(), |sum, it| sum.plus(it.requests)))
+    Ok(resources.fold(TrackedAmounts::default(), |sum, it| sum.plus(it.requests)))
 }
 
-pub(super) fn usage(nodes: &[Arc<NodeResources>], pods: &[Arc<PodRequests>]) -> Usage {
+pub(super) fn total_usage(nodes: &[Arc<NodeResources>], pods: &[Arc<PodRequests>]) -> Usage {
     let mut usage = Usage::default();
     for node in nodes {
         let status = node.status.unwrap_or_default();
@@ -134,7 +136,7 @@ pub(super) fn usage(nodes: &[Arc<NodeResources>], pods: &[Arc<PodRequests>]) -> 
     }
     usage.add_requests(
         pods.iter()
-            .fold(Tracked::default(), |sum, pod| sum.plus(pod.requests)),
+            .fold(TrackedAmounts::default(), |sum, pod| sum.plus(pod.requests)),
     );
     usage
 }
@@ -169,7 +171,7 @@ mod tests {
         ]);
         let shared_nodes: Vec<_> = read(&nodes).into_iter().map(Arc::new).collect();
         let shared_pods: Vec<_> = read(&pods).into_iter().map(Arc::new).collect();
-        let found = usage(&shared_nodes, &shared_pods);
+        let found = total_usage(&shared_nodes, &shared_pods);
         assert_eq!((found.nodes, found.available()["cpu"]), (3, 6750));
         let (nodes, pods): (Vec<Node>, Vec<Pod>) = (read(&nodes), read(&pods));
         assert_eq!(found, Usage::of(nodes.iter(), pods.iter()));

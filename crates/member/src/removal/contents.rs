@@ -17,8 +17,8 @@ use windlass_render::deletion::{Contents, keeps};
 use windlass_render::manifest::ManifestId;
 use windlass_render::volumes::Owner;
 
-use crate::client::connection::{Connection, served_kind};
-use crate::removal::task::{Fate, Task};
+use crate::client::connection::{MemberApiConnection, served_kind};
+use crate::removal::task::{RemovalIntent, RemovalTask};
 use crate::rules::marks::{OWNER_KIND, annotation};
 use crate::rules::waves::{LAST, wave};
 
@@ -27,23 +27,23 @@ const PAGE: u32 = 500;
 
 /// The AppliedWork that is about to delete a Namespace or CRD.
 #[derive(Clone, Copy)]
-pub(super) struct Asking<'a> {
+pub(super) struct DeletingWork<'a> {
     pub work_uid: &'a str,
     /// The placement stays on the cluster, so it still wants the objects that it owns.
     pub goes_on: bool,
     /// The objects that it owns only until the end of a retention.
     pub lingering: &'a [ManifestId],
-    /// The placement's programs may have created the objects of others ([`super::task::Task::leaves_traces`]).
+    /// The placement's programs may have created the objects of others ([`super::task::RemovalTask::may_leave_unowned_objects`]).
     pub leaves_traces: bool,
 }
 
-impl<'a> Asking<'a> {
-    pub fn new(task: Task<'a>, lingering: &'a [ManifestId]) -> Self {
+impl<'a> DeletingWork<'a> {
+    pub fn new(task: RemovalTask<'a>, lingering: &'a [ManifestId]) -> Self {
         Self {
             work_uid: task.work_uid(),
-            goes_on: matches!(task.fate, Fate::Pruned(..)),
+            goes_on: matches!(task.fate, RemovalIntent::Pruned(..)),
             lingering,
-            leaves_traces: task.leaves_traces(),
+            leaves_traces: task.may_leave_unowned_objects(),
         }
     }
 }
@@ -68,7 +68,7 @@ impl DryRunChanges {
 
 /// What is in a Namespace or CRD.
 #[derive(Default)]
-pub(super) struct Inside {
+pub(super) struct ContainedObjects {
     pub contents: Contents,
     /// A resource that blocks the deletion of its CRD may need the CRD's controller.
     pub needs_controller: bool,
@@ -77,8 +77,8 @@ pub(super) struct Inside {
 }
 
 /// Weighs the objects in one Namespace or CRD.
-struct Asker<'a> {
-    asking: Asking<'a>,
+struct ContentClassifier<'a> {
+    asking: DeletingWork<'a>,
     /// The container may be deleted with the objects of others, except those of other placements.
     may_cascade: bool,
     /// Groups and kinds of owners that are deleted with the container, and are checked themselves.
@@ -87,7 +87,7 @@ struct Asker<'a> {
 
 /// Whether an object blocks the deletion of its Namespace or CRD.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Weight {
+enum BlockingLevel {
     Nothing,
     Retained,
     Foreign,
@@ -100,16 +100,16 @@ enum Weight {
 /// # Errors
 /// The contents are unknown. Then nothing may be deleted (docs/development/design.md#no-deletion-in-doubt).
 pub(super) async fn contents_of(
-    connection: &Connection,
+    connection: &MemberApiConnection,
     id: &ManifestId,
     live: &DynamicObject,
-    asking: Asking<'_>,
+    asking: DeletingWork<'_>,
     changes: &DryRunChanges,
-) -> Result<Inside, ApiError> {
+) -> Result<ContainedObjects, ApiError> {
     let may_cascade = annotation(live, labels::ALLOW_CASCADE) == Some("true");
     let client = connection.writer.client();
     let namespace = (id.kind == "Namespace").then_some(id.name.as_str());
-    let mut asker = Asker {
+    let mut asker = ContentClassifier {
         asking,
         may_cascade,
         inside: BTreeSet::new(),
@@ -138,14 +138,14 @@ pub(super) async fn contents_of(
             let Some(object) = &changes.apply(object) else {
                 return false;
             };
-            let weight = asker.weigh(&kind.kind, object);
+            let weight = asker.classify_object(&kind.kind, object);
             let (heaviest, name, needs_controller) = &mut *found.lock();
-            *needs_controller |= weight > Weight::Retained && waits_for_controller(object);
+            *needs_controller |= weight > BlockingLevel::Retained && waits_for_controller(object);
             if Some(weight) > *heaviest {
                 *heaviest = Some(weight);
-                *name = format!("{} {}", kind.kind, place_of(object, namespace));
+                *name = format!("{} {}", kind.kind, qualified_name(object, namespace));
             }
-            weight == Weight::Staying
+            weight == BlockingLevel::Staying
         };
         match first_where(&api, kind, stays).await {
             Ok(Some(_)) => break,
@@ -155,19 +155,21 @@ pub(super) async fn contents_of(
     }
     let (heaviest, name, needs_controller) = found.into_inner();
     let weight = match heaviest {
-        Some(Weight::Foreign) if asking.leaves_traces && namespace.is_some() => Weight::Staying,
-        other => other.unwrap_or(Weight::Nothing),
+        Some(BlockingLevel::Foreign) if asking.leaves_traces && namespace.is_some() => {
+            BlockingLevel::Staying
+        }
+        other => other.unwrap_or(BlockingLevel::Nothing),
     };
-    Ok(Inside {
-        contents: weight.of(name),
+    Ok(ContainedObjects {
+        contents: weight.into_contents(name),
         is_empty: heaviest.is_none(),
         needs_controller: needs_controller && namespace.is_none(),
     })
 }
 
-impl Weight {
+impl BlockingLevel {
     /// The contents if the object with this name weighs most.
-    fn of(self, name: String) -> Contents {
+    fn into_contents(self, name: String) -> Contents {
         match self {
             Self::Nothing => Contents::Nothing,
             Self::Retained => Contents::Retained(name),
@@ -178,8 +180,8 @@ impl Weight {
     }
 }
 
-impl Asker<'_> {
-    fn weigh(&self, kind: &str, object: &Metadata) -> Weight {
+impl ContentClassifier<'_> {
+    fn classify_object(&self, kind: &str, object: &Metadata) -> BlockingLevel {
         let owners = object.owner_references();
         let is_alive = object.metadata.deletion_timestamp.is_none();
         if owners.iter().any(|owner| owner.uid == self.asking.work_uid) {
@@ -189,9 +191,9 @@ impl Asker<'_> {
                     && Some(&id.name) == object.metadata.name.as_ref()
             });
             return if self.asking.goes_on && is_alive && !lingers {
-                Weight::Staying
+                BlockingLevel::Staying
             } else {
-                Weight::Nothing
+                BlockingLevel::Nothing
             };
         }
         let is_inside = |api_version: &str, kind: &str| {
@@ -203,26 +205,29 @@ impl Asker<'_> {
             && !owners.iter().all(|it| is_inside(&it.api_version, &it.kind));
         let is_kept = keeps(|key| object.annotations().get(key).map(String::as_str));
         if is_alive && is_kept && (is_placed || is_owned_outside || owners.is_empty()) {
-            Weight::Staying
+            BlockingLevel::Staying
         } else if !is_placed && !is_owned_outside && !is_somebodys_own(kind, object) {
-            Weight::Nothing
+            BlockingLevel::Nothing
         } else if is_placed && is_alive && object.annotations().contains_key(keys::RETAINED_SINCE) {
-            Weight::Retained
+            BlockingLevel::Retained
         } else if is_placed {
-            Weight::Placed
+            BlockingLevel::Placed
         } else if self.may_cascade {
-            Weight::Nothing
-        } else if is_alive && owners.is_empty() && is_claim_of_a_set(kind, &object.name_any()) {
-            Weight::Staying
+            BlockingLevel::Nothing
+        } else if is_alive
+            && owners.is_empty()
+            && may_be_stateful_set_claim(kind, &object.name_any())
+        {
+            BlockingLevel::Staying
         } else {
-            Weight::Foreign
+            BlockingLevel::Foreign
         }
     }
 }
 
 /// Whether a StatefulSet may have created an object. Only its name shows that, TEMPLATE-SET-ORDINAL, because the
 /// StatefulSet may be long gone. A wrong yes does no harm: the Namespace stays either way.
-fn is_claim_of_a_set(kind: &str, name: &str) -> bool {
+fn may_be_stateful_set_claim(kind: &str, name: &str) -> bool {
     let parts = name
         .rsplit_once('-')
         .filter(|_| kind == "PersistentVolumeClaim");
@@ -262,7 +267,7 @@ pub async fn first_in_namespace(
         let api = Api::namespaced_with(client.clone(), namespace, kind);
         let found = first_where(&api, kind, |object| is_it(&kind.kind, object)).await?;
         if let Some(object) = found {
-            let place = place_of(&object, Some(namespace));
+            let place = qualified_name(&object, Some(namespace));
             return Ok(Some(format!("{} {place}", kind.kind)));
         }
     }
@@ -322,7 +327,7 @@ pub async fn first_where(
 }
 
 /// The name of an object, with its namespace unless that is clear from the context.
-fn place_of(object: &Metadata, within: Option<&str>) -> String {
+fn qualified_name(object: &Metadata, within: Option<&str>) -> String {
     let name = object.name_any();
     match object.namespace() {
         Some(namespace) if within != Some(&namespace) => format!("{namespace}/{name}"),
@@ -353,7 +358,7 @@ mod tests {
 
     #[test]
     fn foreign_and_kept_objects_block_namespace_deletion() {
-        use Weight::{Foreign, Nothing, Placed, Retained, Staying};
+        use BlockingLevel::{Foreign, Nothing, Placed, Retained, Staying};
         let owned = |api_version: &str, kind: &str, uid: &str| json!({"ownerReferences": [{"apiVersion": api_version, "kind": kind, "name": "o", "uid": uid}]});
         let (plain, kept) = (json!({}), json!({"annotations": {labels::KEEP: "true"}}));
         let claim = "PersistentVolumeClaim";
@@ -400,8 +405,8 @@ mod tests {
                 [(false, false), (true, false), (false, true)].map(|(may_cascade, goes_on)| {
                     let inside = ["StatefulSet", "ReplicaSet"]
                         .map(|kind| ("apps".to_owned(), kind.to_owned()));
-                    Asker {
-                        asking: Asking {
+                    ContentClassifier {
+                        asking: DeletingWork {
                             leaves_traces: false,
                             work_uid: "us",
                             goes_on,
@@ -410,7 +415,7 @@ mod tests {
                         may_cascade,
                         inside: inside.into(),
                     }
-                    .weigh(kind, &object)
+                    .classify_object(kind, &object)
                 });
             assert_eq!(found, expected, "{kind} {name}");
         }

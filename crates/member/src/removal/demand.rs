@@ -175,14 +175,14 @@ pub trait Demand: Send + Sync {
 }
 
 /// The demand for a caller that knows only one placement.
-pub(crate) struct Alone {
+pub(crate) struct SinglePlacementReferences {
     placement: ObjectKey,
     cause: Cause,
     protection: Protection,
 }
 
-impl Alone {
-    pub fn demand(placement: &ObjectKey, cause: Cause, is_protected: bool) -> Arc<dyn Demand> {
+impl SinglePlacementReferences {
+    pub fn new_shared(placement: &ObjectKey, cause: Cause, is_protected: bool) -> Arc<dyn Demand> {
         Arc::new(Self {
             placement: placement.clone(),
             cause,
@@ -194,7 +194,7 @@ impl Alone {
     }
 }
 
-impl Demand for Alone {
+impl Demand for SinglePlacementReferences {
     fn placement(&self) -> &ObjectKey {
         &self.placement
     }

@@ -14,24 +14,24 @@ use windlass_render::deletion::{
 use windlass_render::manifest::{ManifestId, is_own};
 use windlass_render::revision::Record;
 
-use crate::client::survey::Survey;
+use crate::client::survey::DeletionSurvey;
 use crate::removal::demand::{Assessment, Demand};
-use crate::removal::hand_over::Bequest;
-use crate::removal::task::{Fate, Task};
+use crate::removal::hand_over::InventoryObject;
+use crate::removal::task::{RemovalIntent, RemovalTask};
 use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::{as_json, co_owner};
 
 /// An object on the cluster that belongs to the AppliedWork.
-pub(super) struct OwnedObject<'a> {
-    pub object: Bequest<'a>,
+pub(super) struct RemovalCandidate<'a> {
+    pub object: InventoryObject<'a>,
     pub id: ManifestId,
     pub has_dependents: bool,
     pub serves_retained: bool,
 }
 
-impl<'a> OwnedObject<'a> {
+impl<'a> RemovalCandidate<'a> {
     /// The object as it is once the objects that go before it are gone.
-    pub fn at_its_turn(object: Bequest<'a>) -> Self {
+    pub fn after_earlier_stages(object: InventoryObject<'a>) -> Self {
         Self {
             id: id_of(object.entry),
             object,
@@ -56,24 +56,27 @@ pub(crate) fn owner_facts(
 
 /// Gathers the facts for one step of a removal.
 #[derive(Clone, Copy)]
-pub(super) struct Examiner<'a> {
-    pub survey: &'a Survey<'a>,
-    pub task: Task<'a>,
+pub(super) struct DeletionExaminer<'a> {
+    pub survey: &'a DeletionSurvey<'a>,
+    pub task: RemovalTask<'a>,
 }
 
-impl Examiner<'_> {
+impl DeletionExaminer<'_> {
     /// Asks the cluster for every fact except the contents of a Namespace or CRD, which cost far more.
-    pub async fn survey(&self, found: &OwnedObject<'_>) -> Result<SurveyFacts, ApiError> {
+    pub async fn survey(&self, found: &RemovalCandidate<'_>) -> Result<SurveyFacts, ApiError> {
         let SurveyFacts {
             volumes,
             claims,
             used_by: _,
             contents,
-        } = self.survey.taken(&found.id, &found.object.live).await?;
+        } = self
+            .survey
+            .volumes_deleted_with(&found.id, &found.object.live)
+            .await?;
         // Only configuration waits for Pods, and only while its placement stays on the cluster.
-        let is_pruned = matches!(self.task.fate, Fate::Pruned(..));
+        let is_pruned = matches!(self.task.fate, RemovalIntent::Pruned(..));
         let used_by = Surveyed::Known(match is_pruned && is_configuration(&found.id) {
-            true => self.survey.user_of(&found.id).await?,
+            true => self.survey.find_pod_using(&found.id).await?,
             false => None,
         });
         Ok(SurveyFacts {
@@ -84,17 +87,17 @@ impl Examiner<'_> {
         })
     }
 
-    pub fn facts<'f>(
+    pub fn deletion_facts<'f>(
         &self,
-        found: &'f OwnedObject<'_>,
+        found: &'f RemovalCandidate<'_>,
         demand: &'f dyn Demand,
         assessment: &Assessment,
         survey: &SurveyFacts,
     ) -> DeletionFacts<'f> {
-        let Bequest { entry, live, .. } = &found.object;
+        let InventoryObject { entry, live, .. } = &found.object;
         let successor = match self.task.fate {
-            Fate::Pruned(_, successor) => Some(successor),
-            Fate::Removed(_) | Fate::Released | Fate::Left => None,
+            RemovalIntent::Pruned(_, successor) => Some(successor),
+            RemovalIntent::Removed(_) | RemovalIntent::Released | RemovalIntent::Left => None,
         };
         DeletionFacts {
             object: ObjectFacts::of(&found.id, &as_json(live)),
@@ -114,30 +117,32 @@ impl Examiner<'_> {
     /// Decides about an object. It is released if nobody has asked for its deletion.
     pub fn verdict(
         &self,
-        found: &OwnedObject<'_>,
+        found: &RemovalCandidate<'_>,
         assessment: Option<&Assessment>,
         survey: &SurveyFacts,
     ) -> Verdict {
-        match self.task.fate.demand().zip(assessment) {
-            Some((demand, assessment)) => verdict(&self.facts(found, demand, assessment, survey)),
+        match self.task.fate.references().zip(assessment) {
+            Some((demand, assessment)) => {
+                verdict(&self.deletion_facts(found, demand, assessment, survey))
+            }
             None => Verdict::Release,
         }
     }
 
     /// The annotations of a released object: that it is kept, which also keeps its Namespace, and the placement that
     /// created it. That placement may take it over later.
-    pub fn marks_of(
+    pub fn orphan_annotations(
         &self,
-        found: &OwnedObject<'_>,
+        found: &RemovalCandidate<'_>,
         assessment: Option<&Assessment>,
     ) -> Vec<(String, String)> {
         let is_marked = is_kept(&as_json(&found.object.live));
         let must_be_marked = !is_marked && assessment.is_some_and(|assessment| assessment.is_kept);
         let is_moved = assessment.is_some_and(|it| it.retention == Retention::Unlimited);
         let may_return = match self.task.fate {
-            Fate::Left => true,
-            Fate::Released => false,
-            Fate::Removed(_) | Fate::Pruned(..) => {
+            RemovalIntent::Left => true,
+            RemovalIntent::Released => false,
+            RemovalIntent::Removed(_) | RemovalIntent::Pruned(..) => {
                 is_marked || must_be_marked || is_moved || is_container(&found.id)
             }
         };

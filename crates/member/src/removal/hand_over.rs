@@ -15,11 +15,11 @@ use windlass_cluster::{ApiError, clock};
 use windlass_render::parent::whose;
 use windlass_render::revision::version_of;
 
-use crate::client::connection::Connection;
-use crate::client::works::{Works, belongs_to_another};
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
 use crate::removal::demand::Demand;
 use crate::rules::inventory::{id_of, inventory_of};
-use crate::rules::marks::{OwnerVersion, with_owner};
+use crate::rules::marks::{OwnerVersion, replace_owner_patch};
 use crate::watch::memory::Memory;
 use crate::watch::placed::{AT_ONCE, Wake};
 
@@ -27,21 +27,21 @@ use crate::watch::placed::{AT_ONCE, Wake};
 const BUSY: Duration = Duration::from_millis(500);
 
 /// An object to hand over.
-pub(crate) struct Bequest<'a> {
+pub(crate) struct InventoryObject<'a> {
     pub entry: &'a AppliedResourceMeta,
     pub kind: ApiResource,
     pub live: DynamicObject,
 }
 
 /// Gives objects to another placement, and wakes it.
-pub(crate) struct HandOver<'a> {
-    pub connection: &'a Connection,
-    pub works: &'a Works,
+pub(crate) struct OwnershipTransferrer<'a> {
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
     pub memory: &'a Memory,
     pub wake: &'a Wake,
 }
 
-impl HandOver<'_> {
+impl OwnershipTransferrer<'_> {
     /// Hands objects over. Returns for each object whether the receiving placement now owns it. If not, there was a
     /// concurrent change, and the next pass decides again.
     pub async fn run(
@@ -49,7 +49,7 @@ impl HandOver<'_> {
         from: &ExtendedAppliedWork,
         heir: &ObjectKey,
         demand: &dyn Demand,
-        objects: &[Bequest<'_>],
+        objects: &[InventoryObject<'_>],
     ) -> Result<Vec<Result<bool, ApiError>>, ApiError> {
         let not_now = || Ok(objects.iter().map(|_| Ok(false)).collect());
         let Some(parent) = demand.heir(heir) else {
@@ -69,9 +69,10 @@ impl HandOver<'_> {
             let known = self.works.find(&name).await?;
             let work = self
                 .works
-                .own_or_create(known, &parent, &name, namespace)
+                .label_or_create(known, &parent, &name, namespace)
                 .await?;
-            self.list_bequests(work, heir, namespace, objects).await
+            self.add_to_new_owner_inventory(work, heir, namespace, objects)
+                .await
         };
         let to = match listed.await {
             Ok(Some(work)) => work,
@@ -84,29 +85,31 @@ impl HandOver<'_> {
         };
         let moves = objects
             .iter()
-            .map(|object| self.move_to(object, from, &to).boxed());
-        let results = self.connection.all(moves.collect()).await;
+            .map(|object| self.transfer_object(object, from, &to).boxed());
+        let results = self.connection.send_concurrently(moves.collect()).await;
         (self.wake)(&name, AT_ONCE);
         Ok(results)
     }
 
     /// Adds the objects to the receiving placement's inventory; none if its AppliedWork can't take them.
-    async fn list_bequests(
+    async fn add_to_new_owner_inventory(
         &self,
         work: ExtendedAppliedWork,
         heir: &ObjectKey,
         namespace: &str,
-        objects: &[Bequest<'_>],
+        objects: &[InventoryObject<'_>],
     ) -> Result<Option<ExtendedAppliedWork>, ApiError> {
         if work.metadata.deletion_timestamp.is_some()
-            || belongs_to_another(&work, namespace).is_some()
+            || other_cluster_conflict(&work, namespace).is_some()
             || whose(&work).is_some_and(|placement| placement != *heir)
         {
             return Ok(None);
         }
         let ids: Vec<_> = objects.iter().map(|object| id_of(object.entry)).collect();
         let inventory = inventory_of(&work);
-        let inherit = |object: &Bequest<'_>| inventory.inherited(object.entry, object.live.uid());
+        let inherit = |object: &InventoryObject<'_>| {
+            inventory.transferred_entry(object.entry, object.live.uid())
+        };
         let inherited = Vec::from_iter(objects.iter().map(inherit));
         let mut entries = inventory.without(&ids).into_status().unwrap_or_default();
         entries.extend(inherited);
@@ -118,15 +121,16 @@ impl HandOver<'_> {
         written.await.map(Some)
     }
 
-    async fn move_to(
+    async fn transfer_object(
         &self,
-        object: &Bequest<'_>,
+        object: &InventoryObject<'_>,
         from: &ExtendedAppliedWork,
         to: &ExtendedAppliedWork,
     ) -> Result<bool, ApiError> {
         let id = id_of(object.entry);
         // During a migration, the heir may already belong to KubeFleet's agent.
-        let Some(patch) = with_owner(&object.live, from, to, OwnerVersion::KubeFleet) else {
+        let Some(patch) = replace_owner_patch(&object.live, from, to, OwnerVersion::KubeFleet)
+        else {
             return Ok(false);
         };
         let writer = &self.connection.writer;

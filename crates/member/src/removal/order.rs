@@ -15,12 +15,12 @@ use kube::core::DynamicObject;
 use windlass_render::deletion::{is_container, is_definition, is_workload, restricts};
 use windlass_render::manifest::ManifestId;
 
-use crate::rules::removal_delay::Need;
+use crate::rules::removal_delay::DependencyNeed;
 use crate::rules::waves::{LAST, WEBHOOKS, wave};
 
 /// A step of a removal. Earlier ones come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Stage {
+pub(super) enum RemovalStage {
     Resources,
     Definitions,
     Finalized,
@@ -30,7 +30,7 @@ pub(super) enum Stage {
     Rest(Reverse<u16>),
 }
 
-impl Stage {
+impl RemovalStage {
     /// The stage of an object, as far as its kind tells.
     pub fn of_kind(id: &ManifestId) -> Self {
         match wave(id) {
@@ -43,12 +43,12 @@ impl Stage {
 }
 
 /// Whether an object is a workload of Kubernetes itself, and so may be a controller.
-pub(super) fn runs_pods(id: &ManifestId) -> bool {
+pub(super) fn is_built_in_workload(id: &ManifestId) -> bool {
     is_workload(id) && wave(id) != LAST
 }
 
 /// Whether a controller other than Kubernetes' own must act before an object is gone.
-pub(super) fn needs_controller(live: &DynamicObject) -> bool {
+pub(super) fn has_controller_finalizer(live: &DynamicObject) -> bool {
     let is_built_in = |finalizer: &String| {
         let domain = finalizer.split('/').next().unwrap_or_default();
         [
@@ -65,16 +65,16 @@ pub(super) fn needs_controller(live: &DynamicObject) -> bool {
 
 /// Which of the objects in a removal have a controller's finalizer.
 #[derive(Default)]
-pub(super) struct Finalized {
+pub(super) struct ObjectsWithFinalizers {
     objects: HashSet<ManifestId>,
     /// Those Namespaces among them that can go before the workloads.
     namespaces: HashSet<String>,
 }
 
-impl Finalized {
+impl ObjectsWithFinalizers {
     pub fn new(objects: HashSet<ManifestId>, all: &[ManifestId]) -> Self {
         let has_workloads = |name: &String| {
-            let mut workloads = all.iter().filter(|id| runs_pods(id));
+            let mut workloads = all.iter().filter(|id| is_built_in_workload(id));
             workloads.any(|id| id.namespace.as_ref() == Some(name))
         };
         let containers = objects.iter().filter(|id| is_container(id));
@@ -86,75 +86,81 @@ impl Finalized {
         }
     }
 
-    pub fn stage(&self, id: &ManifestId) -> Stage {
-        let usual = Stage::of_kind(id);
+    pub fn stage(&self, id: &ManifestId) -> RemovalStage {
+        let usual = RemovalStage::of_kind(id);
         let is_inside = id.namespace.iter().any(|it| self.namespaces.contains(it));
         match id.kind.as_str() {
-            _ if usual < Stage::Finalized => usual,
-            "Namespace" if self.namespaces.contains(&id.name) => Stage::FinalizedNamespaces,
-            _ if is_inside => Stage::Finalized,
+            _ if usual < RemovalStage::Finalized => usual,
+            "Namespace" if self.namespaces.contains(&id.name) => RemovalStage::FinalizedNamespaces,
+            _ if is_inside => RemovalStage::Finalized,
             // A volume waits for its claim, and that for the Pods.
             "Namespace" | "PersistentVolume" => usual,
             _ if !self.objects.contains(id) => usual,
-            kind if kind == "Service" || runs_pods(id) => Stage::FinalizedServers,
-            _ => Stage::Finalized,
+            kind if kind == "Service" || is_built_in_workload(id) => RemovalStage::FinalizedServers,
+            _ => RemovalStage::Finalized,
         }
     }
 }
 
 /// What the objects of earlier stages still need.
 #[derive(Debug, Default)]
-pub(super) struct Barrier {
-    need: Need,
+pub(super) struct RemovalBarrier {
+    need: DependencyNeed,
     /// The most that objects other than custom resources can hold back.
-    limit: Need,
+    limit: DependencyNeed,
     /// A controller needs rights or defines its kinds, so without either the workloads can't finalize anything.
     may_finalize: bool,
 }
 
-impl Barrier {
+impl RemovalBarrier {
     /// `limit`: the most that objects other than custom resources can hold back.
-    pub fn new(all: &[ManifestId], limit: Need) -> Self {
-        let has_workloads = all.iter().any(runs_pods);
+    pub fn new(all: &[ManifestId], limit: DependencyNeed) -> Self {
+        let has_workloads = all.iter().any(is_built_in_workload);
         let is_of_controller =
             |id: &ManifestId| is_definition(id) || id.group == "rbac.authorization.k8s.io";
         Self {
-            need: Need::Nothing,
-            limit: if has_workloads { limit } else { Need::Nothing },
+            need: DependencyNeed::Nothing,
+            limit: if has_workloads {
+                limit
+            } else {
+                DependencyNeed::Nothing
+            },
             may_finalize: has_workloads && all.iter().any(is_of_controller),
         }
     }
 
     /// Whether the stages of the remaining objects depend on their finalizers.
-    pub fn is_open_for_controllers(&self) -> bool {
-        self.limit > Need::Nothing && self.need < Need::Workloads
+    pub fn depends_on_finalizers(&self) -> bool {
+        self.limit > DependencyNeed::Nothing && self.need < DependencyNeed::Workloads
     }
 
     /// Records what an object needs that is still there after its stage.
-    pub fn raise(&mut self, stage: Stage, need: Need) {
-        self.need = self.need.max(self.effect(stage, need));
+    pub fn record_need(&mut self, stage: RemovalStage, need: DependencyNeed) {
+        self.need = self.need.max(self.effective_need(stage, need));
     }
 
     /// How much of what an object needs is granted.
-    pub fn effect(&self, stage: Stage, need: Need) -> Need {
+    pub fn effective_need(&self, stage: RemovalStage, need: DependencyNeed) -> DependencyNeed {
         match (stage, need) {
-            (_, Need::Later) if self.may_finalize => need,
-            (_, Need::Later) | (Stage::Rest(_), _) => Need::Nothing,
-            (Stage::Resources, Need::Nothing) => need,
-            (Stage::Resources, _) => Need::Everything,
-            _ if self.limit == Need::Nothing => Need::Nothing,
+            (_, DependencyNeed::Later) if self.may_finalize => need,
+            (_, DependencyNeed::Later) | (RemovalStage::Rest(_), _) => DependencyNeed::Nothing,
+            (RemovalStage::Resources, DependencyNeed::Nothing) => need,
+            (RemovalStage::Resources, _) => DependencyNeed::Everything,
+            _ if self.limit == DependencyNeed::Nothing => DependencyNeed::Nothing,
             _ => need.min(self.limit),
         }
     }
 
     /// Whether an object must wait until objects of earlier stages are gone.
-    pub fn holds(&self, id: &ManifestId) -> bool {
-        self.need == Need::Everything || self.need == Need::Workloads && !restricts(id)
+    pub fn blocks_removal(&self, id: &ManifestId) -> bool {
+        self.need == DependencyNeed::Everything
+            || self.need == DependencyNeed::Workloads && !restricts(id)
     }
 
     /// Whether an object must wait until retained objects are gone.
-    pub fn holds_for_retained(&self, id: &ManifestId) -> bool {
-        self.need == Need::Later && (self.limit == Need::Everything || !restricts(id))
+    pub fn blocks_during_retention(&self, id: &ManifestId) -> bool {
+        self.need == DependencyNeed::Later
+            && (self.limit == DependencyNeed::Everything || !restricts(id))
     }
 }
 
@@ -202,7 +208,7 @@ mod tests {
         ];
         let all: Vec<_> = rows.iter().map(|(id, _)| id.clone()).collect();
         let finalized = rows.iter().filter(|row| row.1).map(|row| row.0.clone());
-        let finalized = Finalized::new(finalized.collect(), &all);
+        let finalized = ObjectsWithFinalizers::new(finalized.collect(), &all);
         let stages: Vec<_> = all.iter().map(|id| finalized.stage(id)).collect();
         assert!(stages.is_sorted(), "{stages:?}");
         assert!(stages[3] < stages[4] && stages[5] < stages[6] && stages[6] < stages[7]);
@@ -218,7 +224,11 @@ mod tests {
             ("finalizer", true),
         ] {
             let live = serde_json::from_value(json!({"metadata": {"finalizers": [finalizer]}}));
-            assert_eq!(needs_controller(&live.unwrap()), expected, "{finalizer}");
+            assert_eq!(
+                has_controller_finalizer(&live.unwrap()),
+                expected,
+                "{finalizer}"
+            );
         }
     }
 }

@@ -8,18 +8,18 @@ use windlass_render::deletion::{Hold, Protection, Verdict, is_container, is_work
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::ManifestId;
 
-use crate::client::connection::Connection;
-use crate::client::survey::Survey;
+use crate::client::connection::MemberApiConnection;
+use crate::client::survey::DeletionSurvey;
 use crate::removal::demand::{Demand, Freshness};
-use crate::removal::examiner::{Examiner, OwnedObject};
-use crate::removal::hand_over::Bequest;
-use crate::removal::task::{Fate, Task};
+use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
+use crate::removal::hand_over::InventoryObject;
+use crate::removal::task::{RemovalIntent, RemovalTask};
 use crate::rules::inventory::{id_of, inventory_of};
 use crate::rules::marks::{as_json, is_owned_by};
 
 /// The variants are in the order of their precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Outlook {
+pub(crate) enum WorkloadRemovalForecast {
     Deleted,
     /// A workload stays for now, because it is protected, or its placement wants it again.
     Held,
@@ -30,36 +30,37 @@ pub(crate) enum Outlook {
 }
 
 /// Asks the cluster and the placements about the workloads of an AppliedWork. Without any, its other objects count.
-pub(crate) async fn outlook(
-    connection: &Connection,
+pub(crate) async fn forecast_workload_removal(
+    connection: &MemberApiConnection,
     work: &ExtendedAppliedWork,
     demand: &dyn Demand,
-) -> Result<Outlook, ApiError> {
+) -> Result<WorkloadRemovalForecast, ApiError> {
     let (inventory, uid) = (inventory_of(work), work.uid().unwrap_or_default());
     let has_workloads = inventory
         .entries()
         .iter()
-        .any(|it| is_ordinary(it) && is_workload(&id_of(it)));
+        .any(|it| is_non_hook_entry(it) && is_workload(&id_of(it)));
     let counts = |id: &ManifestId| is_workload(id) || !has_workloads && !is_container(id);
-    let (survey, mut found) = (Survey::new(connection), Vec::new());
-    let examiner = Examiner {
+    let (survey, mut found) = (DeletionSurvey::new(connection), Vec::new());
+    let examiner = DeletionExaminer {
         survey: &survey,
-        task: Task::for_all(work, Fate::Removed(demand)),
+        task: RemovalTask::for_all_objects(work, RemovalIntent::Removed(demand)),
     };
     for entry in inventory.entries().iter().filter(|it| counts(&id_of(it))) {
-        let live = connection.locate(entry).await?;
+        let live = connection.read_entry_object(entry).await?;
         let is_hook =
             |live: &_| Hook::of(&id_of(entry), &as_json(live)).is_some_and(|it| it.is_transient());
         if let Some((kind, live)) =
             live.filter(|(_, live)| is_owned_by(live, &uid) && !is_hook(live))
         {
-            let object = OwnedObject::at_its_turn(Bequest { entry, kind, live });
+            let object =
+                RemovalCandidate::after_earlier_stages(InventoryObject { entry, kind, live });
             let surveyed = examiner.survey(&object).await?;
             found.push((object, surveyed));
         }
     }
     if found.is_empty() && demand.protection() != Protection::Off {
-        return Ok(Outlook::Held);
+        return Ok(WorkloadRemovalForecast::Held);
     }
     let ids = Vec::from_iter(found.iter().map(|(object, _)| object.id.clone()));
     let assessments = demand.assess(&ids).await;
@@ -68,21 +69,23 @@ pub(crate) async fn outlook(
         .any(|it| it.freshness != Freshness::Current)
     {
         demand.ask_again();
-        return Ok(Outlook::Unknown);
+        return Ok(WorkloadRemovalForecast::Unknown);
     }
-    let mut outlook = Outlook::Deleted;
+    let mut outlook = WorkloadRemovalForecast::Deleted;
     for ((object, surveyed), assessment) in found.iter().zip(&assessments) {
         outlook = outlook.max(match examiner.verdict(object, Some(assessment), surveyed) {
-            Verdict::Delete(_) | Verdict::Hold(Hold::Terminating) => Outlook::Deleted,
-            Verdict::Hold(Hold::Undecided(_)) => Outlook::Unknown,
-            Verdict::Hold(Hold::Protected | Hold::Wanted) => Outlook::Held,
-            _ => Outlook::Stays,
+            Verdict::Delete(_) | Verdict::Hold(Hold::Terminating) => {
+                WorkloadRemovalForecast::Deleted
+            }
+            Verdict::Hold(Hold::Undecided(_)) => WorkloadRemovalForecast::Unknown,
+            Verdict::Hold(Hold::Protected | Hold::Wanted) => WorkloadRemovalForecast::Held,
+            _ => WorkloadRemovalForecast::Stays,
         });
     }
     Ok(outlook)
 }
 
 /// Whether an entry is about an object that a pass has applied. Jobs and Pods that run as hooks have no digest.
-const fn is_ordinary(entry: &AppliedResourceMeta) -> bool {
+const fn is_non_hook_entry(entry: &AppliedResourceMeta) -> bool {
     entry.digest.is_some()
 }

@@ -15,15 +15,15 @@ use windlass_render::deletion::{Contents, Hold, Verdict, is_container, is_defini
 use windlass_render::manifest::ManifestId;
 use windlass_render::revision::Record;
 
-use crate::client::survey::Survey;
-use crate::client::works::belongs_to_another;
-use crate::removal::contents::{Asking, DryRunChanges, contents_of};
+use crate::client::survey::DeletionSurvey;
+use crate::client::works::other_cluster_conflict;
+use crate::removal::contents::{DeletingWork, DryRunChanges, contents_of};
 use crate::removal::demand::{Assessment, Demand};
-use crate::removal::examiner::{Examiner, OwnedObject};
-use crate::removal::hand_over::Bequest;
+use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
+use crate::removal::hand_over::InventoryObject;
 use crate::removal::remover::Remover;
-use crate::removal::task::{Fate, Task};
-use crate::rules::inventory::{id_of, inventory_of, is_intent};
+use crate::removal::task::{RemovalIntent, RemovalTask};
+use crate::rules::inventory::{id_of, inventory_of, is_creation_intent};
 use crate::rules::marks::{OWNER_KIND, release};
 
 /// What a removal would do with one object.
@@ -66,15 +66,15 @@ pub(crate) async fn preview_removal(
     };
     let is_taking = Record::read(&work).is_taking;
     let namespace = member_namespace(&remover.connection.cluster);
-    if let Some(message) = belongs_to_another(&work, &namespace).filter(|_| !is_taking) {
+    if let Some(message) = other_cluster_conflict(&work, &namespace).filter(|_| !is_taking) {
         return Err(ApiError::Rejected(message));
     }
-    let (survey, inventory) = (Survey::new(remover.connection), inventory_of(&work));
+    let (survey, inventory) = (DeletionSurvey::new(remover.connection), inventory_of(&work));
     let mut previewer = RemovalPreviewer {
         remover,
-        examiner: Examiner {
+        examiner: DeletionExaminer {
             survey: &survey,
-            task: Task::for_all(&work, Fate::Removed(demand)),
+            task: RemovalTask::for_all_objects(&work, RemovalIntent::Removed(demand)),
         },
         demand,
         is_taking,
@@ -87,7 +87,10 @@ pub(crate) async fn preview_removal(
     assessed.stable_sort_by_key(|(at, _)| (is_container(&ids[*at]), !is_definition(&ids[*at])));
     let mut all = BTreeMap::new();
     for (at, (entry, assessment)) in assessed {
-        let (id, action) = (id_of(entry), previewer.action(entry, &assessment).await?);
+        let (id, action) = (
+            id_of(entry),
+            previewer.preview_entry(entry, &assessment).await?,
+        );
         all.insert(at, RemovalPreview { id, action });
     }
     Ok(all.into_values().collect())
@@ -95,7 +98,7 @@ pub(crate) async fn preview_removal(
 
 struct RemovalPreviewer<'a> {
     remover: &'a Remover<'a>,
-    examiner: Examiner<'a>,
+    examiner: DeletionExaminer<'a>,
     demand: &'a dyn Demand,
     /// A take-over is not complete, so the inventory contains objects that existed before.
     is_taking: bool,
@@ -103,16 +106,19 @@ struct RemovalPreviewer<'a> {
 }
 
 impl RemovalPreviewer<'_> {
-    async fn action(
+    async fn preview_entry(
         &mut self,
         entry: &AppliedResourceMeta,
         assessment: &Assessment,
     ) -> Result<RemovalAction, ApiError> {
-        let Some((kind, live)) = self.remover.connection.locate(entry).await? else {
+        let Some((kind, live)) = self.remover.connection.read_entry_object(entry).await? else {
             return Ok(RemovalAction::Gone);
         };
-        if !self.remover.has_placed(entry, &live, self.examiner.task) {
-            return Ok(RemovalAction::Skip(match is_intent(entry) {
+        if !self
+            .remover
+            .is_placed_object(entry, &live, self.examiner.task)
+        {
+            return Ok(RemovalAction::Skip(match is_creation_intent(entry) {
                 true => "it was never placed",
                 false => "it was replaced, or belongs to another placement",
             }));
@@ -120,11 +126,11 @@ impl RemovalPreviewer<'_> {
         if self.is_taking {
             return Ok(RemovalAction::Release("its take-over is not complete"));
         }
-        let found = OwnedObject::at_its_turn(Bequest { entry, kind, live });
-        let mut facts = self
-            .examiner
-            .facts(&found, self.demand, assessment, &SurveyFacts::UNKNOWN);
-        let action = match self.inspect(&found, &mut facts).await {
+        let found = RemovalCandidate::after_earlier_stages(InventoryObject { entry, kind, live });
+        let mut facts =
+            self.examiner
+                .deletion_facts(&found, self.demand, assessment, &SurveyFacts::UNKNOWN);
+        let action = match self.gather_facts(&found, &mut facts).await {
             Ok(()) => self.action_for(&facts),
             Err(error) if error.is_outage() => return Err(error),
             // The removal goes on with the other objects. What this one holds is unknown.
@@ -133,14 +139,14 @@ impl RemovalPreviewer<'_> {
                 holds_data: true,
             },
         };
-        self.record(found, assessment, &action);
+        self.record_simulated_change(found, assessment, &action);
         Ok(action)
     }
 
     /// Reads the facts that the verdict needs.
-    async fn inspect(
+    async fn gather_facts(
         &self,
-        found: &OwnedObject<'_>,
+        found: &RemovalCandidate<'_>,
         facts: &mut DeletionFacts<'_>,
     ) -> Result<(), ApiError> {
         // A terminating object needs no survey for its verdict, but for the warning about its data.
@@ -152,7 +158,7 @@ impl RemovalPreviewer<'_> {
         }
         if verdict(facts) == Verdict::Inspect {
             let (connection, live) = (self.remover.connection, &found.object.live);
-            let asking = Asking::new(self.examiner.task, &[]);
+            let asking = DeletingWork::new(self.examiner.task, &[]);
             let inside = contents_of(connection, &found.id, live, asking, &self.changes).await?;
             facts.survey.contents = inside.contents;
         }
@@ -162,8 +168,8 @@ impl RemovalPreviewer<'_> {
     fn action_for(&self, facts: &DeletionFacts<'_>) -> RemovalAction {
         let (id, holds_data) = (facts.object.id, facts.has_data());
         let wait = |what| RemovalAction::Wait { what, holds_data };
-        let has_traces =
-            facts.survey.contents == Contents::Staying && self.examiner.task.leaves_traces();
+        let has_traces = facts.survey.contents == Contents::Staying
+            && self.examiner.task.may_leave_unowned_objects();
         match verdict(facts) {
             Verdict::Delete(_) | Verdict::Hold(Hold::Terminating) => {
                 RemovalAction::Delete { holds_data }
@@ -179,8 +185,13 @@ impl RemovalPreviewer<'_> {
     }
 
     /// Records what the removal would write.
-    fn record(&mut self, found: OwnedObject<'_>, assessment: &Assessment, action: &RemovalAction) {
-        let marks = self.examiner.marks_of(&found, Some(assessment));
+    fn record_simulated_change(
+        &mut self,
+        found: RemovalCandidate<'_>,
+        assessment: &Assessment,
+        action: &RemovalAction,
+    ) {
+        let marks = self.examiner.orphan_annotations(&found, Some(assessment));
         let mut live = found.object.live;
         release(&mut live, self.examiner.task.work_uid());
         let uid = live.uid().unwrap_or_default();

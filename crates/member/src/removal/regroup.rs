@@ -15,13 +15,13 @@ use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 
-use crate::client::connection::{Connection, Served};
-use crate::client::works::{Works, belongs_to_another};
-use crate::join::claimant::Claimant;
+use crate::client::connection::{MemberApiConnection, ServedObject};
+use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
+use crate::join::claimant::OwnershipLockClient;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::Remover;
-use crate::rules::inventory::{id_of, inventory_of, is_intent};
-use crate::rules::marks::{OwnerVersion, with_owner};
+use crate::rules::inventory::{id_of, inventory_of, is_creation_intent};
+use crate::rules::marks::{OwnerVersion, replace_owner_patch};
 
 /// The objects that one AppliedWork should get.
 #[derive(Clone, Debug)]
@@ -33,39 +33,39 @@ pub struct Share {
 }
 
 /// Moves the objects of one placement between its AppliedWorks.
-pub(crate) struct Regrouper<'a> {
-    pub connection: &'a Connection,
-    pub works: &'a Works,
-    pub claimant: &'a Claimant,
+pub(crate) struct AppliedWorkRegrouper<'a> {
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
+    pub claimant: &'a OwnershipLockClient,
     pub remover: Remover<'a>,
     pub parent: &'a Parent,
     /// The cluster's namespace on the hub.
     pub namespace: &'a str,
 }
 
-impl Regrouper<'_> {
-    pub async fn split(&self, from: &str, shares: &[Share]) -> Result<(), ApiError> {
-        let Some(mut source) = self.own_work(from).await? else {
+impl AppliedWorkRegrouper<'_> {
+    pub async fn split_work(&self, from: &str, shares: &[Share]) -> Result<(), ApiError> {
+        let Some(mut source) = self.read_own_work(from).await? else {
             return Ok(());
         };
-        self.claimant.may_write().await?;
+        self.claimant.check_write_allowed().await?;
         let version = OwnerVersion::KubeFleet;
         for share in shares.iter().filter(|share| share.work != from) {
             let ids: HashSet<ManifestId> =
                 share.objects.iter().map(ManifestId::any_version).collect();
-            let entries = entries_of(&source, |id| ids.contains(&id.any_version()));
+            let entries = matching_entries(&source, |id| ids.contains(&id.any_version()));
             if !entries.is_empty() {
-                let target = self.made_work(&share.work).await?;
-                source = self.shift(source, target, entries, version).await?;
+                let target = self.adopt_or_create_work(&share.work).await?;
+                source = self.move_entries(source, target, entries, version).await?;
             }
         }
         // The agent must also recognise the objects that stay.
-        let staying = entries_of(&source, |_| true);
+        let staying = matching_entries(&source, |_| true);
         let updates = staying
             .iter()
             .map(|entry| self.set_owner_version(entry, &source, version).boxed());
         self.connection
-            .all(updates.collect())
+            .send_concurrently(updates.collect())
             .await
             .into_iter()
             .collect()
@@ -78,28 +78,28 @@ impl Regrouper<'_> {
         work: &ExtendedAppliedWork,
         version: OwnerVersion,
     ) -> Result<(), ApiError> {
-        let found = match self.connection.locate(entry).await {
+        let found = match self.connection.read_entry_object(entry).await {
             // Waiting for a right would leave the whole placement undelivered. The agent reports that one object.
             Err(error) if !error.is_outage() => None,
             found => found?,
         };
         self.patch(entry, found, |live| {
-            reference_to(work, live).filter(|it| it.api_version != version.api_version())?;
-            with_owner(live, work, work, version)
+            owner_reference_to(work, live).filter(|it| it.api_version != version.api_version())?;
+            replace_owner_patch(live, work, work, version)
         })
         .await
     }
 
-    pub async fn absorb(&self, into: &str, others: &[String]) -> Result<(), ApiError> {
+    pub async fn merge_works(&self, into: &str, others: &[String]) -> Result<(), ApiError> {
         for name in others.iter().filter(|name| *name != into) {
-            let Some(source) = self.own_work(name).await? else {
+            let Some(source) = self.read_own_work(name).await? else {
                 continue;
             };
-            self.claimant.may_write().await?;
-            let entries = entries_of(&source, |_| true);
-            let target = self.made_work(into).await?;
+            self.claimant.check_write_allowed().await?;
+            let entries = matching_entries(&source, |_| true);
+            let target = self.adopt_or_create_work(into).await?;
             let version = OwnerVersion::of(&target);
-            let source = self.shift(source, target, entries, version).await?;
+            let source = self.move_entries(source, target, entries, version).await?;
             // If an object still refers to the AppliedWork, the object stays.
             self.connection.writer.orphan_work(&source).await?;
         }
@@ -107,11 +107,11 @@ impl Regrouper<'_> {
     }
 
     /// The AppliedWork of that name from the server, if it exists and belongs to this cluster.
-    async fn own_work(&self, name: &str) -> Result<Option<ExtendedAppliedWork>, ApiError> {
+    async fn read_own_work(&self, name: &str) -> Result<Option<ExtendedAppliedWork>, ApiError> {
         let work = self.works.read(name).await?;
         match work
             .as_ref()
-            .and_then(|work| belongs_to_another(work, self.namespace))
+            .and_then(|work| other_cluster_conflict(work, self.namespace))
         {
             Some(message) => Err(ApiError::Rejected(message)),
             None => Ok(work),
@@ -119,37 +119,37 @@ impl Regrouper<'_> {
     }
 
     /// The AppliedWork of that name. It belongs to the placement from now on, regardless of its earlier owner.
-    async fn made_work(&self, name: &str) -> Result<ExtendedAppliedWork, ApiError> {
-        match self.own_work(name).await? {
-            Some(work) => self.works.marked(work, self.parent).await,
+    async fn adopt_or_create_work(&self, name: &str) -> Result<ExtendedAppliedWork, ApiError> {
+        match self.read_own_work(name).await? {
+            Some(work) => self.works.label_with_placement(work, self.parent).await,
             None => ensure_work(&self.remover, self.parent, name, self.namespace).await,
         }
     }
 
     /// Moves entries and their objects. Returns the updated source.
-    async fn shift(
+    async fn move_entries(
         &self,
         source: ExtendedAppliedWork,
         target: ExtendedAppliedWork,
         entries: Vec<AppliedResourceMeta>,
         version: OwnerVersion,
     ) -> Result<ExtendedAppliedWork, ApiError> {
-        let listed = entries_of(&target, |_| true);
-        let all = joined(listed.clone(), &entries);
+        let listed = matching_entries(&target, |_| true);
+        let all = merge_entries(listed.clone(), &entries);
         let target = if all == listed {
             target
         } else {
-            self.list(&target, all).await?
+            self.write_inventory(&target, all).await?
         };
         self.move_owners(&entries, &source, &target, version)
             .await?;
         let moved = ids_of(&entries);
-        let left = entries_of(&source, |id| !moved.contains(&id.any_version()));
-        self.list(&source, left).await
+        let left = matching_entries(&source, |id| !moved.contains(&id.any_version()));
+        self.write_inventory(&source, left).await
     }
 
     /// Records an inventory unless it is unchanged. The complete earlier state no longer counts as applied.
-    async fn list(
+    async fn write_inventory(
         &self,
         work: &ExtendedAppliedWork,
         entries: Vec<AppliedResourceMeta>,
@@ -173,7 +173,7 @@ impl Regrouper<'_> {
             .iter()
             .map(|entry| self.move_owner(entry, source, target, version).boxed());
         self.connection
-            .all(moves.collect())
+            .send_concurrently(moves.collect())
             .await
             .into_iter()
             .collect()
@@ -186,16 +186,18 @@ impl Regrouper<'_> {
         target: &AppliedWork,
         version: OwnerVersion,
     ) -> Result<(), ApiError> {
-        let found = self.connection.locate(entry).await?;
-        self.patch(entry, found, |live| moved(live, source, target, version))
-            .await
+        let found = self.connection.read_entry_object(entry).await?;
+        self.patch(entry, found, |live| {
+            owner_transfer_patch(live, source, target, version)
+        })
+        .await
     }
 
     /// Patches an object, if it exists and `change` returns a patch.
     async fn patch(
         &self,
         entry: &AppliedResourceMeta,
-        found: Option<Served>,
+        found: Option<ServedObject>,
         change: impl FnOnce(&DynamicObject) -> Option<json_patch::Patch>,
     ) -> Result<(), ApiError> {
         let Some((kind, patch)) = found.and_then(|(kind, live)| Some((kind, change(&live)?)))
@@ -207,7 +209,7 @@ impl Regrouper<'_> {
     }
 }
 
-fn entries_of(
+fn matching_entries(
     work: &AppliedWork,
     wanted: impl Fn(&ManifestId) -> bool,
 ) -> Vec<AppliedResourceMeta> {
@@ -218,12 +220,14 @@ fn entries_of(
 
 /// The entries of a target, with those that move to it. The target's entry for an object wins, unless it is only an
 /// intent: that would turn an adopted object into a created one.
-fn joined(
+fn merge_entries(
     mut all: Vec<AppliedResourceMeta>,
     moving: &[AppliedResourceMeta],
 ) -> Vec<AppliedResourceMeta> {
     let arriving = ids_of(moving);
-    all.retain(|entry| !is_intent(entry) || !arriving.contains(&id_of(entry).any_version()));
+    all.retain(|entry| {
+        !is_creation_intent(entry) || !arriving.contains(&id_of(entry).any_version())
+    });
     let listed = ids_of(&all);
     let is_new = |entry: &&AppliedResourceMeta| !listed.contains(&id_of(entry).any_version());
     all.extend(moving.iter().filter(is_new).cloned());
@@ -236,17 +240,20 @@ fn ids_of(entries: &[AppliedResourceMeta]) -> HashSet<ManifestId> {
 }
 
 /// The patch that moves an object from one AppliedWork to another; none if the first does not own it.
-fn moved(
+fn owner_transfer_patch(
     live: &DynamicObject,
     source: &AppliedWork,
     target: &AppliedWork,
     version: OwnerVersion,
 ) -> Option<json_patch::Patch> {
-    reference_to(source, live)?;
-    with_owner(live, source, target, version)
+    owner_reference_to(source, live)?;
+    replace_owner_patch(live, source, target, version)
 }
 
-fn reference_to<'a>(work: &AppliedWork, live: &'a DynamicObject) -> Option<&'a OwnerReference> {
+fn owner_reference_to<'a>(
+    work: &AppliedWork,
+    live: &'a DynamicObject,
+) -> Option<&'a OwnerReference> {
     let mut owners = live.metadata.owner_references.iter().flatten();
     owners.find(|owner| Some(&owner.uid) == work.metadata.uid.as_ref())
 }
@@ -272,7 +279,7 @@ mod tests {
             (entry("a", Created, Some("live")), vec![Created]),
             (entry("b", Created, None), vec![Created, Adopted]),
         ] {
-            let all = joined(vec![listed.clone()], &moving);
+            let all = merge_entries(vec![listed.clone()], &moving);
             let origins = Vec::from_iter(all.iter().filter_map(|it| it.origin));
             assert_eq!(origins, expected, "{listed:?}");
         }
@@ -292,7 +299,8 @@ mod tests {
                 "ownerReferences": owners}}))
             .unwrap()
         };
-        let moved = |owners| moved(&live(owners), &source, &target, OwnerVersion::KubeFleet);
+        let moved =
+            |owners| owner_transfer_patch(&live(owners), &source, &target, OwnerVersion::KubeFleet);
         assert!(moved(json!([owner("x")])).is_none());
         let patch = moved(json!([owner("x"), owner("s")])).unwrap();
         let mut object = json!({"metadata": {"resourceVersion": "7", "ownerReferences": [],

@@ -18,10 +18,12 @@ use windlass_cluster::{ApiError, clock};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 
-use crate::client::connection::Connection;
-use crate::client::works::Works;
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::AppliedWorkStore;
 use crate::client::writer::MemberWriter;
-use crate::removal::remover::{Fate, Progress, Removal, RemovalStep, Remover, Task};
+use crate::removal::remover::{
+    Progress, Removal, RemovalIntent, RemovalStep, RemovalTask, Remover,
+};
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::rules::marks::works_of;
 
@@ -30,7 +32,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 /// Maximum number of passes in a row.
 const MAX_PASSES: usize = 4;
 
-pub(super) fn is_held(work: &ExtendedAppliedWork) -> bool {
+pub(super) fn has_orphan_finalizer(work: &ExtendedAppliedWork) -> bool {
     finalizers::has(work, keys::RELEASE)
 }
 
@@ -45,18 +47,21 @@ pub struct Kept {
 
 /// Released objects that must still exist after the cluster has left.
 #[derive(Default)]
-pub(crate) struct Promised(Mutex<Vec<AppliedResourceMeta>>);
+pub(crate) struct OrphanedObjects(Mutex<Vec<AppliedResourceMeta>>);
 
-impl Promised {
+impl OrphanedObjects {
     pub fn add(&self, entries: Vec<AppliedResourceMeta>) {
         self.0.lock().extend(entries);
     }
 
-    pub async fn check(&self, connection: &Connection) -> Result<Kept, ApiError> {
+    pub async fn verify_still_exist(
+        &self,
+        connection: &MemberApiConnection,
+    ) -> Result<Kept, ApiError> {
         let promised = self.0.lock().clone();
         let mut kept = Kept::default();
         for entry in &promised {
-            match problem_with(connection, entry).await? {
+            match orphaned_object_problem(connection, entry).await? {
                 Some(problem) => kept.broken.push(problem),
                 None => kept.number += 1,
             }
@@ -66,12 +71,12 @@ impl Promised {
     }
 }
 
-async fn problem_with(
-    connection: &Connection,
+async fn orphaned_object_problem(
+    connection: &MemberApiConnection,
     entry: &AppliedResourceMeta,
 ) -> Result<Option<String>, ApiError> {
     let id = id_of(entry);
-    let Some((_, live)) = connection.locate(entry).await? else {
+    let Some((_, live)) = connection.read_entry_object(entry).await? else {
         return Ok(Some(format!("{id} was deleted")));
     };
     let owner = works_of(&live).next();
@@ -93,7 +98,7 @@ pub(crate) async fn ensure_work(
 ) -> Result<ExtendedAppliedWork, ApiError> {
     let works = remover.works;
     let is_being_released = |work: &mut ExtendedAppliedWork| {
-        work.metadata.deletion_timestamp.is_some() && is_held(work)
+        work.metadata.deletion_timestamp.is_some() && has_orphan_finalizer(work)
     };
     if let Some(created) = works.create_if_new(parent, name, namespace).await? {
         return Ok(created);
@@ -101,33 +106,36 @@ pub(crate) async fn ensure_work(
     let mut known = works.find(name).await?;
     if let Some(work) = known.take_if(is_being_released) {
         // The process that started the release may no longer exist.
-        Box::pin(release_all(remover, work, Fate::Left)).await?;
+        Box::pin(orphan_all(remover, work, RemovalIntent::Left)).await?;
         known = works.read(name).await?;
     }
-    works.own_or_create(known, parent, name, namespace).await
+    works.label_or_create(known, parent, name, namespace).await
 }
 
 /// Releases all objects of an AppliedWork, and deletes it. Safe to repeat. Returns the objects that stay.
-pub(super) async fn release_all(
+pub(super) async fn orphan_all(
     remover: &Remover<'_>,
     work: ExtendedAppliedWork,
-    fate: Fate<'_>,
+    fate: RemovalIntent<'_>,
 ) -> Result<(RemovalStep, Vec<AppliedResourceMeta>), ApiError> {
     let (writer, works) = (&remover.connection.writer, remover.works);
     let name = work.name_any();
     let inventory = inventory_of(&work);
-    hold(writer, works, &work).await?;
+    delete_with_finalizer(writer, works, &work).await?;
     let mut waits = Vec::new();
     let (mut retry, mut progress) = (None, Progress::Routine);
     for pass in 0..MAX_PASSES {
         if pass > 0 {
             clock::sleep(PAUSE).await;
         }
-        let task = Task::for_all(&work, fate);
+        let task = RemovalTask::for_all_objects(&work, fate);
         let removed = remover.remove_entries(inventory.entries(), task).await?;
         if removed.waits.is_empty() && removed.released == 0 {
             remove_finalizer(writer, works, &name).await?;
-            return Ok((Removal::Done.into(), entries(&inventory, &removed.kept)));
+            return Ok((
+                Removal::Done.into(),
+                kept_entries(&inventory, &removed.kept),
+            ));
         }
         // The garbage collector removes owner references at the same time, which causes conflicts.
         (waits, retry, progress) = (removed.waits, removed.retry, removed.progress);
@@ -146,9 +154,9 @@ pub(super) async fn release_all(
 }
 
 /// Starts to delete an AppliedWork. A finalizer keeps it until [`remove_finalizer`].
-async fn hold(
+async fn delete_with_finalizer(
     writer: &MemberWriter,
-    works: &Works,
+    works: &AppliedWorkStore,
     work: &ExtendedAppliedWork,
 ) -> Result<(), ApiError> {
     if work.metadata.deletion_timestamp.is_some() {
@@ -163,13 +171,13 @@ async fn hold(
 /// Removes the finalizer from an AppliedWork, if it has it.
 pub(super) async fn remove_finalizer(
     writer: &MemberWriter,
-    works: &Works,
+    works: &AppliedWorkStore,
     name: &str,
 ) -> Result<(), ApiError> {
     let mut retry = ConflictRetry::immediate();
     loop {
         // The garbage collector may have changed it in the meantime.
-        let Some(work) = works.read(name).await?.filter(is_held) else {
+        let Some(work) = works.read(name).await?.filter(has_orphan_finalizer) else {
             return Ok(());
         };
         match writer.remove_finalizers(&work, &[keys::RELEASE]).await {
@@ -180,7 +188,7 @@ pub(super) async fn remove_finalizer(
 }
 
 /// The entries of objects that stay, with their current UIDs.
-fn entries(inventory: &Inventory, kept: &[(ManifestId, String)]) -> Vec<AppliedResourceMeta> {
+fn kept_entries(inventory: &Inventory, kept: &[(ManifestId, String)]) -> Vec<AppliedResourceMeta> {
     let entry = |(id, uid): &(ManifestId, String)| {
         Some(AppliedResourceMeta {
             uid: Some(uid.clone()),

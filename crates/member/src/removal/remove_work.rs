@@ -12,36 +12,38 @@ use windlass_render::data::DataReport;
 use windlass_render::parent::whose;
 use windlass_render::revision::{Record, version_of};
 
-use crate::client::connection::Connection;
-use crate::client::works::{Works, belongs_to_another};
-use crate::join::claimant::{Claimant, Intent};
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
+use crate::join::claimant::{AccessIntent, OwnershipLockClient};
 use crate::removal::demand::Demand;
-use crate::removal::release::{Promised, is_held, release_all, remove_finalizer};
-use crate::removal::remover::{Fate, Removal, RemovalStep, Remover, Task};
+use crate::removal::release::{
+    OrphanedObjects, has_orphan_finalizer, orphan_all, remove_finalizer,
+};
+use crate::removal::remover::{Removal, RemovalIntent, RemovalStep, RemovalTask, Remover};
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::watch::watchers::Watchers;
 
 /// The AppliedWork to go on with, or what the removal waits for.
-pub(crate) type Prepared = Result<ControlFlow<RemovalStep, ExtendedAppliedWork>, ApiError>;
+pub(crate) type PreRemovalResult = Result<ControlFlow<RemovalStep, ExtendedAppliedWork>, ApiError>;
 
 /// What must happen before a removal deletes its first object.
-pub(crate) trait Preparation: Sync {
+pub(crate) trait PreRemovalStep: Sync {
     fn prepare<'a>(
         &'a self,
         work: ExtendedAppliedWork,
         demand: &'a dyn Demand,
-    ) -> BoxFuture<'a, Prepared>;
+    ) -> BoxFuture<'a, PreRemovalResult>;
 }
 
 /// Removes a placement from the cluster.
 pub(crate) struct WorkRemover<'a> {
-    pub connection: &'a Connection,
-    pub works: &'a Works,
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
     pub watchers: &'a Watchers,
-    pub claimant: &'a Claimant,
-    pub promised: &'a Promised,
+    pub claimant: &'a OwnershipLockClient,
+    pub promised: &'a OrphanedObjects,
     pub remover: Remover<'a>,
-    pub preparation: &'a dyn Preparation,
+    pub preparation: &'a dyn PreRemovalStep,
 }
 
 impl WorkRemover<'_> {
@@ -57,13 +59,13 @@ impl WorkRemover<'_> {
         let held = work_lock.lock().await;
         let result = self.remove_all(work, demand, uid, mode).await;
         if result.is_ok() {
-            self.connection.note_contact();
+            self.connection.record_contact();
         }
         drop(held);
         drop(work_lock);
         let step = result.unwrap_or_else(|error| Removal::Failed(error).into());
         if matches!(step.removal, Removal::Done | Removal::OtherPlacement) {
-            self.watchers.end(work).await;
+            self.watchers.forget_work(work).await;
             self.works.remove_lock(work);
         }
         step
@@ -84,17 +86,22 @@ impl WorkRemover<'_> {
             return Ok(Removal::Done.into());
         }
         let record = Record::read(&work);
-        let is_others = is_of_another(&record, uid);
+        let is_others = is_for_other_placement(&record, uid);
         // Until a take-over is complete, the inventory contains objects that existed before.
         let keep = matches!(mode, RemovalMode::Abandon | RemovalMode::Leave)
             || is_others && mode == RemovalMode::Purge
             || record.is_taking;
-        if self.claimant.verify(Intent::Remove).await?.is_some() {
+        if self
+            .claimant
+            .check_ownership(AccessIntent::Remove)
+            .await?
+            .is_some()
+        {
             // This hub must not touch what another hub manages, and that must not block the deletion here.
             return Ok(Removal::Done.into());
         }
         if let Some(message) =
-            belongs_to_another(&work, &member_namespace(&self.connection.cluster))
+            other_cluster_conflict(&work, &member_namespace(&self.connection.cluster))
         {
             // Leaving deletes nothing, so it need not wait for an AppliedWork that belongs to another member name.
             return if keep {
@@ -108,10 +115,10 @@ impl WorkRemover<'_> {
         }
         if keep {
             let fate = match mode {
-                RemovalMode::Leave => Fate::Left,
-                _ => Fate::Released,
+                RemovalMode::Leave => RemovalIntent::Left,
+                _ => RemovalIntent::Released,
             };
-            let (step, kept) = release_all(&self.remover, work, fate).await?;
+            let (step, kept) = orphan_all(&self.remover, work, fate).await?;
             if mode == RemovalMode::Leave {
                 self.promised.add(kept);
             }
@@ -130,10 +137,10 @@ impl WorkRemover<'_> {
         demand: &dyn Demand,
     ) -> Result<RemovalStep, ApiError> {
         let name = &work.name_any();
-        let is_held = is_held(&work);
+        let is_held = has_orphan_finalizer(&work);
         let inventory = inventory_of(&work);
-        self.claim_kinds_of(name, &inventory).await?;
-        let task = Task::for_all(&work, Fate::Removed(demand));
+        self.watch_inventory_kinds(name, &inventory).await?;
+        let task = RemovalTask::for_all_objects(&work, RemovalIntent::Removed(demand));
         let removed = self
             .remover
             .remove_entries(inventory.entries(), task)
@@ -142,7 +149,7 @@ impl WorkRemover<'_> {
         if !removed.waits.is_empty() {
             demand.report_data(DataReport {
                 holdings: None,
-                dropped: removed.dropped(true),
+                dropped: removed.retention_report(true),
             });
             if !removed.gone.is_empty() {
                 // The inventory then lists only what is left, so the next step needs fewer requests.
@@ -176,7 +183,11 @@ impl WorkRemover<'_> {
     }
 
     /// Watches the objects that are about to be deleted, so that no request is needed to check them.
-    async fn claim_kinds_of(&self, work: &str, inventory: &Inventory) -> Result<(), ApiError> {
+    async fn watch_inventory_kinds(
+        &self,
+        work: &str,
+        inventory: &Inventory,
+    ) -> Result<(), ApiError> {
         let mut kinds: Vec<KnownKind> = Vec::new();
         for entry in inventory.entries() {
             let id = id_of(entry);
@@ -196,7 +207,7 @@ impl WorkRemover<'_> {
 }
 
 /// Whether the record of an AppliedWork refers to another placement than the one with this UID.
-fn is_of_another(record: &Record, uid: Option<&str>) -> bool {
+fn is_for_other_placement(record: &Record, uid: Option<&str>) -> bool {
     uid.zip(record.revision.as_ref())
         .is_some_and(|(uid, revision)| revision.placement_uid != uid)
 }

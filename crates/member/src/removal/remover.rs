@@ -13,18 +13,20 @@ use windlass_render::data::{Dropped, Remains, Retained};
 use windlass_render::deletion::{Hold, contains, is_container};
 use windlass_render::manifest::{ManifestId, Problem};
 
-use crate::client::connection::Connection;
-use crate::client::survey::Survey;
-use crate::client::works::Works;
-use crate::removal::examiner::{Examiner, OwnedObject};
-use crate::removal::hand_over::{Bequest, HandOver};
-use crate::removal::order::{Barrier, Finalized, Stage, needs_controller};
-use crate::removal::settle::Settler;
-pub(crate) use crate::removal::task::{Fate, Successor, Task};
-use crate::removal::task::{ObjectState, SOON, States, WAIT};
+use crate::client::connection::MemberApiConnection;
+use crate::client::survey::DeletionSurvey;
+use crate::client::works::AppliedWorkStore;
+use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
+use crate::removal::hand_over::{InventoryObject, OwnershipTransferrer};
+use crate::removal::order::{
+    ObjectsWithFinalizers, RemovalBarrier, RemovalStage, has_controller_finalizer,
+};
+use crate::removal::settle::StageRemover;
+pub(crate) use crate::removal::task::{NewVersionState, RemovalIntent, RemovalTask};
+use crate::removal::task::{ObjectRemovalState, ObjectRemovalStates, SOON, WAIT};
 use crate::rules::inventory::id_of;
 use crate::rules::marks::is_ours;
-use crate::rules::removal_delay::{Delay, Need, Wait};
+use crate::rules::removal_delay::{DependencyNeed, RemovalDelay, RemovalWaitReason};
 use crate::watch::memory::Memory;
 use crate::watch::placed::Wake;
 
@@ -77,7 +79,7 @@ impl From<Removal> for RemovalStep {
 
 /// The progress of removing some objects.
 #[derive(Default)]
-pub(crate) struct Removed {
+pub(crate) struct RemovalProgress {
     /// Objects that were deleted or released.
     pub gone: Vec<ManifestId>,
     /// What the removal waits for, sorted.
@@ -100,7 +102,7 @@ pub(crate) struct Removed {
     is_incomplete: bool,
 }
 
-impl Removed {
+impl RemovalProgress {
     /// The result if nothing could be decided.
     pub fn undecided() -> Self {
         Self {
@@ -119,8 +121,8 @@ impl Removed {
     }
 
     /// What is retained; none if that is unknown. `leaves`: the placement leaves the cluster.
-    pub fn dropped(&self, leaves: bool) -> Option<Dropped> {
-        let remains = match self.is_busy() {
+    pub fn retention_report(&self, leaves: bool) -> Option<Dropped> {
+        let remains = match self.has_non_retention_waits() {
             false => (!self.lingering.is_empty()).then_some(Remains::Retained),
             true => self.waits_for_placement.then_some(Remains::Shared),
         };
@@ -129,11 +131,11 @@ impl Removed {
     }
 
     /// Whether the removal waits for something other than the end of a retention.
-    fn is_busy(&self) -> bool {
+    fn has_non_retention_waits(&self) -> bool {
         self.waits.len() > self.lingering.len()
     }
 
-    fn wait(&mut self, what: String, retry: Option<Duration>, progress: Progress) {
+    fn record_wait(&mut self, what: String, retry: Option<Duration>, progress: Progress) {
         self.waits.push(what);
         if progress == Progress::Blocked {
             self.progress = progress;
@@ -142,30 +144,30 @@ impl Removed {
     }
 
     /// Records an object that waits for the end of a retention. The status lists it at once.
-    fn linger(&mut self, id: ManifestId, what: String, retry: Option<Duration>) {
+    fn record_retention_wait(&mut self, id: ManifestId, what: String, retry: Option<Duration>) {
         self.stuck.push((id.clone(), what.clone()));
         self.lingering.push(id);
-        self.wait(what, retry, Progress::Routine);
+        self.record_wait(what, retry, Progress::Routine);
     }
 }
 
 /// The object of an entry, or its state if there is nothing to decide now.
-type Read<'a> = Result<Result<Bequest<'a>, ObjectState>, ApiError>;
+type EntryReadResult<'a> = Result<Result<InventoryObject<'a>, ObjectRemovalState>, ApiError>;
 
 /// One step of a removal, while it runs.
 struct StepInProgress<'a> {
-    task: Task<'a>,
-    survey: Survey<'a>,
-    barrier: Barrier,
-    removed: Removed,
+    task: RemovalTask<'a>,
+    survey: DeletionSurvey<'a>,
+    barrier: RemovalBarrier,
+    removed: RemovalProgress,
     /// Objects that were read before their stage.
-    read: HashMap<ManifestId, Read<'a>>,
+    read: HashMap<ManifestId, EntryReadResult<'a>>,
 }
 
 /// Carries out the verdicts about objects that a placement no longer wants.
 pub(crate) struct Remover<'a> {
-    pub connection: &'a Connection,
-    pub works: &'a Works,
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
     pub memory: &'a Memory,
     pub wake: &'a Wake,
 }
@@ -178,31 +180,32 @@ impl Remover<'_> {
     pub async fn remove_entries(
         &self,
         entries: &[AppliedResourceMeta],
-        task: Task<'_>,
-    ) -> Result<Removed, ApiError> {
+        task: RemovalTask<'_>,
+    ) -> Result<RemovalProgress, ApiError> {
         let ids: Vec<ManifestId> = entries.iter().map(id_of).collect();
         let mut step = StepInProgress {
             task,
-            survey: Survey::new(self.connection),
-            barrier: Barrier::new(&ids, task.fate.limit()),
-            removed: Removed::default(),
+            survey: DeletionSurvey::new(self.connection),
+            barrier: RemovalBarrier::new(&ids, task.fate.max_need()),
+            removed: RemovalProgress::default(),
             read: HashMap::new(),
         };
-        let is_early = |entry: &&_| Stage::of_kind(&id_of(entry)) < Stage::Finalized;
+        let is_early = |entry: &&_| RemovalStage::of_kind(&id_of(entry)) < RemovalStage::Finalized;
         let (early, late): (Vec<_>, Vec<_>) = entries.iter().partition(is_early);
-        self.run_stages(&mut step, early, &Finalized::default())
+        self.run_stages(&mut step, early, &ObjectsWithFinalizers::default())
             .await?;
-        if step.barrier.is_open_for_controllers() {
+        if step.barrier.depends_on_finalizers() {
             step.read = self.read_all(&late, task).await.into_iter().collect();
         }
         let finalized = step.read.iter().filter(|(_, read)| match read {
-            Ok(Ok(object)) => needs_controller(&object.live),
-            Ok(Err(ObjectState::BackingOff(_, delay, _))) => delay.is_finalized,
+            Ok(Ok(object)) => has_controller_finalizer(&object.live),
+            Ok(Err(ObjectRemovalState::BackingOff(_, delay, _))) => delay.is_finalized,
             // An object that can't be read may have a finalizer.
             Err(_) => true,
             Ok(Err(_)) => false,
         });
-        let finalized = Finalized::new(finalized.map(|(id, _)| id.clone()).collect(), &ids);
+        let finalized =
+            ObjectsWithFinalizers::new(finalized.map(|(id, _)| id.clone()).collect(), &ids);
         self.run_stages(&mut step, late, &finalized).await?;
         step.removed.waits.sort();
         step.removed.stuck.sort();
@@ -213,17 +216,17 @@ impl Remover<'_> {
         &self,
         step: &mut StepInProgress<'a>,
         entries: Vec<&'a AppliedResourceMeta>,
-        finalized: &Finalized,
+        finalized: &ObjectsWithFinalizers,
     ) -> Result<(), ApiError> {
-        let mut stages: BTreeMap<Stage, Vec<&AppliedResourceMeta>> = BTreeMap::new();
+        let mut stages: BTreeMap<RemovalStage, Vec<&AppliedResourceMeta>> = BTreeMap::new();
         for entry in entries {
             let stage = finalized.stage(&id_of(entry));
             stages.entry(stage).or_default().push(entry);
         }
         for (stage, batch) in stages {
             for (id, state) in Box::pin(self.run_stage(step, batch)).await {
-                let need = self.note(step, id, stage, state)?;
-                step.barrier.raise(stage, need);
+                let need = self.record_object_state(step, id, stage, state)?;
+                step.barrier.record_need(stage, need);
             }
         }
         Ok(())
@@ -233,11 +236,12 @@ impl Remover<'_> {
         &self,
         step: &mut StepInProgress<'a>,
         batch: Vec<&'a AppliedResourceMeta>,
-    ) -> States {
+    ) -> ObjectRemovalStates {
         let (barrier, removed) = (&step.barrier, &step.removed);
-        let has_dependents =
-            |id: &ManifestId| barrier.holds(id) || removed.is_busy() && is_container(id);
-        let batch = worth_reading(batch, has_dependents, step.task.fate).await;
+        let has_dependents = |id: &ManifestId| {
+            barrier.blocks_removal(id) || removed.has_non_retention_waits() && is_container(id)
+        };
+        let batch = entries_to_read(batch, has_dependents, step.task.fate).await;
         let is_read = |entry: &&_| step.read.contains_key(&id_of(entry));
         let (known, unread): (Vec<_>, Vec<_>) = batch.into_iter().partition(is_read);
         let mut reads = self.read_all(&unread, step.task).await;
@@ -253,9 +257,9 @@ impl Remover<'_> {
                     let mut lingering = removed.lingering.iter();
                     let holds_one = is_container(&id)
                         && lingering.any(|inner| contains(&id, &object.live.data, inner));
-                    found.push(OwnedObject {
+                    found.push(RemovalCandidate {
                         has_dependents: has_dependents(&id),
-                        serves_retained: holds_one || barrier.holds_for_retained(&id),
+                        serves_retained: holds_one || barrier.blocks_during_retention(&id),
                         object,
                         id,
                     });
@@ -264,31 +268,31 @@ impl Remover<'_> {
                 Err(error) => states.push((id, Err(error))),
             }
         }
-        let settler = Settler {
-            hand_over: HandOver {
+        let settler = StageRemover {
+            hand_over: OwnershipTransferrer {
                 connection: self.connection,
                 works: self.works,
                 memory: self.memory,
                 wake: self.wake,
             },
-            examiner: Examiner {
+            examiner: DeletionExaminer {
                 survey: &step.survey,
                 task: step.task,
             },
             lingering: &removed.lingering,
             barrier,
         };
-        settler.settle_all(found, states).await
+        settler.process_all(found, states).await
     }
 
     /// Records the state of an object, and returns what it still needs.
-    fn note(
+    fn record_object_state(
         &self,
         step: &mut StepInProgress<'_>,
         id: ManifestId,
-        stage: Stage,
-        state: Result<ObjectState, ApiError>,
-    ) -> Result<Need, ApiError> {
+        stage: RemovalStage,
+        state: Result<ObjectRemovalState, ApiError>,
+    ) -> Result<DependencyNeed, ApiError> {
         let removed = &mut step.removed;
         let state = match state {
             Ok(state) => state,
@@ -296,95 +300,106 @@ impl Remover<'_> {
             Err(error) => {
                 self.memory.is_stuck(&id, true, clock::monotonic());
                 // A webhook that rejects the deletion must still be able to go.
-                let mut delay = Delay::of(Need::Workloads);
-                delay.is_finalized = !matches!(stage, Stage::Rest(_) | Stage::Webhooks);
-                ObjectState::Blocked(format!("{id} can't be deleted: {}", error.message()), delay)
+                let mut delay = RemovalDelay::of(DependencyNeed::Workloads);
+                delay.is_finalized =
+                    !matches!(stage, RemovalStage::Rest(_) | RemovalStage::Webhooks);
+                ObjectRemovalState::Blocked(
+                    format!("{id} can't be deleted: {}", error.message()),
+                    delay,
+                )
             }
         };
         Ok(match state {
-            ObjectState::Gone => {
+            ObjectRemovalState::Gone => {
                 self.memory.erase(&id);
                 removed.gone.push(id);
-                Need::Nothing
+                DependencyNeed::Nothing
             }
-            ObjectState::Kept { uid, changed } => {
+            ObjectRemovalState::Kept { uid, changed } => {
                 self.memory.erase(&id);
                 removed.released += usize::from(changed);
                 removed.kept.push((id.clone(), uid));
                 removed.gone.push(id);
-                Need::Nothing
+                DependencyNeed::Nothing
             }
-            ObjectState::Deleting(finalizers, need) => {
-                self.note_deleting(removed, id, &finalizers);
+            ObjectRemovalState::Deleting(finalizers, need) => {
+                self.record_deleting(removed, id, &finalizers);
                 // Whatever keeps a custom resource or a webhook, what serves it must stay.
                 match stage {
-                    Stage::Resources | Stage::Definitions | Stage::Webhooks => Need::Everything,
+                    RemovalStage::Resources
+                    | RemovalStage::Definitions
+                    | RemovalStage::Webhooks => DependencyNeed::Everything,
                     _ => need,
                 }
             }
-            ObjectState::Busy(what) => {
-                self.note_if_stuck(removed, id, &what, false);
-                removed.wait(what, Some(SOON), Progress::Routine);
-                Need::Everything
+            ObjectRemovalState::Busy(what) => {
+                self.record_if_stuck(removed, id, &what, false);
+                removed.record_wait(what, Some(SOON), Progress::Routine);
+                DependencyNeed::Everything
             }
-            ObjectState::Blocked(what, delay) => {
+            ObjectRemovalState::Blocked(what, delay) => {
                 let left = self.back_off(&id, &what, delay, step.task);
-                self.note_blocked(removed, id, what, delay, left)
+                self.record_blocked(removed, id, what, delay, left)
             }
-            ObjectState::BackingOff(what, delay, left) => {
-                self.note_blocked(removed, id, what, delay, left)
+            ObjectRemovalState::BackingOff(what, delay, left) => {
+                self.record_blocked(removed, id, what, delay, left)
             }
-            ObjectState::Held(hold) => self.note_held(removed, id, &hold),
-            ObjectState::Retained(retained, need) => {
+            ObjectRemovalState::Held(hold) => self.record_held(removed, id, &hold),
+            ObjectRemovalState::Retained(retained, need) => {
                 let left = retained.until.duration_since(clock::now());
                 let left = Duration::try_from(left).unwrap_or_default() + SOON;
-                removed.linger(id, retained.explain(), Some(left));
+                removed.record_retention_wait(id, retained.explain(), Some(left));
                 removed.retained.push(retained);
                 need
             }
-            ObjectState::Skipped => Need::Nothing,
-            ObjectState::Unassessed => {
+            ObjectRemovalState::Skipped => DependencyNeed::Nothing,
+            ObjectRemovalState::Unassessed => {
                 let what = format!("{id}, which stays until the hub confirms its removal");
-                removed.wait(what, None, Progress::Routine);
+                removed.record_wait(what, None, Progress::Routine);
                 removed.is_incomplete = true;
-                Need::Everything
+                DependencyNeed::Everything
             }
         })
     }
 
-    fn note_deleting(&self, removed: &mut Removed, id: ManifestId, finalizers: &str) {
+    fn record_deleting(&self, removed: &mut RemovalProgress, id: ManifestId, finalizers: &str) {
         let progress = match finalizers.is_empty() {
             true => Progress::Routine,
             false => Progress::Blocked,
         };
-        removed.wait(format!("{id} to be gone{finalizers}"), Some(WAIT), progress);
+        removed.record_wait(format!("{id} to be gone{finalizers}"), Some(WAIT), progress);
         let why = format!("{id} is still being deleted{finalizers}");
-        self.note_if_stuck(removed, id, &why, false);
+        self.record_if_stuck(removed, id, &why, false);
     }
 
-    fn note_blocked(
+    fn record_blocked(
         &self,
-        removed: &mut Removed,
+        removed: &mut RemovalProgress,
         id: ManifestId,
         what: String,
-        delay: Delay,
+        delay: RemovalDelay,
         left: Duration,
-    ) -> Need {
-        if delay.waits_for == Wait::Retention {
-            removed.linger(id, what, Some(left));
+    ) -> DependencyNeed {
+        if delay.waits_for == RemovalWaitReason::Retention {
+            removed.record_retention_wait(id, what, Some(left));
         } else {
-            removed.waits_for_placement |= delay.waits_for == Wait::Placement;
-            self.note_if_stuck(removed, id, &what, false);
-            removed.wait(what, Some(left), Progress::Blocked);
+            removed.waits_for_placement |= delay.waits_for == RemovalWaitReason::Placement;
+            self.record_if_stuck(removed, id, &what, false);
+            removed.record_wait(what, Some(left), Progress::Blocked);
         }
         delay.need
     }
 
-    fn note_held(&self, removed: &mut Removed, id: ManifestId, hold: &Hold) -> Need {
+    fn record_held(
+        &self,
+        removed: &mut RemovalProgress,
+        id: ManifestId,
+        hold: &Hold,
+    ) -> DependencyNeed {
         let what = hold.explain(&id);
         if *hold == Hold::ForRetained {
-            removed.linger(id, what, None);
-            return Need::Nothing;
+            removed.record_retention_wait(id, what, None);
+            return DependencyNeed::Nothing;
         }
         let is_lasting = matches!(hold, Hold::Protected | Hold::RolledBack);
         let advice = match hold {
@@ -393,24 +408,36 @@ impl Remover<'_> {
             }
             _ => "",
         };
-        self.note_if_stuck(removed, id, &format!("{what}{advice}"), is_lasting);
+        self.record_if_stuck(removed, id, &format!("{what}{advice}"), is_lasting);
         let retry = (*hold == Hold::Wanted).then_some(LATER);
-        removed.wait(what, retry, Progress::Blocked);
+        removed.record_wait(what, retry, Progress::Blocked);
         match hold {
             // Later objects have their own rules for these, and some of them must be able to go.
-            Hold::NotAvailable | Hold::RolledBack | Hold::Dependents => Need::Nothing,
-            _ => Need::Everything,
+            Hold::NotAvailable | Hold::RolledBack | Hold::Dependents => DependencyNeed::Nothing,
+            _ => DependencyNeed::Everything,
         }
     }
 
-    fn note_if_stuck(&self, removed: &mut Removed, id: ManifestId, why: &str, is_lasting: bool) {
+    fn record_if_stuck(
+        &self,
+        removed: &mut RemovalProgress,
+        id: ManifestId,
+        why: &str,
+        is_lasting: bool,
+    ) {
         if self.memory.is_stuck(&id, is_lasting, clock::monotonic()) {
             removed.stuck.push((id, why.to_owned()));
         }
     }
 
     /// Records that an object can't be removed now. Returns the delay before the next attempt.
-    fn back_off(&self, id: &ManifestId, why: &str, delay: Delay, task: Task<'_>) -> Duration {
+    fn back_off(
+        &self,
+        id: &ManifestId,
+        why: &str,
+        delay: RemovalDelay,
+        task: RemovalTask<'_>,
+    ) -> Duration {
         let problem = Problem {
             reason: ManifestReason::Failed,
             message: why.to_owned(),
@@ -419,52 +446,62 @@ impl Remover<'_> {
         let left = self
             .memory
             .failed(work, id, task.about, &problem, None, now);
-        self.memory.note_delay(work, id, delay);
+        self.memory.record_removal_delay(work, id, delay);
         left
     }
 
     async fn read_all<'a>(
         &self,
         entries: &[&'a AppliedResourceMeta],
-        task: Task<'_>,
-    ) -> Vec<(ManifestId, Read<'a>)> {
-        let reads = entries.iter().map(|entry| self.find(entry, task).boxed());
-        let reads = self.connection.all(reads.collect()).await;
+        task: RemovalTask<'_>,
+    ) -> Vec<(ManifestId, EntryReadResult<'a>)> {
+        let reads = entries
+            .iter()
+            .map(|entry| self.read_entry(entry, task).boxed());
+        let reads = self.connection.send_concurrently(reads.collect()).await;
         entries.iter().map(|it| id_of(it)).zip(reads).collect()
     }
 
     /// Whether the object that has an entry's name is the one that the AppliedWork placed.
-    pub fn has_placed(
+    pub fn is_placed_object(
         &self,
         entry: &AppliedResourceMeta,
         live: &DynamicObject,
-        task: Task<'_>,
+        task: RemovalTask<'_>,
     ) -> bool {
         let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
         is_ours(live, task.work_uid(), entry.uid.as_deref(), is_work)
     }
 
-    async fn find<'a>(&self, entry: &'a AppliedResourceMeta, task: Task<'_>) -> Read<'a> {
+    async fn read_entry<'a>(
+        &self,
+        entry: &'a AppliedResourceMeta,
+        task: RemovalTask<'_>,
+    ) -> EntryReadResult<'a> {
         let (id, work) = (id_of(entry), task.work_name());
         if let Some((problem, left)) = self.memory.held(work, &id, task.about, clock::monotonic()) {
-            let delay = self.memory.delay(work, &id);
-            return Ok(Err(ObjectState::BackingOff(problem.message, delay, left)));
+            let delay = self.memory.removal_delay(work, &id);
+            return Ok(Err(ObjectRemovalState::BackingOff(
+                problem.message,
+                delay,
+                left,
+            )));
         }
-        let found = self.connection.locate(entry).await?;
-        let found = found.filter(|(_, live)| self.has_placed(entry, live, task));
-        let found = found.map(|(kind, live)| Bequest { entry, kind, live });
-        Ok(found.ok_or(ObjectState::Gone))
+        let found = self.connection.read_entry_object(entry).await?;
+        let found = found.filter(|(_, live)| self.is_placed_object(entry, live, task));
+        let found = found.map(|(kind, live)| InventoryObject { entry, kind, live });
+        Ok(found.ok_or(ObjectRemovalState::Gone))
     }
 }
 
 /// Skips the entries that must wait anyway, because other objects depend on them and no placement wants them. Pruning
 /// skips none, because it reports on each dropped object.
-async fn worth_reading<'a>(
+async fn entries_to_read<'a>(
     batch: Vec<&'a AppliedResourceMeta>,
     has_dependents: impl Fn(&ManifestId) -> bool,
-    fate: Fate<'_>,
+    fate: RemovalIntent<'_>,
 ) -> Vec<&'a AppliedResourceMeta> {
-    let Fate::Removed(demand) = fate else {
+    let RemovalIntent::Removed(demand) = fate else {
         return batch;
     };
     let (waiting, mut free): (Vec<_>, Vec<_>) = batch

@@ -13,7 +13,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use crate::removal::demand::Demand;
-use crate::rules::removal_delay::{Delay, Need};
+use crate::rules::removal_delay::{DependencyNeed, RemovalDelay};
 
 /// How long to wait before the next step if no change is reported.
 pub(super) const WAIT: Duration = Duration::from_secs(2);
@@ -21,7 +21,7 @@ pub(super) const WAIT: Duration = Duration::from_secs(2);
 pub(super) const SOON: Duration = Duration::from_millis(200);
 
 /// The state of the version that drops objects.
-pub(crate) struct Successor {
+pub(crate) struct NewVersionState {
     pub rollout: Rollout,
     /// The dropped workloads that need not wait until the version is available.
     pub first: HashSet<ManifestId>,
@@ -31,20 +31,20 @@ pub(crate) struct Successor {
 
 /// What happens to objects that are no longer desired.
 #[derive(Clone, Copy)]
-pub(crate) enum Fate<'a> {
+pub(crate) enum RemovalIntent<'a> {
     /// The objects' placement is removed from the cluster.
     Removed(&'a dyn Demand),
     /// A new version of the placement drops the objects.
-    Pruned(&'a dyn Demand, &'a Successor),
+    Pruned(&'a dyn Demand, &'a NewVersionState),
     /// The objects stay, without an owner.
     Released,
     /// The objects stay without an owner, and those that the placement created are annotated with its UID.
     Left,
 }
 
-impl<'a> Fate<'a> {
+impl<'a> RemovalIntent<'a> {
     /// The placements' demand; none if the objects are only released.
-    pub(super) const fn demand(self) -> Option<&'a dyn Demand> {
+    pub(super) const fn references(self) -> Option<&'a dyn Demand> {
         match self {
             Self::Removed(demand) | Self::Pruned(demand, _) => Some(demand),
             Self::Released | Self::Left => None,
@@ -53,35 +53,35 @@ impl<'a> Fate<'a> {
 
     /// The most that objects other than custom resources can hold back. A renamed controller must not stay for the
     /// resources of its successor, and a revert must be able to remove what restricts.
-    pub(super) const fn limit(self) -> Need {
+    pub(super) const fn max_need(self) -> DependencyNeed {
         match self {
-            Self::Removed(_) => Need::Everything,
-            Self::Pruned(_, successor) if !successor.has_workloads => Need::Workloads,
-            Self::Pruned(..) | Self::Released | Self::Left => Need::Nothing,
+            Self::Removed(_) => DependencyNeed::Everything,
+            Self::Pruned(_, successor) if !successor.has_workloads => DependencyNeed::Workloads,
+            Self::Pruned(..) | Self::Released | Self::Left => DependencyNeed::Nothing,
         }
     }
 }
 
 /// One step of a removal.
 #[derive(Clone, Copy)]
-pub(crate) struct Task<'a> {
+pub(crate) struct RemovalTask<'a> {
     pub work: &'a ExtendedAppliedWork,
-    pub fate: Fate<'a>,
+    pub fate: RemovalIntent<'a>,
     /// The digest under which failures are stored.
     pub about: Digest,
 }
 
-impl<'a> Task<'a> {
+impl<'a> RemovalTask<'a> {
     /// The task for all objects of an AppliedWork.
-    pub fn for_all(work: &'a ExtendedAppliedWork, fate: Fate<'a>) -> Self {
+    pub fn for_all_objects(work: &'a ExtendedAppliedWork, fate: RemovalIntent<'a>) -> Self {
         let about = Digest::of_bytes(b"removal");
         Self { work, fate, about }
     }
 
     /// Hooks and the programs of charts create objects that nobody owns, such as a webhook's Secret. Their Namespace
     /// then stays, as under Helm, and doesn't hold the removal.
-    pub(super) fn leaves_traces(&self) -> bool {
-        let placement = self.fate.demand().map(Demand::placement);
+    pub(super) fn may_leave_unowned_objects(&self) -> bool {
+        let placement = self.fate.references().map(Demand::placement);
         let is_addon = placement.is_some_and(|it| it.name.starts_with(ADDON_PLACEMENT_PREFIX));
         is_addon || HookRecord::of(self.work).is_some()
     }
@@ -96,7 +96,7 @@ impl<'a> Task<'a> {
 }
 
 /// The state of one object.
-pub(super) enum ObjectState {
+pub(super) enum ObjectRemovalState {
     Gone,
     /// The object stays without an owner. `changed` is true if this step released it.
     Kept {
@@ -104,38 +104,38 @@ pub(super) enum ObjectState {
         changed: bool,
     },
     /// The object is being deleted. The text lists the finalizers that block it.
-    Deleting(String, Need),
+    Deleting(String, DependencyNeed),
     /// The next attempt follows in a moment.
     Busy(String),
     /// The object stays for a reason whose end no watch reports, so it is checked again with backoff.
-    Blocked(String, Delay),
+    Blocked(String, RemovalDelay),
     /// The object was blocked in an earlier step, and is checked again after this time.
-    BackingOff(String, Delay, Duration),
+    BackingOff(String, RemovalDelay, Duration),
     /// The object stays until a change triggers another pass.
     Held(Hold),
     /// The object holds data, and stays until its deadline.
-    Retained(Retained, Need),
+    Retained(Retained, DependencyNeed),
     /// The object stays until the hub has assessed it.
     Unassessed,
     /// The object stays for another one of its stage, which says why.
     Skipped,
 }
 
-impl ObjectState {
+impl ObjectRemovalState {
     /// What a CRD in this state needs of the other CRDs.
-    pub fn need(&self) -> Need {
+    pub fn need(&self) -> DependencyNeed {
         match self {
             Self::Gone | Self::Kept { .. } | Self::Skipped | Self::Held(Hold::ForRetained) => {
-                Need::Nothing
+                DependencyNeed::Nothing
             }
             Self::Blocked(_, delay) | Self::BackingOff(_, delay, _) => delay.need,
             Self::Retained(_, need) => *need,
             Self::Deleting(..) | Self::Busy(_) | Self::Held(_) | Self::Unassessed => {
-                Need::Everything
+                DependencyNeed::Everything
             }
         }
     }
 }
 
 /// The state of each object of a stage.
-pub(super) type States = Vec<(ManifestId, Result<ObjectState, ApiError>)>;
+pub(super) type ObjectRemovalStates = Vec<(ManifestId, Result<ObjectRemovalState, ApiError>)>;

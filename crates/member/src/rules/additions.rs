@@ -23,19 +23,21 @@ use windlass_api::collections::CollectMap;
 use windlass_render::manifest::Manifest;
 use windlass_status::managed_fields::{Fields, lookup, unite};
 
-use crate::rules::field_path::position;
-use crate::rules::marks::{FIELD_MANAGER, as_json, is_outdated, is_subresource, is_unsent};
+use crate::rules::field_path::item_position;
+use crate::rules::marks::{
+    FIELD_MANAGER, as_json, is_outdated, is_subresource, is_unsent_annotation,
+};
 use crate::rules::ownership::owned_fields;
 use crate::rules::schema::{Schema, identities};
 
 /// The path to a field, in the notation of managed fields.
-pub(crate) type Path = Vec<String>;
+pub(crate) type ManagedFieldPath = Vec<String>;
 
 /// Top-level fields whose entries are independent of each other, and may be somebody's data.
 const ENTRIES: [&str; 3] = ["f:metadata", "f:data", "f:binaryData"];
 
 /// A manifest together with the live object that it is applied to.
-pub(crate) struct Additions<'a> {
+pub(crate) struct AddedFields<'a> {
     schema: Schema<'a>,
     manifest: Value,
     live: Value,
@@ -44,16 +46,16 @@ pub(crate) struct Additions<'a> {
     /// The hub has applied another manifest, so an item that is missing may just be new.
     is_outdated: bool,
     /// Additions that an apply must remove.
-    pub obsolete: Vec<Path>,
+    pub obsolete: Vec<ManagedFieldPath>,
     /// Additions that may be removed if the cluster rejects the apply.
-    pub removable: Vec<Path>,
+    pub removable: Vec<ManagedFieldPath>,
     /// Whether there are any additions.
     pub exist: bool,
 }
 
 /// Who owns a value and its parts.
 #[derive(Clone, Copy)]
-struct Owners<'a> {
+struct FieldOwnerSets<'a> {
     all: &'a Value,
     hub: &'a Value,
     others: &'a Value,
@@ -61,8 +63,8 @@ struct Owners<'a> {
     protected: &'a Value,
 }
 
-impl Owners<'_> {
-    fn of(self, element: &str) -> Self {
+impl FieldOwnerSets<'_> {
+    fn child(self, element: &str) -> Self {
         Self {
             all: &self.all[element],
             hub: &self.hub[element],
@@ -73,7 +75,7 @@ impl Owners<'_> {
     }
 }
 
-impl<'a> Additions<'a> {
+impl<'a> AddedFields<'a> {
     /// `sent` is the manifest as it is sent. Without the managedFields of `live`, nobody owns anything.
     pub fn of(
         manifest: &'a Manifest,
@@ -81,10 +83,10 @@ impl<'a> Additions<'a> {
         live: &DynamicObject,
         ignored: &BTreeSet<String>,
     ) -> Self {
-        let (wanted, found) = (content(sent), content(live));
+        let (wanted, found) = (settable_content(sent), settable_content(live));
         let fields = |of: &dyn Fn(&ManagedFieldsEntry) -> bool| Value::from(owned_fields(live, of));
         let all = fields(&|_| true);
-        let mut hub = owned_fields(live, is_hubs);
+        let mut hub = owned_fields(live, is_hub_entry);
         // The server stores stringData as data, but records no owner for these keys.
         if let Some(keys) = hub.get("f:stringData").cloned() {
             unite(
@@ -95,14 +97,14 @@ impl<'a> Additions<'a> {
         let protected = fields(&|entry| {
             let manager = entry.manager.as_deref().unwrap_or_default();
             // Placements that share a Namespace add to it with updates under the hub's name.
-            let is_sharer = manager == FIELD_MANAGER && !is_hubs(entry);
+            let is_sharer = manager == FIELD_MANAGER && !is_hub_entry(entry);
             is_subresource(entry) || is_sharer || ignored.contains(manager)
         });
-        let owners = Owners {
+        let owners = FieldOwnerSets {
             all: &all,
             hub: &hub.into(),
-            others: &fields(&|entry| !is_hubs(entry)),
-            authors: &fields(&|entry| !is_hubs(entry) && is_author(entry, &wanted)),
+            others: &fields(&|entry| !is_hub_entry(entry)),
+            authors: &fields(&|entry| !is_hub_entry(entry) && is_author_entry(entry, &wanted)),
             protected: &protected,
         };
         let mut additions = Self {
@@ -115,7 +117,7 @@ impl<'a> Additions<'a> {
             removable: Vec::new(),
             exist: false,
         };
-        additions.find(&[], &wanted, &found, owners);
+        additions.collect_fields(&[], &wanted, &found, owners);
         let aggregation = vec!["f:aggregationRule".to_owned()];
         if manifest.id.kind == "ClusterRole"
             && wanted["rules"].is_array()
@@ -127,28 +129,37 @@ impl<'a> Additions<'a> {
         additions
     }
 
-    fn find(&mut self, path: &[String], manifest: &Value, live: &Value, owners: Owners<'_>) {
-        let Some([wanted, found]) = parts(self.schema, path, [manifest, live], owners.all) else {
+    fn collect_fields(
+        &mut self,
+        path: &[String],
+        manifest: &Value,
+        live: &Value,
+        owners: FieldOwnerSets<'_>,
+    ) {
+        let Some([wanted, found]) =
+            managed_children(self.schema, path, [manifest, live], owners.all)
+        else {
             return;
         };
-        let among =
-            |parts: &[Part<'_>], element: &str| parts.iter().position(|part| part.0 == element);
+        let among = |parts: &[ManagedChild<'_>], element: &str| {
+            parts.iter().position(|part| part.0 == element)
+        };
         let lacks_an_item = live.is_array()
             && !self.is_outdated
             && wanted.iter().any(|part| among(&found, &part.0).is_none());
         for (element, value) in &found {
             let (path, owners) = (
                 [path, std::slice::from_ref(element)].concat(),
-                owners.of(element),
+                owners.child(element),
             );
             let has_entries = ENTRIES.contains(&path[0].as_str());
             if let Some(twin) = among(&wanted, element) {
-                self.find(&path, wanted[twin].1, value, owners);
+                self.collect_fields(&path, wanted[twin].1, value, owners);
                 continue;
             }
             self.exist = true;
             if has_entries && value.is_object() {
-                self.find(&path, &Value::Null, value, owners);
+                self.collect_fields(&path, &Value::Null, value, owners);
             } else if !owners.protected.is_null() {
                 continue;
             } else if self.is_dropped(owners, live.is_array())
@@ -156,7 +167,7 @@ impl<'a> Additions<'a> {
             {
                 self.obsolete.push(path);
             } else {
-                self.find(&path, &Value::Null, value, owners);
+                self.collect_fields(&path, &Value::Null, value, owners);
                 if !has_entries && !manifest.is_null() {
                     self.removable.push(path);
                 }
@@ -166,39 +177,41 @@ impl<'a> Additions<'a> {
 
     /// Whether an earlier manifest had a part. The hub also sends the values of ignored fields, so its ownership alone
     /// proves nothing if the manifest is the same, or if a controller owns the part, too.
-    fn is_dropped(&self, owners: Owners<'_>, is_item: bool) -> bool {
+    fn is_dropped(&self, owners: FieldOwnerSets<'_>, is_item: bool) -> bool {
         let creator = |fields: &Value| !(if is_item { &fields["."] } else { fields }).is_null();
         let is_ours = !creator(owners.others) || self.is_outdated && creator(owners.authors);
-        !owners.hub.is_null() && is_ours && (is_item || includes(owners.hub, owners.others))
+        !owners.hub.is_null()
+            && is_ours
+            && (is_item || is_field_superset(owners.hub, owners.others))
     }
 
     /// Removes the obsolete additions from the answer to a dry run.
     pub fn remove_obsolete(&self, object: &mut Value) {
         for path in &self.obsolete {
-            remove(object, path);
+            remove_at_path(object, path);
         }
     }
 
     /// The patch that does what an apply would do, if it also removed `more`. Unlike the apply, it doesn't depend on
     /// who owns them, so a dry run can try it.
-    pub fn trial(&self, more: &[Path]) -> json_patch::Patch {
+    pub fn dry_run_patch(&self, more: &[ManagedFieldPath]) -> json_patch::Patch {
         let mut merged = self.live.clone();
         for path in self.obsolete.iter().chain(more) {
-            remove(&mut merged, path);
+            remove_at_path(&mut merged, path);
         }
-        let merged = overlay(self.schema, &[], [&self.manifest, &merged], &self.managed);
+        let merged = overlay_manifest(self.schema, &[], [&self.manifest, &merged], &self.managed);
         json_patch::diff(&self.live, &merged)
     }
 
     /// New managedFields in which only the hub owns the obsolete additions and `more`; none if nothing changes.
-    pub fn seized(
+    pub fn managed_fields_after_takeover(
         &self,
         entries: &[Value],
-        more: &[Path],
+        more: &[ManagedFieldPath],
         api_version: &str,
     ) -> Option<Vec<Value>> {
         let is_hubs = |entry: &&Value| {
-            serde_json::from_value((*entry).clone()).is_ok_and(|entry| is_hubs(&entry))
+            serde_json::from_value((*entry).clone()).is_ok_and(|entry| is_hub_entry(&entry))
         };
         let (hub, others): (Vec<&Value>, Vec<&Value>) = entries.iter().partition(is_hubs);
         let mut others: Vec<Value> = others.into_iter().cloned().collect();
@@ -210,7 +223,9 @@ impl<'a> Additions<'a> {
         for path in self.obsolete.iter().chain(more) {
             let (mut taken, mut is_shared) = (Fields::new(), false);
             for entry in &mut others {
-                if let Some(Value::Object(fields)) = take(&mut entry["fieldsV1"], path) {
+                if let Some(Value::Object(fields)) =
+                    take_from_field_set(&mut entry["fieldsV1"], path)
+                {
                     unite(&mut taken, &fields);
                     is_shared = true;
                 }
@@ -234,7 +249,7 @@ impl<'a> Additions<'a> {
 }
 
 /// The parts of an object that a manifest can set.
-fn content(object: &DynamicObject) -> Value {
+fn settable_content(object: &DynamicObject) -> Value {
     let mut content = as_json(object);
     if let Some(fields) = content.as_object_mut() {
         fields.retain(|name, _| !["apiVersion", "kind", "status"].contains(&name.as_str()));
@@ -242,56 +257,57 @@ fn content(object: &DynamicObject) -> Value {
     if let Some(metadata) = content["metadata"].as_object_mut() {
         metadata.retain(|name, _| name == "labels" || name == "annotations");
         for map in metadata.values_mut().filter_map(Value::as_object_mut) {
-            map.retain(|key, _| !is_unsent(key));
+            map.retain(|key, _| !is_unsent_annotation(key));
         }
     }
     content
 }
 
-fn is_hubs(entry: &ManagedFieldsEntry) -> bool {
+fn is_hub_entry(entry: &ManagedFieldsEntry) -> bool {
     entry.manager.as_deref() == Some(FIELD_MANAGER)
         && entry.operation.as_deref() == Some("Apply")
         && !is_subresource(entry)
 }
 
-fn is_author(entry: &ManagedFieldsEntry, manifest: &Value) -> bool {
+fn is_author_entry(entry: &ManagedFieldsEntry, manifest: &Value) -> bool {
     let manager = entry.manager.as_deref().unwrap_or_default();
     let fields = entry.fields_v1.as_ref();
-    manager.starts_with("kubectl") || fields.is_some_and(|fields| sets_any(&fields.0, manifest))
+    manager.starts_with("kubectl")
+        || fields.is_some_and(|fields| has_any_manifest_field(&fields.0, manifest))
 }
 
 /// Whether a set of fields has a value of the manifest. A controller that adds to a container owns its name, too.
-fn sets_any(fields: &Value, manifest: &Value) -> bool {
+fn has_any_manifest_field(fields: &Value, manifest: &Value) -> bool {
     let elements = fields.as_object().into_iter().flatten();
     elements
         .filter(|(element, _)| ![".", "f:name", "f:metadata"].contains(&element.as_str()))
         .any(|(element, below)| {
             lookup(element, manifest)
-                .is_some_and(|value| *below == json!({}) || sets_any(below, value))
+                .is_some_and(|value| *below == json!({}) || has_any_manifest_field(below, value))
         })
 }
 
 /// Whether a set of fields has all fields of another one.
-fn includes(fields: &Value, other: &Value) -> bool {
+fn is_field_superset(fields: &Value, other: &Value) -> bool {
     let mut elements = other.as_object().into_iter().flatten();
     elements.all(|(element, below)| {
         element == "."
             || fields
                 .get(element)
-                .is_some_and(|fields| includes(fields, below))
+                .is_some_and(|fields| is_field_superset(fields, below))
     })
 }
 
 /// A field of a map or an item of a list, with its name in managed fields.
-type Part<'a> = (String, &'a Value);
+type ManagedChild<'a> = (String, &'a Value);
 
 /// The parts of a value of the manifest and of the live one; none if an apply replaces the value as a whole.
-fn parts<'v>(
+fn managed_children<'v>(
     schema: Schema<'_>,
     path: &[String],
     [manifest, live]: [&'v Value; 2],
     managed: &Value,
-) -> Option<[Vec<Part<'v>>; 2]> {
+) -> Option<[Vec<ManagedChild<'v>>; 2]> {
     let field = path.last().and_then(|last| last.strip_prefix("f:"));
     let field = field.unwrap_or_default();
     let fields = |map: &'v Value| {
@@ -315,13 +331,16 @@ fn parts<'v>(
                 None => return None,
             };
             let wanted = manifest.as_array().map_or(&[][..], Vec::as_slice);
-            Some([items(wanted, &keys)?, items(found, &keys)?])
+            Some([
+                keyed_list_items(wanted, &keys)?,
+                keyed_list_items(found, &keys)?,
+            ])
         }
         _ => None,
     }
 }
 
-fn items<'v>(list: &'v [Value], keys: &[&str]) -> Option<Vec<Part<'v>>> {
+fn keyed_list_items<'v>(list: &'v [Value], keys: &[&str]) -> Option<Vec<ManagedChild<'v>>> {
     let elements = identities(list, keys)?.into_iter().map(|values| {
         let names = keys.iter().map(|key| (*key).to_owned());
         format!("k:{}", Value::Object(names.zip(values).collect_map()))
@@ -330,13 +349,13 @@ fn items<'v>(list: &'v [Value], keys: &[&str]) -> Option<Vec<Part<'v>>> {
 }
 
 /// The live value with everything that the manifest sets.
-fn overlay(
+fn overlay_manifest(
     schema: Schema<'_>,
     path: &[String],
     [manifest, live]: [&Value; 2],
     managed: &Value,
 ) -> Value {
-    let Some([wanted, found]) = parts(schema, path, [manifest, live], managed) else {
+    let Some([wanted, found]) = managed_children(schema, path, [manifest, live], managed) else {
         return manifest.clone();
     };
     let mut merged: Vec<(&String, Value)> = Vec::new();
@@ -345,7 +364,7 @@ fn overlay(
         let values = [*value, twin.map_or(&Value::Null, |twin| twin.1)];
         merged.push((
             element,
-            overlay(
+            overlay_manifest(
                 schema,
                 std::slice::from_ref(element),
                 values,
@@ -370,32 +389,32 @@ fn overlay(
 }
 
 /// Removes a part of an object, if it has it.
-fn remove(value: &mut Value, path: &[String]) {
+fn remove_at_path(value: &mut Value, path: &[String]) {
     let Some((element, rest)) = path.split_first() else {
         return;
     };
-    let index = position(element, value);
+    let index = item_position(element, value);
     match (value, element.strip_prefix("f:"), index) {
         (Value::Object(fields), Some(name), _) if rest.is_empty() => drop(fields.remove(name)),
         (Value::Object(fields), Some(name), _) => {
             if let Some(field) = fields.get_mut(name) {
-                remove(field, rest);
+                remove_at_path(field, rest);
             }
         }
         (Value::Array(items), _, Some(index)) if rest.is_empty() => drop(items.remove(index)),
-        (Value::Array(items), _, Some(index)) => remove(&mut items[index], rest),
+        (Value::Array(items), _, Some(index)) => remove_at_path(&mut items[index], rest),
         _ => {}
     }
 }
 
 /// Takes a field out of a set of fields. An empty parent would stand for the whole parent, so it is removed, too.
-fn take(fields: &mut Value, path: &[String]) -> Option<Value> {
+fn take_from_field_set(fields: &mut Value, path: &[String]) -> Option<Value> {
     let (element, rest) = path.split_first()?;
     let fields = fields.as_object_mut()?;
     if rest.is_empty() {
         return fields.remove(element);
     }
-    let taken = take(fields.get_mut(element)?, rest)?;
+    let taken = take_from_field_set(fields.get_mut(element)?, rest)?;
     if fields[element] == json!({}) {
         fields.remove(element);
     }

@@ -17,11 +17,11 @@ fn pod(mut object: Value) -> Value {
     object
 }
 
-fn with_additions<T>(manifest: &Value, live: &Value, read: impl Fn(&Additions<'_>) -> T) -> T {
+fn with_additions<T>(manifest: &Value, live: &Value, read: impl Fn(&AddedFields<'_>) -> T) -> T {
     let manifest = Manifest::of_snapshot(pod(manifest.clone()));
     let sent = serde_json::from_value(manifest.object.clone()).unwrap();
     let live = serde_json::from_value(pod(live.clone())).unwrap();
-    read(&Additions::of(
+    read(&AddedFields::of(
         &manifest,
         &sent,
         &live,
@@ -29,7 +29,7 @@ fn with_additions<T>(manifest: &Value, live: &Value, read: impl Fn(&Additions<'_
     ))
 }
 
-fn texts(paths: &[Path]) -> Vec<String> {
+fn texts(paths: &[ManagedFieldPath]) -> Vec<String> {
     paths.iter().map(|path| path.join(" ")).collect()
 }
 
@@ -85,13 +85,18 @@ fn only_data_keys_applied_by_the_hub_are_removed() {
     with_additions(&json!({}), &live, |found| {
         assert_eq!(texts(&found.obsolete), ["f:data f:shared", "f:data f:text"]);
         assert!(found.removable.is_empty());
-        let seized = found.seized(&entries, &[], "v1").unwrap();
+        let seized = found
+            .managed_fields_after_takeover(&entries, &[], "v1")
+            .unwrap();
         assert_eq!(seized[0]["fieldsV1"], json!({"f:data": {"f:theirs": {}}}));
         assert_eq!(
             seized[1]["fieldsV1"]["f:data"],
             json!({"f:shared": {}, "f:text": {}})
         );
-        assert_eq!(found.seized(&seized, &[], "v1"), None);
+        assert_eq!(
+            found.managed_fields_after_takeover(&seized, &[], "v1"),
+            None
+        );
     });
 }
 
@@ -120,7 +125,7 @@ fn trial_patch_applies_the_manifest_and_keeps_other_additions() {
         "containers": [{"name": "c", "probe": {"httpGet": {}, "periodSeconds": 1}}, {"name": "sidecar"}]});
     let patch = with_additions(&manifest, &live, |found| {
         assert_eq!(found.removable.len(), 3);
-        found.trial(&found.removable[..1])
+        found.dry_run_patch(&found.removable[..1])
     });
     let mut tried = live.clone();
     json_patch::patch(&mut tried, &patch).unwrap();

@@ -24,7 +24,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::pointer;
 use windlass_status::kubefleet::is_reserved;
 
-use crate::rules::marks::{as_json, as_stored, is_unsent};
+use crate::rules::marks::{as_json, is_unsent_annotation, normalize_string_data};
 use crate::rules::merge::three_way;
 use crate::rules::schema::Schema;
 use crate::rules::subset::{LIMIT, first_difference, same_scalar};
@@ -50,7 +50,7 @@ pub fn comparable(manifest: &Manifest, object: &Value) -> Value {
         map.retain(|key, _| {
             let is_set = manifest.object["metadata"][field].get(key).is_some();
             let is_system = is_reserved(key) || key.starts_with("windlass.dev/");
-            let is_mark = MARKS.contains(&key.as_str()) || is_unsent(key);
+            let is_mark = MARKS.contains(&key.as_str()) || is_unsent_annotation(key);
             !is_mark && (is_set || !is_system)
         });
         map
@@ -59,26 +59,26 @@ pub fn comparable(manifest: &Manifest, object: &Value) -> Value {
     fields.retain(|field, _| !["apiVersion", "kind", "status"].contains(&field.as_str()));
     let metadata = json!({"labels": counted("labels"), "annotations": counted("annotations")});
     fields.insert("metadata".to_owned(), metadata);
-    as_stored(&manifest.id, Value::Object(fields))
+    normalize_string_data(&manifest.id, Value::Object(fields))
 }
 
 /// Estimates the result of an apply, for a cluster that rejects the dry run.
-pub(crate) fn estimate(manifest: &Manifest, live: &DynamicObject) -> Value {
+pub(crate) fn estimate_apply_result(manifest: &Manifest, live: &DynamicObject) -> Value {
     if first_difference(manifest, live).is_none() {
         return as_json(live);
     }
     let schema = Schema::of(&manifest.id);
     let mut merged = three_way(schema, None, &as_json(live), &manifest.object);
-    replace_atomic(schema, &mut merged, &manifest.object);
+    replace_atomic_maps(schema, &mut merged, &manifest.object);
     merged
 }
 
 /// Replaces atomic maps as a whole, as an apply does. A merge would combine them.
-fn replace_atomic(schema: Schema<'_>, merged: &mut Value, desired: &Value) {
+fn replace_atomic_maps(schema: Schema<'_>, merged: &mut Value, desired: &Value) {
     for (field, desired) in desired.as_object().into_iter().flatten() {
         match merged.get_mut(field) {
             Some(merged) if schema.is_atomic(field) => merged.clone_from(desired),
-            Some(merged) => replace_atomic(schema, merged, desired),
+            Some(merged) => replace_atomic_maps(schema, merged, desired),
             None => {}
         }
     }
@@ -87,49 +87,49 @@ fn replace_atomic(schema: Schema<'_>, merged: &mut Value, desired: &Value) {
 /// The differences between two [`comparable`] versions: at most [`LIMIT`], and without values of Secrets.
 #[must_use]
 pub fn between(id: &ManifestId, hub: &Value, member: &Value) -> FieldDiffs {
-    let mut walk = Differ {
+    let mut walk = FieldDiffer {
         id,
         found: FieldDiffs::default(),
     };
-    walk.value("", hub, member, false);
+    walk.diff_value("", hub, member, false);
     walk.found
 }
 
-struct Differ<'a> {
+struct FieldDiffer<'a> {
     id: &'a ManifestId,
     found: FieldDiffs,
 }
 
-impl Differ<'_> {
-    fn value(&mut self, path: &str, hub: &Value, member: &Value, is_amount: bool) {
+impl FieldDiffer<'_> {
+    fn diff_value(&mut self, path: &str, hub: &Value, member: &Value, is_amount: bool) {
         match (hub, member) {
             _ if same_scalar(hub, member, is_amount) => {}
             (Value::Object(ours), Value::Object(theirs)) => {
                 for key in ours.keys().chain(theirs.keys()).collect::<BTreeSet<_>>() {
                     let is_amount = is_amount || Schema::of(self.id).is_quantity(key);
                     let path = pointer::child(path, key);
-                    self.value(&path, &hub[key], &member[key], is_amount);
+                    self.diff_value(&path, &hub[key], &member[key], is_amount);
                 }
             }
             (Value::Array(ours), Value::Array(theirs)) => {
                 for (index, item) in ours.iter().enumerate() {
-                    self.value(&format!("{path}/{index}"), item, &member[index], is_amount);
+                    self.diff_value(&format!("{path}/{index}"), item, &member[index], is_amount);
                 }
                 for item in theirs.iter().skip(ours.len()) {
-                    self.add(&format!("{path}/-"), &Value::Null, item);
+                    self.record_difference(&format!("{path}/-"), &Value::Null, item);
                 }
             }
-            _ => self.add(path, hub, member),
+            _ => self.record_difference(path, hub, member),
         }
     }
 
-    fn add(&mut self, path: &str, hub: &Value, member: &Value) {
+    fn record_difference(&mut self, path: &str, hub: &Value, member: &Value) {
         if self.found.listed.len() >= LIMIT {
             self.found.omitted += 1;
             return;
         }
         let shown = |value: &Value| {
-            let mut text = (!value.is_null()).then(|| text(value))?;
+            let mut text = (!value.is_null()).then(|| format_like_go(value))?;
             cut_counted(&mut text, VALUE_BYTES);
             Some(text)
         };
@@ -144,18 +144,25 @@ impl Differ<'_> {
 }
 
 /// A value as Go prints it.
-fn text(value: &Value) -> String {
+fn format_like_go(value: &Value) -> String {
     match value {
         Value::Null => "<nil>".to_owned(),
         Value::String(text) => text.clone(),
         Value::Array(items) => {
-            format!("[{}]", items.iter().map(text).collect::<Vec<_>>().join(" "))
+            format!(
+                "[{}]",
+                items
+                    .iter()
+                    .map(format_like_go)
+                    .collect::<Vec<_>>()
+                    .join(" ")
+            )
         }
         Value::Object(fields) => {
             let keys: BTreeSet<_> = fields.keys().collect();
             let pairs = keys
                 .into_iter()
-                .map(|key| format!("{key}:{}", text(&value[key])));
+                .map(|key| format!("{key}:{}", format_like_go(&value[key])));
             format!("map[{}]", pairs.collect::<Vec<_>>().join(" "))
         }
         Value::Bool(_) | Value::Number(_) => value.to_string(),

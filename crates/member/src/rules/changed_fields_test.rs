@@ -95,7 +95,7 @@ fn apply_estimate_keeps_defaults_and_replaces_atomic_maps() {
         json!({"spec": {"selector": {"a": "1"}, "type": "NodePort"}}),
     );
     let live = json!({"metadata": {}, "spec": {"selector": {"a": "1", "b": "2"}, "type": "ClusterIP", "clusterIP": "None"}});
-    let hub = estimate(&of, &serde_json::from_value(live.clone()).unwrap());
+    let hub = estimate_apply_result(&of, &serde_json::from_value(live.clone()).unwrap());
     let found = between(&of.id, &comparable(&of, &hub), &comparable(&of, &live));
     assert_eq!(
         lines(&found),
@@ -131,8 +131,8 @@ proptest! {
         let found = between(&ManifestId::default(), &hub, &member);
         prop_assert_eq!(found.is_empty(), hub == member);
         for field in found.listed.iter().filter(|field| !field.path.ends_with("/-")) {
-            prop_assert_eq!(&field.value_in_hub, &hub.pointer(&field.path).map(text));
-            prop_assert_eq!(&field.value_in_member, &member.pointer(&field.path).map(text));
+            prop_assert_eq!(&field.value_in_hub, &hub.pointer(&field.path).map(format_like_go));
+            prop_assert_eq!(&field.value_in_member, &member.pointer(&field.path).map(format_like_go));
         }
     }
 }

@@ -21,13 +21,13 @@ fn is_daemon_set(id: &ManifestId) -> bool {
     id.group == "apps" && id.kind == "DaemonSet"
 }
 
-fn pods(live: &DynamicObject) -> u64 {
+fn desired_pod_count(live: &DynamicObject) -> u64 {
     let desired = live.data["status"]["desiredNumberScheduled"].as_u64();
     desired.unwrap_or(0)
 }
 
 /// Adds the record to an object that is about to be applied, if it needs one.
-pub(crate) fn mark(id: &ManifestId, sent: &mut DynamicObject, live: &DynamicObject) {
+pub(crate) fn mark_had_pods(id: &ManifestId, sent: &mut DynamicObject, live: &DynamicObject) {
     if !is_daemon_set(id) || annotation(sent, keys::ALLOW_NO_PODS) == Some("true") {
         return;
     }
@@ -36,8 +36,8 @@ pub(crate) fn mark(id: &ManifestId, sent: &mut DynamicObject, live: &DynamicObje
             [&*sent, live].map(|it| &it.data["spec"]["template"]["spec"][*field]);
         new != old && !(is_empty(new) && is_empty(old))
     };
-    let had = match pods(live) {
-        1.. if CHOICE.iter().any(differs) => Some(pods(live).to_string()),
+    let had = match desired_pod_count(live) {
+        1.. if CHOICE.iter().any(differs) => Some(desired_pod_count(live).to_string()),
         _ => annotation(live, keys::HAD_PODS).map(str::to_owned),
     };
     sent.annotations_mut()
@@ -45,8 +45,12 @@ pub(crate) fn mark(id: &ManifestId, sent: &mut DynamicObject, live: &DynamicObje
 }
 
 /// The patch that removes the record, if the DaemonSet's current spec has found a node.
-pub(crate) fn unmarking(id: &ManifestId, live: &DynamicObject) -> Option<json_patch::Patch> {
-    annotation(live, keys::HAD_PODS).filter(|_| is_daemon_set(id) && pods(live) > 0)?;
+pub(crate) fn had_pods_removal_patch(
+    id: &ManifestId,
+    live: &DynamicObject,
+) -> Option<json_patch::Patch> {
+    annotation(live, keys::HAD_PODS)
+        .filter(|_| is_daemon_set(id) && desired_pod_count(live) > 0)?;
     if live.data["status"]["observedGeneration"].as_i64() != live.metadata.generation {
         return None;
     }

@@ -228,18 +228,18 @@ pub fn decide(found: Found, desired: DesiredState, content: impl FnOnce() -> Con
                 ownership,
                 is_going,
             },
-        ) => wanted(ownership, is_going, policy, content),
+        ) => action_for_desired(ownership, is_going, policy, content),
         (
             DesiredState::Absent(removal, inside),
             Found::Object {
                 ownership,
                 is_going,
             },
-        ) => unwanted(ownership, is_going, removal, inside),
+        ) => action_for_undesired(ownership, is_going, removal, inside),
     }
 }
 
-fn wanted(
+fn action_for_desired(
     ownership: Ownership,
     is_going: bool,
     policy: Policy,
@@ -253,7 +253,9 @@ fn wanted(
         return Action::Wait;
     }
     let needed = match ownership {
-        Ownership::Ours | Ownership::Shared => return settled(policy.recreation, content()),
+        Ownership::Ours | Ownership::Shared => {
+            return action_for_owned(policy.recreation, content());
+        }
         Ownership::Unmarked => return Action::Restore,
         Ownership::Taken | Ownership::Predecessors => return Action::Refuse(Refusal::Owner),
         Ownership::Unowned => Adoption::Unowned,
@@ -270,7 +272,7 @@ fn wanted(
 }
 
 /// The action for a desired object that we own.
-fn settled(recreation: Recreation, content: Content) -> Action {
+fn action_for_owned(recreation: Recreation, content: Content) -> Action {
     match (content, recreation) {
         (Content::Immutable, Recreation::Never) => Action::Refuse(Refusal::Immutable),
         (Content::Immutable, _) | (Content::Outdated, Recreation::OnChange) => Action::Recreate,
@@ -282,7 +284,12 @@ fn settled(recreation: Recreation, content: Content) -> Action {
     }
 }
 
-fn unwanted(ownership: Ownership, is_going: bool, removal: Removal, inside: Inside) -> Action {
+fn action_for_undesired(
+    ownership: Ownership,
+    is_going: bool,
+    removal: Removal,
+    inside: Inside,
+) -> Action {
     let is_shared = match ownership {
         Ownership::Ours | Ownership::Unmarked => false,
         Ownership::Shared => true,

@@ -4,7 +4,7 @@ use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_status::managed_fields::lookup;
 
-use crate::rules::additions::Path;
+use crate::rules::additions::ManagedFieldPath;
 use crate::rules::marks::FIELD_MANAGER;
 use crate::rules::ownership::owned_fields;
 
@@ -27,17 +27,21 @@ const ALLOCATED: [&str; 6] = [
 ];
 
 /// Whether a field of the spec is among the dropped ones.
-pub(crate) fn has(dropped: &[Path], field: &str) -> bool {
-    dropped.contains(&path(&["spec", field]))
+pub(crate) fn has_spec_field(dropped: &[ManagedFieldPath], field: &str) -> bool {
+    dropped.contains(&managed_field_path(&["spec", field]))
 }
 
-fn path(names: &[&str]) -> Path {
+fn managed_field_path(names: &[&str]) -> ManagedFieldPath {
     names.iter().map(|name| format!("f:{name}")).collect()
 }
 
 /// Sets both names of an account that the manifest of a built-in kind drops, or changes only by its old name. The
 /// server would otherwise restore the account from the name that the hub doesn't own.
-pub(crate) fn settle_account(sent: &mut DynamicObject, live: &DynamicObject, dropped: &[Path]) {
+pub(crate) fn align_service_account_fields(
+    sent: &mut DynamicObject,
+    live: &DynamicObject,
+    dropped: &[ManagedFieldPath],
+) {
     for names in POD_SPECS {
         let pointer = format!("/{}", names.join("/"));
         let (Some(Value::Object(spec)), Some(found)) =
@@ -46,7 +50,8 @@ pub(crate) fn settle_account(sent: &mut DynamicObject, live: &DynamicObject, dro
             continue;
         };
         let [name, old_name] = ACCOUNT.map(|it| spec.get(it).and_then(Value::as_str));
-        let is_dropped = |it: &&str| dropped.contains(&path(&[names, &[*it]].concat()));
+        let is_dropped =
+            |it: &&str| dropped.contains(&managed_field_path(&[names, &[*it]].concat()));
         let wanted = match (name, old_name) {
             (Some(""), None) => "",
             (None, None) if ACCOUNT.iter().any(is_dropped) => "",
@@ -62,11 +67,14 @@ pub(crate) fn settle_account(sent: &mut DynamicObject, live: &DynamicObject, dro
 
 /// The dropped fields that an apply must remove, and that a server might keep: nobody else owns them, and they are no
 /// entries of the metadata or of data.
-pub(crate) fn doubtful(dropped: &[Path], live: &DynamicObject) -> Vec<Path> {
+pub(crate) fn fields_server_may_keep(
+    dropped: &[ManagedFieldPath],
+    live: &DynamicObject,
+) -> Vec<ManagedFieldPath> {
     let others = Value::from(owned_fields(live, |it| {
         it.manager.as_deref() != Some(FIELD_MANAGER)
     }));
-    let is_doubtful = |path: &&Path| {
+    let is_doubtful = |path: &&ManagedFieldPath| {
         !["f:metadata", "f:data", "f:binaryData"].contains(&path[0].as_str())
             && path
                 .iter()
@@ -76,7 +84,10 @@ pub(crate) fn doubtful(dropped: &[Path], live: &DynamicObject) -> Vec<Path> {
     dropped.iter().filter(is_doubtful).cloned().collect()
 }
 
-pub(crate) fn value_at<'a>(object: &'a DynamicObject, path: &Path) -> Option<&'a Value> {
+pub(crate) fn value_at<'a>(
+    object: &'a DynamicObject,
+    path: &ManagedFieldPath,
+) -> Option<&'a Value> {
     let found = path
         .iter()
         .try_fold(&object.data, |it, element| lookup(element, it));
@@ -84,7 +95,11 @@ pub(crate) fn value_at<'a>(object: &'a DynamicObject, path: &Path) -> Option<&'a
 }
 
 /// Whether an updated object has a value that a new one from the same manifest lacks, so that it is no default.
-pub(crate) fn is_stale(path: &Path, updated: &DynamicObject, new: &DynamicObject) -> bool {
+pub(crate) fn is_stale(
+    path: &ManagedFieldPath,
+    updated: &DynamicObject,
+    new: &DynamicObject,
+) -> bool {
     let is_allocated = path
         .last()
         .is_some_and(|it| ALLOCATED.contains(&it.as_str()));
@@ -96,7 +111,7 @@ pub(crate) fn is_stale(path: &Path, updated: &DynamicObject, new: &DynamicObject
 }
 
 /// A path as messages show it.
-pub(crate) fn text(path: &Path) -> String {
+pub(crate) fn display_path(path: &ManagedFieldPath) -> String {
     let parts = path.iter().map(|element| match element.strip_prefix("f:") {
         Some(name) => format!(".{name}"),
         None => "[*]".to_owned(),

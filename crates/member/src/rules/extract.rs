@@ -16,9 +16,11 @@ use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_status::managed_fields::{is_tool, lookup, unite};
 
-use crate::rules::marks::{FIELD_MANAGER, annotation, as_json, is_subresource, is_unsent};
+use crate::rules::marks::{
+    FIELD_MANAGER, annotation, as_json, is_subresource, is_unsent_annotation,
+};
 use crate::rules::ownership::owned_fields;
-use crate::rules::webhooks::without_opening;
+use crate::rules::webhooks::restore_failure_policies;
 
 /// The manifest from which an object was applied; none if this manager owns nothing in it. `live` has its
 /// managedFields.
@@ -42,22 +44,25 @@ pub fn manifest_of(live: &DynamicObject) -> Option<Value> {
         return None;
     }
     let mut whole = as_json(live);
-    without_opening(&mut whole);
-    let mut manifest = owned(&ours, &theirs, &whole);
+    restore_failure_policies(&mut whole);
+    let mut manifest = extract_owned_fields(&ours, &theirs, &whole);
     let map = manifest.as_object_mut()?;
     map.remove("status");
     for field in ["apiVersion", "kind"] {
         map.insert(field.to_owned(), whole[field].clone());
     }
     let owned = map.remove("metadata").unwrap_or_default();
-    map.insert("metadata".to_owned(), metadata(&owned, &whole["metadata"]));
+    map.insert(
+        "metadata".to_owned(),
+        extract_metadata(&owned, &whole["metadata"]),
+    );
     Some(manifest)
 }
 
 /// What people's tools have last applied of an object, as far as it records that. `live` has its managedFields.
 #[doc(hidden)]
 #[must_use]
-pub fn applied_by_tools(live: &DynamicObject) -> Option<Value> {
+pub fn last_applied_by_tools(live: &DynamicObject) -> Option<Value> {
     let fields = |of_tools: bool| {
         owned_fields(live, |entry| {
             let is_apply = entry.operation.as_deref() == Some("Apply") && !is_subresource(entry);
@@ -67,12 +72,16 @@ pub fn applied_by_tools(live: &DynamicObject) -> Option<Value> {
     let applied = fields(true);
     match applied.is_empty() {
         true => serde_json::from_str(annotation(live, labels::KUBECTL_LAST_APPLIED)?).ok(),
-        false => Some(owned(&applied, &fields(false), &as_json(live))),
+        false => Some(extract_owned_fields(
+            &applied,
+            &fields(false),
+            &as_json(live),
+        )),
     }
 }
 
 /// The metadata that a manifest contains.
-fn metadata(owned: &Value, live: &Value) -> Value {
+fn extract_metadata(owned: &Value, live: &Value) -> Value {
     let mut kept = Map::new();
     for field in ["name", "namespace"] {
         if let Some(value) = live.get(field) {
@@ -80,7 +89,8 @@ fn metadata(owned: &Value, live: &Value) -> Value {
         }
     }
     let is_mark = |key: &str| {
-        [labels::PLACED, keys::KEPT_KEYS, keys::HAD_PODS].contains(&key) || is_unsent(key)
+        [labels::PLACED, keys::KEPT_KEYS, keys::HAD_PODS].contains(&key)
+            || is_unsent_annotation(key)
     };
     for field in ["labels", "annotations"] {
         let mut map = owned.get(field).and_then(Value::as_object).cloned();
@@ -98,7 +108,11 @@ fn metadata(owned: &Value, live: &Value) -> Value {
 }
 
 /// The parts of a value that are in a set of fields. `theirs` are the fields below it that others own.
-fn owned(fields: &Map<String, Value>, theirs: &Map<String, Value>, value: &Value) -> Value {
+fn extract_owned_fields(
+    fields: &Map<String, Value>,
+    theirs: &Map<String, Value>,
+    value: &Value,
+) -> Value {
     let is_parent = |fields: &Map<String, Value>| fields.keys().any(|key| key != ".");
     if !is_parent(fields) {
         return match value {
@@ -112,7 +126,7 @@ fn owned(fields: &Map<String, Value>, theirs: &Map<String, Value>, value: &Value
         let value = lookup(key, value)?;
         let theirs = theirs.get(key).and_then(Value::as_object).unwrap_or(&none);
         let below = below.as_object().unwrap_or(&none);
-        Some((key, value, owned(below, theirs, value)))
+        Some((key, value, extract_owned_fields(below, theirs, value)))
     });
     match value {
         Value::Array(list) => {

@@ -12,7 +12,7 @@ use crate::rules::schema::{Schema, identity};
 
 /// One step from a value to a part of it.
 #[derive(Clone, Debug)]
-pub(crate) enum PathSegment {
+pub(crate) enum FieldPathSegment {
     /// A field of a map, or a position in a list of the manifest.
     Name(String),
     /// An item of a list, as managed fields name it.
@@ -20,16 +20,16 @@ pub(crate) enum PathSegment {
 }
 
 /// The path of a JSON pointer.
-pub(crate) fn of_pointer(pointer: &str) -> Vec<PathSegment> {
+pub(crate) fn parse_pointer(pointer: &str) -> Vec<FieldPathSegment> {
     let names = pointer.split('/').skip(1);
     names
-        .map(|name| PathSegment::Name(pointer::unescape(name)))
+        .map(|name| FieldPathSegment::Name(pointer::unescape(name)))
         .collect()
 }
 
 /// Expands each `*` in a JSON pointer to all items that a list has in the manifest, or to all keys that a map has in
 /// the manifest or in the live object.
-pub(crate) fn expand(pointer: &str, manifest: &Value, live: &Value) -> Vec<String> {
+pub(crate) fn expand_wildcards(pointer: &str, manifest: &Value, live: &Value) -> Vec<String> {
     let Some((parent, rest)) = pointer.split_once("/*/") else {
         // A trailing `*` selects the whole value, including parts that only the cluster has.
         let whole = pointer
@@ -37,7 +37,7 @@ pub(crate) fn expand(pointer: &str, manifest: &Value, live: &Value) -> Vec<Strin
             .filter(|parent| !parent.is_empty());
         return whole.map_or_else(
             || vec![pointer.to_owned()],
-            |whole| expand(whole, manifest, live),
+            |whole| expand_wildcards(whole, manifest, live),
         );
     };
     let names: BTreeSet<String> = match manifest.pointer(parent) {
@@ -53,13 +53,13 @@ pub(crate) fn expand(pointer: &str, manifest: &Value, live: &Value) -> Vec<Strin
     };
     let pointers = names.iter().map(|name| format!("{parent}/{name}/{rest}"));
     pointers
-        .flat_map(|pointer| expand(&pointer, manifest, live))
+        .flat_map(|pointer| expand_wildcards(&pointer, manifest, live))
         .collect()
 }
 
 /// Which fields of a set count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Extent {
+pub(crate) enum FieldSelection {
     /// Only the fields that the manifest also sets. An apply doesn't change the others anyway.
     InManifest,
     /// All fields of the set.
@@ -67,39 +67,39 @@ pub(crate) enum Extent {
 }
 
 /// The paths of a set of managed fields. `all` are the fields of all managers.
-pub(crate) fn of_fields(
+pub(crate) fn managed_field_paths(
     fields: &Fields,
     all: &Value,
     manifest: &Value,
     live: &Value,
-    extent: Extent,
-) -> Vec<Vec<PathSegment>> {
+    extent: FieldSelection,
+) -> Vec<Vec<FieldPathSegment>> {
     let mut elements: Vec<_> = fields.iter().filter(|(key, _)| *key != ".").collect();
     // Items are inserted at their positions, so they must be in the order of the live list.
-    elements.stable_sort_by_key(|(element, _)| position(element, live));
+    elements.stable_sort_by_key(|(element, _)| item_position(element, live));
     let mut paths = Vec::new();
     for (element, below) in elements {
         let (Some(below), Some(live)) = (below.as_object(), lookup(element, live)) else {
             continue;
         };
         let desired = lookup(element, manifest);
-        if desired.is_none() && extent == Extent::InManifest {
+        if desired.is_none() && extent == FieldSelection::InManifest {
             continue;
         }
         let step = match element.strip_prefix("f:") {
-            Some(name) => PathSegment::Name(name.to_owned()),
-            None => PathSegment::Item(element.clone()),
+            Some(name) => FieldPathSegment::Name(name.to_owned()),
+            None => FieldPathSegment::Item(element.clone()),
         };
         let is_whole = match step {
             // A manager can own a map without its entries.
-            PathSegment::Name(_) => all[element] == json!({}) && *live != json!({}),
-            PathSegment::Item(_) => {
+            FieldPathSegment::Name(_) => all[element] == json!({}) && *live != json!({}),
+            FieldPathSegment::Item(_) => {
                 desired.is_none() && (below.is_empty() || below.contains_key("."))
             }
         };
         let rests = match is_whole {
             true => vec![Vec::new()],
-            false => of_fields(
+            false => managed_field_paths(
                 below,
                 &all[element],
                 desired.unwrap_or(&Value::Null),
@@ -118,17 +118,17 @@ pub(crate) fn of_fields(
 
 /// Gives a field of the manifest the value that it has in the live object. `parent` is the name of the field that
 /// has these two values. Null stands for a missing value.
-pub(crate) fn copy(
+pub(crate) fn copy_live_value(
     schema: Schema<'_>,
     parent: &str,
-    path: &[PathSegment],
+    path: &[FieldPathSegment],
     manifest: &mut Value,
     live: &Value,
 ) {
     let Some((step, rest)) = path.split_first() else {
         return manifest.clone_from(live);
     };
-    let positions = positions(schema, parent, step, rest.first(), manifest, live);
+    let positions = item_positions(schema, parent, step, rest.first(), manifest, live);
     match (&mut *manifest, step) {
         (Value::Null, _) => {
             let empty = if live.is_array() {
@@ -137,20 +137,22 @@ pub(crate) fn copy(
                 json!({})
             };
             let mut filled = empty.clone();
-            copy(schema, parent, path, &mut filled, live);
+            copy_live_value(schema, parent, path, &mut filled, live);
             if filled != empty {
                 *manifest = filled;
             }
         }
-        (Value::Object(fields), PathSegment::Name(name)) => {
+        (Value::Object(fields), FieldPathSegment::Name(name)) => {
             let field = fields.entry(name).or_insert(Value::Null);
-            copy(schema, name, rest, field, &live[name]);
+            copy_live_value(schema, name, rest, field, &live[name]);
             if field.is_null() {
                 fields.remove(name);
             }
         }
         (Value::Array(items), _) => match positions {
-            (Some(ours), Some(theirs)) => copy(schema, "", rest, &mut items[ours], &live[theirs]),
+            (Some(ours), Some(theirs)) => {
+                copy_live_value(schema, "", rest, &mut items[ours], &live[theirs])
+            }
             (None, Some(theirs)) if rest.is_empty() => {
                 items.insert(theirs.min(items.len()), live[theirs].clone());
             }
@@ -162,19 +164,22 @@ pub(crate) fn copy(
 
 /// Where an item is in the manifest's list and in the live one. The cluster may have added items before it, so its
 /// keys count if it has any.
-fn positions(
+fn item_positions(
     schema: Schema<'_>,
     parent: &str,
-    step: &PathSegment,
-    next: Option<&PathSegment>,
+    step: &FieldPathSegment,
+    next: Option<&FieldPathSegment>,
     manifest: &Value,
     live: &Value,
 ) -> (Option<usize>, Option<usize>) {
     let name = match step {
-        PathSegment::Item(element) => {
-            return (position(element, manifest), position(element, live));
+        FieldPathSegment::Item(element) => {
+            return (
+                item_position(element, manifest),
+                item_position(element, live),
+            );
         }
-        PathSegment::Name(name) => name,
+        FieldPathSegment::Name(name) => name,
     };
     let (Ok(index), Some(ours), Some(theirs)) =
         (name.parse::<usize>(), manifest.as_array(), live.as_array())
@@ -191,7 +196,7 @@ fn positions(
     };
     let by_key = ours.get(index).and_then(|item| twin(item, theirs));
     // An item with another key is another item, unless the key itself is the field that the cluster may change.
-    let is_key = |keys: &[&str]| matches!(next, Some(PathSegment::Name(name)) if keys.contains(&name.as_str()));
+    let is_key = |keys: &[&str]| matches!(next, Some(FieldPathSegment::Name(name)) if keys.contains(&name.as_str()));
     let by_index = index >= ours.len() || schema.keys(parent, theirs).is_none_or(is_key);
     let is_unmatched = by_index
         && theirs
@@ -203,7 +208,7 @@ fn positions(
     )
 }
 
-pub(crate) fn position(element: &str, list: &Value) -> Option<usize> {
+pub(crate) fn item_position(element: &str, list: &Value) -> Option<usize> {
     let (items, item) = (list.as_array()?, lookup(element, list)?);
     items.iter().position(|other| std::ptr::eq(other, item))
 }

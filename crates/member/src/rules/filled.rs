@@ -19,8 +19,8 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::replicas::copy;
 use windlass_status::managed_fields::lookup;
 
-use crate::rules::field_path::{self, Extent};
-use crate::rules::marks::{FIELD_MANAGER, as_stored, is_outdated};
+use crate::rules::field_path::{self, FieldSelection};
+use crate::rules::marks::{FIELD_MANAGER, is_outdated, normalize_string_data};
 use crate::rules::ownership::owned_fields;
 use crate::rules::schema::{Schema, is_empty};
 
@@ -60,27 +60,27 @@ const ENFORCER: &str = "admissionsenforcer";
 /// The keys of the selector expressions that AKS adds. Only AKS uses the first key.
 const ENFORCED: [&str; 2] = ["kubernetes.azure.com/managedby", "control-plane"];
 
-/// Whether the result of [`left_to_cluster`] depends on the managedFields of the live object.
-pub(crate) fn needs_managers(manifest: &Manifest) -> bool {
-    has_webhooks(&manifest.id) || empty_certificates(manifest).next().is_some()
+/// Whether the result of [`omit_cluster_filled_fields`] depends on the managedFields of the live object.
+pub(crate) fn needs_managed_fields(manifest: &Manifest) -> bool {
+    has_webhooks(&manifest.id) || empty_certificate_keys(manifest).next().is_some()
 }
 
 pub(crate) fn has_webhooks(id: &ManifestId) -> bool {
     id.group == ADMISSION && id.kind.ends_with("WebhookConfiguration")
 }
 
-/// The manifest without the values that the cluster fills in. With [`Extent::All`], it has the live values of the
+/// The manifest without the values that the cluster fills in. With [`FieldSelection::All`], it has the live values of the
 /// fields that are not sent. Its digest stays that of the original manifest.
-pub(crate) fn left_to_cluster<'a>(
+pub(crate) fn omit_cluster_filled_fields<'a>(
     manifest: &'a Manifest,
     live: Option<&DynamicObject>,
-    extent: Extent,
+    extent: FieldSelection,
 ) -> Cow<'a, Manifest> {
     let mut result = Cow::Borrowed(manifest);
     let values = live
-        .filter(|_| extent == Extent::All)
+        .filter(|_| extent == FieldSelection::All)
         .map_or(&Value::Null, |live| &live.data);
-    for pointer in placeholders(manifest) {
+    for pointer in placeholder_pointers(manifest) {
         let object = &mut result.to_mut().object;
         if let Some((parent, name)) = pointer.rsplit_once('/')
             && let Some(Value::Object(fields)) = object.pointer_mut(parent)
@@ -88,21 +88,21 @@ pub(crate) fn left_to_cluster<'a>(
             fields.remove(name);
         }
         if !values.is_null() {
-            let path = field_path::of_pointer(&pointer);
-            field_path::copy(Schema::of(&manifest.id), "", &path, object, values);
+            let path = field_path::parse_pointer(&pointer);
+            field_path::copy_live_value(Schema::of(&manifest.id), "", &path, object, values);
         }
     }
     if let Some(live) = live {
         keep_certificates(&mut result, live);
-        keep_size(&mut result, live);
+        keep_volume_size(&mut result, live);
         if has_webhooks(&manifest.id) {
-            keep_enforced(&mut result, live, extent);
+            keep_aks_selector_expressions(&mut result, live, extent);
         }
     }
     result
 }
 
-fn placeholders(Manifest { id, object, .. }: &Manifest) -> Vec<String> {
+fn placeholder_pointers(Manifest { id, object, .. }: &Manifest) -> Vec<String> {
     if id.group == "rbac.authorization.k8s.io" && !object["aggregationRule"].is_null() {
         return vec!["/rules".to_owned()];
     }
@@ -114,13 +114,13 @@ fn placeholders(Manifest { id, object, .. }: &Manifest) -> Vec<String> {
         |value: &Value| is_empty(value) || value == "" || value == 0 || value == "Cg==";
     of_kind
         .flat_map(|(_, _, pointers)| *pointers)
-        .flat_map(|pointer| field_path::expand(pointer, object, &Value::Null))
+        .flat_map(|pointer| field_path::expand_wildcards(pointer, object, &Value::Null))
         .filter(|pointer| object.pointer(pointer).is_some_and(is_placeholder))
         .collect()
 }
 
 /// The keys of a Secret or ConfigMap that are for a certificate or its key, and empty.
-fn empty_certificates(Manifest { id, object, .. }: &Manifest) -> impl Iterator<Item = &String> {
+fn empty_certificate_keys(Manifest { id, object, .. }: &Manifest) -> impl Iterator<Item = &String> {
     let has_keys = id.group.is_empty() && matches!(id.kind.as_str(), "Secret" | "ConfigMap");
     let entries = ["data", "stringData"]
         .into_iter()
@@ -138,15 +138,15 @@ fn empty_certificates(Manifest { id, object, .. }: &Manifest) -> impl Iterator<I
 
 fn keep_certificates(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
     let is_outdated = is_outdated(live, manifest);
-    let keys: Vec<String> = empty_certificates(manifest)
-        .filter(|key| !(is_outdated && is_only_hubs(live, key)))
+    let keys: Vec<String> = empty_certificate_keys(manifest)
+        .filter(|key| !(is_outdated && is_written_only_by_hub(live, key)))
         .cloned()
         .collect();
     if keys.is_empty() {
         return;
     }
     let Manifest { id, object, .. } = manifest.to_mut();
-    *object = as_stored(id, object.take());
+    *object = normalize_string_data(id, object.take());
     for key in keys {
         let sent = object.get_mut("data").and_then(|data| data.get_mut(&key));
         if let (Some(sent), Some(found)) = (sent, live.data["data"].get(&key)) {
@@ -155,7 +155,7 @@ fn keep_certificates(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
     }
 }
 
-fn keep_size(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
+fn keep_volume_size(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
     const SIZE: &str = "/spec/resources/requests/storage";
     if !manifest.id.group.is_empty() || manifest.id.kind != "PersistentVolumeClaim" {
         return;
@@ -175,7 +175,7 @@ fn keep_size(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
 }
 
 /// Whether nobody but the hub has written a key, so that its value is from an earlier manifest.
-fn is_only_hubs(live: &DynamicObject, key: &str) -> bool {
+fn is_written_only_by_hub(live: &DynamicObject, key: &str) -> bool {
     let element = format!("f:{key}");
     let is_owned = |by_hub: bool| {
         let owned = Value::from(owned_fields(live, |entry| {
@@ -188,21 +188,25 @@ fn is_only_hubs(live: &DynamicObject, key: &str) -> bool {
 
 /// A selector has only one owner, so the managed fields don't say which expressions AKS has added. While the manifest
 /// stays the same, those are all that it lacks. A new manifest may have dropped some, so then only the known ones stay.
-fn keep_enforced(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject, extent: Extent) {
+fn keep_aks_selector_expressions(
+    manifest: &mut Cow<'_, Manifest>,
+    live: &DynamicObject,
+    extent: FieldSelection,
+) {
     let owned = Value::from(owned_fields(live, |entry| {
         entry.manager.as_deref() == Some(ENFORCER)
     }));
     let is_outdated = is_outdated(live, manifest);
-    for index in 0..list(&manifest.object["webhooks"]).len() {
+    for index in 0..array_or_empty(&manifest.object["webhooks"]).len() {
         let webhook = &manifest.object["webhooks"][index];
         let element = format!("k:{}", json!({"name": webhook["name"]}));
         let selector = &webhook["namespaceSelector"];
-        let is_sent = selector.is_object() || selector.is_null() && extent == Extent::All;
+        let is_sent = selector.is_object() || selector.is_null() && extent == FieldSelection::All;
         let Some(twin) = lookup(&element, &live.data["webhooks"]).filter(|_| is_sent) else {
             continue;
         };
-        let wanted = list(&selector["matchExpressions"]);
-        let found = list(&twin["namespaceSelector"]["matchExpressions"]);
+        let wanted = array_or_empty(&selector["matchExpressions"]);
+        let found = array_or_empty(&twin["namespaceSelector"]["matchExpressions"]);
         let is_owner = !owned["f:webhooks"][&element]["f:namespaceSelector"].is_null();
         let is_aks = is_owner
             || found
@@ -227,7 +231,7 @@ fn keep_enforced(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject, extent:
     }
 }
 
-fn list(value: &Value) -> &[Value] {
+fn array_or_empty(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
@@ -237,7 +241,7 @@ mod tests {
 
     use super::*;
 
-    fn sent(kind: &str, mut object: Value, mut live: Value, extent: Extent) -> Value {
+    fn sent(kind: &str, mut object: Value, mut live: Value, extent: FieldSelection) -> Value {
         let (version, kind) = kind.split_once(' ').unwrap();
         (object["apiVersion"], object["kind"]) = (json!(version), json!(kind));
         live["metadata"]["name"] = json!("a");
@@ -245,7 +249,7 @@ mod tests {
             Manifest::of_snapshot(object),
             serde_json::from_value(live).unwrap(),
         );
-        let mut sent = left_to_cluster(&manifest, Some(&live), extent)
+        let mut sent = omit_cluster_filled_fields(&manifest, Some(&live), extent)
             .object
             .clone();
         sent.as_object_mut()
@@ -280,13 +284,13 @@ mod tests {
         ];
         for (kind, manifest, live, expected) in rows {
             assert_eq!(
-                sent(kind, manifest.clone(), live, Extent::InManifest),
+                sent(kind, manifest.clone(), live, FieldSelection::InManifest),
                 expected,
                 "{manifest}"
             );
         }
         assert_eq!(
-            sent(WEBHOOKS, ca(json!("")), ca(json!("x")), Extent::All),
+            sent(WEBHOOKS, ca(json!("")), ca(json!("x")), FieldSelection::All),
             ca(json!("x"))
         );
     }
@@ -310,7 +314,7 @@ mod tests {
             if is_new {
                 live["metadata"]["annotations"] = json!({labels::SPEC_HASH: "other"});
             }
-            let sent = sent("v1 ConfigMap", with(""), live, Extent::InManifest);
+            let sent = sent("v1 ConfigMap", with(""), live, FieldSelection::InManifest);
             assert_eq!(sent, with(expected), "{owners:?} {is_new}");
         }
     }
@@ -339,7 +343,7 @@ mod tests {
                 live["metadata"]["annotations"] = json!({labels::SPEC_HASH: "other"});
             }
             assert_eq!(
-                sent(WEBHOOKS, hooks(&["ours"]), live, Extent::InManifest),
+                sent(WEBHOOKS, hooks(&["ours"]), live, FieldSelection::InManifest),
                 hooks(expected),
                 "{manager} {found:?}"
             );

@@ -18,10 +18,10 @@ use windlass_render::replicas::{autoscaled, covers, divided_field};
 use windlass_render::{ObjectId, ignore_rules};
 use windlass_status::digest::Digest;
 
-use crate::rules::field_path::{self, Extent};
-use crate::rules::filled::left_to_cluster;
+use crate::rules::field_path::{self, FieldSelection};
+use crate::rules::filled::omit_cluster_filled_fields;
 use crate::rules::kept_keys;
-use crate::rules::marks::{FIELD_MANAGER, as_json, as_stored, is_outdated};
+use crate::rules::marks::{FIELD_MANAGER, as_json, is_outdated, normalize_string_data};
 use crate::rules::ownership::owned_fields;
 use crate::rules::schema::Schema;
 
@@ -30,14 +30,14 @@ pub(crate) const REPLICAS: &str = "/spec/replicas";
 
 /// The fields of one object that are left to the cluster.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Ignored {
+pub(crate) struct IgnoredFields {
     pub pointers: BTreeSet<String>,
     pub managers: BTreeSet<String>,
     /// An autoscaler that exists only on the cluster changes the replicas.
     pub is_scaled: bool,
 }
 
-impl Ignored {
+impl IgnoredFields {
     /// Collects the ignored fields from a manifest's annotations, the placement's rules, and placed autoscalers.
     pub fn of(
         manifest: &Manifest,
@@ -71,7 +71,7 @@ impl Ignored {
 
     /// The error in the ignore rules, if any. The object must not be applied then, because the apply could overwrite
     /// the field that the user meant to ignore.
-    pub fn mistake(&self, manifest: &Manifest) -> Option<String> {
+    pub fn rule_error(&self, manifest: &Manifest) -> Option<String> {
         if let Some(field) = divided_field(&manifest.object)
             && self.pointers.iter().any(|pointer| covers(pointer, field))
         {
@@ -118,18 +118,18 @@ impl Ignored {
         &self,
         manifest: &'a Manifest,
         live: &DynamicObject,
-        extent: Extent,
+        extent: FieldSelection,
     ) -> Cow<'a, Manifest> {
-        let mut changed = left_to_cluster(manifest, Some(live), extent);
-        if extent == Extent::InManifest {
-            let kept = kept_keys::of(manifest, live, self.has_rules());
-            kept_keys::put(&kept, &mut changed, live);
+        let mut changed = omit_cluster_filled_fields(manifest, Some(live), extent);
+        if extent == FieldSelection::InManifest {
+            let kept = kept_keys::pointers_to_keep(manifest, live, self.has_rules());
+            kept_keys::copy_into_manifest(&kept, &mut changed, live);
         }
         if self.is_empty() {
             return changed;
         }
         let (mut changed, values) = (changed.into_owned(), as_json(live));
-        changed.object = as_stored(&manifest.id, changed.object);
+        changed.object = normalize_string_data(&manifest.id, changed.object);
         let pointers = self.pointers.iter().map(String::as_str);
         let divided = divided_field(&manifest.object);
         // An autoscaler does nothing while its target has no replicas, so only the share can start a standby.
@@ -143,8 +143,8 @@ impl Ignored {
                 Some(key) if manifest.id.kind == "Secret" => format!("/data{key}"),
                 _ => pointer.to_owned(),
             })
-            .flat_map(|pointer| field_path::expand(&pointer, &changed.object, &values))
-            .map(|pointer| field_path::of_pointer(&pointer))
+            .flat_map(|pointer| field_path::expand_wildcards(&pointer, &changed.object, &values))
+            .map(|pointer| field_path::parse_pointer(&pointer))
             .collect();
         let owned = owned_fields(live, |entry| {
             entry
@@ -154,7 +154,7 @@ impl Ignored {
         });
         if !owned.is_empty() {
             let all = Value::Object(owned_fields(live, |entry| entry.manager.is_some()));
-            paths.extend(field_path::of_fields(
+            paths.extend(field_path::managed_field_paths(
                 &owned,
                 &all,
                 &changed.object,
@@ -164,7 +164,7 @@ impl Ignored {
         }
         let schema = Schema::of(&manifest.id);
         for path in paths {
-            field_path::copy(schema, "", &path, &mut changed.object, &values);
+            field_path::copy_live_value(schema, "", &path, &mut changed.object, &values);
         }
         Cow::Owned(changed)
     }
@@ -222,18 +222,18 @@ mod tests {
         let live: DynamicObject = serde_json::from_value(live).unwrap();
         for (field, object, expected) in rows {
             let manifest = Manifest::of_snapshot(object.clone());
-            let ignored = Ignored {
+            let ignored = IgnoredFields {
                 pointers: [field.to_owned()].into(),
-                ..Ignored::default()
+                ..IgnoredFields::default()
             };
-            let sent = ignored.with_live_values(&manifest, &live, Extent::InManifest);
+            let sent = ignored.with_live_values(&manifest, &live, FieldSelection::InManifest);
             assert_eq!(sent.object, expected, "{field} of {object}");
         }
     }
 
     /// The containers to send with an ignore annotation. On the cluster, `injector` has put a sidecar first, and
     /// `tuner` has changed the image of the app.
-    fn containers(key: &str, rules: &str, extent: Extent) -> Value {
+    fn containers(key: &str, rules: &str, extent: FieldSelection) -> Value {
         let manifest = Manifest::of_snapshot(json!({"apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": "p", "annotations": {key: rules}},
             "spec": {"containers": [{"name": "app", "image": "1"}]}}));
@@ -247,13 +247,13 @@ mod tests {
                 owns("tuner", "app", json!({"f:image": {}, "f:tty": {}}))]},
             "spec": {"containers": [{"name": "sidecar", "image": "s"}, {"name": "app", "image": "2", "tty": true}]}});
         let live = serde_json::from_value(live).unwrap();
-        let ignored = Ignored::of(&manifest, &[], &HashSet::new());
+        let ignored = IgnoredFields::of(&manifest, &[], &HashSet::new());
         ignored.with_live_values(&manifest, &live, extent).object["spec"]["containers"].clone()
     }
 
     #[test]
     fn ignore_rules_match_list_items_by_merge_key() {
-        use Extent::{All, InManifest};
+        use FieldSelection::{All, InManifest};
         let app = |image: &str| json!([{"name": "app", "image": image}]);
         let both =
             json!([{"name": "sidecar", "image": "s"}, {"name": "app", "image": "2", "tty": true}]);
@@ -278,7 +278,7 @@ mod tests {
         let live = json!({"containers": [{"name": "sidecar", "image": "s"}], "filled": {"k": "old"}, "empty": {},
             "metadata": {"managedFields": [{"manager": "tuner", "fieldsV1": {"f:filled": {}, "f:empty": {}}},
                 {"manager": FIELD_MANAGER, "fieldsV1": {"f:filled": {"f:k": {}}}}]}});
-        let ignored = Ignored {
+        let ignored = IgnoredFields {
             pointers: ["/containers/0/image".to_owned()].into(),
             managers: ["tuner".to_owned()].into(),
             is_scaled: false,
@@ -289,7 +289,7 @@ mod tests {
         );
         assert_eq!(
             ignored
-                .with_live_values(&manifest, &live, Extent::All)
+                .with_live_values(&manifest, &live, FieldSelection::All)
                 .object,
             manifest.object
         );
@@ -302,11 +302,11 @@ mod tests {
         );
         let live = serde_json::from_value(json!({"metadata": {}, "data": {"k": "Yg=="}})).unwrap();
         for pointer in ["/data/k", "/stringData/k"] {
-            let ignored = Ignored {
+            let ignored = IgnoredFields {
                 pointers: [pointer.to_owned()].into(),
-                ..Ignored::default()
+                ..IgnoredFields::default()
             };
-            let sent = ignored.with_live_values(&manifest, &live, Extent::InManifest);
+            let sent = ignored.with_live_values(&manifest, &live, FieldSelection::InManifest);
             assert_eq!(
                 sent.object,
                 json!({"apiVersion": "v1", "kind": "Secret", "data": {"k": "Yg=="}})

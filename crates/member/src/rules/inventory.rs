@@ -23,14 +23,14 @@ pub struct Inventory {
 
 /// An object in any version. Unlike a [`ManifestId`], it copies no text.
 #[derive(PartialEq, Eq, Hash)]
-struct Identity<'a> {
+struct VersionlessId<'a> {
     group: &'a str,
     kind: &'a str,
     namespace: Option<&'a str>,
     name: &'a str,
 }
 
-impl<'a> Identity<'a> {
+impl<'a> VersionlessId<'a> {
     fn of(id: &'a ManifestId) -> Self {
         Self {
             group: &id.group,
@@ -53,7 +53,7 @@ impl<'a> Identity<'a> {
 /// The object that an entry names.
 #[must_use]
 pub fn id_of(entry: &AppliedResourceMeta) -> ManifestId {
-    let identity = Identity::of_entry(entry);
+    let identity = VersionlessId::of_entry(entry);
     ManifestId {
         group: identity.group.to_owned(),
         version: entry.version.clone().unwrap_or_default(),
@@ -70,7 +70,7 @@ pub fn digest_of(entry: &AppliedResourceMeta) -> Option<&str> {
 }
 
 /// Whether an entry only records that its object is about to be created. The object may belong to somebody else.
-pub(crate) fn is_intent(entry: &AppliedResourceMeta) -> bool {
+pub(crate) fn is_creation_intent(entry: &AppliedResourceMeta) -> bool {
     entry.origin == Some(Origin::Created) && entry.uid.is_none()
 }
 
@@ -132,14 +132,15 @@ impl Inventory {
 
     /// The entry for an object that another placement hands over. If this placement has created that very object, it
     /// stays `Created`, even if the other placement has recorded it as adopted.
-    pub(crate) fn inherited(
+    pub(crate) fn transferred_entry(
         &self,
         given: &AppliedResourceMeta,
         uid: Option<String>,
     ) -> AppliedResourceMeta {
         let own = self.get(&id_of(given));
-        let own = own
-            .filter(|own| own.origin == Some(Origin::Created) && !is_intent(own) && own.uid == uid);
+        let own = own.filter(|own| {
+            own.origin == Some(Origin::Created) && !is_creation_intent(own) && own.uid == uid
+        });
         AppliedResourceMeta {
             ordinal: HANDED_OVER,
             origin: own.unwrap_or(given).origin,
@@ -154,10 +155,10 @@ impl Inventory {
         &self,
         wanted: impl Iterator<Item = &'a ManifestId>,
     ) -> Vec<AppliedResourceMeta> {
-        let wanted: HashSet<Identity<'_>> = wanted.map(Identity::of).collect();
+        let wanted: HashSet<VersionlessId<'_>> = wanted.map(VersionlessId::of).collect();
         self.entries
             .iter()
-            .filter(|entry| !wanted.contains(&Identity::of_entry(entry)))
+            .filter(|entry| !wanted.contains(&VersionlessId::of_entry(entry)))
             .cloned()
             .collect()
     }
@@ -297,7 +298,7 @@ mod tests {
             (Some(entry(Adopted, Some("live"))), Created, Created),
         ] {
             let heir = Inventory::of(Some(own.as_slice()));
-            let found = heir.inherited(&entry(given, None), Some("live".to_owned()));
+            let found = heir.transferred_entry(&entry(given, None), Some("live".to_owned()));
             assert_eq!(found.origin, Some(expected), "{own:?} {given:?}");
         }
     }

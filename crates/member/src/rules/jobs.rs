@@ -45,7 +45,7 @@ impl JobState {
 
     /// The state of a live Job, given the result of its health rule, if it has one. A Job that has ended no longer
     /// changes, so it has failed unless it is available.
-    pub const fn by_rule(self, verdict: Option<&Availability>) -> Self {
+    pub const fn with_health_verdict(self, verdict: Option<&Availability>) -> Self {
         match (self, verdict) {
             (_, None) => self,
             (Self::Unfinished | Self::Awaited, _) => Self::Awaited,
@@ -55,22 +55,26 @@ impl JobState {
     }
 
     /// The digest for the Job's entry. It omits the rules for ignored fields, so a new rule does not rerun the Job.
-    pub fn record(self, manifest: &Manifest) -> String {
+    pub fn inventory_digest(self, manifest: &Manifest) -> String {
         let state = match self {
             Self::Failed => "Failed",
             Self::Awaited => "Awaited",
             Self::Unfinished | Self::Finished => "Started",
         };
-        format!("{}/{}/{state}", manifest.digest, template(manifest))
+        format!("{}/{}/{state}", manifest.digest, template_digest(manifest))
     }
 
     /// How a missing Job has ended according to its entry; none if it must run. A completed Job runs again with another
     /// template, and a failed one with any change.
-    pub fn recorded(entry: &AppliedResourceMeta, manifest: &Manifest) -> Option<Self> {
+    pub fn from_inventory_entry(entry: &AppliedResourceMeta, manifest: &Manifest) -> Option<Self> {
         let parts: Vec<&str> = entry.digest.as_deref()?.split('/').collect();
         let (digest, state) = match parts[..] {
-            [_, ran, "Started"] => return template(manifest).is(ran).then_some(Self::Finished),
-            [_, ran, "Awaited"] => return template(manifest).is(ran).then_some(Self::Awaited),
+            [_, ran, "Started"] => {
+                return template_digest(manifest).is(ran).then_some(Self::Finished);
+            }
+            [_, ran, "Awaited"] => {
+                return template_digest(manifest).is(ran).then_some(Self::Awaited);
+            }
             [digest, .., "Failed"] => (digest, Self::Failed),
             // Earlier versions recorded no template, or only the digest.
             [digest, "Started"] => (digest, Self::Finished),
@@ -104,7 +108,7 @@ impl JobState {
     }
 }
 
-fn template(manifest: &Manifest) -> Digest {
+fn template_digest(manifest: &Manifest) -> Digest {
     Digest::of_json(&manifest.object["spec"]["template"])
 }
 
@@ -131,11 +135,19 @@ mod tests {
         let earlier = |state: &str| Some(format!("{}/{state}", once.digest));
         for (digest, manifest, expected) in [
             (None, &once, None),
-            (Some(Unfinished.record(&once)), &once, Some(Finished)),
-            (Some(Failed.record(&once)), &once, Some(Failed)),
-            (Some(Finished.record(&once)), &changed, None),
-            (Some(Finished.record(&once)), &same_template, Some(Finished)),
-            (Some(Failed.record(&once)), &same_template, None),
+            (
+                Some(Unfinished.inventory_digest(&once)),
+                &once,
+                Some(Finished),
+            ),
+            (Some(Failed.inventory_digest(&once)), &once, Some(Failed)),
+            (Some(Finished.inventory_digest(&once)), &changed, None),
+            (
+                Some(Finished.inventory_digest(&once)),
+                &same_template,
+                Some(Finished),
+            ),
+            (Some(Failed.inventory_digest(&once)), &same_template, None),
             (earlier("Started"), &once, Some(Finished)),
             (earlier("Failed"), &once, Some(Failed)),
             (earlier("Started"), &changed, None),
@@ -143,7 +155,7 @@ mod tests {
             (Some(without_ttl.digest.to_string()), &without_ttl, None),
             // A webhook on the cluster has added the TTL.
             (
-                Some(Finished.record(&without_ttl)),
+                Some(Finished.inventory_digest(&without_ttl)),
                 &without_ttl,
                 Some(Finished),
             ),
@@ -152,7 +164,11 @@ mod tests {
                 digest,
                 ..AppliedResourceMeta::default()
             };
-            assert_eq!(JobState::recorded(&entry, manifest), expected, "{entry:?}");
+            assert_eq!(
+                JobState::from_inventory_entry(&entry, manifest),
+                expected,
+                "{entry:?}"
+            );
         }
     }
 }

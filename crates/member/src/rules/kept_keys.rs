@@ -28,12 +28,12 @@ use crate::rules::ownership::owned_fields;
 use crate::rules::schema::{Schema, is_empty};
 
 /// Whether a built-in kind has such a key that is not recorded, so that the owner of its map matters.
-pub(crate) fn needs_managers(manifest: &Manifest, live: &DynamicObject) -> bool {
+pub(crate) fn needs_managed_fields(manifest: &Manifest, live: &DynamicObject) -> bool {
     let (schema, mut found) = (Schema::of(&manifest.id), false);
     if schema.is_builtin() {
-        shared_maps(&manifest.object, &live.data, &mut Vec::new(), &mut |map| {
+        visit_common_maps(&manifest.object, &live.data, &mut Vec::new(), &mut |map| {
             let is_atomic = map.path.last().is_some_and(|it| schema.is_atomic(it));
-            found |= is_atomic && !map.added().is_subset(&recorded(live));
+            found |= is_atomic && !map.added_pointers().is_subset(&recorded_pointers(live));
             !is_atomic
         });
     }
@@ -41,8 +41,12 @@ pub(crate) fn needs_managers(manifest: &Manifest, live: &DynamicObject) -> bool 
 }
 
 /// The pointers of the keys that stay. With ignore rules, a controller may own a map without having added to it.
-pub(crate) fn of(manifest: &Manifest, live: &DynamicObject, has_rules: bool) -> BTreeSet<String> {
-    let mut kept = recorded(live);
+pub(crate) fn pointers_to_keep(
+    manifest: &Manifest,
+    live: &DynamicObject,
+    has_rules: bool,
+) -> BTreeSet<String> {
+    let mut kept = recorded_pointers(live);
     kept.retain(|it| live.data.pointer(it).is_some() && manifest.object.pointer(it).is_none());
     let is_same = has_hash_of(live, manifest);
     let can_tell = is_same || is_outdated(live, manifest) && !has_rules;
@@ -57,12 +61,12 @@ pub(crate) fn of(manifest: &Manifest, live: &DynamicObject, has_rules: bool) -> 
         }))
     };
     let (controllers, others) = (fields(true), fields(false));
-    shared_maps(&manifest.object, &live.data, &mut Vec::new(), &mut |map| {
-        let Some(owned) = map.within(&controllers).as_object() else {
+    visit_common_maps(&manifest.object, &live.data, &mut Vec::new(), &mut |map| {
+        let Some(owned) = map.managed_fields_subtree(&controllers).as_object() else {
             return false;
         };
-        if owned.is_empty() && map.within(&others).is_null() {
-            let added = map.added();
+        if owned.is_empty() && map.managed_fields_subtree(&others).is_null() {
+            let added = map.added_pointers();
             if is_same || added.len() == 1 {
                 kept.extend(added);
             }
@@ -73,7 +77,11 @@ pub(crate) fn of(manifest: &Manifest, live: &DynamicObject, has_rules: bool) -> 
 }
 
 /// Gives a manifest the live values of these keys, and the record of them.
-pub(crate) fn put(kept: &BTreeSet<String>, manifest: &mut Cow<'_, Manifest>, live: &DynamicObject) {
+pub(crate) fn copy_into_manifest(
+    kept: &BTreeSet<String>,
+    manifest: &mut Cow<'_, Manifest>,
+    live: &DynamicObject,
+) {
     if kept.is_empty() {
         return;
     }
@@ -84,14 +92,14 @@ pub(crate) fn put(kept: &BTreeSet<String>, manifest: &mut Cow<'_, Manifest>, liv
     annotate(object, keys::KEPT_KEYS, &text::list(kept));
 }
 
-/// Whether the object has another record than its manifest has got from [`put`]. The apply that removes a record also
+/// Whether the object has another record than its manifest has got from [`copy_into_manifest`]. The apply that removes a record also
 /// takes the map back from its controller.
 pub(crate) fn is_record_outdated(sent: &Manifest, live: &DynamicObject) -> bool {
     windlass_render::fields::annotation(&sent.object, keys::KEPT_KEYS)
         != annotation(live, keys::KEPT_KEYS)
 }
 
-fn recorded(live: &DynamicObject) -> BTreeSet<String> {
+fn recorded_pointers(live: &DynamicObject) -> BTreeSet<String> {
     let all = annotation(live, keys::KEPT_KEYS)
         .unwrap_or_default()
         .split(", ");
@@ -100,21 +108,21 @@ fn recorded(live: &DynamicObject) -> BTreeSet<String> {
 }
 
 /// A map that both the manifest and the live object have.
-struct Map<'a> {
+struct CommonMap<'a> {
     path: &'a [&'a str],
     wanted: &'a Value,
     found: &'a Value,
 }
 
-impl Map<'_> {
+impl CommonMap<'_> {
     /// The part of a set of managed fields that is about this map.
-    fn within<'f>(&self, fields: &'f Value) -> &'f Value {
+    fn managed_fields_subtree<'f>(&self, fields: &'f Value) -> &'f Value {
         let names = self.path.iter();
         names.fold(fields, |fields, name| &fields[format!("f:{name}")])
     }
 
     /// The pointers of the values in the live map, at any depth, that the manifest lacks.
-    fn added(&self) -> BTreeSet<String> {
+    fn added_pointers(&self) -> BTreeSet<String> {
         let pointer = self
             .path
             .iter()
@@ -136,22 +144,22 @@ fn collect_added(pointer: &str, wanted: &Value, found: &Value, added: &mut BTree
 }
 
 /// Visits the maps outside of lists, from the top. `visit` returns whether to go on below a map.
-fn shared_maps<'a>(
+fn visit_common_maps<'a>(
     wanted: &'a Value,
     found: &Value,
     path: &mut Vec<&'a str>,
-    visit: &mut dyn FnMut(Map<'_>) -> bool,
+    visit: &mut dyn FnMut(CommonMap<'_>) -> bool,
 ) {
     for (name, wanted) in wanted.as_object().into_iter().flatten() {
         let found = &found[name];
         if wanted.is_object() && found.is_object() {
             path.push(name);
-            if visit(Map {
+            if visit(CommonMap {
                 path,
                 wanted,
                 found,
             }) {
-                shared_maps(wanted, found, path, visit);
+                visit_common_maps(wanted, found, path, visit);
             }
             path.pop();
         }

@@ -49,7 +49,7 @@ pub const UNSENT_ANNOTATIONS: [&str; 4] = [
 
 /// Whether an annotation of a manifest is not sent. A manifest that was copied from a retained object must not bring
 /// its old deadline along.
-pub(crate) fn is_unsent(key: &str) -> bool {
+pub(crate) fn is_unsent_annotation(key: &str) -> bool {
     UNSENT_ANNOTATIONS.contains(&key) || key == keys::RETAINED_SINCE
 }
 
@@ -85,7 +85,7 @@ impl OwnerVersion {
 /// An owner reference to the AppliedWork. It blocks the owner's deletion, but is not a controller reference.
 #[must_use]
 pub fn owner_reference(work: &AppliedWork) -> Value {
-    reference_in(OwnerVersion::of(work), work)
+    versioned_owner_reference(OwnerVersion::of(work), work)
 }
 
 /// Keeps the API versions of the owner references that an object already has. Another manager may own them.
@@ -97,7 +97,7 @@ pub(crate) fn keep_owner_versions(sent: &mut DynamicObject, live: &DynamicObject
     }
 }
 
-fn reference_in(version: OwnerVersion, work: &AppliedWork) -> Value {
+fn versioned_owner_reference(version: OwnerVersion, work: &AppliedWork) -> Value {
     json!({
         "apiVersion": version.api_version(),
         "kind": OWNER_KIND,
@@ -108,12 +108,12 @@ fn reference_in(version: OwnerVersion, work: &AppliedWork) -> Value {
 }
 
 /// The step of a JSON patch that fails if the object has changed since it was read.
-pub(crate) fn test_unchanged(live: &DynamicObject) -> Value {
+pub(crate) fn precondition_op(live: &DynamicObject) -> Value {
     json!({"op": "test", "path": "/metadata/resourceVersion", "value": live.metadata.resource_version})
 }
 
 /// The patch that makes one AppliedWork the owner of an object in place of another.
-pub(crate) fn with_owner(
+pub(crate) fn replace_owner_patch(
     live: &DynamicObject,
     from: &AppliedWork,
     to: &AppliedWork,
@@ -124,7 +124,7 @@ pub(crate) fn with_owner(
     let others = owners.filter(|owner| !ends.contains(&&owner.uid));
     let next: Vec<Value> = others
         .map(|owner| json!(owner))
-        .chain([reference_in(version, to)])
+        .chain([versioned_owner_reference(version, to)])
         .collect();
     let op = if live.metadata.owner_references.is_some() {
         "replace"
@@ -132,14 +132,14 @@ pub(crate) fn with_owner(
         "add"
     };
     serde_json::from_value(json!([
-        test_unchanged(live),
+        precondition_op(live),
         {"op": op, "path": "/metadata/ownerReferences", "value": next},
     ]))
     .ok()
 }
 
 /// The patch that records when the retention of an object began, or that ends it.
-pub(crate) fn with_retention(live: &DynamicObject, since: Option<Timestamp>) -> json_patch::Patch {
+pub(crate) fn retention_patch(live: &DynamicObject, since: Option<Timestamp>) -> json_patch::Patch {
     let (all, key) = ("/metadata/annotations", keys::RETAINED_SINCE);
     let path = pointer::child(all, key);
     let same = json!({"op": "test", "path": "/metadata/uid", "value": live.metadata.uid});
@@ -150,7 +150,7 @@ pub(crate) fn with_retention(live: &DynamicObject, since: Option<Timestamp>) -> 
         }
         None => json!([]),
         Some(since) if live.annotations().is_empty() => {
-            json!([test_unchanged(live), {"op": "add", "path": all, "value": { key: since }}])
+            json!([precondition_op(live), {"op": "add", "path": all, "value": { key: since }}])
         }
         Some(since) => json!([same, {"op": "add", "path": path, "value": since}]),
     };
@@ -167,19 +167,22 @@ pub fn prepared(manifest: &Manifest, work: &AppliedWork) -> Option<DynamicObject
         annotations: &[(labels::SPEC_HASH, &digest)],
         owner: Some(owner_reference(work)),
     };
-    sendable(manifest, &marks)
+    prepare_for_apply(manifest, &marks)
 }
 
 /// As [`marked`], with `stringData` as `data`. Nobody would own the keys otherwise, so no apply would remove them.
-pub(crate) fn sendable(manifest: &Manifest, marks: &Marks<'_>) -> Option<DynamicObject> {
+pub(crate) fn prepare_for_apply(manifest: &Manifest, marks: &Marks<'_>) -> Option<DynamicObject> {
     match manifest.object["stringData"].is_object() {
-        true => marked(&as_stored(&manifest.id, manifest.object.clone()), marks),
+        true => marked(
+            &normalize_string_data(&manifest.id, manifest.object.clone()),
+            marks,
+        ),
         false => marked(&manifest.object, marks),
     }
 }
 
 /// The name for a dry run that creates an object's successor while the object exists.
-pub(crate) fn probe_name(id: &ManifestId) -> String {
+pub(crate) fn dry_run_name(id: &ManifestId) -> String {
     let digest = Digest::of_bytes(id.name.as_bytes()).to_string();
     format!("windlass-{}", &digest[..16])
 }
@@ -205,12 +208,12 @@ pub fn marked(object: &Value, marks: &Marks<'_>) -> Option<DynamicObject> {
     for field in SERVER_SET {
         metadata.remove(field);
     }
-    let annotations = map_of(metadata, "annotations")?;
-    annotations.retain(|key, _| !is_unsent(key));
+    let annotations = ensure_child_map(metadata, "annotations")?;
+    annotations.retain(|key, _| !is_unsent_annotation(key));
     for (key, value) in marks.annotations {
         annotations.insert((*key).to_owned(), json!(value));
     }
-    let labels = map_of(metadata, "labels")?;
+    let labels = ensure_child_map(metadata, "labels")?;
     for (key, value) in marks.labels {
         labels.insert((*key).to_owned(), json!(value));
     }
@@ -226,12 +229,12 @@ pub fn marked(object: &Value, marks: &Marks<'_>) -> Option<DynamicObject> {
 }
 
 /// The object with the `stringData` of a Secret moved to `data`, as the server stores it.
-pub(crate) fn as_stored(id: &ManifestId, mut object: Value) -> Value {
+pub(crate) fn normalize_string_data(id: &ManifestId, mut object: Value) -> Value {
     if id.group.is_empty()
         && id.kind == "Secret"
         && let Some(fields) = object.as_object_mut()
         && let Some(Value::Object(texts)) = fields.remove("stringData")
-        && let Some(data) = map_of(fields, "data")
+        && let Some(data) = ensure_child_map(fields, "data")
     {
         data.extend(texts.into_iter().map(|(key, value)| match value {
             Value::String(text) => (key, json!(ByteString(text.into_bytes()))),
@@ -242,7 +245,7 @@ pub(crate) fn as_stored(id: &ManifestId, mut object: Value) -> Value {
 }
 
 /// A map inside a map. It is created if it is missing or null.
-fn map_of<'a>(
+fn ensure_child_map<'a>(
     parent: &'a mut Map<String, Value>,
     field: &str,
 ) -> Option<&'a mut Map<String, Value>> {
@@ -307,7 +310,7 @@ pub(crate) fn is_outdated(live: &DynamicObject, manifest: &Manifest) -> bool {
 }
 
 /// Whether an object has the label by which the hub watches it.
-pub(crate) fn has_label(live: &DynamicObject) -> bool {
+pub(crate) fn has_watch_label(live: &DynamicObject) -> bool {
     let value = live.labels().get(labels::PLACED);
     value.is_some_and(|value| value == labels::PLACED_VALUE)
 }

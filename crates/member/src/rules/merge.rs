@@ -40,9 +40,9 @@ pub fn recorded(mut wanted: Value) -> Value {
 /// whole. The owners and finalizers of the live object all stay.
 #[must_use]
 pub fn three_way(schema: Schema<'_>, last: Option<&Value>, live: &Value, wanted: &Value) -> Value {
-    let mut merged = value(schema, "", last, live, wanted);
+    let mut merged = merge_value(schema, "", last, live, wanted);
     for (field, keys) in [("ownerReferences", &["uid"][..]), ("finalizers", &[][..])] {
-        let all = union(keys, &live["metadata"][field], &wanted["metadata"][field]);
+        let all = union_by_key(keys, &live["metadata"][field], &wanted["metadata"][field]);
         if let Some(metadata) = merged.get_mut("metadata").and_then(Value::as_object_mut)
             && !all.is_empty()
         {
@@ -59,7 +59,7 @@ pub fn three_way(schema: Schema<'_>, last: Option<&Value>, live: &Value, wanted:
     merged
 }
 
-fn union(keys: &[&str], live: &Value, wanted: &Value) -> Vec<Value> {
+fn union_by_key(keys: &[&str], live: &Value, wanted: &Value) -> Vec<Value> {
     let mut all = live.as_array().cloned().unwrap_or_default();
     let same = |a: &Value, b: &Value| match keys.first() {
         Some(key) => a.get(key) == b.get(key),
@@ -74,7 +74,7 @@ fn union(keys: &[&str], live: &Value, wanted: &Value) -> Vec<Value> {
     all
 }
 
-fn value(
+fn merge_value(
     schema: Schema<'_>,
     field: &str,
     last: Option<&Value>,
@@ -85,19 +85,21 @@ fn value(
         (Value::Object(live), Value::Object(wanted)) => {
             let empty = Map::new();
             let last = last.and_then(Value::as_object).unwrap_or(&empty);
-            Value::Object(map(schema, last, live, wanted))
+            Value::Object(merge_map(schema, last, live, wanted))
         }
         (Value::Array(live), Value::Array(wanted)) => {
             let last = last
                 .and_then(Value::as_array)
                 .map_or(&[][..], Vec::as_slice);
-            Value::Array(list(schema, field, last, live, wanted).unwrap_or_else(|| wanted.clone()))
+            Value::Array(
+                merge_list(schema, field, last, live, wanted).unwrap_or_else(|| wanted.clone()),
+            )
         }
         _ => wanted.clone(),
     }
 }
 
-fn map(
+fn merge_map(
     schema: Schema<'_>,
     last: &Map<String, Value>,
     live: &Map<String, Value>,
@@ -109,7 +111,7 @@ fn map(
     }
     for (key, next) in wanted {
         let next = match live.get(key) {
-            Some(found) => value(schema, key, last.get(key), found, next),
+            Some(found) => merge_value(schema, key, last.get(key), found, next),
             None => next.clone(),
         };
         merged.insert(key.clone(), next);
@@ -118,7 +120,7 @@ fn map(
 }
 
 /// The desired items in their order, then those of others; none if the items can't be distinguished.
-fn list(
+fn merge_list(
     schema: Schema<'_>,
     field: &str,
     last: &[Value],
@@ -140,7 +142,7 @@ fn list(
     let mut merged = Vec::with_capacity(live.len());
     for (name, item) in names.iter().zip(wanted) {
         merged.push(match is.get(name) {
-            Some(found) => value(schema, "", was.get(name), found, item),
+            Some(found) => merge_value(schema, "", was.get(name), found, item),
             None => item.clone(),
         });
     }

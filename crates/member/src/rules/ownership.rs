@@ -21,7 +21,7 @@ use windlass_api::labels;
 use windlass_status::managed_fields::lookup;
 pub use windlass_status::managed_fields::{Fields, unite, without};
 
-use crate::rules::marks::{BEFORE_FIRST_APPLY, annotation, test_unchanged};
+use crate::rules::marks::{BEFORE_FIRST_APPLY, annotation, precondition_op};
 
 pub use crate::compat::ownership::*;
 
@@ -33,8 +33,11 @@ pub fn migration(
     field_manager: &str,
     dead_owners: &BTreeSet<String>,
 ) -> Option<json_patch::Patch> {
-    let entries = moved(live, field_manager, &|_, _| Map::new());
-    patch(live, steps_of(live, entries.as_deref(), dead_owners))
+    let entries = managed_fields_after_move(live, field_manager, &|_, _| Map::new());
+    patch(
+        live,
+        ownership_patch_ops(live, entries.as_deref(), dead_owners),
+    )
 }
 
 /// As [`migration`], for an existing object that is taken over. Other managers lose the manifest's fields, so that a
@@ -47,20 +50,23 @@ pub(crate) fn takeover_fields_except(
     manifest: &Value,
     ignored: &BTreeSet<String>,
 ) -> Option<json_patch::Patch> {
-    let applied = applied_by(live, field_manager);
-    let entries = moved(live, field_manager, &|manager, fields| {
+    let applied = fields_applied_by(live, field_manager);
+    let entries = managed_fields_after_move(live, field_manager, &|manager, fields| {
         if ignored.contains(manager) {
             return Map::new();
         }
-        let mut taken = within(fields, manifest);
+        let mut taken = fields_present_in(fields, manifest);
         unite(&mut taken, &without(fields, &without(fields, &applied)));
         taken
     });
-    patch(live, steps_of(live, entries.as_deref(), dead_owners))
+    patch(
+        live,
+        ownership_patch_ops(live, entries.as_deref(), dead_owners),
+    )
 }
 
 /// The fields that a manager owns by apply.
-fn applied_by(live: &DynamicObject, field_manager: &str) -> Fields {
+fn fields_applied_by(live: &DynamicObject, field_manager: &str) -> Fields {
     owned_fields(live, |entry| {
         entry.manager.as_deref() == Some(field_manager)
             && entry.operation.as_deref() == Some("Apply")
@@ -81,12 +87,12 @@ pub(crate) fn owned_fields(
     all
 }
 
-fn steps_of(
+fn ownership_patch_ops(
     live: &DynamicObject,
     entries: Option<&[Value]>,
     dead_owners: &BTreeSet<String>,
 ) -> Vec<Value> {
-    let mut steps: Vec<Value> = entries.map(managed_fields).into_iter().collect();
+    let mut steps: Vec<Value> = entries.map(managed_fields_op).into_iter().collect();
     let owners = live.owner_references();
     if owners.iter().any(|owner| dead_owners.contains(&owner.uid)) {
         let alive: Vec<_> = owners
@@ -106,8 +112,8 @@ pub fn reclaim(
     field_manager: &str,
     takes: impl Fn(&str) -> bool,
 ) -> Option<json_patch::Patch> {
-    let entries = moved(live, field_manager, &all_of(takes))?;
-    patch(live, vec![managed_fields(&entries)])
+    let entries = managed_fields_after_move(live, field_manager, &all_fields_selector(takes))?;
+    patch(live, vec![managed_fields_op(&entries)])
 }
 
 /// The patch that moves all fields of all managers, and replaces a value as a whole. Fields that a webhook has added
@@ -119,8 +125,8 @@ pub fn force_replace(
     path: &str,
     value: &Value,
 ) -> Option<json_patch::Patch> {
-    let entries = moved(live, field_manager, &all_of(|_| true));
-    let mut steps: Vec<Value> = entries.iter().map(|all| managed_fields(all)).collect();
+    let entries = managed_fields_after_move(live, field_manager, &all_fields_selector(|_| true));
+    let mut steps: Vec<Value> = entries.iter().map(|all| managed_fields_op(all)).collect();
     steps.push(json!({"op": "replace", "path": path, "value": value}));
     patch(live, steps)
 }
@@ -133,14 +139,14 @@ pub fn in_version(
     field_manager: &str,
     api_version: &str,
 ) -> Option<json_patch::Patch> {
-    with_version(live, api_version, |entry| {
+    api_version_patch(live, api_version, |entry| {
         entry.manager.as_deref() == Some(field_manager)
             && entry.operation.as_deref() == Some("Apply")
     })
 }
 
 /// A patch that gives the matching entries of the managed fields an API version. None if that changes nothing.
-pub(crate) fn with_version(
+pub(crate) fn api_version_patch(
     live: &DynamicObject,
     api_version: &str,
     matches: impl Fn(&ManagedFieldsEntry) -> bool,
@@ -157,12 +163,12 @@ pub(crate) fn with_version(
         return None;
     }
     let entries = serde_json::to_value(entries).ok()?;
-    patch(live, vec![managed_fields(entries.as_array()?)])
+    patch(live, vec![managed_fields_op(entries.as_array()?)])
 }
 
 /// A patch after which a manager no longer owns a field of the spec, so that its applies leave the field alone. With
 /// `value`, it also sets the field. `live` has its managedFields.
-pub(crate) fn disowning(
+pub(crate) fn disown_field_patch(
     live: &DynamicObject,
     field_manager: &str,
     field: &str,
@@ -185,19 +191,22 @@ pub(crate) fn disowning(
     let set = value.map(|it| json!({"op": "add", "path": format!("/spec/{field}"), "value": it}));
     patch(
         live,
-        [managed_fields(entries)].into_iter().chain(set).collect(),
+        [managed_fields_op(entries)]
+            .into_iter()
+            .chain(set)
+            .collect(),
     )
 }
 
 /// All fields of the matching managers.
-fn all_of(takes: impl Fn(&str) -> bool) -> impl Fn(&str, &Fields) -> Fields {
+fn all_fields_selector(takes: impl Fn(&str) -> bool) -> impl Fn(&str, &Fields) -> Fields {
     move |manager, fields| match takes(manager) {
         true => fields.clone(),
         false => Map::new(),
     }
 }
 
-fn managed_fields(entries: &[Value]) -> Value {
+fn managed_fields_op(entries: &[Value]) -> Value {
     json!({"op": "replace", "path": "/metadata/managedFields", "value": entries})
 }
 
@@ -206,12 +215,12 @@ fn patch(live: &DynamicObject, mut steps: Vec<Value>) -> Option<json_patch::Patc
     if steps.is_empty() {
         return None;
     }
-    steps.insert(0, test_unchanged(live));
+    steps.insert(0, precondition_op(live));
     serde_json::from_value(Value::Array(steps)).ok()
 }
 
 /// The managedFields after the move; none if nothing moves. `takes` selects the fields of another manager that move.
-fn moved(
+fn managed_fields_after_move(
     live: &DynamicObject,
     field_manager: &str,
     takes: &dyn Fn(&str, &Fields) -> Fields,
@@ -237,7 +246,7 @@ fn moved(
             _ if manager == field_manager => fields.clone(),
             Some(last) if manager == BEFORE_FIRST_APPLY => {
                 let mut taken = takes(manager, fields);
-                unite(&mut taken, &within(fields, last));
+                unite(&mut taken, &fields_present_in(fields, last));
                 taken
             }
             _ => takes(manager, fields),
@@ -264,7 +273,7 @@ fn moved(
 }
 
 /// The fields of a set that exist in an object.
-fn within(fields: &Fields, object: &Value) -> Fields {
+fn fields_present_in(fields: &Fields, object: &Value) -> Fields {
     let mut found = Map::new();
     for (key, below) in fields {
         let Some(value) = lookup(key, object) else {
@@ -275,7 +284,7 @@ fn within(fields: &Fields, object: &Value) -> Fields {
                 found.insert(key.clone(), json!({}));
             }
             Some(below) => {
-                let below = within(below, value);
+                let below = fields_present_in(below, value);
                 if !below.is_empty() {
                     found.insert(key.clone(), Value::Object(below));
                 }

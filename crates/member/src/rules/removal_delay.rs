@@ -2,7 +2,7 @@
 
 /// Which objects that are removed later must stay while an object still exists.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Need {
+pub(crate) enum DependencyNeed {
     #[default]
     Nothing,
     /// The object is retained, and needs its controller when it is deleted.
@@ -14,7 +14,7 @@ pub(crate) enum Need {
 
 /// What a blocked removal waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Wait {
+pub(crate) enum RemovalWaitReason {
     /// The end of another placement's retention.
     Retention,
     /// The removal of another placement's objects.
@@ -24,18 +24,18 @@ pub(crate) enum Wait {
 
 /// What the blocked removal of an object means for the others.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Delay {
-    pub need: Need,
-    pub waits_for: Wait,
+pub(crate) struct RemovalDelay {
+    pub need: DependencyNeed,
+    pub waits_for: RemovalWaitReason,
     /// The object has a controller's finalizer, so it goes before the workloads.
     pub is_finalized: bool,
 }
 
-impl Delay {
-    pub const fn of(need: Need) -> Self {
+impl RemovalDelay {
+    pub const fn of(need: DependencyNeed) -> Self {
         Self {
             need,
-            waits_for: Wait::Other,
+            waits_for: RemovalWaitReason::Other,
             is_finalized: false,
         }
     }

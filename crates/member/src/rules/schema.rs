@@ -145,7 +145,7 @@ impl<'a> Schema<'a> {
 }
 
 /// Whether the generation of a kind, if it has one, increases with every change. That of a PriorityClass stays 1.
-pub(crate) fn counts_generations(kind: &str) -> bool {
+pub(crate) fn has_reliable_generation(kind: &str) -> bool {
     kind != "PriorityClass"
 }
 

@@ -9,15 +9,15 @@ use crate::rules::schema::{Schema, identity};
 
 /// The same value in several versions of an object. Null stands for a missing one.
 #[derive(Clone, Copy)]
-pub(crate) struct Versions<'a> {
+pub(crate) struct ValueVersions<'a> {
     pub manifest: &'a Value,
     pub live: &'a Value,
     /// The value after a write that changes nothing. If it is unknown, a webhook may have set any field.
     pub touched: Option<&'a Value>,
 }
 
-impl<'a> Versions<'a> {
-    fn part(self, of: impl Fn(&'a Value) -> &'a Value) -> Self {
+impl<'a> ValueVersions<'a> {
+    fn select_child(self, of: impl Fn(&'a Value) -> &'a Value) -> Self {
         Self {
             manifest: of(self.manifest),
             live: of(self.live),
@@ -27,14 +27,14 @@ impl<'a> Versions<'a> {
 }
 
 /// Resets fields that webhooks set on every write to their live values. `parent` and `field` end the value's path.
-pub(crate) fn unstamped(
+pub(crate) fn reset_webhook_stamps(
     schema: Schema<'_>,
     parent: &str,
     field: &str,
     answer: &Value,
-    versions: Versions<'_>,
+    versions: ValueVersions<'_>,
 ) -> Value {
-    let Versions {
+    let ValueVersions {
         manifest,
         live,
         touched,
@@ -43,7 +43,13 @@ pub(crate) fn unstamped(
         _ if answer == live || touched == Some(live) => answer.clone(),
         Value::Object(fields) if live.is_object() || !manifest.is_null() => {
             let fields = fields.iter().filter_map(|(name, value)| {
-                let kept = unstamped(schema, field, name, value, versions.part(|of| &of[name]));
+                let kept = reset_webhook_stamps(
+                    schema,
+                    field,
+                    name,
+                    value,
+                    versions.select_child(|of| &of[name]),
+                );
                 (value.is_null() || !kept.is_null()).then(|| (name.clone(), kept))
             });
             Value::Object(fields.collect_map())
@@ -51,8 +57,9 @@ pub(crate) fn unstamped(
         Value::Array(items) if live.is_array() => {
             let keys = schema.keys(field, items);
             let items = items.iter().enumerate().map(|(index, item)| {
-                let versions = versions.part(|list| twin(list, keys, index, item));
-                unstamped(schema, field, "", item, versions)
+                let versions =
+                    versions.select_child(|list| matching_list_item(list, keys, index, item));
+                reset_webhook_stamps(schema, field, "", item, versions)
             });
             items.filter(|item| !item.is_null()).collect()
         }
@@ -64,7 +71,12 @@ pub(crate) fn unstamped(
 }
 
 /// The item of another version of a list that has the same keys, or else the same index.
-fn twin<'a>(list: &'a Value, keys: Option<&[&str]>, index: usize, item: &Value) -> &'a Value {
+fn matching_list_item<'a>(
+    list: &'a Value,
+    keys: Option<&[&str]>,
+    index: usize,
+    item: &Value,
+) -> &'a Value {
     let Some(keys) = keys else {
         return &list[index];
     };
@@ -98,13 +110,13 @@ mod tests {
         ];
         let id = ManifestId::default();
         for (manifest, live, touched, answer, expected) in rows {
-            let versions = Versions {
+            let versions = ValueVersions {
                 manifest: &manifest,
                 live: &live,
                 touched: Some(&touched),
             };
             assert_eq!(
-                unstamped(Schema::of(&id), "", "", &answer, versions),
+                reset_webhook_stamps(Schema::of(&id), "", "", &answer, versions),
                 expected,
                 "{live}"
             );

@@ -56,8 +56,8 @@ pub fn first_difference(manifest: &Manifest, live: &DynamicObject) -> Option<Str
 /// The first difference among labels and annotations.
 #[must_use]
 pub fn metadata_difference(manifest: &Manifest, live: &DynamicObject) -> Option<String> {
-    let mut walk = Walk::new(manifest, 1);
-    walk.metadata(manifest.object.get("metadata"), live);
+    let mut walk = SubsetComparer::new(manifest, 1);
+    walk.compare_metadata(manifest.object.get("metadata"), live);
     walk.found.pop().map(|difference| difference.path)
 }
 
@@ -99,8 +99,8 @@ pub(crate) fn lists_differ(desired: &Value, live: &Value) -> bool {
 }
 
 fn differences(manifest: &Manifest, live: &DynamicObject, limit: usize) -> Vec<Difference> {
-    let mut walk = Walk::new(manifest, limit);
-    walk.metadata(manifest.object.get("metadata"), live);
+    let mut walk = SubsetComparer::new(manifest, limit);
+    walk.compare_metadata(manifest.object.get("metadata"), live);
     let empty = Map::new();
     let secrets = manifest
         .object
@@ -110,19 +110,19 @@ fn differences(manifest: &Manifest, live: &DynamicObject, limit: usize) -> Vec<D
     for (field, wanted) in manifest.object.as_object().unwrap_or(&empty) {
         match field.as_str() {
             "apiVersion" | "kind" | "metadata" | "status" => {}
-            "stringData" => walk.string_data(secrets, live.data.get("data")),
+            "stringData" => walk.compare_string_data(secrets, live.data.get("data")),
             // stringData takes precedence over data.
             "data" if !secrets.is_empty() => {
                 let mut wanted = wanted.clone();
                 if let Some(map) = wanted.as_object_mut() {
                     map.retain(|key, _| !secrets.contains_key(key));
                 }
-                walk.at(field, |walk| {
-                    walk.value(field, &wanted, live.data.get(field), false);
+                walk.descend_into(field, |walk| {
+                    walk.compare_value(field, &wanted, live.data.get(field), false);
                 });
             }
-            _ => walk.at(field, |walk| {
-                walk.value(field, wanted, live.data.get(field), false);
+            _ => walk.descend_into(field, |walk| {
+                walk.compare_value(field, wanted, live.data.get(field), false);
             }),
         }
     }
@@ -130,14 +130,14 @@ fn differences(manifest: &Manifest, live: &DynamicObject, limit: usize) -> Vec<D
 }
 
 /// The state of one comparison between a manifest and a live object.
-struct Walk<'a> {
+struct SubsetComparer<'a> {
     schema: Schema<'a>,
     limit: usize,
     path: String,
     found: Vec<Difference>,
 }
 
-impl<'a> Walk<'a> {
+impl<'a> SubsetComparer<'a> {
     fn new(manifest: &'a Manifest, limit: usize) -> Self {
         Self {
             schema: Schema::of(&manifest.id),
@@ -147,7 +147,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn differs(&mut self) {
+    fn record_difference(&mut self) {
         if self.found.len() < self.limit {
             self.found.push(Difference {
                 path: self.path.clone(),
@@ -155,7 +155,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn at(&mut self, key: &str, visit: impl FnOnce(&mut Self)) {
+    fn descend_into(&mut self, key: &str, visit: impl FnOnce(&mut Self)) {
         if self.found.len() >= self.limit {
             return;
         }
@@ -165,12 +165,12 @@ impl<'a> Walk<'a> {
         self.path.truncate(length);
     }
 
-    fn metadata(&mut self, wanted: Option<&Value>, live: &DynamicObject) {
+    fn compare_metadata(&mut self, wanted: Option<&Value>, live: &DynamicObject) {
         let maps = [
             ("labels", &live.metadata.labels),
             ("annotations", &live.metadata.annotations),
         ];
-        self.at("metadata", |walk| {
+        self.descend_into("metadata", |walk| {
             for (field, found) in maps {
                 let Some(map) = wanted
                     .and_then(|wanted| wanted.get(field))
@@ -178,17 +178,17 @@ impl<'a> Walk<'a> {
                 else {
                     continue;
                 };
-                walk.at(field, |walk| {
+                walk.descend_into(field, |walk| {
                     for (key, value) in map
                         .iter()
-                        .filter(|(key, value)| !value.is_null() && !is_dropped(key))
+                        .filter(|(key, value)| !value.is_null() && !is_omitted_annotation(key))
                     {
                         let same = found
                             .as_ref()
                             .and_then(|found| found.get(key))
                             .is_some_and(|found| value == found);
                         if !same {
-                            walk.at(key, Self::differs);
+                            walk.descend_into(key, Self::record_difference);
                         }
                     }
                 });
@@ -196,40 +196,44 @@ impl<'a> Walk<'a> {
         });
     }
 
-    fn string_data(&mut self, wanted: &Map<String, Value>, data: Option<&Value>) {
-        self.at("stringData", |walk| {
+    fn compare_string_data(&mut self, wanted: &Map<String, Value>, data: Option<&Value>) {
+        self.descend_into("stringData", |walk| {
             for (key, value) in wanted {
                 let bytes = value
                     .as_str()
                     .map(|text| ByteString(text.as_bytes().to_vec()));
                 let encoded = bytes.and_then(|bytes| serde_json::to_value(bytes).ok());
                 if encoded.as_ref() != data.and_then(|data| data.get(key)) {
-                    walk.at(key, Self::differs);
+                    walk.descend_into(key, Self::record_difference);
                 }
             }
         });
     }
 
-    fn value(&mut self, field: &str, wanted: &Value, found: Option<&Value>, amount: bool) {
+    fn compare_value(&mut self, field: &str, wanted: &Value, found: Option<&Value>, amount: bool) {
         if wanted.is_null() || self.schema.is_assigned(field, wanted) {
             return;
         }
         let Some(found) = found.filter(|found| !found.is_null()) else {
             if !self.schema.may_be_absent(field, wanted) {
-                self.differs();
+                self.record_difference();
             }
             return;
         };
         let amount = amount || self.schema.is_quantity(field);
         match (wanted, found) {
-            (Value::Object(wanted), Value::Object(found)) => self.map(field, wanted, found, amount),
-            (Value::Array(wanted), Value::Array(found)) => self.list(field, wanted, found, amount),
+            (Value::Object(wanted), Value::Object(found)) => {
+                self.compare_map(field, wanted, found, amount)
+            }
+            (Value::Array(wanted), Value::Array(found)) => {
+                self.compare_list(field, wanted, found, amount)
+            }
             _ if same_scalar(wanted, found, amount) => {}
-            _ => self.differs(),
+            _ => self.record_difference(),
         }
     }
 
-    fn map(
+    fn compare_map(
         &mut self,
         field: &str,
         wanted: &Map<String, Value>,
@@ -241,15 +245,17 @@ impl<'a> Walk<'a> {
                 .iter()
                 .find(|(key, value)| !wanted.contains_key(*key) && !is_empty(value));
             if let Some((key, _)) = extra {
-                self.at(key, Self::differs);
+                self.descend_into(key, Self::record_difference);
             }
         }
         for (key, value) in wanted {
-            self.at(key, |walk| walk.value(key, value, found.get(key), amount));
+            self.descend_into(key, |walk| {
+                walk.compare_value(key, value, found.get(key), amount)
+            });
         }
     }
 
-    fn list(&mut self, field: &str, wanted: &[Value], found: &[Value], amount: bool) {
+    fn compare_list(&mut self, field: &str, wanted: &[Value], found: &[Value], amount: bool) {
         let keyed = self
             .schema
             .keys(field, wanted)
@@ -259,28 +265,28 @@ impl<'a> Walk<'a> {
                 let twin = found
                     .iter()
                     .find(|other| identity(other, keys).as_ref() == Some(&wanted_identity));
-                self.at(&position.to_string(), |walk| match twin {
-                    Some(twin) => walk.value("", item, Some(twin), amount),
-                    None => walk.differs(),
+                self.descend_into(&position.to_string(), |walk| match twin {
+                    Some(twin) => walk.compare_value("", item, Some(twin), amount),
+                    None => walk.record_difference(),
                 });
             }
             return;
         }
         if wanted.len() != found.len() {
-            self.differs();
+            self.record_difference();
             return;
         }
         for (position, (item, found)) in wanted.iter().zip(found).enumerate() {
-            self.at(&position.to_string(), |walk| {
-                walk.value("", item, Some(found), amount);
+            self.descend_into(&position.to_string(), |walk| {
+                walk.compare_value("", item, Some(found), amount);
             });
         }
     }
 }
 
 /// Annotations of manifests that are not sent.
-fn is_dropped(key: &str) -> bool {
-    crate::rules::marks::is_unsent(key)
+fn is_omitted_annotation(key: &str) -> bool {
+    crate::rules::marks::is_unsent_annotation(key)
 }
 
 pub(crate) fn same_scalar(wanted: &Value, found: &Value, amount: bool) -> bool {

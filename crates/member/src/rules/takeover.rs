@@ -51,7 +51,14 @@ pub fn check(
     match decide(found, DesiredState::Present(policy(apply)), content) {
         Action::Refuse(why) => {
             let paths = path.as_deref().unwrap_or_default();
-            Err(problem(why, &manifest.id, paths, live, dead_owners, apply))
+            Err(explain_refusal(
+                why,
+                &manifest.id,
+                paths,
+                live,
+                dead_owners,
+                apply,
+            ))
         }
         _ => Ok(()),
     }
@@ -59,7 +66,7 @@ pub fn check(
 
 /// The ownership of an object that another party created, for [`crate::decision`].
 pub(crate) fn ownership(live: &DynamicObject, dead_owners: &BTreeSet<String>) -> Ownership {
-    match owner(live, dead_owners) {
+    match deciding_owner(live, dead_owners) {
         None => Ownership::Unowned,
         Some(owner) if owner.kind == OWNER_KIND => Ownership::Rivals,
         Some(_) => Ownership::Others,
@@ -80,7 +87,7 @@ pub(crate) fn policy(apply: EffectiveApply) -> Policy {
 }
 
 /// Explains why an object is not taken over, and what to do. `paths` says where it differs.
-pub(crate) fn problem(
+pub(crate) fn explain_refusal(
     why: Refusal,
     id: &ManifestId,
     paths: &str,
@@ -96,7 +103,7 @@ pub(crate) fn problem(
              with any data in it"
         )
     } else {
-        match owner(live, dead_owners) {
+        match deciding_owner(live, dead_owners) {
             Some(other)
                 if why == Refusal::Owner && other.kind == OWNER_KIND && is_definition(id) =>
             {
@@ -125,7 +132,7 @@ pub(crate) fn problem(
 }
 
 /// The owner that decides whether an object can be taken over. An AppliedWork takes precedence over other owners.
-fn owner<'a>(
+fn deciding_owner<'a>(
     live: &'a DynamicObject,
     dead_owners: &BTreeSet<String>,
 ) -> Option<&'a OwnerReference> {

@@ -1,6 +1,6 @@
 //! Webhooks that fail open until their Pods run, so that a new configuration blocks nothing. Pure.
 //!
-//! This applies to a webhook that fails closed, and whose Service and workload are in the same version ([`Backend`]).
+//! This applies to a webhook that fails closed, and whose Service and workload are in the same version ([`WebhookBackend`]).
 //! The first matching row applies:
 //!
 //! | on the cluster | the webhook |
@@ -34,14 +34,14 @@ const POLICY: &str = "failurePolicy";
 
 /// A Service of a version, and the workloads of that version whose Pods it selects.
 #[derive(Clone, Debug)]
-pub(crate) struct Backend {
+pub(crate) struct WebhookBackend {
     pub service: ManifestId,
     pub selector: BTreeMap<String, String>,
     pub workloads: Vec<ManifestId>,
     is_scaled_to_zero: bool,
 }
 
-impl Backend {
+impl WebhookBackend {
     fn of(webhook: &Value, version: &[Arc<Manifest>]) -> Option<Self> {
         let wanted = &webhook["clientConfig"]["service"];
         let namespace = wanted["namespace"].as_str()?;
@@ -55,7 +55,9 @@ impl Backend {
         if selector.is_empty() || service.object["spec"]["type"] == "ExternalName" {
             return None;
         }
-        let workloads: Vec<_> = neighbours.filter(|it| runs_pods(it, &selector)).collect();
+        let workloads: Vec<_> = neighbours
+            .filter(|it| runs_matching_pods(it, &selector))
+            .collect();
         let is_scaled_to_zero = |it: &&Arc<Manifest>| it.object["spec"]["replicas"] == 0;
         (!workloads.is_empty()).then(|| Self {
             service: service.id.clone(),
@@ -68,11 +70,14 @@ impl Backend {
 
 /// Whether an object runs Pods that a Service's selector matches. Jobs end, so they serve nothing. A custom resource
 /// counts if it has such labels for its Pods, or if the selector contains its name, which operators put into a label.
-fn runs_pods(Manifest { id, object, .. }: &Manifest, selector: &BTreeMap<String, String>) -> bool {
+fn runs_matching_pods(
+    Manifest { id, object, .. }: &Manifest,
+    selector: &BTreeMap<String, String>,
+) -> bool {
     match (id.group.as_str(), id.kind.as_str()) {
-        ("", "Pod") => matches(selector, &object["metadata"]["labels"]),
+        ("", "Pod") => selector_matches(selector, &object["metadata"]["labels"]),
         ("", "ReplicationController") | ("apps", _) => {
-            matches(selector, &object["spec"]["template"]["metadata"]["labels"])
+            selector_matches(selector, &object["spec"]["template"]["metadata"]["labels"])
         }
         (group, _) if is_custom(group) => {
             has_pod_labels(&object["spec"], selector) || selector.values().any(|it| *it == id.name)
@@ -81,7 +86,7 @@ fn runs_pods(Manifest { id, object, .. }: &Manifest, selector: &BTreeMap<String,
     }
 }
 
-fn matches(selector: &BTreeMap<String, String>, labels: &Value) -> bool {
+fn selector_matches(selector: &BTreeMap<String, String>, labels: &Value) -> bool {
     has_labels(selector, |key| labels[key].as_str())
 }
 
@@ -89,7 +94,7 @@ fn has_pod_labels(value: &Value, selector: &BTreeMap<String, String>) -> bool {
     match value {
         Value::Array(items) => items.iter().any(|item| has_pod_labels(item, selector)),
         Value::Object(fields) => fields.iter().any(|(name, field)| match name.as_str() {
-            "labels" | "podLabels" => matches(selector, field),
+            "labels" | "podLabels" => selector_matches(selector, field),
             _ => has_pod_labels(field, selector),
         }),
         _ => false,
@@ -99,19 +104,19 @@ fn has_pod_labels(value: &Value, selector: &BTreeMap<String, String>) -> bool {
 /// A webhook of a manifest that may fail open.
 struct Webhook {
     name: String,
-    backend: Backend,
+    backend: WebhookBackend,
     is_open: bool,
 }
 
 /// Which webhooks of a manifest fail open on a cluster. It is empty for other kinds.
 #[derive(Default)]
-pub(crate) struct Opening {
+pub(crate) struct FailOpenState {
     webhooks: Vec<Webhook>,
     /// The manifest in which they do; none if no webhook does.
     manifest: Option<Box<Manifest>>,
 }
 
-impl Opening {
+impl FailOpenState {
     /// Finds the webhooks that may fail open. None does until the state of the cluster is known.
     pub fn of(manifest: &Manifest, version: &[Arc<Manifest>]) -> Self {
         let object = &manifest.object;
@@ -122,7 +127,7 @@ impl Opening {
         let served = closed.filter_map(|webhook| {
             Some(Webhook {
                 name: webhook["name"].as_str()?.to_owned(),
-                backend: Backend::of(webhook, version)?,
+                backend: WebhookBackend::of(webhook, version)?,
                 is_open: false,
             })
         });
@@ -138,41 +143,48 @@ impl Opening {
     }
 
     /// Applies the module's table, without its first row. `live` is none if the configuration does not exist.
-    pub fn follow(&mut self, manifest: &Manifest, live: Option<&DynamicObject>) {
+    pub fn update_from_live(&mut self, manifest: &Manifest, live: Option<&DynamicObject>) {
         for webhook in &mut self.webhooks {
-            webhook.is_open = live.is_none_or(|live| stays_open(webhook, live));
+            webhook.is_open = live.is_none_or(|live| keeps_failing_open(webhook, live));
         }
-        self.render(manifest);
+        self.rebuild_manifest(manifest);
     }
 
-    /// Lets no webhook fail open, until [`Self::follow`] finds another state.
+    /// Lets no webhook fail open, until [`Self::update_from_live`] finds another state.
     pub fn clear(&mut self) {
         self.webhooks.iter_mut().for_each(|it| it.is_open = false);
         self.manifest = None;
     }
 
     /// Gives the webhooks of some Services their own policy.
-    pub fn close(&mut self, manifest: &Manifest, which: impl Fn(&Backend) -> bool) {
+    pub fn restore_failure_policy(
+        &mut self,
+        manifest: &Manifest,
+        which: impl Fn(&WebhookBackend) -> bool,
+    ) {
         self.webhooks.retain(|webhook| !which(&webhook.backend));
-        self.render(manifest);
+        self.rebuild_manifest(manifest);
     }
 
-    fn render(&mut self, manifest: &Manifest) {
-        let names: Vec<&str> = self.open().map(|webhook| webhook.name.as_str()).collect();
+    fn rebuild_manifest(&mut self, manifest: &Manifest) {
+        let names: Vec<&str> = self
+            .fail_open_webhooks()
+            .map(|webhook| webhook.name.as_str())
+            .collect();
         let metadata = &manifest.object["metadata"];
         let annotations = &metadata["annotations"];
         // The apply reports malformed metadata.
         let is_valid = metadata.is_object() && (annotations.is_object() || annotations.is_null());
         self.manifest = (is_valid && !names.is_empty()).then(|| {
             let mut open = manifest.clone();
-            set_policy(&mut open.object, &names, "Ignore");
+            set_failure_policy(&mut open.object, &names, "Ignore");
             open.object["metadata"]["annotations"][keys::FAILING_OPEN] = json!(names.join(","));
             open.digest = Digest::of_json(&open.object);
             Box::new(open)
         });
     }
 
-    fn open(&self) -> impl Iterator<Item = &Webhook> {
+    fn fail_open_webhooks(&self) -> impl Iterator<Item = &Webhook> {
         self.webhooks.iter().filter(|webhook| webhook.is_open)
     }
 
@@ -182,13 +194,13 @@ impl Opening {
     }
 
     /// The Services that the open webhooks wait for.
-    pub fn awaited(&self) -> impl Iterator<Item = &Backend> {
-        self.open().map(|webhook| &webhook.backend)
+    pub fn awaited_backends(&self) -> impl Iterator<Item = &WebhookBackend> {
+        self.fail_open_webhooks().map(|webhook| &webhook.backend)
     }
 
     /// Why the configuration is not available; none if no webhook fails open.
-    pub fn wait(&self) -> Option<String> {
-        let Webhook { name, backend, .. } = self.open().next()?;
+    pub fn wait_message(&self) -> Option<String> {
+        let Webhook { name, backend, .. } = self.fail_open_webhooks().next()?;
         let (service, workload) = (&backend.service, backend.workloads.first()?);
         let step = match backend.is_scaled_to_zero {
             true => format!("scale {workload} up from zero"),
@@ -201,7 +213,7 @@ impl Opening {
     }
 }
 
-fn stays_open(webhook: &Webhook, live: &DynamicObject) -> bool {
+fn keeps_failing_open(webhook: &Webhook, live: &DynamicObject) -> bool {
     let service = &webhook.backend.service;
     let is_related = |other: &&Value| {
         let named = &other["clientConfig"]["service"];
@@ -209,11 +221,12 @@ fn stays_open(webhook: &Webhook, live: &DynamicObject) -> bool {
             || named["name"] == service.name
                 && named["namespace"].as_str() == service.namespace.as_deref()
     };
-    !open_on(live).is_empty() && !webhooks(&live.data).filter(is_related).any(fails_closed)
+    !live_fail_open_names(live).is_empty()
+        && !webhooks(&live.data).filter(is_related).any(fails_closed)
 }
 
 /// The webhooks of a live configuration that the hub has made fail open.
-fn open_on(live: &DynamicObject) -> BTreeSet<&str> {
+fn live_fail_open_names(live: &DynamicObject) -> BTreeSet<&str> {
     let Some(listed) = annotation(live, keys::FAILING_OPEN) else {
         return BTreeSet::new();
     };
@@ -226,30 +239,34 @@ fn open_on(live: &DynamicObject) -> BTreeSet<&str> {
 
 /// Makes sure that `sent` ends the wait of the webhooks that fail closed in `wanted`. If the policy is an ignored field,
 /// `sent` has the cluster's value, which is the hub's own `Ignore`.
-pub(crate) fn enforce(sent: &mut Cow<'_, Manifest>, wanted: &Manifest, live: &DynamicObject) {
+pub(crate) fn enforce_fail_closed(
+    sent: &mut Cow<'_, Manifest>,
+    wanted: &Manifest,
+    live: &DynamicObject,
+) {
     if !has_webhooks(&wanted.id) {
         return;
     }
-    let open = open_on(live);
+    let open = live_fail_open_names(live);
     let closed = webhooks(&wanted.object).filter(|webhook| fails_closed(webhook));
     let names = closed.filter_map(|webhook| webhook["name"].as_str());
     let names: Vec<&str> = names.filter(|name| open.contains(name)).collect();
     if !names.is_empty() {
-        set_policy(&mut sent.to_mut().object, &names, "Fail");
+        set_failure_policy(&mut sent.to_mut().object, &names, "Fail");
     }
 }
 
 /// Gives a manifest that was read from a cluster its real policies. Otherwise a restore would make `Ignore` permanent.
-pub(crate) fn without_opening(object: &mut Value) {
+pub(crate) fn restore_failure_policies(object: &mut Value) {
     let annotations = object.pointer_mut("/metadata/annotations");
     let annotations = annotations.and_then(Value::as_object_mut);
     if let Some(Value::String(listed)) = annotations.and_then(|all| all.remove(keys::FAILING_OPEN))
     {
-        set_policy(object, &listed.split(',').collect::<Vec<_>>(), "Fail");
+        set_failure_policy(object, &listed.split(',').collect::<Vec<_>>(), "Fail");
     }
 }
 
-fn set_policy(object: &mut Value, names: &[&str], policy: &str) {
+fn set_failure_policy(object: &mut Value, names: &[&str], policy: &str) {
     let all = object.get_mut("webhooks").and_then(Value::as_array_mut);
     for webhook in all.into_iter().flatten() {
         if names.iter().any(|name| webhook["name"] == *name) {

@@ -47,10 +47,10 @@ fn live(manifest: &Manifest) -> DynamicObject {
 }
 
 fn open(wanted: &Manifest, version: &[Arc<Manifest>], on_cluster: Option<&Manifest>) -> String {
-    let mut opening = Opening::of(wanted, version);
-    opening.follow(wanted, on_cluster.map(live).as_ref());
+    let mut opening = FailOpenState::of(wanted, version);
+    opening.update_from_live(wanted, on_cluster.map(live).as_ref());
     let sent = opening.manifest().map(live);
-    let names = sent.iter().flat_map(open_on);
+    let names = sent.iter().flat_map(live_fail_open_names);
     names.collect::<Vec<_>>().join(" ")
 }
 
@@ -121,11 +121,11 @@ fn a_webhook_that_has_failed_closed_never_fails_open_again() {
 fn a_restore_copies_the_real_policy() {
     let webhooks = [("a", "one", Some("Fail")), ("b", "one", Some("Ignore"))];
     let wanted = configuration(&webhooks, &json!({"k": "v"}));
-    let mut opening = Opening::of(&wanted, &version());
-    opening.follow(&wanted, None);
+    let mut opening = FailOpenState::of(&wanted, &version());
+    opening.update_from_live(&wanted, None);
     let mut sent = opening.manifest().unwrap().clone();
     assert_ne!(sent.digest, wanted.digest);
-    without_opening(&mut sent.object);
+    restore_failure_policies(&mut sent.object);
     assert_eq!(sent.object, wanted.object);
 }
 

@@ -12,19 +12,19 @@ use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::target_of;
 
-use crate::watch::placed::{AT_ONCE, Wake, first_answer};
+use crate::watch::placed::{AT_ONCE, Wake, wait_for_initial_list};
 
 #[derive(Default)]
-struct State {
+struct AutoscalerWatchState {
     /// The divided workloads of each Work.
     workloads: BTreeMap<String, BTreeSet<ManifestId>>,
     cache: Option<Cache<DynamicObject>>,
 }
 
-pub(crate) struct Autoscalers {
+pub(crate) struct AutoscalerWatch {
     client: Client,
     wake: Wake,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<AutoscalerWatchState>>,
 }
 
 pub(crate) fn kind() -> ApiResource {
@@ -35,11 +35,11 @@ pub(crate) fn kind() -> ApiResource {
     ))
 }
 
-fn target(autoscaler: &DynamicObject) -> Option<ManifestId> {
+fn scale_target(autoscaler: &DynamicObject) -> Option<ManifestId> {
     target_of(autoscaler.metadata.namespace.as_deref(), &autoscaler.data)
 }
 
-impl Autoscalers {
+impl AutoscalerWatch {
     pub fn new(client: Client, wake: Wake) -> Self {
         let state = Arc::default();
         Self {
@@ -51,13 +51,13 @@ impl Autoscalers {
 
     /// Returns the targets of the autoscalers near these workloads, and wakes their Work when that changes. None if
     /// they are unknown.
-    pub async fn follow(
+    pub async fn watch_targets(
         &self,
         work: &str,
         workloads: &BTreeSet<ManifestId>,
     ) -> Option<BTreeSet<ManifestId>> {
         if workloads.is_empty() {
-            self.end(work);
+            self.forget_work(work);
             return None;
         }
         let cache = {
@@ -66,18 +66,18 @@ impl Autoscalers {
             state.cache.get_or_insert_with(|| self.start()).clone()
         };
         if !cache.is_synced() && cache.last_error().is_none() {
-            first_answer(&cache).await;
+            wait_for_initial_list(&cache).await;
         }
         let namespaces =
             BTreeSet::from_iter(workloads.iter().filter_map(|it| it.namespace.as_deref()));
         let near = namespaces.into_iter().flat_map(|it| cache.in_namespace(it));
         cache
             .is_synced()
-            .then(|| near.filter_map(|it| target(&it)).collect())
+            .then(|| near.filter_map(|it| scale_target(&it)).collect())
     }
 
     /// Forgets a Work, and ends the watch with the last one.
-    pub fn end(&self, work: &str) {
+    pub fn forget_work(&self, work: &str) {
         let mut state = self.state.lock();
         state.workloads.remove(work);
         let is_unused = state.workloads.is_empty();
@@ -94,7 +94,7 @@ impl Autoscalers {
     fn start(&self) -> Cache<DynamicObject> {
         let (state, wake) = (Arc::downgrade(&self.state), Arc::clone(&self.wake));
         let on_change = move |change: &Change<DynamicObject>| {
-            let targets = [&change.old, &change.new].map(|it| target(it.as_deref()?));
+            let targets = [&change.old, &change.new].map(|it| scale_target(it.as_deref()?));
             let Some(state) = state.upgrade().filter(|_| targets[0] != targets[1]) else {
                 return;
             };

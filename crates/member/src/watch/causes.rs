@@ -16,25 +16,25 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_render::cause::Diagnoses;
 use windlass_render::manifest::ManifestId;
 
-use self::schedule::Schedule;
+use self::schedule::DiagnosisSchedule;
 pub(crate) use self::schedule::WorkloadState;
 use crate::watch::placed::{AT_ONCE, Wake};
 
-pub(crate) struct Causes {
+pub(crate) struct WorkloadDiagnoser {
     client: Client,
     wake: Wake,
-    state: Mutex<Checker>,
+    state: Mutex<DiagnoserState>,
     changed: Notify,
 }
 
 #[derive(Default)]
-struct Checker {
-    schedule: Schedule,
+struct DiagnoserState {
+    schedule: DiagnosisSchedule,
     task: Option<JoinHandle<()>>,
     is_stopped: bool,
 }
 
-impl Causes {
+impl WorkloadDiagnoser {
     pub fn new(client: Client, wake: Wake) -> Arc<Self> {
         Arc::new(Self {
             client,
@@ -45,9 +45,11 @@ impl Causes {
     }
 
     /// Records the workloads of a Work after a pass.
-    pub fn note(self: &Arc<Self>, work: &str, seen: Vec<WorkloadState>) {
+    pub fn record_workloads(self: &Arc<Self>, work: &str, seen: Vec<WorkloadState>) {
         let mut state = self.state.lock();
-        let again = state.schedule.note(work, seen, clock::monotonic());
+        let again = state
+            .schedule
+            .record_workloads(work, seen, clock::monotonic());
         if state.task.is_some() {
             self.changed.notify_one();
         } else if !state.is_stopped && state.schedule.next_round().is_some() {
@@ -72,8 +74,8 @@ impl Causes {
     }
 
     /// Forgets a Work that no longer applies anything.
-    pub fn end(&self, work: &str) {
-        self.state.lock().schedule.end(work);
+    pub fn forget_work(&self, work: &str) {
+        self.state.lock().schedule.forget_work(work);
         self.changed.notify_one();
     }
 
@@ -91,13 +93,13 @@ impl Causes {
                 drop(tokio::time::timeout_at(at, self.changed.notified()).await);
                 continue;
             }
-            let checks = self.state.lock().schedule.begin(clock::monotonic());
-            let results = lists::check(&self.client, &checks).await;
+            let checks = self.state.lock().schedule.begin_round(clock::monotonic());
+            let results = lists::diagnose_workloads(&self.client, &checks).await;
             let results = results.inspect_err(|error| tracing::debug!(%error, "can't list Pods"));
             let mut state = self.state.lock();
             let woken = state
                 .schedule
-                .finish(checks, results.ok(), clock::monotonic());
+                .finish_round(checks, results.ok(), clock::monotonic());
             drop(state);
             woken.iter().for_each(|work| (self.wake)(work, AT_ONCE));
         }

@@ -12,49 +12,53 @@ use serde_json::json;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::volumes::{CLAIM, VOLUME, Volume};
 
-use crate::watch::placed::{AT_ONCE, Wake, first_answer};
+use crate::watch::placed::{AT_ONCE, Wake, wait_for_initial_list};
 
 /// Where the claims of a Work can be.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Interest {
+pub(crate) struct VolumeWatchScope {
     pub namespaces: BTreeSet<String>,
     /// The Work has cluster-scoped objects that may own volumes, and claims in any namespace.
     pub is_everywhere: bool,
 }
 
-type Interests = Arc<Mutex<BTreeMap<String, Interest>>>;
+type VolumeWatchScopes = Arc<Mutex<BTreeMap<String, VolumeWatchScope>>>;
 
-pub(crate) struct Claims {
+pub(crate) struct VolumeWatches {
     client: Client,
     wake: Wake,
-    interests: Interests,
+    interests: VolumeWatchScopes,
     /// The watches by kind.
     caches: Mutex<BTreeMap<&'static str, Cache<DynamicObject>>>,
 }
 
-impl Claims {
+impl VolumeWatches {
     pub fn new(client: Client, wake: Wake) -> Self {
         Self {
             client,
             wake,
-            interests: Interests::default(),
+            interests: VolumeWatchScopes::default(),
             caches: Mutex::default(),
         }
     }
 
     /// Returns the claims and volumes that may belong to a Work, and wakes it when they change. None if the claims are
     /// unknown. Volumes that the hub may not list are left out.
-    pub async fn follow(&self, work: &str, interest: Interest) -> Option<Vec<Volume>> {
-        if interest == Interest::default() {
-            self.end(work);
+    pub async fn watch_volumes(
+        &self,
+        work: &str,
+        interest: VolumeWatchScope,
+    ) -> Option<Vec<Volume>> {
+        if interest == VolumeWatchScope::default() {
+            self.forget_work(work);
             return Some(Vec::new());
         }
         self.interests
             .lock()
             .insert(work.to_owned(), interest.clone());
-        let claims = self.synced(CLAIM).await?;
+        let claims = self.synced_cache(CLAIM).await?;
         let (claims, volumes) = match interest.is_everywhere {
-            true => (claims.list(), self.synced(VOLUME).await),
+            true => (claims.list(), self.synced_cache(VOLUME).await),
             false => {
                 let namespaces = interest.namespaces.iter();
                 (
@@ -70,7 +74,7 @@ impl Claims {
     }
 
     /// Forgets a Work, and ends the watches with the last one.
-    pub fn end(&self, work: &str) {
+    pub fn forget_work(&self, work: &str) {
         let mut interests = self.interests.lock();
         if interests.remove(work).is_some() && interests.is_empty() {
             let caches = std::mem::take(&mut *self.caches.lock());
@@ -83,7 +87,7 @@ impl Claims {
         self.caches.lock().values().for_each(Cache::stop);
     }
 
-    async fn synced(&self, kind: &'static str) -> Option<Cache<DynamicObject>> {
+    async fn synced_cache(&self, kind: &'static str) -> Option<Cache<DynamicObject>> {
         let cache = {
             let mut caches = self.caches.lock();
             caches
@@ -93,7 +97,7 @@ impl Claims {
         };
         if !cache.is_synced() && cache.last_error().is_none() {
             // The objects of a late list wake their Works.
-            first_answer(&cache).await;
+            wait_for_initial_list(&cache).await;
         }
         cache.is_synced().then_some(cache)
     }

@@ -14,26 +14,26 @@ use crate::rules::marks::state_of_meta;
 
 /// The changes during the passes on one cluster. Clones share them.
 #[derive(Clone)]
-pub(crate) struct Echoes {
+pub(crate) struct OwnWriteFilter {
     wake: Arc<dyn Fn(&str) + Send + Sync>,
-    passes: Arc<Mutex<HashMap<String, Versions>>>,
+    passes: Arc<Mutex<HashMap<String, SyncObjectVersions>>>,
 }
 
 /// Versions of objects, each as its UID and resourceVersion.
 #[derive(Default)]
-struct Versions {
+struct SyncObjectVersions {
     reported: HashSet<(String, String)>,
     written: HashSet<(String, String)>,
 }
 
 /// A pass in progress. It ends when this is dropped, so a cancelled pass loses no change.
 #[must_use]
-pub(crate) struct During<'a> {
-    echoes: &'a Echoes,
+pub(crate) struct SyncGuard<'a> {
+    echoes: &'a OwnWriteFilter,
     work: &'a str,
 }
 
-impl Echoes {
+impl OwnWriteFilter {
     pub fn new(wake: impl Fn(&str) + Send + Sync + 'static) -> Self {
         Self {
             wake: Arc::new(wake),
@@ -42,20 +42,20 @@ impl Echoes {
     }
 
     /// Starts a pass. The caller has the Work's lock.
-    pub fn during<'a>(&'a self, work: &'a str) -> During<'a> {
+    pub fn begin_sync<'a>(&'a self, work: &'a str) -> SyncGuard<'a> {
         self.passes.lock().entry(work.to_owned()).or_default();
-        During { echoes: self, work }
+        SyncGuard { echoes: self, work }
     }
 
     /// Records the answer to a write of a Work's object.
-    pub fn written(&self, work: &str, answer: &ObjectMeta) {
+    pub fn record_write(&self, work: &str, answer: &ObjectMeta) {
         if let Some(pass) = self.passes.lock().get_mut(work) {
             pass.written.insert(state_of_meta(answer));
         }
     }
 
     /// Wakes a Work for a change that a watch has reported. `new` is none after a deletion.
-    pub fn reported(&self, work: &str, new: Option<&ObjectMeta>) {
+    pub fn handle_watch_event(&self, work: &str, new: Option<&ObjectMeta>) {
         if let Some(new) = new
             && let Some(pass) = self.passes.lock().get_mut(work)
         {
@@ -66,7 +66,7 @@ impl Echoes {
     }
 }
 
-impl Drop for During<'_> {
+impl Drop for SyncGuard<'_> {
     fn drop(&mut self) {
         let pass = self.echoes.passes.lock().remove(self.work);
         if pass.is_some_and(|pass| !pass.reported.is_subset(&pass.written)) {
@@ -118,21 +118,23 @@ mod tests {
         ];
         for (about, events, expected) in table {
             let (told, woken) = std::sync::mpsc::channel();
-            let echoes = Echoes::new(move |work| told.send(work.to_owned()).unwrap());
-            let pass = echoes.during("web");
+            let echoes = OwnWriteFilter::new(move |work| told.send(work.to_owned()).unwrap());
+            let pass = echoes.begin_sync("web");
             for event in events {
                 match event {
-                    Reported(uid, version) => echoes.reported("web", Some(&object(uid, version))),
-                    Written(uid, version) => echoes.written("web", &object(uid, version)),
-                    Deleted => echoes.reported("web", None),
+                    Reported(uid, version) => {
+                        echoes.handle_watch_event("web", Some(&object(uid, version)))
+                    }
+                    Written(uid, version) => echoes.record_write("web", &object(uid, version)),
+                    Deleted => echoes.handle_watch_event("web", None),
                 }
             }
-            echoes.reported("other", Some(&object("a", "2")));
+            echoes.handle_watch_event("other", Some(&object("a", "2")));
             drop(pass);
             let all = Vec::from_iter(woken.try_iter());
             let count = |work| all.iter().filter(|it| *it == work).count();
             assert_eq!((count("web"), count("other")), (expected, 1), "{about}");
-            echoes.reported("web", Some(&object("a", "2")));
+            echoes.handle_watch_event("web", Some(&object("a", "2")));
             assert_eq!(woken.try_iter().count(), 1, "after {about}");
         }
     }

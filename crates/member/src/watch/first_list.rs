@@ -10,28 +10,28 @@ use windlass_cluster::Change;
 
 /// Tells which changes no pass has to hear of. By default there are none. Clones share their state.
 #[derive(Clone, Default)]
-pub(crate) struct FirstLists(Arc<State>);
+pub(crate) struct InitialListFilter(Arc<InitialListFlags>);
 
 #[derive(Default)]
-struct State {
+struct InitialListFlags {
     are_expected: AtomicBool,
     was_missed: AtomicBool,
 }
 
-impl FirstLists {
+impl InitialListFilter {
     /// Records that every owner gets a pass without being woken.
-    pub fn expect_passes(&self) {
+    pub fn expect_initial_syncs(&self) {
         self.0.are_expected.store(true, SeqCst);
     }
 
     /// Records that somebody continues without a first list. Call it before reading the cache or the server: an object
     /// is then either read or reported.
-    pub fn miss(&self) {
+    pub fn record_missed_list(&self) {
         self.0.was_missed.store(true, SeqCst);
     }
 
     /// Whether every pass sees this change anyway.
-    pub fn is_seen_anyway<K>(&self, change: &Change<K>) -> bool {
+    pub fn can_skip_wakeup<K>(&self, change: &Change<K>) -> bool {
         change.initial && self.0.are_expected.load(SeqCst) && !self.0.was_missed.load(SeqCst)
     }
 }
@@ -50,12 +50,12 @@ mod tests {
             (true, false, false, false),
             (false, true, false, false),
         ] {
-            let lists = FirstLists::default();
+            let lists = InitialListFilter::default();
             if expects {
-                lists.expect_passes();
+                lists.expect_initial_syncs();
             }
             if misses {
-                lists.miss();
+                lists.record_missed_list();
             }
             let change = Change {
                 key: ObjectKey::cluster("a"),
@@ -64,7 +64,7 @@ mod tests {
                 initial,
             };
             assert_eq!(
-                lists.is_seen_anyway(&change),
+                lists.can_skip_wakeup(&change),
                 is_covered,
                 "{initial} {expects} {misses}"
             );

@@ -29,18 +29,26 @@ impl RulesByWork {
         };
     }
 
-    pub fn of(&self, work: &str) -> Option<Arc<dyn HealthRules>> {
+    pub fn get(&self, work: &str) -> Option<Arc<dyn HealthRules>> {
         self.rules.read().get(work).cloned()
     }
 
     /// How much longer to wait for the status of an object's current generation. Right after a write, the status of the
     /// previous version would make the new one available.
-    pub fn patience(&self, live: &DynamicObject, is_written_now: bool) -> Option<Duration> {
-        has_earlier_status(live).then(|| self.after_write(live, is_written_now))?
+    pub fn remaining_status_wait(
+        &self,
+        live: &DynamicObject,
+        is_written_now: bool,
+    ) -> Option<Duration> {
+        has_earlier_status(live).then(|| self.remaining_grace_period(live, is_written_now))?
     }
 
     /// How much is left of the time that a controller gets after the last write of an object.
-    pub fn after_write(&self, live: &DynamicObject, is_written_now: bool) -> Option<Duration> {
+    pub fn remaining_grace_period(
+        &self,
+        live: &DynamicObject,
+        is_written_now: bool,
+    ) -> Option<Duration> {
         let uid = live.metadata.uid.as_ref()?;
         let (now, mut deadlines) = (clock::monotonic(), self.deadlines.lock());
         if is_written_now {
@@ -52,14 +60,14 @@ impl RulesByWork {
     }
 
     /// Those of some Works that have rules. `works` is not called if no Work has any.
-    pub fn among(
+    pub fn works_with_rules(
         &self,
         works: impl FnOnce() -> Vec<String>,
     ) -> Vec<(String, Arc<dyn HealthRules>)> {
         if self.rules.read().is_empty() {
             return Vec::new();
         }
-        let with_rules = |work: String| self.of(&work).map(|rules| (work, rules));
+        let with_rules = |work: String| self.get(&work).map(|rules| (work, rules));
         works().into_iter().filter_map(with_rules).collect()
     }
 }

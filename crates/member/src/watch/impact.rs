@@ -7,11 +7,11 @@ use serde_json::Value;
 use windlass_cluster::Change;
 use windlass_render::manifest::ManifestId;
 
-use crate::rules::schema::counts_generations;
+use crate::rules::schema::has_reliable_generation;
 
 /// What a change of an object means to its owners.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Impact {
+pub(super) enum ChangeImpact {
     /// The change doesn't matter, such as a status update that doesn't affect availability.
     Nothing,
     /// Only the message of a condition has changed.
@@ -20,13 +20,13 @@ pub(super) enum Impact {
     State,
 }
 
-pub(super) fn impact(
+pub(super) fn classify_change(
     template: &ManifestId,
     change: &Change<DynamicObject>,
     stands_otherwise: fn(&ManifestId, &DynamicObject, &DynamicObject) -> bool,
-) -> Impact {
+) -> ChangeImpact {
     let (Some(old), Some(new)) = (&change.old, &change.new) else {
-        return Impact::State;
+        return ChangeImpact::State;
     };
     let (was, is) = (&old.metadata, &new.metadata);
     let same_metadata = was.uid == is.uid
@@ -36,22 +36,26 @@ pub(super) fn impact(
         && was.finalizers == is.finalizers
         && was.deletion_timestamp == is.deletion_timestamp;
     let same_content = match (was.generation, is.generation) {
-        (Some(was), Some(is)) if was > 0 && counts_generations(&template.kind) => was == is,
-        _ => without_status(old) == without_status(new),
+        (Some(was), Some(is)) if was > 0 && has_reliable_generation(&template.kind) => was == is,
+        _ => non_status_fields(old) == non_status_fields(new),
     };
     if !same_metadata || !same_content {
-        Impact::State
+        ChangeImpact::State
     } else if !stands_otherwise(template, old, new) {
-        Impact::Nothing
-    } else if stands_otherwise(template, &wordless(old), &wordless(new)) {
-        Impact::State
+        ChangeImpact::Nothing
+    } else if stands_otherwise(
+        template,
+        &strip_condition_messages(old),
+        &strip_condition_messages(new),
+    ) {
+        ChangeImpact::State
     } else {
-        Impact::Message
+        ChangeImpact::Message
     }
 }
 
 /// An object without the messages of its conditions.
-fn wordless(object: &DynamicObject) -> DynamicObject {
+fn strip_condition_messages(object: &DynamicObject) -> DynamicObject {
     let mut object = object.clone();
     let conditions = object.data.pointer_mut("/status/conditions");
     let conditions = conditions.and_then(Value::as_array_mut);
@@ -70,7 +74,7 @@ pub(super) fn is_status_new(change: &Change<DynamicObject>) -> bool {
     status(&change.old) != status(&change.new)
 }
 
-fn without_status(object: &DynamicObject) -> Vec<(&String, &Value)> {
+fn non_status_fields(object: &DynamicObject) -> Vec<(&String, &Value)> {
     object
         .data
         .as_object()
@@ -102,14 +106,14 @@ mod tests {
         };
         let base = || object(1, "x", 2, 1, "");
         for (new, expected) in [
-            (base(), Impact::Nothing),
-            (object(1, "x", 2, 1, "talk"), Impact::Nothing),
-            (object(1, "x", 2, 2, ""), Impact::State),
-            (object(2, "x", 3, 1, ""), Impact::State),
-            (object(1, "y", 2, 1, ""), Impact::State),
+            (base(), ChangeImpact::Nothing),
+            (object(1, "x", 2, 1, "talk"), ChangeImpact::Nothing),
+            (object(1, "x", 2, 2, ""), ChangeImpact::State),
+            (object(2, "x", 3, 1, ""), ChangeImpact::State),
+            (object(1, "y", 2, 1, ""), ChangeImpact::State),
         ] {
             assert_eq!(
-                impact(&deployment, &change(base(), new.clone()), placed()),
+                classify_change(&deployment, &change(base(), new.clone()), placed()),
                 expected,
                 "{new}"
             );
@@ -128,27 +132,27 @@ mod tests {
         let silent = || json!({"metadata": {"name": "a", "generation": 1}});
         #[rustfmt::skip]
         let rows = [
-            (waits(), says("Ready", "False", "1 of 2", "12:01"), Impact::Nothing),
-            (waits(), says("Ready", "False", "2 of 2", "12:00"), Impact::Message),
-            (waits(), because("Slow", "2 of 2"), Impact::State),
-            (waits(), says("Ready", "True", "1 of 2", "12:00"), Impact::State),
-            (waits(), says("Stalled", "True", "1 of 2", "12:00"), Impact::State),
-            (silent(), waits(), Impact::State),
-            (silent(), says("Synced", "False", "", "12:00"), Impact::Nothing),
+            (waits(), says("Ready", "False", "1 of 2", "12:01"), ChangeImpact::Nothing),
+            (waits(), says("Ready", "False", "2 of 2", "12:00"), ChangeImpact::Message),
+            (waits(), because("Slow", "2 of 2"), ChangeImpact::State),
+            (waits(), says("Ready", "True", "1 of 2", "12:00"), ChangeImpact::State),
+            (waits(), says("Stalled", "True", "1 of 2", "12:00"), ChangeImpact::State),
+            (silent(), waits(), ChangeImpact::State),
+            (silent(), says("Synced", "False", "", "12:00"), ChangeImpact::Nothing),
         ];
         for (old, new, expected) in rows {
             let row = format!("{old} to {new}");
             assert_eq!(
-                impact(&site, &change(old, new), placed()),
+                classify_change(&site, &change(old, new), placed()),
                 expected,
                 "{row}"
             );
         }
         let config = id_for("v1", "ConfigMap");
         let data = |value: &str| json!({"metadata": {"name": "a"}, "data": {"k": value}});
-        for (value, expected) in [("2", Impact::State), ("1", Impact::Nothing)] {
+        for (value, expected) in [("2", ChangeImpact::State), ("1", ChangeImpact::Nothing)] {
             let change = change(data("1"), data(value));
-            assert_eq!(impact(&config, &change, placed()), expected);
+            assert_eq!(classify_change(&config, &change, placed()), expected);
         }
     }
 }

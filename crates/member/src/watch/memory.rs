@@ -13,7 +13,7 @@ use windlass_render::manifest::{ManifestId, Problem};
 use windlass_status::digest::Digest;
 
 use crate::rules::jobs::JobState;
-use crate::rules::removal_delay::{Delay, Need};
+use crate::rules::removal_delay::{DependencyNeed, RemovalDelay};
 
 /// First pause after a failure, or between two reverts of the same change.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
@@ -28,7 +28,7 @@ const BACKOFF_RESET: Duration = Duration::from_secs(120);
 /// AppliedWork, because two placements with equal content have equal digests but may have different results.
 #[derive(Default)]
 pub struct Memory {
-    state: Mutex<Remembered>,
+    state: Mutex<SyncMemoryState>,
 }
 
 // parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
@@ -36,7 +36,7 @@ impl std::panic::UnwindSafe for Memory {}
 impl std::panic::RefUnwindSafe for Memory {}
 
 #[derive(Default)]
-struct Remembered {
+struct SyncMemoryState {
     /// The state of each object after its last apply. Every placed object has one, so both are digests.
     clean: HashMap<Digest, Digest>,
     failures: HashMap<ManifestId, HashMap<String, FailedApply>>,
@@ -51,14 +51,14 @@ struct Remembered {
     /// By CRD and Work: the digest of a generation and a manifest for which the CRD was good enough to share.
     covered: HashMap<ManifestId, HashMap<String, Digest>>,
     /// The comparisons of each Work's last pass.
-    comparisons: HashMap<String, HashMap<ManifestId, Comparison>>,
+    comparisons: HashMap<String, HashMap<ManifestId, CachedComparison>>,
     /// The cluster has refused a Namespace that was presumed to be new.
     has_refused_namespace: bool,
 }
 
 /// The result of comparing an object with its manifest.
 #[derive(Clone)]
-pub(crate) struct Comparison {
+pub(crate) struct CachedComparison {
     /// Digest of everything that the result depends on.
     pub inputs: Digest,
     pub fields: Arc<FieldDiffs>,
@@ -71,7 +71,7 @@ struct FailedApply {
     until: Instant,
     problem: Problem,
     /// Set if a removal has failed.
-    delay: Option<Delay>,
+    delay: Option<RemovalDelay>,
 }
 
 struct RevertBackoff {
@@ -101,31 +101,31 @@ impl Memory {
     }
 
     /// Records that an object matches its manifest, without an apply. Its failures stay.
-    pub(crate) fn note_clean(&self, id: &ManifestId, uid: &str, version: &str) {
+    pub(crate) fn record_up_to_date(&self, id: &ManifestId, uid: &str, version: &str) {
         self.lock()
             .clean
             .insert(id_digest(id), state_digest(uid, version));
     }
 
     /// Records that the cluster has refused a Namespace that was presumed to be new.
-    pub(crate) fn note_refused_namespace(&self) {
+    pub(crate) fn record_refused_namespace(&self) {
         self.lock().has_refused_namespace = true;
     }
 
-    /// Whether [`Self::note_refused_namespace`] was called.
+    /// Whether [`Self::record_refused_namespace`] was called.
     pub(crate) fn has_refused_namespace(&self) -> bool {
         self.lock().has_refused_namespace
     }
 
     /// Records that a CRD defines all that a Work's manifest does. `inputs` is a digest of both.
-    pub(crate) fn note_covered(&self, id: &ManifestId, work: &str, inputs: Digest) {
+    pub(crate) fn record_crd_coverage(&self, id: &ManifestId, work: &str, inputs: Digest) {
         let mut memory = self.lock();
         let works = memory.covered.entry(id.any_version()).or_default();
         works.insert(work.to_owned(), inputs);
     }
 
-    /// Whether [`Self::note_covered`] has recorded these inputs.
-    pub(crate) fn is_covered(&self, id: &ManifestId, work: &str, inputs: Digest) -> bool {
+    /// Whether [`Self::record_crd_coverage`] has recorded these inputs.
+    pub(crate) fn has_crd_coverage(&self, id: &ManifestId, work: &str, inputs: Digest) -> bool {
         let memory = self.lock();
         memory
             .covered
@@ -140,14 +140,14 @@ impl Memory {
         work: &str,
         id: &ManifestId,
         inputs: Digest,
-    ) -> Option<Comparison> {
+    ) -> Option<CachedComparison> {
         let memory = self.lock();
         let last = memory.comparisons.get(work)?.get(id)?;
         (last.inputs == inputs).then(|| last.clone())
     }
 
     /// Replaces the comparisons of a Work.
-    pub(crate) fn set_comparisons(&self, work: &str, all: HashMap<ManifestId, Comparison>) {
+    pub(crate) fn set_comparisons(&self, work: &str, all: HashMap<ManifestId, CachedComparison>) {
         let mut memory = self.lock();
         match all.is_empty() {
             true => memory.comparisons.remove(work),
@@ -156,27 +156,27 @@ impl Memory {
     }
 
     /// Records that a Work shares an object, so that its changes wake that Work, too.
-    pub(crate) fn note_sharer(&self, id: &ManifestId, work: &str) {
+    pub(crate) fn record_sharing_work(&self, id: &ManifestId, work: &str) {
         let mut memory = self.lock();
         let works = memory.sharers.entry(id.clone()).or_default();
         works.insert(work.to_owned());
     }
 
     /// The Works that share an object with its owner.
-    pub(crate) fn sharers(&self, id: &ManifestId) -> BTreeSet<String> {
+    pub(crate) fn sharing_works(&self, id: &ManifestId) -> BTreeSet<String> {
         let works = is_container(id).then(|| self.lock().sharers.get(id).cloned());
         works.flatten().unwrap_or_default()
     }
 
     /// Records the state in which a Job was deleted.
-    pub(crate) fn note_deleted_job(&self, id: &ManifestId, uid: String, state: JobState) {
+    pub(crate) fn record_deleted_job(&self, id: &ManifestId, uid: String, state: JobState) {
         self.lock()
             .deleted_jobs
             .insert(id.any_version(), (uid, state));
     }
 
     /// The state in which the Job with that UID was deleted, if this process saw it.
-    pub(crate) fn deleted_job(&self, id: &ManifestId, uid: &str) -> Option<JobState> {
+    pub(crate) fn deleted_job_state(&self, id: &ManifestId, uid: &str) -> Option<JobState> {
         let memory = self.lock();
         let (known, state) = memory.deleted_jobs.get(&id.any_version())?;
         (known == uid).then_some(*state)
@@ -217,7 +217,7 @@ impl Memory {
     ) {
         let id = id.any_version();
         let mut memory = self.lock();
-        memory.settle(work, &id);
+        memory.clear_failure(work, &id);
         if put_back {
             let backoff = memory
                 .revert_backoffs
@@ -231,7 +231,7 @@ impl Memory {
             } else {
                 backoff.count + 1
             };
-            backoff.until = now + pause(backoff.count);
+            backoff.until = now + backoff_delay(backoff.count);
         }
         memory.stuck_from.remove(&id);
         // A Job that has lost its label looks deleted to the watch.
@@ -270,7 +270,7 @@ impl Memory {
         let failures = memory.failures.entry(id.any_version()).or_default();
         let before = failures.get(work).filter(|failure| failure.about == about);
         let count = before.map_or(0, |failure| failure.count).saturating_add(1);
-        let wait = pause(count).max(hint.unwrap_or_default());
+        let wait = backoff_delay(count).max(hint.unwrap_or_default());
         let failure = FailedApply {
             about,
             count,
@@ -297,7 +297,7 @@ impl Memory {
     }
 
     /// Records what the last failure of a Work to remove an object means for its other objects.
-    pub(crate) fn note_delay(&self, work: &str, id: &ManifestId, delay: Delay) {
+    pub(crate) fn record_removal_delay(&self, work: &str, id: &ManifestId, delay: RemovalDelay) {
         let mut memory = self.lock();
         let failures = memory.failures.get_mut(&id.any_version());
         if let Some(failure) = failures.and_then(|all| all.get_mut(work)) {
@@ -305,12 +305,12 @@ impl Memory {
         }
     }
 
-    /// Returns what [`Self::note_delay`] has recorded.
-    pub(crate) fn delay(&self, work: &str, id: &ManifestId) -> Delay {
+    /// Returns what [`Self::record_removal_delay`] has recorded.
+    pub(crate) fn removal_delay(&self, work: &str, id: &ManifestId) -> RemovalDelay {
         let memory = self.lock();
         let failures = memory.failures.get(&id.any_version());
         let delay = failures.and_then(|all| all.get(work)?.delay);
-        delay.unwrap_or(Delay::of(Need::Everything))
+        delay.unwrap_or(RemovalDelay::of(DependencyNeed::Everything))
     }
 
     /// The Works that failed for an object and are waiting to retry.
@@ -356,17 +356,17 @@ impl Memory {
             works.remove(work);
             !works.is_empty()
         });
-        remove_from_all(&mut memory.covered, work);
-        remove_from_all(&mut memory.failures, work);
+        remove_work_entries(&mut memory.covered, work);
+        remove_work_entries(&mut memory.failures, work);
     }
 
-    fn lock(&self) -> MutexGuard<'_, Remembered> {
+    fn lock(&self) -> MutexGuard<'_, SyncMemoryState> {
         self.state.lock()
     }
 }
 
-impl Remembered {
-    fn settle(&mut self, work: &str, id: &ManifestId) {
+impl SyncMemoryState {
+    fn clear_failure(&mut self, work: &str, id: &ManifestId) {
         let Some(failures) = self.failures.get_mut(id) else {
             return;
         };
@@ -377,14 +377,14 @@ impl Remembered {
     }
 }
 
-fn remove_from_all<T>(by_object: &mut HashMap<ManifestId, HashMap<String, T>>, work: &str) {
+fn remove_work_entries<T>(by_object: &mut HashMap<ManifestId, HashMap<String, T>>, work: &str) {
     by_object.retain(|_, works| {
         works.remove(work);
         !works.is_empty()
     });
 }
 
-fn pause(count: u32) -> Duration {
+fn backoff_delay(count: u32) -> Duration {
     backoff::delay(FIRST_PAUSE, count.saturating_sub(1), LONGEST_PAUSE)
 }
 

@@ -27,10 +27,10 @@ use windlass_render::manifest::ManifestId;
 
 use crate::rules::jobs::JobState;
 use crate::rules::marks::{annotation, state_of, works_of};
-use crate::watch::echoes::Echoes;
-use crate::watch::first_list::FirstLists;
+use crate::watch::echoes::OwnWriteFilter;
+use crate::watch::first_list::InitialListFilter;
 use crate::watch::health_rules::RulesByWork;
-use crate::watch::impact::{Impact, impact, is_status_new};
+use crate::watch::impact::{ChangeImpact, classify_change, is_status_new};
 use crate::watch::memory::Memory;
 
 /// How long a pass waits for a first list. After that, it reads each object. So a list that is rejected or slow
@@ -83,23 +83,23 @@ impl Scope {
 /// Caches the objects in a [`Scope`], and wakes their owners when they change.
 pub struct Watches {
     client: Client,
-    listener: Arc<Listener>,
+    listener: Arc<ChangeListener>,
     state: Arc<Mutex<KindCaches>>,
     keeps_schemas: bool,
 }
 
 /// Receives changes, and wakes the affected owners.
-struct Listener {
+struct ChangeListener {
     scope: Scope,
     wake: Wake,
     memory: Arc<Memory>,
     /// The resourceVersion that this engine last wrote, by the object's UID. These versions wake no owner.
     own: DashMap<String, String>,
-    echoes: Echoes,
+    echoes: OwnWriteFilter,
     /// Works that are woken for every change of a status.
     mirrors: DashSet<String>,
     rules: RulesByWork,
-    first_lists: FirstLists,
+    first_lists: InitialListFilter,
 }
 
 #[derive(Default)]
@@ -115,7 +115,7 @@ impl Watches {
     pub fn new(client: Client, scope: Scope, wake: Wake, memory: Arc<Memory>) -> Self {
         Self {
             client,
-            listener: Arc::new(Listener::new(scope, wake, memory)),
+            listener: Arc::new(ChangeListener::new(scope, wake, memory)),
             state: Arc::default(),
             keeps_schemas: true,
         }
@@ -133,7 +133,7 @@ impl Watches {
     /// Sets which kinds a Work uses from now on. Starts missing watches, and ends unused ones. Waits for first lists,
     /// but not long.
     pub async fn claim(&self, work: &str, kinds: &[&KnownKind]) {
-        let caches = self.claimed(work, kinds);
+        let caches = self.set_used_kinds(work, kinds);
         let unsynced = caches
             .iter()
             .filter(|cache| !cache.is_synced() && cache.last_error().is_none());
@@ -141,15 +141,15 @@ impl Watches {
         // If a list takes too long, the objects are read one by one.
         drop(tokio::time::timeout(SYNC_TIMEOUT, first_lists).await);
         if !caches.iter().all(Cache::is_synced) {
-            self.first_lists().miss();
+            self.initial_list_filter().record_missed_list();
         }
     }
 
-    pub(crate) fn first_lists(&self) -> &FirstLists {
+    pub(crate) fn initial_list_filter(&self) -> &InitialListFilter {
         &self.listener.first_lists
     }
 
-    pub(crate) fn echoes(&self) -> &Echoes {
+    pub(crate) fn own_write_filter(&self) -> &OwnWriteFilter {
         &self.listener.echoes
     }
 
@@ -173,11 +173,11 @@ impl Watches {
         is_definition(id)
             && self
                 .health_rules()
-                .of(work)
+                .get(work)
                 .is_some_and(|rules| rules.cover(id))
     }
 
-    fn claimed(&self, work: &str, kinds: &[&KnownKind]) -> Vec<Cache<DynamicObject>> {
+    fn set_used_kinds(&self, work: &str, kinds: &[&KnownKind]) -> Vec<Cache<DynamicObject>> {
         let mut state = self.lock();
         let used: HashSet<_> = kinds
             .iter()
@@ -232,7 +232,7 @@ impl Watches {
             return;
         };
         for work in (self.listener.scope.owners)(&live) {
-            self.echoes().written(&work, &live.metadata);
+            self.own_write_filter().record_write(&work, &live.metadata);
         }
         let (uid, version) = state_of(&live);
         self.listener.own.insert(uid.clone(), version);
@@ -266,14 +266,14 @@ impl Watches {
         };
         let options = CacheOptions {
             trim: match is_definition(&template) && !self.keeps_schemas {
-                true => Some(trim_definition),
+                true => Some(trim_crd),
                 false => Some(trim),
             },
             on_change: Arc::new(move |change: &Change<DynamicObject>| {
-                if listener.first_lists.is_seen_anyway(change) {
+                if listener.first_lists.can_skip_wakeup(change) {
                     return;
                 }
-                listener.note_deleted_job(&template, change, &is_listed);
+                listener.record_deleted_job(&template, change, &is_listed);
                 listener.handle_change(&template, change);
             }),
             ..Default::default()
@@ -293,7 +293,7 @@ impl Watches {
     }
 }
 
-impl Listener {
+impl ChangeListener {
     fn new(scope: Scope, wake: Wake, memory: Arc<Memory>) -> Self {
         let waker = Arc::clone(&wake);
         Self {
@@ -301,15 +301,15 @@ impl Listener {
             wake,
             memory,
             own: DashMap::new(),
-            echoes: Echoes::new(move |work| waker(work, AT_ONCE)),
+            echoes: OwnWriteFilter::new(move |work| waker(work, AT_ONCE)),
             mirrors: DashSet::new(),
             rules: RulesByWork::default(),
-            first_lists: FirstLists::default(),
+            first_lists: InitialListFilter::default(),
         }
     }
 
     /// Remembers how a deleted Job has ended. If only a list shows the deletion, it may have finished unseen.
-    fn note_deleted_job(
+    fn record_deleted_job(
         &self,
         template: &ManifestId,
         change: &Change<DynamicObject>,
@@ -319,20 +319,23 @@ impl Listener {
             && let Some(state) = JobState::of(template, old)
             && (state != JobState::Unfinished || !is_listed())
         {
-            let id = id_in(template, &change.key);
-            let mut owners = self.rules.among(|| (self.scope.owners)(old)).into_iter();
+            let id = id_for_key(template, &change.key);
+            let mut owners = self
+                .rules
+                .works_with_rules(|| (self.scope.owners)(old))
+                .into_iter();
             let verdict = owners.find_map(|(_, rules)| rules.assess(&id, old));
             let state = match state {
                 JobState::Unfinished => state,
-                ended => ended.by_rule(verdict.as_ref()),
+                ended => ended.with_health_verdict(verdict.as_ref()),
             };
-            self.memory.note_deleted_job(&id, state_of(old).0, state);
+            self.memory.record_deleted_job(&id, state_of(old).0, state);
         }
     }
 
     fn handle_change(&self, template: &ManifestId, change: &Change<DynamicObject>) {
-        let id = id_in(template, &change.key);
-        for work in self.memory.sharers(&id) {
+        let id = id_for_key(template, &change.key);
+        for work in self.memory.sharing_works(&id) {
             (self.wake)(&work, AT_ONCE);
         }
         match &change.new {
@@ -353,10 +356,10 @@ impl Listener {
                         .for_each(|owner| (self.wake)(&owner, AT_ONCE));
                     return;
                 }
-                let impact = impact(template, change, self.scope.stands_otherwise);
-                if impact != Impact::State {
+                let impact = classify_change(template, change, self.scope.stands_otherwise);
+                if impact != ChangeImpact::State {
                     self.handle_same_state(change, new, impact);
-                    self.handle_new_verdicts(&id, change, new);
+                    self.handle_health_change(&id, change, new);
                     return;
                 }
                 if is_container(&id) {
@@ -372,18 +375,18 @@ impl Listener {
             .collect();
         let new = change.new.as_ref().map(|new| &new.metadata);
         for work in owners {
-            self.echoes.reported(&work, new);
+            self.echoes.handle_watch_event(&work, new);
         }
     }
 
     /// Wakes the owners whose health rules have another result. A rule can read any field.
-    fn handle_new_verdicts(
+    fn handle_health_change(
         &self,
         id: &ManifestId,
         change: &Change<DynamicObject>,
         new: &DynamicObject,
     ) {
-        for (work, rules) in self.rules.among(|| (self.scope.owners)(new)) {
+        for (work, rules) in self.rules.works_with_rules(|| (self.scope.owners)(new)) {
             let result = |live| Some((rules.assess(id, live)?, has_outdated_status(live)));
             if change.old.as_deref().and_then(result) != result(new) {
                 (self.wake)(&work, AT_ONCE);
@@ -396,16 +399,16 @@ impl Listener {
         &self,
         change: &Change<DynamicObject>,
         new: &DynamicObject,
-        impact: Impact,
+        impact: ChangeImpact,
     ) {
         let is_mirrored = !self.mirrors.is_empty() && is_status_new(change);
-        if !is_mirrored && impact == Impact::Nothing {
+        if !is_mirrored && impact == ChangeImpact::Nothing {
             return;
         }
         for work in (self.scope.owners)(new) {
             if is_mirrored && self.mirrors.contains(&work) {
                 (self.wake)(&work, AT_ONCE);
-            } else if impact == Impact::Message {
+            } else if impact == ChangeImpact::Message {
                 (self.wake)(&work, MESSAGE_DELAY);
             }
         }
@@ -424,7 +427,7 @@ pub(crate) fn key_of(id: &ManifestId) -> ObjectKey {
     ObjectKey::namespaced(id.namespace.clone().unwrap_or_default(), id.name.clone())
 }
 
-fn id_in(template: &ManifestId, key: &ObjectKey) -> ManifestId {
+fn id_for_key(template: &ManifestId, key: &ObjectKey) -> ManifestId {
     ManifestId {
         namespace: Some(key.namespace.clone()).filter(|namespace| !namespace.is_empty()),
         name: key.name.clone(),
@@ -444,7 +447,7 @@ fn trim(object: &mut DynamicObject) {
 }
 
 /// Gives a CustomResourceDefinition its cached form. The missing managed fields show that it is incomplete.
-pub(crate) fn trim_definition(definition: &mut DynamicObject) {
+pub(crate) fn trim_crd(definition: &mut DynamicObject) {
     definition.metadata.managed_fields = None;
     trim(definition);
     let versions = definition.data.pointer_mut("/spec/versions");
@@ -455,7 +458,7 @@ pub(crate) fn trim_definition(definition: &mut DynamicObject) {
 }
 
 /// Waits until the first list of a watch is complete or has failed, but no longer than [`SYNC_TIMEOUT`].
-pub(super) async fn first_answer(cache: &Cache<DynamicObject>) {
+pub(super) async fn wait_for_initial_list(cache: &Cache<DynamicObject>) {
     drop(tokio::time::timeout(SYNC_TIMEOUT, cache.wait_synced_or_failed()).await);
 }
 
@@ -473,7 +476,7 @@ mod tests {
             owners: Arc::new(|_| vec!["a".to_owned()]),
             ..Scope::placed()
         };
-        let listener = Listener::new(scope, wake, Arc::default());
+        let listener = ChangeListener::new(scope, wake, Arc::default());
         let site = id_for("example.com/v1", "Site");
         let waits = |reason: &str, message: &str| {
             json!({"metadata": {"name": "a", "generation": 1}, "status": {"conditions": [

@@ -22,15 +22,15 @@ use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
-use self::endpoints::Endpoints;
-use crate::rules::schema::counts_generations;
+use self::endpoints::EndpointWatches;
+use crate::rules::schema::has_reliable_generation;
 use crate::watch::placed::{AT_ONCE, SYNC_TIMEOUT, Wake, gvk, key_of};
 
-type Meta = PartialObjectMeta<DynamicObject>;
+type UnlabelledObjectMeta = PartialObjectMeta<DynamicObject>;
 
-pub(crate) struct Unmarked {
+pub(crate) struct UnlabelledWatches {
     /// The endpoints that new webhooks wait for. A selector matches just these.
-    pub endpoints: Endpoints,
+    pub endpoints: EndpointWatches,
     client: Client,
     wake: Wake,
     kinds: Mutex<HashMap<GroupVersionKind, KindWatch>>,
@@ -39,47 +39,47 @@ pub(crate) struct Unmarked {
 /// The watch of one kind.
 #[derive(Clone)]
 struct KindWatch {
-    cache: Cache<Meta>,
+    cache: Cache<UnlabelledObjectMeta>,
     /// The objects that each Work has read, by the Work's name.
-    readers: Arc<Mutex<HashMap<String, Reads>>>,
+    readers: Arc<Mutex<HashMap<String, KindReads>>>,
 }
 
 /// What a Work has read of one kind.
-struct Reads {
+struct KindReads {
     /// Digest of the desired state. A new desired state may cause writes, so it gets fresh reads.
     desired: Digest,
     /// None for objects that did not exist.
-    objects: HashMap<ObjectKey, Option<Stored>>,
+    objects: HashMap<ObjectKey, Option<LastReadObject>>,
 }
 
 /// An object as it was read.
-struct Stored {
+struct LastReadObject {
     version: Option<String>,
     fingerprint: String,
     /// The object as JSON. Its copies on other clusters share most of that memory.
     json: DeltaText,
 }
 
-impl Stored {
+impl LastReadObject {
     fn of(id: &ManifestId, live: &DynamicObject) -> Self {
         let json = serde_json::to_vec(live).unwrap_or_default();
         Self {
             version: live.metadata.resource_version.clone(),
-            fingerprint: fingerprint(&live.metadata, counts_generations(&id.kind)),
+            fingerprint: fingerprint(&live.metadata, has_reliable_generation(&id.kind)),
             json: DeltaText::new(&json, id),
         }
     }
 }
 
 /// An object that a pass has read; `live` is none if it does not exist.
-pub(crate) struct Read<'a> {
+pub(crate) struct ObjectRead<'a> {
     pub kind: &'a KnownKind,
     pub id: &'a ManifestId,
     pub live: Option<&'a DynamicObject>,
 }
 
 /// The cached state of an object that lacks the hub's label.
-pub(crate) enum Cached {
+pub(crate) enum UnlabelledLookup {
     Unknown,
     Absent,
     Object(Box<DynamicObject>),
@@ -87,7 +87,7 @@ pub(crate) enum Cached {
 
 /// Whether watches report the next change of all objects of a Work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Coverage {
+pub(crate) enum WatchCoverage {
     Complete,
     /// A kind can't be watched, or its first list is not complete.
     Unwatched,
@@ -95,10 +95,10 @@ pub(crate) enum Coverage {
     Raced,
 }
 
-impl Unmarked {
+impl UnlabelledWatches {
     pub fn new(client: Client, wake: Wake) -> Self {
         Self {
-            endpoints: Endpoints::new(client.clone(), Arc::clone(&wake)),
+            endpoints: EndpointWatches::new(client.clone(), Arc::clone(&wake)),
             client,
             wake,
             kinds: Mutex::default(),
@@ -106,44 +106,58 @@ impl Unmarked {
     }
 
     /// An object as the Work last read it, if it has not changed since.
-    pub fn get(&self, work: &str, desired: Digest, kind: &KnownKind, id: &ManifestId) -> Cached {
+    pub fn get(
+        &self,
+        work: &str,
+        desired: Digest,
+        kind: &KnownKind,
+        id: &ManifestId,
+    ) -> UnlabelledLookup {
         let kind = self.kinds.lock().get(&gvk(kind)).cloned();
-        let Some(kind) = kind.filter(KindWatch::works) else {
-            return Cached::Unknown;
+        let Some(kind) = kind.filter(KindWatch::is_healthy) else {
+            return UnlabelledLookup::Unknown;
         };
         let key = key_of(id);
         let current = kind.cache.get(&key);
         let readers = kind.readers.lock();
         let reads = readers.get(work).filter(|reads| reads.desired == desired);
         match (reads.and_then(|reads| reads.objects.get(&key)), current) {
-            (Some(None), None) => Cached::Absent,
+            (Some(None), None) => UnlabelledLookup::Absent,
             (Some(Some(stored)), Some(current))
                 if stored.version == current.metadata.resource_version =>
             {
-                serde_json::from_slice(&stored.json.text()).map_or(Cached::Unknown, Cached::Object)
+                serde_json::from_slice(&stored.json.text())
+                    .map_or(UnlabelledLookup::Unknown, UnlabelledLookup::Object)
             }
-            _ => Cached::Unknown,
+            _ => UnlabelledLookup::Unknown,
         }
     }
 
     /// Sets which objects wake a Work from now on. Starts missing watches, and ends unused ones.
-    pub async fn follow(&self, work: &str, desired: Digest, reads: &[Read<'_>]) -> Coverage {
-        let used = self.register(work, desired, reads);
+    pub async fn watch_objects(
+        &self,
+        work: &str,
+        desired: Digest,
+        reads: &[ObjectRead<'_>],
+    ) -> WatchCoverage {
+        let used = self.register_reads(work, desired, reads);
         let starting = used.iter().filter(|kind| kind.cache.failure().is_none());
         let first_lists = join_all(starting.map(|kind| kind.cache.wait_synced()));
         // If a list takes too long, the result is `Coverage::Unwatched`.
         drop(tokio::time::timeout(SYNC_TIMEOUT, first_lists).await);
         let unwatchable = reads.iter().any(|read| !read.kind.watchable);
         let each = used.iter().map(|kind| kind.coverage(work));
-        each.chain(unwatchable.then_some(Coverage::Unwatched))
+        each.chain(unwatchable.then_some(WatchCoverage::Unwatched))
             .max()
-            .unwrap_or(Coverage::Complete)
+            .unwrap_or(WatchCoverage::Complete)
     }
 
     /// Forgets a deleted Work.
-    pub fn end(&self, work: &str) {
-        self.endpoints.keep_only(work, &[]);
-        self.kinds.lock().retain(|_, kind| kind.set(work, None));
+    pub fn forget_work(&self, work: &str) {
+        self.endpoints.retain_watches(work, &[]);
+        self.kinds
+            .lock()
+            .retain(|_, kind| kind.set_reads(work, None));
     }
 
     /// Ends all watches.
@@ -155,30 +169,35 @@ impl Unmarked {
             .for_each(|kind| kind.cache.stop());
     }
 
-    fn register(&self, work: &str, desired: Digest, reads: &[Read<'_>]) -> Vec<KindWatch> {
+    fn register_reads(
+        &self,
+        work: &str,
+        desired: Digest,
+        reads: &[ObjectRead<'_>],
+    ) -> Vec<KindWatch> {
         let mut by_kind: HashMap<_, (&KnownKind, HashMap<_, _>)> = HashMap::new();
         for read in reads.iter().filter(|read| read.kind.watchable) {
-            let stored = read.live.map(|live| Stored::of(read.id, live));
+            let stored = read.live.map(|live| LastReadObject::of(read.id, live));
             let (_, objects) = by_kind
                 .entry(gvk(read.kind))
                 .or_insert((read.kind, HashMap::new()));
             objects.insert(key_of(read.id), stored);
         }
         let mut kinds = self.kinds.lock();
-        kinds.retain(|key, kind| by_kind.contains_key(key) || kind.set(work, None));
+        kinds.retain(|key, kind| by_kind.contains_key(key) || kind.set_reads(work, None));
         let mut used = Vec::new();
         for (key, (known, objects)) in by_kind {
             let kind = kinds.entry(key).or_insert_with(|| self.start(known));
-            kind.set(work, Some(Reads { desired, objects }));
+            kind.set_reads(work, Some(KindReads { desired, objects }));
             used.push(kind.clone());
         }
         used
     }
 
     fn start(&self, kind: &KnownKind) -> KindWatch {
-        let readers = Arc::<Mutex<HashMap<String, Reads>>>::default();
+        let readers = Arc::<Mutex<HashMap<String, KindReads>>>::default();
         let (shared, wake) = (Arc::clone(&readers), Arc::clone(&self.wake));
-        let on_change = move |change: &Change<Meta>| {
+        let on_change = move |change: &Change<UnlabelledObjectMeta>| {
             let readers = shared.lock();
             let outdated = readers.iter().filter(|(_, reads)| {
                 let read = reads.objects.get(&change.key);
@@ -187,7 +206,7 @@ impl Unmarked {
             outdated.for_each(|(work, _)| wake(work, AT_ONCE));
         };
         let options = CacheOptions {
-            trim: Some(match counts_generations(&kind.resource.kind) {
+            trim: Some(match has_reliable_generation(&kind.resource.kind) {
                 true => trim::<true>,
                 false => trim::<false>,
             }),
@@ -202,12 +221,12 @@ impl Unmarked {
 }
 
 impl KindWatch {
-    fn works(&self) -> bool {
+    fn is_healthy(&self) -> bool {
         self.cache.is_synced() && self.cache.failure().is_none()
     }
 
     /// Replaces what a Work has read. Returns whether the watch is still needed, and ends it if not.
-    fn set(&self, work: &str, reads: Option<Reads>) -> bool {
+    fn set_reads(&self, work: &str, reads: Option<KindReads>) -> bool {
         let mut readers = self.readers.lock();
         match reads {
             Some(reads) => readers.insert(work.to_owned(), reads),
@@ -219,9 +238,9 @@ impl KindWatch {
         !readers.is_empty()
     }
 
-    fn coverage(&self, work: &str) -> Coverage {
-        if !self.works() {
-            return Coverage::Unwatched;
+    fn coverage(&self, work: &str) -> WatchCoverage {
+        if !self.is_healthy() {
+            return WatchCoverage::Unwatched;
         }
         let readers = self.readers.lock();
         let mut objects = readers
@@ -230,13 +249,13 @@ impl KindWatch {
             .flat_map(|reads| &reads.objects);
         match objects.any(|(key, read)| has_changed(read.as_ref(), self.cache.get(key).as_deref()))
         {
-            true => Coverage::Raced,
-            false => Coverage::Complete,
+            true => WatchCoverage::Raced,
+            false => WatchCoverage::Complete,
         }
     }
 }
 
-fn has_changed(read: Option<&Stored>, current: Option<&Meta>) -> bool {
+fn has_changed(read: Option<&LastReadObject>, current: Option<&UnlabelledObjectMeta>) -> bool {
     read.map(|read| &read.fingerprint)
         != current.and_then(|current| current.metadata.self_link.as_ref())
 }
@@ -263,7 +282,7 @@ pub(crate) fn fingerprint(metadata: &ObjectMeta, by_generation: bool) -> String 
 }
 
 /// The cache has every object of the kind, so it keeps only a fingerprint, in a field that servers no longer use.
-fn trim<const BY_GENERATION: bool>(object: &mut Meta) {
+fn trim<const BY_GENERATION: bool>(object: &mut UnlabelledObjectMeta) {
     let all = std::mem::take(&mut object.metadata);
     object.types = None;
     object.metadata = ObjectMeta {

@@ -4,21 +4,21 @@ use std::sync::Arc;
 
 use kube::Client;
 
-use crate::watch::autoscalers::Autoscalers;
-use crate::watch::causes::Causes;
-use crate::watch::claims::Claims;
+use crate::watch::autoscalers::AutoscalerWatch;
+use crate::watch::causes::WorkloadDiagnoser;
+use crate::watch::claims::VolumeWatches;
 use crate::watch::memory::Memory;
 use crate::watch::placed::{Scope, Wake, Watches};
-use crate::watch::unmarked::Unmarked;
+use crate::watch::unmarked::UnlabelledWatches;
 
 /// The watches for all Works, and the state that they share with passes.
 pub(crate) struct Watchers {
     pub memory: Arc<Memory>,
     pub placed: Watches,
-    pub unmarked: Unmarked,
-    pub causes: Arc<Causes>,
-    pub claims: Claims,
-    pub autoscalers: Autoscalers,
+    pub unmarked: UnlabelledWatches,
+    pub causes: Arc<WorkloadDiagnoser>,
+    pub claims: VolumeWatches,
+    pub autoscalers: AutoscalerWatch,
     pub wake: Wake,
 }
 
@@ -27,10 +27,10 @@ impl Watchers {
     pub fn new(client: Client, wake: Wake) -> Self {
         let memory = Arc::<Memory>::default();
         Self {
-            unmarked: Unmarked::new(client.clone(), wake.clone()),
-            causes: Causes::new(client.clone(), wake.clone()),
-            claims: Claims::new(client.clone(), wake.clone()),
-            autoscalers: Autoscalers::new(client.clone(), wake.clone()),
+            unmarked: UnlabelledWatches::new(client.clone(), wake.clone()),
+            causes: WorkloadDiagnoser::new(client.clone(), wake.clone()),
+            claims: VolumeWatches::new(client.clone(), wake.clone()),
+            autoscalers: AutoscalerWatch::new(client.clone(), wake.clone()),
             placed: Watches::new(client, Scope::placed(), wake.clone(), memory.clone())
                 .without_schemas(),
             memory,
@@ -45,14 +45,14 @@ impl Watchers {
     }
 
     /// Forgets a Work that was removed.
-    pub async fn end(&self, work: &str) {
+    pub async fn forget_work(&self, work: &str) {
         self.unwatch_placed(work).await;
         self.placed.health_rules().set(work, None);
-        self.unmarked.end(work);
+        self.unmarked.forget_work(work);
         self.memory.end(work);
-        self.causes.end(work);
-        self.claims.end(work);
-        self.autoscalers.end(work);
+        self.causes.forget_work(work);
+        self.claims.forget_work(work);
+        self.autoscalers.forget_work(work);
     }
 
     pub fn stop(&self) {

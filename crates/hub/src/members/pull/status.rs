@@ -20,7 +20,7 @@ use windlass_api::member::{AgentStatus, MemberCluster, MemberClusterStatus, Reso
 use windlass_api::pull::InternalMemberClusterStatus;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::{Condition, Time, labels};
-use windlass_member::lifetime::Lifetime;
+use windlass_member::lifetime::TokenLifetime;
 use windlass_member::properties::usage::{moved, thousandths};
 use windlass_member::properties::{CUSTOM_VALID, Properties};
 use windlass_plan::works::agent::AgentKind;
@@ -273,10 +273,10 @@ fn set_provider_conditions(
 }
 
 /// The lifetime of the Windlass agent's token, if it has reported one.
-pub(super) fn token_lifetime(report: &InternalMemberClusterStatus) -> Option<Lifetime> {
+pub(super) fn token_lifetime(report: &InternalMemberClusterStatus) -> Option<TokenLifetime> {
     let is_ours = AgentKind::of(report.agent_status.as_deref()) == Some(AgentKind::Windlass);
     let properties = report.properties.as_ref().filter(|_| is_ours)?;
-    Lifetime::parse(&properties.get(keys::TOKEN_LIFETIME)?.value)
+    TokenLifetime::parse(&properties.get(keys::TOKEN_LIFETIME)?.value)
 }
 
 /// An agent can't report that its token has expired. That explains its silence if it has said that it can't renew the
@@ -300,7 +300,7 @@ fn report_token_expiry(
         silent_since.is_some_and(|since| *expiry <= if is_unrenewed { now } else { since })
     };
     let Some(expiry) = token_lifetime(report)
-        .and_then(Lifetime::expiry)
+        .and_then(TokenLifetime::expiry)
         .filter(explains)
     else {
         return;

@@ -207,7 +207,7 @@ impl HubAccount<'_> {
         } else {
             lifetime::LONG
         };
-        let token = credentials::request_token_with_life(
+        let token = credentials::request_token_with_lifetime(
             hub.client(),
             AGENTS_NAMESPACE,
             self.name,

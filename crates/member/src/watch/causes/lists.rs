@@ -8,18 +8,18 @@ use kube::core::Request;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::cause::{Diagnosis, Evidence, Source, Workload, diagnose, needs_events};
 
-use super::schedule::{Check, FEW};
+use super::schedule::{FEW, WorkloadCheck};
 
 /// Objects per page of a list.
 const PAGE: u32 = 500;
 
 /// A namespace and a label selector. Each is empty if it does not restrict the list.
-type Scope<'a> = (&'a str, &'a str);
+type DiagnosisListScope<'a> = (&'a str, &'a str);
 
 /// The diagnoses of the workloads, in order.
-pub(super) async fn check(
+pub(super) async fn diagnose_workloads(
     client: &Client,
-    checks: &[Check],
+    checks: &[WorkloadCheck],
 ) -> Result<Vec<Option<Diagnosis>>, ApiError> {
     let all: Vec<&Workload> = checks.iter().map(|check| &check.workload).collect();
     let mut evidence = Evidence::about(&all);
@@ -29,17 +29,17 @@ pub(super) async fn check(
         Source::Pods,
         Source::Claims,
     ] {
-        gather(client, source, &all, &mut evidence).await?;
+        gather_evidence(client, source, &all, &mut evidence).await?;
     }
     let now = clock::now();
-    let judge = |check: &Check, evidence: &Evidence| {
+    let judge = |check: &WorkloadCheck, evidence: &Evidence| {
         diagnose(&check.workload, evidence, check.previous.as_ref(), now)
     };
     let mut results: Vec<_> = checks.iter().map(|it| judge(it, &evidence)).collect();
     let open = checks.iter().zip(&mut results);
     let open: Vec<_> = open.filter(|(_, it)| needs_events(it.as_ref())).collect();
     let workloads: Vec<&Workload> = open.iter().map(|(check, _)| &check.workload).collect();
-    gather(client, Source::Events, &workloads, &mut evidence).await?;
+    gather_evidence(client, Source::Events, &workloads, &mut evidence).await?;
     for (check, result) in open {
         *result = judge(check, &evidence);
     }
@@ -47,7 +47,7 @@ pub(super) async fn check(
 }
 
 /// Lists a kind for those of the workloads that need it.
-async fn gather(
+async fn gather_evidence(
     client: &Client,
     source: Source,
     workloads: &[&Workload],
@@ -55,8 +55,8 @@ async fn gather(
 ) -> Result<(), ApiError> {
     let mut workloads = workloads.to_vec();
     workloads.retain(|workload| evidence.needs(source, workload));
-    for (namespace, labels) in scopes(source, &workloads) {
-        match list(client, source, namespace, labels, evidence).await {
+    for (namespace, labels) in narrowest_list_scopes(source, &workloads) {
+        match list_into_evidence(client, source, namespace, labels, evidence).await {
             Err(kube::Error::Api(status)) if status.code == 403 => {
                 evidence.deny(source);
                 break;
@@ -68,7 +68,10 @@ async fn gather(
 }
 
 /// The narrowest lists that cover the workloads and are few: by labels, by namespace, or one for the cluster.
-fn scopes<'a>(source: Source, workloads: &[&'a Workload]) -> BTreeSet<Scope<'a>> {
+fn narrowest_list_scopes<'a>(
+    source: Source,
+    workloads: &[&'a Workload],
+) -> BTreeSet<DiagnosisListScope<'a>> {
     let has_labels = !matches!(source, Source::Claims | Source::Events);
     for by_labels in [has_labels, false] {
         let mut scopes = BTreeSet::new();
@@ -83,7 +86,7 @@ fn scopes<'a>(source: Source, workloads: &[&'a Workload]) -> BTreeSet<Scope<'a>>
     BTreeSet::from([("", "")])
 }
 
-async fn list(
+async fn list_into_evidence(
     client: &Client,
     source: Source,
     namespace: &str,

@@ -37,7 +37,7 @@ pub(crate) struct WorkloadState {
 }
 
 /// A workload to check in a round.
-pub(super) struct Check {
+pub(super) struct WorkloadCheck {
     work: String,
     id: ManifestId,
     pub workload: Workload,
@@ -45,15 +45,15 @@ pub(super) struct Check {
 }
 
 #[derive(Default)]
-pub(super) struct Schedule {
+pub(super) struct DiagnosisSchedule {
     /// The Works that have had a pass, and have workloads.
     known: BTreeSet<String>,
     /// The known Works that have workloads to track.
-    works: BTreeMap<String, Work>,
+    works: BTreeMap<String, ScheduledWork>,
     not_before: Option<Instant>,
 }
 
-struct Work {
+struct ScheduledWork {
     noted: Instant,
     entries: BTreeMap<ManifestId, ScheduledWorkload>,
 }
@@ -70,16 +70,21 @@ struct ScheduledWorkload {
     recovered: Option<Instant>,
 }
 
-impl Schedule {
+impl DiagnosisSchedule {
     /// Records the workloads of a Work. Returns when its diagnoses change without a check.
-    pub fn note(&mut self, work: &str, seen: Vec<WorkloadState>, now: Instant) -> Option<Duration> {
+    pub fn record_workloads(
+        &mut self,
+        work: &str,
+        seen: Vec<WorkloadState>,
+        now: Instant,
+    ) -> Option<Duration> {
         let is_first = !seen.is_empty() && self.known.insert(work.to_owned());
         let old = self.works.remove(work).map(|work| work.entries);
         let (mut old, mut entries) = (old.unwrap_or_default(), BTreeMap::new());
         for seen in seen {
             let known = old.remove(&seen.id);
             let entry = match known.filter(|it| it.continues_with(&seen.workload, now)) {
-                Some(known) => known.updated(seen.workload, now),
+                Some(known) => known.with_new_state(seen.workload, now),
                 None => {
                     ScheduledWorkload::new(seen.workload, is_first && !seen.is_applied_now, now)
                 }
@@ -88,16 +93,20 @@ impl Schedule {
         }
         let again = entries
             .values()
-            .filter_map(|it| it.calm_in(now).or(it.steady_in(now)))
+            .filter_map(|it| {
+                it.time_until_diagnosis_clears(now)
+                    .or(it.time_until_stable(now))
+            })
             .min();
         if !entries.is_empty() {
             let noted = now;
-            self.works.insert(work.to_owned(), Work { noted, entries });
+            self.works
+                .insert(work.to_owned(), ScheduledWork { noted, entries });
         }
         again
     }
 
-    pub fn end(&mut self, work: &str) {
+    pub fn forget_work(&mut self, work: &str) {
         self.known.remove(work);
         self.works.remove(work);
     }
@@ -105,7 +114,7 @@ impl Schedule {
     pub fn diagnoses(&self, work: &str, now: Instant) -> Diagnoses {
         let mut diagnoses = Diagnoses::new();
         for (id, entry) in self.works.get(work).into_iter().flat_map(|it| &it.entries) {
-            if entry.recovered.is_none() || entry.calm_in(now).is_some() {
+            if entry.recovered.is_none() || entry.time_until_diagnosis_clears(now).is_some() {
                 diagnoses.extend(entry.diagnosis.clone().map(|it| (id.clone(), it)));
             }
         }
@@ -115,7 +124,7 @@ impl Schedule {
     /// Whether a workload looks healthy, but has crashed a moment ago.
     pub fn is_between_crashes(&self, work: &str, id: &ManifestId, now: Instant) -> bool {
         let entry = self.works.get(work).and_then(|it| it.entries.get(id));
-        entry.is_some_and(|it| it.steady_in(now).is_some())
+        entry.is_some_and(|it| it.time_until_stable(now).is_some())
     }
 
     /// When the next round is due; none if no workload needs one.
@@ -126,8 +135,8 @@ impl Schedule {
     }
 
     /// The workloads of a round that starts now.
-    pub fn begin(&mut self, now: Instant) -> Vec<Check> {
-        let abandoned = |work: &Work| now > work.noted + RENEWAL + LONGEST_PAUSE * 3;
+    pub fn begin_round(&mut self, now: Instant) -> Vec<WorkloadCheck> {
+        let abandoned = |work: &ScheduledWork| now > work.noted + RENEWAL + LONGEST_PAUSE * 3;
         let mut ripe = Vec::new();
         self.works.retain(|name, work| {
             if abandoned(work) {
@@ -143,7 +152,7 @@ impl Schedule {
         if ripe.len() <= FEW {
             ripe.retain(|(due, ..)| *due <= now);
         }
-        let checks = ripe.into_iter().map(|(_, work, id, entry)| Check {
+        let checks = ripe.into_iter().map(|(_, work, id, entry)| WorkloadCheck {
             work: work.clone(),
             id: id.clone(),
             workload: entry.workload.clone(),
@@ -153,9 +162,9 @@ impl Schedule {
     }
 
     /// Records the results of a round; none if its requests have failed. Returns the Works to wake.
-    pub fn finish(
+    pub fn finish_round(
         &mut self,
-        checks: Vec<Check>,
+        checks: Vec<WorkloadCheck>,
         results: Option<Vec<Option<Diagnosis>>>,
         now: Instant,
     ) -> BTreeSet<String> {
@@ -178,8 +187,8 @@ impl Schedule {
                 continue;
             };
             let is_final = result.is_some() && check.workload.state() == State::Failed;
-            let has_changed = result.is_some_and(|result| entry.record(result, now));
-            entry.due = (!is_final).then(|| now + entry.pause(now));
+            let has_changed = result.is_some_and(|result| entry.record_diagnosis(result, now));
+            entry.due = (!is_final).then(|| now + entry.check_interval(now));
             if has_changed || now > work.noted + RENEWAL {
                 woken.insert(check.work);
             }
@@ -188,14 +197,14 @@ impl Schedule {
     }
 }
 
-const fn is_suspect(workload: &Workload) -> bool {
+const fn needs_diagnosis(workload: &Workload) -> bool {
     matches!(workload.state(), State::Waiting | State::Failed)
 }
 
 impl ScheduledWorkload {
     /// `is_inherited`: an earlier process has applied the workload, and may have reported a cause.
     fn new(workload: Workload, is_inherited: bool, now: Instant) -> Option<Self> {
-        is_suspect(&workload).then(|| Self {
+        needs_diagnosis(&workload).then(|| Self {
             workload,
             since: now,
             due: Some(now + GRACE),
@@ -217,8 +226,8 @@ impl ScheduledWorkload {
         self.workload.has_spec_of(workload) && self.recovered.is_none_or(|at| now < at + RELAPSE)
     }
 
-    fn updated(mut self, workload: Workload, now: Instant) -> Option<Self> {
-        if is_suspect(&workload) {
+    fn with_new_state(mut self, workload: Workload, now: Instant) -> Option<Self> {
+        if needs_diagnosis(&workload) {
             self.recovered = None;
         } else if self.finding().is_some_and(Finding::is_intermittent) {
             self.recovered.get_or_insert(now);
@@ -234,19 +243,19 @@ impl ScheduledWorkload {
     }
 
     /// How much longer a Job whose Pods run again keeps its diagnosis.
-    fn calm_in(&self, now: Instant) -> Option<Duration> {
+    fn time_until_diagnosis_clears(&self, now: Instant) -> Option<Duration> {
         let calm = self.recovered? + CALM;
         (self.workload.state() == State::Running && now < calm).then(|| calm - now)
     }
 
     /// How much longer the Pods must run after a crash. A probe also fails while a healthy app starts.
-    fn steady_in(&self, now: Instant) -> Option<Duration> {
+    fn time_until_stable(&self, now: Instant) -> Option<Duration> {
         let (calm, cause) = (self.recovered? + CALM, self.finding()?.cause);
         (cause != Cause::ProbeFailed && now < calm).then(|| calm - now)
     }
 
     /// Returns whether the diagnosis has changed.
-    fn record(&mut self, result: Option<Diagnosis>, now: Instant) -> bool {
+    fn record_diagnosis(&mut self, result: Option<Diagnosis>, now: Instant) -> bool {
         let new = result.as_ref().and_then(Diagnosis::finding);
         let is_held = self.finding().zip(new).is_some_and(|(old, new)| {
             old.is_intermittent() && old.cause == new.cause && now < self.diagnosed + HOLD
@@ -259,7 +268,7 @@ impl ScheduledWorkload {
     }
 
     /// The pause grows with the time that the workload has been unavailable.
-    fn pause(&self, now: Instant) -> Duration {
+    fn check_interval(&self, now: Instant) -> Duration {
         let age = now - self.since;
         match self.diagnosis {
             Some(Diagnosis::Found(_) | Diagnosis::Denied(_)) => age.min(LONGEST_PAUSE),

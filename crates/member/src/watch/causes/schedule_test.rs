@@ -5,7 +5,7 @@ use windlass_cluster::clock;
 use super::*;
 
 /// The schedule of a Work with one Job, in seconds since its start.
-struct Bench(Schedule, Instant);
+struct Bench(DiagnosisSchedule, Instant);
 
 fn crash(code: u8) -> Option<Diagnosis> {
     let finding = Finding::new(Cause::CrashLoop, code.to_string());
@@ -14,7 +14,7 @@ fn crash(code: u8) -> Option<Diagnosis> {
 
 impl Bench {
     fn waiting() -> Self {
-        let mut bench = Self(Schedule::default(), clock::monotonic());
+        let mut bench = Self(DiagnosisSchedule::default(), clock::monotonic());
         bench.sees(0, &json!({"active": 1}));
         bench
     }
@@ -37,14 +37,14 @@ impl Bench {
             id,
             is_applied_now: true,
         };
-        self.0.note("work", vec![seen], self.at(second))
+        self.0.record_workloads("work", vec![seen], self.at(second))
     }
 
     /// Runs the next round, and returns its second. `result` is none if its requests fail.
     fn round(&mut self, result: Option<Option<Diagnosis>>) -> Option<u64> {
         let at = self.0.next_round()?;
-        let checks = self.0.begin(at);
-        self.0.finish(checks, result.map(|it| vec![it]), at);
+        let checks = self.0.begin_round(at);
+        self.0.finish_round(checks, result.map(|it| vec![it]), at);
         Some((at - self.1).as_secs())
     }
 
@@ -145,13 +145,16 @@ fn replicas_are_not_steady_for_a_minute_after_a_crash() {
         }]
     };
     for (cause, calm) in [(Cause::CrashLoop, Some(CALM)), (Cause::ProbeFailed, None)] {
-        let mut bench = Bench(Schedule::default(), clock::monotonic());
-        bench.0.note("work", state(0), bench.at(0));
+        let mut bench = Bench(DiagnosisSchedule::default(), clock::monotonic());
+        bench.0.record_workloads("work", state(0), bench.at(0));
         bench.round(Some(Some(Diagnosis::Found(Finding::new(
             cause,
             String::new(),
         )))));
-        assert_eq!(bench.0.note("work", state(1), bench.at(6)), calm);
+        assert_eq!(
+            bench.0.record_workloads("work", state(1), bench.at(6)),
+            calm
+        );
         let is_between = |second| bench.0.is_between_crashes("work", &id, bench.at(second));
         assert_eq!((is_between(65), is_between(66)), (calm.is_some(), false));
         assert_eq!(bench.shown(7), None);

@@ -12,8 +12,8 @@ use kube::{Api, Client};
 use parking_lot::Mutex;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
 
-use crate::rules::webhooks::{Backend, has_ready_endpoint, is_ready_pod};
-use crate::watch::placed::{AT_ONCE, Wake, first_answer};
+use crate::rules::webhooks::{WebhookBackend, has_ready_endpoint, is_ready_pod};
+use crate::watch::placed::{AT_ONCE, Wake, wait_for_initial_list};
 
 /// The objects that can show whether a Service has a ready endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -33,7 +33,7 @@ impl EndpointSource {
 
 /// What a source shows of a Service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Shown {
+pub(crate) enum EndpointReadiness {
     Ready,
     NotReady,
     /// There is no such object, or the cluster refuses to list them.
@@ -43,14 +43,14 @@ pub(crate) enum Shown {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct Query {
+struct EndpointQuery {
     source: EndpointSource,
     namespace: String,
     labels: String,
 }
 
-impl Query {
-    fn of(source: EndpointSource, backend: &Backend) -> Self {
+impl EndpointQuery {
+    fn of(source: EndpointSource, backend: &WebhookBackend) -> Self {
         let pairs = backend.selector.iter();
         let pairs: Vec<_> = pairs.map(|(key, value)| format!("{key}={value}")).collect();
         Self {
@@ -66,13 +66,13 @@ impl Query {
     }
 }
 
-enum Watch {
+enum EndpointWatch {
     Running(Cache<DynamicObject>),
     /// The cluster has refused the list. The watch has ended, so that it does not retry.
     Refused,
 }
 
-impl Drop for Watch {
+impl Drop for EndpointWatch {
     fn drop(&mut self) {
         if let Self::Running(cache) = self {
             cache.stop();
@@ -80,13 +80,13 @@ impl Drop for Watch {
     }
 }
 
-pub(crate) struct Endpoints {
+pub(crate) struct EndpointWatches {
     client: Client,
     wake: Wake,
-    by_work: Mutex<HashMap<String, HashMap<Query, Watch>>>,
+    by_work: Mutex<HashMap<String, HashMap<EndpointQuery, EndpointWatch>>>,
 }
 
-impl Endpoints {
+impl EndpointWatches {
     pub fn new(client: Client, wake: Wake) -> Self {
         Self {
             client,
@@ -95,40 +95,45 @@ impl Endpoints {
         }
     }
 
-    /// What a source shows now. Until [`Self::keep_only`] ends the watch, a ready endpoint wakes the Work.
-    pub async fn look(&self, work: &str, source: EndpointSource, backend: &Backend) -> Shown {
-        let query = Query::of(source, backend);
-        let Some(cache) = self.join(work, &query) else {
-            return Shown::Nothing;
+    /// What a source shows now. Until [`Self::retain_watches`] ends the watch, a ready endpoint wakes the Work.
+    pub async fn watch_readiness(
+        &self,
+        work: &str,
+        source: EndpointSource,
+        backend: &WebhookBackend,
+    ) -> EndpointReadiness {
+        let query = EndpointQuery::of(source, backend);
+        let Some(cache) = self.get_or_start_watch(work, &query) else {
+            return EndpointReadiness::Nothing;
         };
-        first_answer(&cache).await;
+        wait_for_initial_list(&cache).await;
         let (failure, objects) = (cache.failure(), cache.list());
         match failure {
-            _ if objects.iter().any(|object| source.is_ready(object)) => Shown::Ready,
+            _ if objects.iter().any(|object| source.is_ready(object)) => EndpointReadiness::Ready,
             // The hub always needs the right to read Pods, so that refusal is expected to end.
             Some(ApiError::Rejected(_) | ApiError::NotFound(_))
                 if source == EndpointSource::Slices =>
             {
                 if let Some(watches) = self.by_work.lock().get_mut(work) {
-                    watches.insert(query, Watch::Refused);
+                    watches.insert(query, EndpointWatch::Refused);
                 }
-                Shown::Nothing
+                EndpointReadiness::Nothing
             }
-            Some(_) => Shown::Unknown,
-            None if !cache.is_synced() => Shown::Unknown,
-            None if objects.is_empty() => Shown::Nothing,
-            None => Shown::NotReady,
+            Some(_) => EndpointReadiness::Unknown,
+            None if !cache.is_synced() => EndpointReadiness::Unknown,
+            None if objects.is_empty() => EndpointReadiness::Nothing,
+            None => EndpointReadiness::NotReady,
         }
     }
 
     /// Ends the watches of a Work, except those for some Services.
-    pub fn keep_only(&self, work: &str, awaited: &[&Backend]) {
+    pub fn retain_watches(&self, work: &str, awaited: &[&WebhookBackend]) {
         let mut by_work = self.by_work.lock();
         let Some(watches) = by_work.get_mut(work) else {
             return;
         };
         watches.retain(|query, _| {
-            let mut queries = awaited.iter().map(|it| Query::of(query.source, it));
+            let mut queries = awaited.iter().map(|it| EndpointQuery::of(query.source, it));
             queries.any(|needed| needed == *query)
         });
         if watches.is_empty() {
@@ -141,17 +146,21 @@ impl Endpoints {
         self.by_work.lock().clear();
     }
 
-    fn join(&self, work: &str, query: &Query) -> Option<Cache<DynamicObject>> {
+    fn get_or_start_watch(
+        &self,
+        work: &str,
+        query: &EndpointQuery,
+    ) -> Option<Cache<DynamicObject>> {
         let mut by_work = self.by_work.lock();
         let watches = by_work.entry(work.to_owned()).or_default();
-        let start = || Watch::Running(self.start(work, query));
+        let start = || EndpointWatch::Running(self.start(work, query));
         match watches.entry(query.clone()).or_insert_with(start) {
-            Watch::Running(cache) => Some(cache.clone()),
-            Watch::Refused => None,
+            EndpointWatch::Running(cache) => Some(cache.clone()),
+            EndpointWatch::Refused => None,
         }
     }
 
-    fn start(&self, work: &str, query: &Query) -> Cache<DynamicObject> {
+    fn start(&self, work: &str, query: &EndpointQuery) -> Cache<DynamicObject> {
         let (source, work, wake) = (query.source, work.to_owned(), Arc::clone(&self.wake));
         let on_change = move |change: &Change<DynamicObject>| {
             // Without the last slice, another source decides.
