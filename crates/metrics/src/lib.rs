@@ -28,7 +28,7 @@ impl Readiness {
 }
 
 #[derive(Clone)]
-struct Served {
+struct MetricsServerState {
     registry: Registry,
     readiness: Readiness,
 }
@@ -44,10 +44,10 @@ pub async fn serve(
 ) -> std::io::Result<impl Future<Output = ()> + Send> {
     let listener = TcpListener::bind(address).await?;
     let router = Router::new()
-        .route("/metrics", get(metrics))
+        .route("/metrics", get(serve_metrics))
         .route("/healthz", get(|| async { "ok" }))
-        .route("/readyz", get(readyz))
-        .with_state(Served {
+        .route("/readyz", get(serve_readyz))
+        .with_state(MetricsServerState {
             registry,
             readiness,
         });
@@ -58,7 +58,7 @@ pub async fn serve(
     })
 }
 
-async fn metrics(State(served): State<Served>) -> Response {
+async fn serve_metrics(State(served): State<MetricsServerState>) -> Response {
     let encoder = TextEncoder::new();
     let mut text = Vec::new();
     match encoder.encode(&served.registry.gather(), &mut text) {
@@ -71,7 +71,7 @@ async fn metrics(State(served): State<Served>) -> Response {
     }
 }
 
-async fn readyz(State(served): State<Served>) -> Response {
+async fn serve_readyz(State(served): State<MetricsServerState>) -> Response {
     let waits_for = (served.readiness.0)();
     if waits_for.is_empty() {
         return "ok".into_response();

@@ -15,10 +15,12 @@ const TICKS: f64 = 100.0;
 /// # Errors
 /// If the registry already has metrics with these names.
 pub fn process(registry: &Registry) -> Result<(), prometheus::Error> {
-    registry.register(Box::new(Process::new(PathBuf::from("/proc"))?))
+    registry.register(Box::new(ProcessMetricsCollector::new(PathBuf::from(
+        "/proc",
+    ))?))
 }
 
-struct Process {
+struct ProcessMetricsCollector {
     proc: PathBuf,
     memory: Gauge,
     cpu: Counter,
@@ -26,7 +28,7 @@ struct Process {
     started: Gauge,
 }
 
-impl Process {
+impl ProcessMetricsCollector {
     fn new(proc: PathBuf) -> Result<Self, prometheus::Error> {
         Ok(Self {
             proc,
@@ -46,17 +48,17 @@ impl Process {
         })
     }
 
-    fn cpu_and_start(&self) -> Option<(f64, f64)> {
+    fn cpu_and_start_time(&self) -> Option<(f64, f64)> {
         let stat = std::fs::read_to_string(self.proc.join("self/stat")).ok()?;
-        let boot = field(&self.proc.join("stat"), "btime")?;
-        let (cpu, started) = times(&stat)?;
+        let boot = read_numeric_field(&self.proc.join("stat"), "btime")?;
+        let (cpu, started) = parse_stat_times(&stat)?;
         Some((cpu, boot + started))
     }
 }
 
 /// The CPU time, and the start time since boot, in seconds. The program name, in parentheses, may contain any
 /// character.
-fn times(stat: &str) -> Option<(f64, f64)> {
+fn parse_stat_times(stat: &str) -> Option<(f64, f64)> {
     let (_, rest) = stat.rsplit_once(')')?;
     let fields: Vec<&str> = rest.split_whitespace().collect();
     // Numbered as in proc(5), where the first field after the name is the third.
@@ -65,13 +67,13 @@ fn times(stat: &str) -> Option<(f64, f64)> {
 }
 
 /// The number on the line that starts with `word`.
-fn field(file: &Path, word: &str) -> Option<f64> {
+fn read_numeric_field(file: &Path, word: &str) -> Option<f64> {
     let text = std::fs::read_to_string(file).ok()?;
     let line = text.lines().find_map(|line| line.strip_prefix(word))?;
     line.split_whitespace().next()?.parse().ok()
 }
 
-impl Collector for Process {
+impl Collector for ProcessMetricsCollector {
     fn desc(&self) -> Vec<&Desc> {
         let mut all = self.memory.desc();
         all.extend(self.cpu.desc());
@@ -82,11 +84,11 @@ impl Collector for Process {
 
     fn collect(&self) -> Vec<MetricFamily> {
         let mut families = Vec::new();
-        if let Some(kibibytes) = field(&self.proc.join("self/status"), "VmRSS:") {
+        if let Some(kibibytes) = read_numeric_field(&self.proc.join("self/status"), "VmRSS:") {
             self.memory.set(kibibytes * 1024.0);
             families.extend(self.memory.collect());
         }
-        if let Some((cpu, started)) = self.cpu_and_start() {
+        if let Some((cpu, started)) = self.cpu_and_start_time() {
             self.cpu.inc_by((cpu - self.cpu.get()).max(0.0));
             self.started.set(started);
             families.extend(self.cpu.collect());
@@ -124,14 +126,14 @@ mod tests {
     #[test]
     fn stat_parsing_allows_parentheses_in_the_program_name() {
         let stat = "7 (a) b (c) R 1 2 3 4 5 6 7 8 9 10 150 50 13 14 15 16 17 18 4200 20";
-        assert_eq!(times(stat), Some((2.0, 42.0)));
-        assert_eq!(times("7 (a) R 1"), None);
-        assert_eq!(times(""), None);
+        assert_eq!(parse_stat_times(stat), Some((2.0, 42.0)));
+        assert_eq!(parse_stat_times("7 (a) R 1"), None);
+        assert_eq!(parse_stat_times(""), None);
     }
 
     #[test]
     fn missing_proc_filesystem_gives_no_metrics() {
-        let process = Process::new(PathBuf::from("/nonexistent")).unwrap();
+        let process = ProcessMetricsCollector::new(PathBuf::from("/nonexistent")).unwrap();
         assert!(process.collect().is_empty());
         assert_eq!(process.desc().len(), 4);
     }
