@@ -21,7 +21,7 @@ use crate::events;
 use crate::metrics::Metrics;
 use crate::objects::{Deadline, Kind, objects_with};
 use crate::owned::{Owner, RuntimeObject, variables};
-use crate::world::World;
+use crate::world::OperatorCaches;
 
 /// Field manager of every write, and name of the lease.
 pub const FIELD_MANAGER: &str = "windlass-operator";
@@ -29,7 +29,7 @@ pub const FIELD_MANAGER: &str = "windlass-operator";
 /// Reconciles Runtimes. Clones share their state.
 #[derive(Clone)]
 pub(crate) struct Controller {
-    pub(crate) world: World,
+    pub(crate) world: OperatorCaches,
     writer: Writer,
     objects: Arc<OwnedObjects>,
     events: Events,
@@ -39,7 +39,7 @@ pub(crate) struct Controller {
 
 impl Controller {
     pub(crate) fn new(
-        world: World,
+        world: OperatorCaches,
         writer: Writer,
         events: Events,
         metrics: Metrics,
@@ -56,9 +56,9 @@ impl Controller {
     }
 
     /// Reconciles Runtimes until the queue is closed.
-    pub(crate) async fn work(self) {
+    pub(crate) async fn run_worker(self) {
         let span_of = |key: &ObjectKey| tracing::error_span!("work", runtime = %key);
-        let on_done = |took, has_failed| self.metrics.reconciled(took, has_failed);
+        let on_done = |took, has_failed| self.metrics.record_reconcile(took, has_failed);
         let queue = self.world.queue.clone();
         worker::work(queue, span_of, on_done, |key| self.reconcile(key)).await;
     }
@@ -74,8 +74,8 @@ impl Controller {
         if runtime.metadata.deletion_timestamp.is_some() {
             return Ok(Next::Event);
         }
-        let (pass, next) = self.pass(&runtime).await?;
-        let deployment = self.own_deployment(&runtime);
+        let (pass, next) = self.apply_objects(&runtime).await?;
+        let deployment = self.owned_deployment(&runtime);
         let view = View {
             runtime: &runtime,
             pass: &pass,
@@ -83,10 +83,10 @@ impl Controller {
             has_service: self.has_service(&runtime),
         };
         if let Some(status) = evaluate(&view, clock::now()) {
-            self.record(&runtime, status).await?;
+            self.write_status_and_events(&runtime, status).await?;
         }
         if let Pass::CheckFailed(why) | Pass::ApplyFailed(_, why) = &pass {
-            self.metrics.failed();
+            self.metrics.record_failure();
             tracing::warn!(why, "reconciling the Runtime failed; will retry");
             self.report_failure(&runtime, why);
         }
@@ -94,7 +94,7 @@ impl Controller {
     }
 
     /// Applies the objects of a Runtime, if its Secrets exist.
-    async fn pass(&self, runtime: &Runtime) -> Result<(Pass, Next), ApiError> {
+    async fn apply_objects(&self, runtime: &Runtime) -> Result<(Pass, Next), ApiError> {
         let backoff = Next::Backoff(None);
         let (key, secrets) = (ObjectKey::of(runtime), &self.world.secrets);
         let is_healthy = secrets.is_healthy(Referenced::Secret);
@@ -107,7 +107,7 @@ impl Controller {
             }
             Ok(_) => {}
         }
-        let deployment = self.world.owned(Kind::Deployment, &key);
+        let deployment = self.world.owned_object(Kind::Deployment, &key);
         let variables = variables(runtime, self.deadline, deployment.as_ref());
         let owner = Owner {
             name: &key.name,
@@ -125,12 +125,15 @@ impl Controller {
             return Ok((Pass::Applied, Next::Event));
         };
         let next = incomplete.retry.map_or(backoff, Next::After);
-        Ok((pass_of(&incomplete.object, incomplete.obstacle)?, next))
+        Ok((
+            outcome_of_obstacle(&incomplete.object, incomplete.obstacle)?,
+            next,
+        ))
     }
 
     /// The Runtime's object of a kind. `None` if it has another owner.
-    fn own(&self, runtime: &Runtime, kind: Kind) -> Option<DynamicObject> {
-        let found = self.world.owned(kind, &ObjectKey::of(runtime))?;
+    fn owned_object(&self, runtime: &Runtime, kind: Kind) -> Option<DynamicObject> {
+        let found = self.world.owned_object(kind, &ObjectKey::of(runtime))?;
         let uid = runtime.metadata.uid.as_deref();
         let mut owners = found.owner_references().iter();
         let is_own =
@@ -140,13 +143,13 @@ impl Controller {
 
     /// Whether the Runtime has a Service that is not terminating.
     fn has_service(&self, runtime: &Runtime) -> bool {
-        self.own(runtime, Kind::Service)
+        self.owned_object(runtime, Kind::Service)
             .is_some_and(|service| service.metadata.deletion_timestamp.is_none())
     }
 
-    fn own_deployment(&self, runtime: &Runtime) -> Option<Deployment> {
-        let found = self.own(runtime, Kind::Deployment)?;
-        match deployment::read(found) {
+    fn owned_deployment(&self, runtime: &Runtime) -> Option<Deployment> {
+        let found = self.owned_object(runtime, Kind::Deployment)?;
+        match deployment::decode_deployment(found) {
             Ok(deployment) => Some(deployment),
             Err(error) => {
                 tracing::error!(%error, "the Deployment can't be read");
@@ -156,7 +159,11 @@ impl Controller {
     }
 
     /// Writes the status if it has changed, and then sends the events.
-    async fn record(&self, runtime: &Runtime, status: RuntimeStatus) -> Result<(), ApiError> {
+    async fn write_status_and_events(
+        &self,
+        runtime: &Runtime,
+        status: RuntimeStatus,
+    ) -> Result<(), ApiError> {
         if runtime.status.as_ref() == Some(&status) {
             return Ok(());
         }
@@ -207,7 +214,7 @@ impl Controller {
 ///
 /// # Errors
 /// The object has changed since it was read, so the next reconcile decides.
-fn pass_of(id: &ManifestId, obstacle: Obstacle) -> Result<Pass, ApiError> {
+fn outcome_of_obstacle(id: &ManifestId, obstacle: Obstacle) -> Result<Pass, ApiError> {
     Ok(match obstacle {
         Obstacle::Terminating => Pass::Waiting(id.to_string()),
         Obstacle::Backoff(_) => Pass::Quarrelled(id.to_string()),

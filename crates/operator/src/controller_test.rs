@@ -22,7 +22,7 @@ async fn tells(gate: Gate) -> bool {
     let (events, sender) = Events::start(writer.clone(), "test", "test", &registry).unwrap();
     let metrics = Metrics::new(&registry).unwrap();
     let caches = windlass_cluster::CacheSet::default();
-    let world = World::start(&client, &caches, None, &metrics);
+    let world = OperatorCaches::start(&client, &caches, None, &metrics);
     let runtime: Runtime = serde_json::from_value(json!({
         "apiVersion": "workloads.windlass.dev/v1alpha1", "kind": "Runtime",
         "metadata": {"name": "chat", "namespace": "ai", "uid": "u", "resourceVersion": "1"},

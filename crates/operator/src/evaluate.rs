@@ -59,7 +59,7 @@ use windlass_api::conditions::Status;
 use windlass_api::runtime::{Runtime, RuntimeStatus};
 use windlass_status::NewCondition;
 
-use self::deployment::Observed;
+use self::deployment::ObservedDeployment;
 use crate::reasons::{Reason, Type};
 
 /// The outcome of a reconcile.
@@ -146,10 +146,10 @@ pub fn row(view: &View<'_>) -> Option<Row> {
     let Some(deployment) = view.deployment.filter(is_active) else {
         return Some(Row::NoDeployment);
     };
-    let observed = Observed::of(deployment);
+    let observed = ObservedDeployment::of(deployment);
     let desired = view.runtime.spec.desired_replicas();
     Some(if desired == 0 {
-        if observed.is_at_zero() {
+        if observed.is_scaled_to_zero() {
             Row::AtZero
         } else {
             Row::ToZero
@@ -172,12 +172,12 @@ pub fn row(view: &View<'_>) -> Option<Row> {
 pub fn evaluate(view: &View<'_>, now: Timestamp) -> Option<RuntimeStatus> {
     let row = row(view)?;
     let runtime = view.runtime;
-    let observed = view.deployment.map(Observed::of);
+    let observed = view.deployment.map(ObservedDeployment::of);
     let available = observed.map_or(0, |observed| observed.available);
     let generation = runtime.metadata.generation;
     let previous = runtime.status.as_ref();
     let old = previous.and_then(|status| status.conditions.as_deref());
-    let drafts = conditions::for_row(row, view, observed.unwrap_or_default());
+    let drafts = conditions::conditions_for_row(row, view, observed.unwrap_or_default());
     let conditions = drafts.into_iter().map(|draft| {
         let new = NewCondition {
             type_: draft.type_.as_str(),

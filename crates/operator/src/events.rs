@@ -33,15 +33,15 @@ const RECONCILE: &str = "ReconcileRuntime";
 #[must_use]
 pub fn transitions(old: Option<&RuntimeStatus>, new: &RuntimeStatus) -> Vec<Transition> {
     let before = old.and_then(|status| status.conditions.as_deref());
-    let changed = Changed {
+    let changed = ConditionChanges {
         before: before.unwrap_or_default(),
         after: new.conditions.as_deref().unwrap_or_default(),
     };
-    let invalid = changed.to(Type::ConfigurationValid, Status::False);
-    let degraded = changed.to(Type::Degraded, Status::True);
-    let recovered = changed.recovered();
-    let progressing = changed.to(Type::Progressing, Status::True);
-    let ready = changed.to(Type::Ready, Status::True);
+    let invalid = changed.changed_to(Type::ConfigurationValid, Status::False);
+    let degraded = changed.changed_to(Type::Degraded, Status::True);
+    let recovered = changed.recovery_condition();
+    let progressing = changed.changed_to(Type::Progressing, Status::True);
+    let ready = changed.changed_to(Type::Ready, Status::True);
     let ready_reason = match ready {
         Some(one) if one.reason == Reason::ScaledToZero.as_str() => reasons::RUNTIME_SCALED_TO_ZERO,
         _ => reasons::RUNTIME_READY,
@@ -69,14 +69,14 @@ pub fn failure(why: &str) -> Transition {
     }
 }
 
-struct Changed<'a> {
+struct ConditionChanges<'a> {
     before: &'a [Condition],
     after: &'a [Condition],
 }
 
-impl<'a> Changed<'a> {
+impl<'a> ConditionChanges<'a> {
     /// The condition, if it has this status and has changed.
-    fn to(&self, type_: Type, wanted: Status) -> Option<&'a Condition> {
+    fn changed_to(&self, type_: Type, wanted: Status) -> Option<&'a Condition> {
         let now = find(self.after, type_.as_str()).filter(|now| status(now) == wanted)?;
         let same = find(self.before, type_.as_str())
             .is_some_and(|was| status(was) == wanted && was.reason == now.reason);
@@ -84,7 +84,7 @@ impl<'a> Changed<'a> {
     }
 
     /// The Degraded condition, if it has changed from True to False.
-    fn recovered(&self) -> Option<&'a Condition> {
+    fn recovery_condition(&self) -> Option<&'a Condition> {
         let was = find(self.before, Type::Degraded.as_str())?;
         let now = find(self.after, Type::Degraded.as_str())?;
         (status(was) == Status::True && status(now) == Status::False).then_some(now)

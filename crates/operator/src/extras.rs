@@ -16,29 +16,29 @@ use serde_json::Value;
 pub fn first(wanted: &Value, live: &Value) -> Option<String> {
     let path = "/spec/template/spec";
     let (wanted, live) = (wanted.pointer(path)?, live.pointer(path)?);
-    let found = pod(wanted, live).or_else(|| {
+    let found = extra_in_pod(wanted, live).or_else(|| {
         let own = wanted.pointer("/containers/0")?;
         let name = own.get("name")?;
         // Our container may be at any position in the live list.
         let mut containers = items(live, "containers").iter();
-        let inside = container(own, containers.find(|it| it["name"] == *name)?)?;
+        let inside = extra_in_container(own, containers.find(|it| it["name"] == *name)?)?;
         Some(format!("/containers/0{inside}"))
     })?;
     Some(format!("{path}{found}"))
 }
 
-fn pod(wanted: &Value, live: &Value) -> Option<String> {
+fn extra_in_pod(wanted: &Value, live: &Value) -> Option<String> {
     let flags = ["hostNetwork", "hostPID", "hostIPC", "shareProcessNamespace"];
     let set = flags.into_iter().find(|flag| live[*flag] == true);
     let set = set.or_else(|| is_set(&live["initContainers"]).then_some("initContainers"));
     set.map(|field| format!("/{field}"))
         .or_else(|| extra_item(wanted, live, "containers", "name"))
         .or_else(|| extra_item(wanted, live, "volumes", "name"))
-        .or_else(|| extra_in_items(wanted, live, "volumes", "name"))
-        .or_else(|| context(wanted, live))
+        .or_else(|| extra_field_in_items(wanted, live, "volumes", "name"))
+        .or_else(|| extra_in_security_context(wanted, live))
 }
 
-fn container(wanted: &Value, live: &Value) -> Option<String> {
+fn extra_in_container(wanted: &Value, live: &Value) -> Option<String> {
     let given = ["command", "args", "lifecycle", "volumeDevices", "envFrom"];
     let set = given.into_iter().find(|field| is_set(&live[*field]));
     let lists = [
@@ -48,15 +48,16 @@ fn container(wanted: &Value, live: &Value) -> Option<String> {
     ];
     let in_lists = || {
         lists.into_iter().find_map(|(list, key)| {
-            extra_item(wanted, live, list, key).or_else(|| extra_in_items(wanted, live, list, key))
+            extra_item(wanted, live, list, key)
+                .or_else(|| extra_field_in_items(wanted, live, list, key))
         })
     };
     set.map(|field| format!("/{field}"))
         .or_else(in_lists)
-        .or_else(|| context(wanted, live))
+        .or_else(|| extra_in_security_context(wanted, live))
 }
 
-fn context(wanted: &Value, live: &Value) -> Option<String> {
+fn extra_in_security_context(wanted: &Value, live: &Value) -> Option<String> {
     let field = "securityContext";
     extra_field(&wanted[field], &live[field]).map(|found| format!("/{field}{found}"))
 }
@@ -71,7 +72,7 @@ fn extra_item(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<Str
 }
 
 /// Finds an extra field in the desired items of a list.
-fn extra_in_items(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
+fn extra_field_in_items(wanted: &Value, live: &Value, list: &str, key: &str) -> Option<String> {
     let wanted = items(wanted, list);
     let mut live = items(live, list).iter().enumerate();
     live.find_map(|(index, item)| {

@@ -52,26 +52,26 @@ impl Metrics {
     }
 
     /// Updates the number of Runtimes per state after a change.
-    pub(crate) fn changed(
+    pub(crate) fn on_runtime_change(
         &self,
         old: Option<&DeserializeGuard<Runtime>>,
         new: Option<&DeserializeGuard<Runtime>>,
     ) {
         if let Some(old) = old {
-            self.runtimes.with_label_values(&[state(old)]).dec();
+            self.runtimes.with_label_values(&[state_label(old)]).dec();
         }
         if let Some(new) = new {
-            self.runtimes.with_label_values(&[state(new)]).inc();
+            self.runtimes.with_label_values(&[state_label(new)]).inc();
         }
     }
 
     #[cfg(test)]
-    pub(crate) fn runtimes(&self, state: &str) -> i64 {
+    pub(crate) fn runtime_count(&self, state: &str) -> i64 {
         self.runtimes.with_label_values(&[state]).get()
     }
 
     /// Records a finished reconcile.
-    pub(crate) fn reconciled(&self, took: Duration, has_failed: bool) {
+    pub(crate) fn record_reconcile(&self, took: Duration, has_failed: bool) {
         self.duration.observe(took.as_secs_f64());
         if has_failed {
             self.errors.inc();
@@ -79,12 +79,12 @@ impl Metrics {
     }
 
     /// Records a reconcile that reported a failure in the status.
-    pub(crate) fn failed(&self) {
+    pub(crate) fn record_failure(&self) {
         self.errors.inc();
     }
 }
 
-fn state(guarded: &DeserializeGuard<Runtime>) -> &'static str {
+fn state_label(guarded: &DeserializeGuard<Runtime>) -> &'static str {
     let Ok(runtime) = &guarded.0 else {
         return UNREADABLE;
     };

@@ -133,7 +133,7 @@ pub enum Variables {
 /// Runtime from the API server has all three.
 #[must_use]
 pub fn objects_with(runtime: &Runtime, deadline: Deadline, variables: Variables) -> Vec<Owned> {
-    let Some(parent) = Parent::new(runtime, variables) else {
+    let Some(parent) = OwningRuntime::new(runtime, variables) else {
         return Vec::new();
     };
     let data = parent.environment(&runtime.spec);
@@ -144,7 +144,7 @@ pub fn objects_with(runtime: &Runtime, deadline: Deadline, variables: Variables)
         "selector": selector,
         "ports": [{ "name": "http", "port": runtime.spec.port(), "protocol": "TCP", "targetPort": "http" }],
     });
-    let deployment = pods::deployment(&parent, &runtime.spec, &checksum, deadline);
+    let deployment = pods::deployment_spec(&parent, &runtime.spec, &checksum, deadline);
     let budget = json!({ "maxUnavailable": 1, "selector": { "matchLabels": selector } });
     Kind::ALL
         .into_iter()
@@ -156,20 +156,20 @@ pub fn objects_with(runtime: &Runtime, deadline: Deadline, variables: Variables)
                 Kind::Deployment => ("spec", deployment.clone()),
                 Kind::PodDisruptionBudget => ("spec", budget.clone()),
             };
-            parent.object(kind, field, content)
+            parent.build_object(kind, field, content)
         })
         .collect()
 }
 
 /// The Runtime that owns the objects.
-struct Parent<'a> {
+struct OwningRuntime<'a> {
     name: &'a str,
     namespace: &'a str,
     uid: &'a str,
     variables: Variables,
 }
 
-impl<'a> Parent<'a> {
+impl<'a> OwningRuntime<'a> {
     fn new(runtime: &'a Runtime, variables: Variables) -> Option<Self> {
         Some(Self {
             name: runtime.metadata.name.as_deref()?,
@@ -181,7 +181,7 @@ impl<'a> Parent<'a> {
 
     /// The selector labels. Selectors are immutable, so the set is minimal.
     fn selector(&self) -> Map<String, Value> {
-        map([
+        json_map([
             ("app.kubernetes.io/name", NAME),
             ("app.kubernetes.io/instance", self.name),
         ])
@@ -189,7 +189,7 @@ impl<'a> Parent<'a> {
 
     fn labels(&self) -> Map<String, Value> {
         let mut labels = self.selector();
-        labels.extend(map([
+        labels.extend(json_map([
             ("app.kubernetes.io/component", "runtime"),
             (MANAGED_BY, OPERATOR),
         ]));
@@ -252,7 +252,7 @@ impl<'a> Parent<'a> {
         Value::Object(given)
     }
 
-    fn object(&self, kind: Kind, field: &str, content: Value) -> Owned {
+    fn build_object(&self, kind: Kind, field: &str, content: Value) -> Owned {
         let owner = OwnerReference {
             api_version: format!("{}/{}", runtime::GROUP, runtime::VERSION),
             kind: "Runtime".to_owned(),
@@ -278,7 +278,7 @@ impl<'a> Parent<'a> {
     }
 }
 
-fn map<const N: usize>(entries: [(&str, &str); N]) -> Map<String, Value> {
+fn json_map<const N: usize>(entries: [(&str, &str); N]) -> Map<String, Value> {
     let entry = |(key, value): (&str, &str)| (key.to_owned(), Value::from(value));
     entries.into_iter().map(entry).collect()
 }

@@ -68,7 +68,7 @@ pub fn decide(
     live: Option<&DynamicObject>,
     owner: Owner<'_>,
 ) -> Decision {
-    let content = || live.map_or(Content::Equal, |live| content(kind, wanted, live));
+    let content = || live.map_or(Content::Equal, |live| compare_content(kind, wanted, live));
     let found = live.map_or(Found::Nothing, |live| Found::Object {
         ownership: ownership(live, owner),
         is_going: live.metadata.deletion_timestamp.is_some(),
@@ -82,7 +82,7 @@ pub fn decide(
             "{} has another selector, which can't be changed: delete it, and the operator recreates it",
             wanted.id
         )),
-        Action::Refuse(_) => Decision::Refuse(foreign(wanted, live, owner)),
+        Action::Refuse(_) => Decision::Refuse(foreign_owner_message(wanted, live, owner)),
         _ => Decision::Leave,
     }
 }
@@ -145,7 +145,7 @@ const POLICY: Policy = Policy {
 };
 
 fn ownership(live: &DynamicObject, owner: Owner<'_>) -> Ownership {
-    match controller(live) {
+    match controller_reference(live) {
         Some(other) if other.uid == owner.uid => Ownership::Ours,
         Some(other) if is_runtime(other) && other.name == owner.name => Ownership::Predecessors,
         Some(_) => Ownership::Rivals,
@@ -154,12 +154,12 @@ fn ownership(live: &DynamicObject, owner: Owner<'_>) -> Ownership {
     }
 }
 
-fn content(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Content {
+fn compare_content(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Content {
     if kind == Kind::Deployment && has_another_selector(wanted, live) {
         Content::Immutable
-    } else if surplus(kind, wanted, live).is_some() {
+    } else if find_forbidden_addition(kind, wanted, live).is_some() {
         Content::Extended
-    } else if missing_or_changed(wanted, live).is_some() {
+    } else if find_missing_or_changed_field(wanted, live).is_some() {
         Content::Changed
     } else {
         Content::Equal
@@ -170,7 +170,8 @@ fn content(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Content {
 /// that the cluster has mutated.
 #[must_use]
 pub fn first_difference(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Option<String> {
-    missing_or_changed(wanted, live).or_else(|| surplus(kind, wanted, live))
+    find_missing_or_changed_field(wanted, live)
+        .or_else(|| find_forbidden_addition(kind, wanted, live))
 }
 
 /// Selects the environment variables of a Runtime's Pods. Pods from an earlier operator version keep their variables
@@ -193,18 +194,18 @@ pub fn variables(runtime: &Runtime, deadline: Deadline, live: Option<&DynamicObj
     }
 }
 
-fn missing_or_changed(wanted: &Manifest, live: &DynamicObject) -> Option<String> {
-    let unowned = || controller(live).is_none();
+fn find_missing_or_changed_field(wanted: &Manifest, live: &DynamicObject) -> Option<String> {
+    let unowned = || controller_reference(live).is_none();
     compare::first_difference(wanted, live)
         .or_else(|| unowned().then(|| "/metadata/ownerReferences".to_owned()))
 }
 
-fn surplus(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Option<String> {
+fn find_forbidden_addition(kind: Kind, wanted: &Manifest, live: &DynamicObject) -> Option<String> {
     let is_deployment = kind == Kind::Deployment;
     is_deployment.then(|| extras::first(&wanted.object, &as_json(live)))?
 }
 
-fn controller(live: &DynamicObject) -> Option<&OwnerReference> {
+fn controller_reference(live: &DynamicObject) -> Option<&OwnerReference> {
     live.owner_references()
         .iter()
         .find(|owner| owner.controller == Some(true))
@@ -216,17 +217,21 @@ fn is_runtime(owner: &OwnerReference) -> bool {
 }
 
 fn is_created_by_us(live: &DynamicObject) -> bool {
-    is_labelled(live) && live.annotations().contains_key(APPLIED)
+    has_watch_label(live) && live.annotations().contains_key(APPLIED)
 }
 
 /// Whether an object has the label that the operator's watches select on.
-fn is_labelled(object: &DynamicObject) -> bool {
+fn has_watch_label(object: &DynamicObject) -> bool {
     let by = object.labels().get(MANAGED_BY);
     by.is_some_and(|by| by == OPERATOR)
 }
 
-fn foreign(wanted: &Manifest, live: Option<&DynamicObject>, owner: Owner<'_>) -> String {
-    let reason = match live.and_then(controller) {
+fn foreign_owner_message(
+    wanted: &Manifest,
+    live: Option<&DynamicObject>,
+    owner: Owner<'_>,
+) -> String {
+    let reason = match live.and_then(controller_reference) {
         Some(other) => format!("it belongs to {} {}", other.kind, other.name),
         None => "the operator did not create it".to_owned(),
     };

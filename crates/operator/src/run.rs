@@ -13,7 +13,7 @@ use windlass_cluster::{ConnectError, ConnectOptions, testing};
 use crate::controller::{Controller, FIELD_MANAGER};
 use crate::metrics::Metrics;
 use crate::objects::Deadline;
-use crate::world::World;
+use crate::world::OperatorCaches;
 
 const IDENTITY: Identity = Identity {
     field_manager: FIELD_MANAGER,
@@ -94,7 +94,7 @@ pub async fn run_in_context(
     let setup = Setup::connect_to(IDENTITY, &files, connection).await?;
     let metrics = Metrics::new(&setup.registry)?;
     let namespace = options.namespace.as_deref();
-    let world = World::start(&setup.client, &setup.caches, namespace, &metrics);
+    let world = OperatorCaches::start(&setup.client, &setup.caches, namespace, &metrics);
     let addresses = options.metrics_bind_address.as_slice();
     let namespace = &options.leader_election_namespace;
     let process = setup
@@ -113,7 +113,7 @@ impl Controllers for Controller {
         tracing::info!("the operator is in sync");
         process.lead.leads().await;
         tracing::info!("the operator leads");
-        workers.spawn_many("runtimes", WORKERS, || self.clone().work());
+        workers.spawn_many("runtimes", WORKERS, || self.clone().run_worker());
         Ok(())
     }
 

@@ -24,19 +24,19 @@ use crate::metrics::Metrics;
 use crate::objects::{Kind, MANAGED_BY, OPERATOR};
 
 /// A Runtime or its parse error. An invalid Runtime must not hide the others.
-type Guarded = DeserializeGuard<Runtime>;
+type RuntimeOrParseError = DeserializeGuard<Runtime>;
 
 /// The operator's caches and its queue. Clones share them.
 #[derive(Clone)]
-pub(crate) struct World {
-    runtimes: Cache<Guarded>,
+pub(crate) struct OperatorCaches {
+    runtimes: Cache<RuntimeOrParseError>,
     /// Tracks whether Secrets exist. The operator never reads their data.
     pub(crate) secrets: Arc<ReferenceWatches>,
     pub(crate) owned: OwnedWatches,
     pub(crate) queue: Queue<ObjectKey>,
 }
 
-impl World {
+impl OperatorCaches {
     /// Starts the watches, in one namespace or in all.
     pub(crate) fn start(
         client: &Client,
@@ -58,7 +58,7 @@ impl World {
             label: (MANAGED_BY, OPERATOR),
         };
         let kinds = Kind::ALL.map(|kind| OwnedKind {
-            name: name_of(kind),
+            name: kind_plural_name(kind),
             resource: kind.resource(),
             has_status: kind == Kind::Deployment,
         });
@@ -94,12 +94,12 @@ impl World {
     }
 
     /// An object that the operator has created.
-    pub(crate) fn owned(&self, kind: Kind, key: &ObjectKey) -> Option<DynamicObject> {
+    pub(crate) fn owned_object(&self, kind: Kind, key: &ObjectKey) -> Option<DynamicObject> {
         self.owned.get(&kind.resource(), key)
     }
 }
 
-const fn name_of(kind: Kind) -> &'static str {
+const fn kind_plural_name(kind: Kind) -> &'static str {
     match kind {
         Kind::ConfigMap => "config maps",
         Kind::ServiceAccount => "service accounts",
@@ -109,28 +109,35 @@ const fn name_of(kind: Kind) -> &'static str {
     }
 }
 
-fn runtime_options(queue: &Queue<ObjectKey>, metrics: &Metrics) -> CacheOptions<Guarded> {
+fn runtime_options(
+    queue: &Queue<ObjectKey>,
+    metrics: &Metrics,
+) -> CacheOptions<RuntimeOrParseError> {
     let metrics = metrics.clone();
     resources::options(
         queue.clone(),
         needs_reconcile,
-        move |change: &Change<Guarded>| {
+        move |change: &Change<RuntimeOrParseError>| {
             if let Some(DeserializeGuard(Err(why))) = change.new.as_deref() {
                 tracing::error!(runtime = %change.key, %why, "the Runtime can't be read; it stays unchanged");
             }
-            metrics.changed(change.old.as_deref(), change.new.as_deref());
+            metrics.on_runtime_change(change.old.as_deref(), change.new.as_deref());
         },
     )
 }
 
 /// Whether the spec has changed, or the Runtime was replaced.
-fn needs_reconcile(old: &Guarded, new: &Guarded) -> bool {
-    let identity = |one: &Guarded| (one.meta().uid.clone(), one.meta().generation, one.0.is_ok());
+fn needs_reconcile(old: &RuntimeOrParseError, new: &RuntimeOrParseError) -> bool {
+    let identity =
+        |one: &RuntimeOrParseError| (one.meta().uid.clone(), one.meta().generation, one.0.is_ok());
     identity(old) != identity(new)
 }
 
 /// Queues the Runtime that has the same name as the changed object.
-fn enqueue_owner(queue: Queue<ObjectKey>, runtimes: Cache<Guarded>) -> OnChange<DynamicObject> {
+fn enqueue_owner(
+    queue: Queue<ObjectKey>,
+    runtimes: Cache<RuntimeOrParseError>,
+) -> OnChange<DynamicObject> {
     Arc::new(move |change| {
         if !change.initial && runtimes.get(&change.key).is_some() {
             queue.add(change.key.clone());
@@ -155,7 +162,7 @@ mod tests {
         .unwrap()
     }
 
-    fn runtimes(queue: &Queue<ObjectKey>) -> Cache<Guarded> {
+    fn runtimes(queue: &Queue<ObjectKey>) -> Cache<RuntimeOrParseError> {
         let metrics = Metrics::new(&prometheus::Registry::new()).unwrap();
         Cache::detached("runtimes", runtime_options(queue, &metrics))
     }
@@ -204,7 +211,7 @@ mod tests {
         let queue = Queue::new();
         let metrics = Metrics::new(&prometheus::Registry::new()).unwrap();
         let cache = Cache::detached("runtimes", runtime_options(&queue, &metrics));
-        let read = |version: &str, replicas: Value| -> Guarded {
+        let read = |version: &str, replicas: Value| -> RuntimeOrParseError {
             serde_json::from_value(json!({
                 "apiVersion": "workloads.windlass.dev/v1alpha1", "kind": "Runtime",
                 "metadata": {"name": "chat", "namespace": "ai", "uid": "u", "generation": 1,
@@ -215,7 +222,7 @@ mod tests {
             .unwrap()
         };
         let shown = || {
-            let of = |state: &str| metrics.runtimes(state);
+            let of = |state: &str| metrics.runtime_count(state);
             (of("unreadable"), of("unknown"))
         };
         for (what, object, expected) in [

@@ -3,45 +3,51 @@
 use windlass_api::conditions::Status::{self, False, True, Unknown};
 use windlass_api::text;
 
-use super::deployment::Observed;
+use super::deployment::ObservedDeployment;
 use super::{ConditionDraft, Failure, Pass, Row, View};
 use crate::reasons::{Reason, Type};
 
 /// The conditions of a row, in the order of [`Type`].
-pub fn for_row(row: Row, view: &View<'_>, observed: Observed<'_>) -> Vec<ConditionDraft> {
-    let why = why(row, view, observed);
+pub fn conditions_for_row(
+    row: Row,
+    view: &View<'_>,
+    observed: ObservedDeployment<'_>,
+) -> Vec<ConditionDraft> {
+    let why = status_message(row, view, observed);
     let draft = |type_, (status, reason): (Status, Reason), message: &str| ConditionDraft {
         type_,
         status,
         reason,
         message: message.to_owned(),
     };
-    let degraded = degraded(row);
+    let degraded = degraded_condition(row);
     let is_degraded = degraded.0 == True;
     let mut all = vec![
         draft(
             Type::ConfigurationValid,
-            valid(row),
+            valid_condition(row),
             valid_message(row, &why),
         ),
-        draft(Type::Progressing, progressing(row), &why),
+        draft(Type::Progressing, progressing_condition(row), &why),
         draft(
             Type::Available,
-            available(row, view, observed),
-            &counts(view, observed),
+            available_condition(row, view, observed),
+            &replica_count_message(view, observed),
         ),
-        draft(Type::Ready, ready(row), &why),
+        draft(Type::Ready, ready_condition(row), &why),
         draft(
             Type::Degraded,
             degraded,
             if is_degraded { &why } else { "no problems" },
         ),
     ];
-    all.extend(kstatus(row, view.pass).map(|(type_, reason)| draft(type_, (True, reason), &why)));
+    all.extend(
+        kstatus_condition(row, view.pass).map(|(type_, reason)| draft(type_, (True, reason), &why)),
+    );
     all
 }
 
-const fn valid(row: Row) -> (Status, Reason) {
+const fn valid_condition(row: Row) -> (Status, Reason) {
     match row {
         Row::CheckFailed => (Unknown, Reason::ReferenceCheckFailed),
         Row::SecretMissing => (False, Reason::SecretNotFound),
@@ -49,7 +55,7 @@ const fn valid(row: Row) -> (Status, Reason) {
     }
 }
 
-const fn progressing(row: Row) -> (Status, Reason) {
+const fn progressing_condition(row: Row) -> (Status, Reason) {
     match row {
         Row::CheckFailed | Row::ApplyFailed => (False, Reason::ReconciliationFailed),
         Row::SecretMissing => (False, Reason::ConfigurationInvalid),
@@ -61,7 +67,11 @@ const fn progressing(row: Row) -> (Status, Reason) {
     }
 }
 
-fn available(row: Row, view: &View<'_>, observed: Observed<'_>) -> (Status, Reason) {
+fn available_condition(
+    row: Row,
+    view: &View<'_>,
+    observed: ObservedDeployment<'_>,
+) -> (Status, Reason) {
     match row {
         Row::ToZero => (False, Reason::RuntimeUnavailable),
         _ if view.runtime.spec.desired_replicas() == 0 => (False, Reason::ScaledToZero),
@@ -70,7 +80,7 @@ fn available(row: Row, view: &View<'_>, observed: Observed<'_>) -> (Status, Reas
     }
 }
 
-const fn ready(row: Row) -> (Status, Reason) {
+const fn ready_condition(row: Row) -> (Status, Reason) {
     match row {
         Row::CheckFailed | Row::ApplyFailed => (False, Reason::ReconciliationFailed),
         Row::SecretMissing => (False, Reason::ConfigurationInvalid),
@@ -83,7 +93,7 @@ const fn ready(row: Row) -> (Status, Reason) {
     }
 }
 
-const fn degraded(row: Row) -> (Status, Reason) {
+const fn degraded_condition(row: Row) -> (Status, Reason) {
     match row {
         Row::CheckFailed | Row::ApplyFailed => (True, Reason::ReconciliationFailed),
         Row::SecretMissing => (True, Reason::ConfigurationInvalid),
@@ -94,16 +104,16 @@ const fn degraded(row: Row) -> (Status, Reason) {
 }
 
 /// The condition for kstatus: Stalled if the user must act, Reconciling if the user must wait.
-const fn kstatus(row: Row, pass: &Pass) -> Option<(Type, Reason)> {
+const fn kstatus_condition(row: Row, pass: &Pass) -> Option<(Type, Reason)> {
     match row {
         Row::ApplyFailed if matches!(pass, Pass::ApplyFailed(Failure::Standing, _)) => {
-            Some((Type::Stalled, degraded(row).1))
+            Some((Type::Stalled, degraded_condition(row).1))
         }
         Row::SecretMissing | Row::DeadlineExceeded | Row::ReplicaFailure => {
-            Some((Type::Stalled, degraded(row).1))
+            Some((Type::Stalled, degraded_condition(row).1))
         }
         Row::AtZero | Row::RolledOut => None,
-        _ => Some((Type::Reconciling, progressing(row).1)),
+        _ => Some((Type::Reconciling, progressing_condition(row).1)),
     }
 }
 
@@ -114,7 +124,7 @@ fn valid_message(row: Row, why: &str) -> &str {
     }
 }
 
-fn counts(view: &View<'_>, observed: Observed<'_>) -> String {
+fn replica_count_message(view: &View<'_>, observed: ObservedDeployment<'_>) -> String {
     match view.runtime.spec.desired_replicas() {
         0 => "the spec asks for no replicas".to_owned(),
         desired => format!(
@@ -125,13 +135,13 @@ fn counts(view: &View<'_>, observed: Observed<'_>) -> String {
 }
 
 /// What happened, and what to do about it.
-fn why(row: Row, view: &View<'_>, observed: Observed<'_>) -> String {
+fn status_message(row: Row, view: &View<'_>, observed: ObservedDeployment<'_>) -> String {
     let desired = view.runtime.spec.desired_replicas();
     match (row, view.pass) {
         (_, Pass::CheckFailed(why)) => {
             format!("cannot check whether its Secrets exist; will retry: {why}")
         }
-        (_, Pass::Missing(names)) => missing(view, names),
+        (_, Pass::Missing(names)) => missing_secrets_message(view, names),
         (_, Pass::ApplyFailed(_, why)) => why.clone(),
         (_, Pass::Quarrelled(what)) => format!(
             "somebody else keeps changing {what}, so the operator resets it less and less often; to find out who: \
@@ -183,7 +193,7 @@ fn why(row: Row, view: &View<'_>, observed: Observed<'_>) -> String {
     }
 }
 
-fn missing(view: &View<'_>, names: &[String]) -> String {
+fn missing_secrets_message(view: &View<'_>, names: &[String]) -> String {
     let namespace = view
         .runtime
         .metadata

@@ -9,7 +9,7 @@ use crate::objects::CONTAINER;
 
 /// The relevant fields of a Deployment. Absent counts are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Observed<'a> {
+pub struct ObservedDeployment<'a> {
     /// The Deployment controller has observed the current generation.
     pub is_observed: bool,
     /// Desired number of Pods.
@@ -32,7 +32,7 @@ pub struct Observed<'a> {
     pub is_complete: bool,
 }
 
-impl<'a> Observed<'a> {
+impl<'a> ObservedDeployment<'a> {
     /// Reads a Deployment.
     pub fn of(deployment: &'a Deployment) -> Self {
         let spec_replicas = deployment.spec.as_ref().and_then(|spec| spec.replicas);
@@ -68,7 +68,7 @@ impl<'a> Observed<'a> {
     }
 
     /// Whether the Deployment is scaled to zero and no Pod serves.
-    pub const fn is_at_zero(&self) -> bool {
+    pub const fn is_scaled_to_zero(&self) -> bool {
         self.is_observed && self.spec_replicas == 0 && self.ready == 0 && self.available == 0
     }
 
@@ -85,7 +85,7 @@ impl<'a> Observed<'a> {
 }
 
 /// Decodes only the fields that this module reads. A decoder for the whole Deployment would add a lot of code.
-pub fn read(object: DynamicObject) -> serde_json::Result<Deployment> {
+pub fn decode_deployment(object: DynamicObject) -> serde_json::Result<Deployment> {
     let given = &object.data["spec"];
     let mut containers = Vec::new();
     let listed = given["template"]["spec"]["containers"].as_array();
@@ -140,9 +140,12 @@ mod tests {
                 "spec": {"replicas": 3, "paused": true, "template": {"spec": {"containers": containers}}},
                 "status": {"observedGeneration": 1, "readyReplicas": 2, "conditions": [failure]}}),
         ] {
-            let part = read(serde_json::from_value(object.clone()).unwrap()).unwrap();
+            let part = decode_deployment(serde_json::from_value(object.clone()).unwrap()).unwrap();
             let whole: Deployment = serde_json::from_value(object).unwrap();
-            assert_eq!(Observed::of(&part), Observed::of(&whole));
+            assert_eq!(
+                ObservedDeployment::of(&part),
+                ObservedDeployment::of(&whole)
+            );
             assert_eq!(image(&part), image(&whole));
         }
     }

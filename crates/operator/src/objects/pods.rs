@@ -7,15 +7,15 @@ use windlass_api::collections::CollectMap;
 use windlass_api::quantity;
 use windlass_api::runtime::{PullPolicy, Resources, RuntimeSpec, Toleration};
 
-use super::{CONFIG_CHECKSUM, CONTAINER, Deadline, Parent, Variables};
+use super::{CONFIG_CHECKSUM, CONTAINER, Deadline, OwningRuntime, Variables};
 
 /// User and group that the pods run as.
 const USER: i64 = 10_001;
 /// Seconds of grace period in addition to the drain time.
 const GRACE: i32 = 6;
 
-pub fn deployment(
-    parent: &Parent<'_>,
+pub fn deployment_spec(
+    parent: &OwningRuntime<'_>,
     spec: &RuntimeSpec,
     checksum: &str,
     deadline: Deadline,
@@ -30,30 +30,30 @@ pub fn deployment(
         },
         "selector": { "matchLabels": parent.selector() },
         "template": {
-            "metadata": metadata(parent, spec, checksum),
-            "spec": pod(parent, spec),
+            "metadata": pod_metadata(parent, spec, checksum),
+            "spec": pod_spec(parent, spec),
         },
     })
 }
 
 /// The user's labels and annotations. The operator's own take precedence.
-fn metadata(parent: &Parent<'_>, spec: &RuntimeSpec, checksum: &str) -> Value {
+fn pod_metadata(parent: &OwningRuntime<'_>, spec: &RuntimeSpec, checksum: &str) -> Value {
     let given = spec.pod_metadata.clone().unwrap_or_default();
-    let mut labels = texts(given.labels);
+    let mut labels = json_string_map(given.labels);
     labels.extend(parent.labels());
-    let mut annotations = texts(given.annotations);
+    let mut annotations = json_string_map(given.annotations);
     annotations.insert(CONFIG_CHECKSUM.to_owned(), checksum.into());
     json!({ "labels": labels, "annotations": annotations })
 }
 
-fn texts(given: Option<BTreeMap<String, String>>) -> Map<String, Value> {
+fn json_string_map(given: Option<BTreeMap<String, String>>) -> Map<String, Value> {
     let given = given.into_iter().flatten();
     given
         .map(|(key, value)| (key, Value::from(value)))
         .collect_map()
 }
 
-fn pod(parent: &Parent<'_>, spec: &RuntimeSpec) -> Value {
+fn pod_spec(parent: &OwningRuntime<'_>, spec: &RuntimeSpec) -> Value {
     let mut pod = json!({
         "serviceAccountName": parent.name,
         "automountServiceAccountToken": false,
@@ -67,8 +67,8 @@ fn pod(parent: &Parent<'_>, spec: &RuntimeSpec) -> Value {
             "seccompProfile": { "type": "RuntimeDefault" },
         },
         "topologySpreadConstraints": [
-            spread(parent, "kubernetes.io/hostname"),
-            spread(parent, "topology.kubernetes.io/zone"),
+            topology_spread_constraint(parent, "kubernetes.io/hostname"),
+            topology_spread_constraint(parent, "topology.kubernetes.io/zone"),
         ],
         "volumes": [{ "name": "tmp", "emptyDir": {} }],
         "containers": [container(parent, spec)],
@@ -108,7 +108,7 @@ fn toleration(given: &Toleration) -> Value {
     toleration
 }
 
-fn spread(parent: &Parent<'_>, key: &str) -> Value {
+fn topology_spread_constraint(parent: &OwningRuntime<'_>, key: &str) -> Value {
     json!({
         "topologyKey": key,
         "maxSkew": 1,
@@ -117,7 +117,7 @@ fn spread(parent: &Parent<'_>, key: &str) -> Value {
     })
 }
 
-fn container(parent: &Parent<'_>, spec: &RuntimeSpec) -> Value {
+fn container(parent: &OwningRuntime<'_>, spec: &RuntimeSpec) -> Value {
     let policy = spec.image.pull_policy.unwrap_or(PullPolicy::IfNotPresent);
     let mut container = json!({
         "name": CONTAINER,
@@ -138,21 +138,21 @@ fn container(parent: &Parent<'_>, spec: &RuntimeSpec) -> Value {
         "startupProbe": probe("/health/live", 2, 1, 30),
         "livenessProbe": probe("/health/live", 10, 2, 3),
         "readinessProbe": probe("/health/ready", 5, 2, 3),
-        "env": variables(parent, spec),
+        "env": container_env_vars(parent, spec),
     });
     if let Some(resources) = &spec.resources {
-        container["resources"] = amounts(resources);
+        container["resources"] = rounded_resources(resources);
     }
     container
 }
 
 /// Rounds quantities to thousandths, as the API server does for Pods. Finer values would look like drift.
-fn amounts(resources: &Resources) -> Value {
+fn rounded_resources(resources: &Resources) -> Value {
     let mut all = json!(resources);
     let lists = all.as_object_mut().into_iter().flatten();
     let lists = lists.filter_map(|(_, list)| list.as_object_mut());
     for (_, amount) in lists.flatten() {
-        if let Some(rounded) = amount.as_str().and_then(rounded) {
+        if let Some(rounded) = amount.as_str().and_then(round_up_quantity) {
             *amount = rounded.into();
         }
     }
@@ -160,7 +160,7 @@ fn amounts(resources: &Resources) -> Value {
 }
 
 /// Rounds a quantity up to thousandths. `None` if it needs no rounding.
-fn rounded(amount: &str) -> Option<String> {
+fn round_up_quantity(amount: &str) -> Option<String> {
     const THOUSANDTH: i128 = 1_000_000;
     let fraction = amount.split_once('.').map_or("", |(_, rest)| rest);
     let decimals = fraction.bytes().take_while(u8::is_ascii_digit).count();
@@ -183,7 +183,7 @@ fn probe(path: &str, period: i32, timeout: i32, failures: i32) -> Value {
 /// The container's variables. Secret values come first, by reference, so the operator never holds them. The ConfigMap
 /// follows key by key, because `envFrom` would also expose keys that others add. The spec may set Trussium's variables
 /// itself.
-fn variables(parent: &Parent<'_>, spec: &RuntimeSpec) -> Vec<Value> {
+fn container_env_vars(parent: &OwningRuntime<'_>, spec: &RuntimeSpec) -> Vec<Value> {
     let variable = |env: &str, name: &str, key: &str| json!({ "name": env, "valueFrom": { "secretKeyRef": { "name": name, "key": key } } });
     let further = spec.provider.secret_refs.as_deref().unwrap_or_default();
     let is_free = |name: &str| further.iter().all(|key| key.env != name);
