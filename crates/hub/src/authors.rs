@@ -21,7 +21,9 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, backoff};
 use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer, clock};
-use windlass_plan::selection::authors::{Authors, CHECKED, CODE, EARLIER, NAME, entry};
+use windlass_plan::selection::authors::{
+    AuthorCheckState, CHECKED, CODE, EARLIER, NAME, record_entry,
+};
 use windlass_render::Confinement;
 use windlass_render::confine::Privilege;
 use windlass_status::digest::Digest;
@@ -63,7 +65,7 @@ fn envelope_resource() -> ApiResource {
 impl AuthorPolicyMonitor {
     /// Until [`Self::run`] knows more, placements wait with the envelopes that need a check.
     pub fn new(writer: Writer, resources: Resources, confinement: &Confinement) -> Self {
-        resources.set_authors(Authors::Unknown);
+        resources.set_authors(AuthorCheckState::Unknown);
         let needed = [Privilege::Rbac, Privilege::Quota]
             .into_iter()
             .filter(|it| !confinement.allows(*it));
@@ -107,8 +109,8 @@ impl AuthorPolicyMonitor {
             failures = pause.map_or(0, |_| failures + 1);
             self.resources
                 .set_authors(match none_if_refused_or_missing(found) {
-                    Ok(authors) => authors.unwrap_or(Authors::Unchecked),
-                    Err(_) => Authors::Unknown,
+                    Ok(authors) => authors.unwrap_or(AuthorCheckState::Unchecked),
+                    Err(_) => AuthorCheckState::Unknown,
                 });
             match pause {
                 Some(pause) => drop(tokio::time::timeout(pause, self.changed.notified()).await),
@@ -128,7 +130,7 @@ impl AuthorPolicyMonitor {
     }
 
     /// Brings the record up to date, and returns what it says.
-    async fn sync_record(&self) -> Result<Authors, ApiError> {
+    async fn sync_record(&self) -> Result<AuthorCheckState, ApiError> {
         let policy = self.read_policy_identity().await?;
         let stored = self
             .writer
@@ -137,11 +139,11 @@ impl AuthorPolicyMonitor {
         let Some(policy) = policy else {
             // Commands go by the record.
             if let Some(stored) = stored.filter(|it| !it.data["data"][CODE].is_null()) {
-                self.resources.set_authors(Authors::Unchecked);
+                self.resources.set_authors(AuthorCheckState::Unchecked);
                 self.write_record(Some(stored), json!({CHECKED: self.checked}))
                     .await?;
             }
-            return Ok(Authors::Unchecked);
+            return Ok(AuthorCheckState::Unchecked);
         };
         let basis = |stored: &DynamicObject| {
             Digest::of_json(&json!([policy, stored.uid(), self.checked])).to_string()
@@ -150,9 +152,9 @@ impl AuthorPolicyMonitor {
             it.data["data"][BASIS] == basis(it) && it.data["data"][CHECKED] == self.checked
         };
         if let Some(current) = stored.as_ref().filter(is_current) {
-            return Ok(Authors::of(&current.data["data"]));
+            return Ok(AuthorCheckState::of(&current.data["data"]));
         }
-        self.resources.set_authors(Authors::Unknown);
+        self.resources.set_authors(AuthorCheckState::Unknown);
         let stored = self
             .write_record(stored, json!({CHECKED: self.checked}))
             .await?;
@@ -170,7 +172,7 @@ impl AuthorPolicyMonitor {
             Digest::of_json(&json!([basis(&stored), stored.resource_version()])).to_string();
         code.truncate(16);
         let data = json!({CHECKED: self.checked, BASIS: basis(&stored), CODE: code, EARLIER: earlier.join(" ")});
-        Ok(Authors::of(
+        Ok(AuthorCheckState::of(
             &self.write_record(Some(stored), data).await?.data["data"],
         ))
     }
@@ -249,7 +251,7 @@ impl AuthorPolicyMonitor {
             .map_err(ApiError::from_kube)?;
         Ok(all
             .iter()
-            .map(|it| entry(&it.uid().unwrap_or_default(), it.metadata.generation))
+            .map(|it| record_entry(&it.uid().unwrap_or_default(), it.metadata.generation))
             .collect())
     }
 }

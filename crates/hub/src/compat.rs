@@ -47,7 +47,7 @@ impl Runs {
     /// Names of the resource snapshots that runs of the placement have rolled out or found on clusters.
     #[must_use]
     pub fn brought(&self, placement: &ObjectKey) -> BTreeSet<String> {
-        reader::brought(&self.of(placement), &placement.name)
+        reader::snapshots_used_by_runs(&self.of(placement), &placement.name)
     }
 }
 

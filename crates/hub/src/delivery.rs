@@ -330,6 +330,6 @@ impl PreparedDelivery<'_> {
 
     /// What the cluster records about its divided replicas.
     fn replica_counts(&self) -> Option<Counts> {
-        shares::recorded(self.binding, &self.manifests)
+        shares::revision_counts(self.binding, &self.manifests)
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
-use windlass_plan::planner::gates::lag::Lag;
+use windlass_plan::planner::gates::lag::RolloutLag;
 
 #[derive(Default)]
 struct Subscriptions {
@@ -14,7 +14,7 @@ struct Subscriptions {
     bindings: BTreeMap<ObjectKey, BTreeSet<ObjectKey>>,
     graph: BTreeSet<ObjectKey>,
     /// What each dependency has last said about its clusters. Other placements don't compute it.
-    lags: BTreeMap<ObjectKey, Arc<Lag>>,
+    lags: BTreeMap<ObjectKey, Arc<RolloutLag>>,
 }
 
 /// The subscriptions of placements with dependencies. Clones share their state.
@@ -35,13 +35,13 @@ impl Dependents {
     }
 
     /// Where a dependency lacks its latest version. The first call runs `ask`, which must cause its reconcile.
-    pub fn lag_of(&self, dependency: &ObjectKey, ask: impl FnOnce()) -> Arc<Lag> {
+    pub fn lag_of(&self, dependency: &ObjectKey, ask: impl FnOnce()) -> Arc<RolloutLag> {
         let mut all = self.0.lock();
         let is_new = !all.lags.contains_key(dependency);
         let lag = Arc::clone(
             all.lags
                 .entry(dependency.clone())
-                .or_insert_with(|| Arc::new(Lag::unknown())),
+                .or_insert_with(|| Arc::new(RolloutLag::unknown())),
         );
         drop(all);
         if is_new {
@@ -55,7 +55,7 @@ impl Dependents {
     }
 
     /// Records the result of a dependency's plan. Returns the placements to reconcile.
-    pub fn publish_lag(&self, dependency: &ObjectKey, lag: &Lag) -> BTreeSet<ObjectKey> {
+    pub fn publish_lag(&self, dependency: &ObjectKey, lag: &RolloutLag) -> BTreeSet<ObjectKey> {
         let mut all = self.0.lock();
         let Some(known) = all
             .lags

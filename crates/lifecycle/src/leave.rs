@@ -77,7 +77,7 @@ pub async fn run(options: LeaveOptions, hub: Files, member: Option<Files>) -> Re
 
 /// Whether the Windlass agent delivers to a cluster, or was installed to do so.
 async fn has_windlass_agent(hub: &Writer, cluster: &MemberCluster) -> bool {
-    match DeliveryKind::reported(cluster) {
+    match DeliveryKind::reported_by(cluster) {
         Some(kind) => kind == DeliveryKind::WindlassAgent,
         None => {
             let found = agent_account(hub, &cluster.name_any()).await;

@@ -18,7 +18,7 @@ use windlass_plan::placement::gates::Source;
 use windlass_plan::planner::forecast::add_snapshots;
 use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::picture::Picture;
-use windlass_plan::planner::{Input, plan};
+use windlass_plan::planner::{PlannerInput, plan};
 use windlass_plan::workloads::{Scale, Workloads};
 use windlass_render::manifest::Manifest;
 
@@ -61,7 +61,7 @@ fn pick_all_takes_over_replicas(bencher: Bencher<'_, '_>, size: Size) {
 fn measure(bencher: Bencher<'_, '_>, size: Size, policy: &Value) {
     let fleets = Vec::from_iter((0..size.fleets).map(|_| after_a_loss(size.clusters, policy)));
     let mut turns = fleets.iter().cycle();
-    bencher.bench_local(|| turns.next().map(|it| plan(Input::new(&it.0, &it.1))));
+    bencher.bench_local(|| turns.next().map(|it| plan(PlannerInput::new(&it.0, &it.1))));
 }
 
 fn after_a_loss(size: usize, policy: &Value) -> (Picture, Gates) {
@@ -75,7 +75,7 @@ fn after_a_loss(size: usize, policy: &Value) -> (Picture, Gates) {
     let mut gates = Gates::read(&picture, &OneClass);
     let workloads = Workloads::of(&picture.placement, &picture.manifests, &|_| Scale::Absent);
     gates.workloads = Some(Arc::new(workloads));
-    let first = plan(Input::new(&picture, &gates)).placement;
+    let first = plan(PlannerInput::new(&picture, &gates)).placement;
     add_snapshots(&mut picture, &first);
     picture.bindings = first.bindings.after(&[], NOW);
     let content = Content {
@@ -93,7 +93,11 @@ fn after_a_loss(size: usize, policy: &Value) -> (Picture, Gates) {
         .insert(first.latest.name, Some(Arc::new(content)));
     picture.clusters[size - 1] = cluster(size - 1, false);
     assert_eq!(
-        plan(Input::new(&picture, &gates)).gates.moves.steps.len(),
+        plan(PlannerInput::new(&picture, &gates))
+            .gates
+            .moves
+            .steps
+            .len(),
         1
     );
     (picture, gates)

@@ -52,9 +52,9 @@ impl ClusterChange {
                 || old.spec.taints != new.spec.taints
                 || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
                 || unhealthy_state(old) != unhealthy_state(new)
-                || takes_part_differently(old, new),
+                || membership_differs(old, new),
             to_properties: properties_differ(old, new),
-            to_namespaced: namespaces(old) != namespaces(new),
+            to_namespaced: reported_namespaces(old) != reported_namespaces(new),
         }
     }
 
@@ -73,7 +73,7 @@ impl ClusterChange {
     }
 }
 
-fn takes_part_differently(old: &MemberCluster, new: &MemberCluster) -> bool {
+fn membership_differs(old: &MemberCluster, new: &MemberCluster) -> bool {
     let membership = |cluster| ClusterView::of(cluster).membership;
     let (old, new) = (membership(old), membership(new));
     let timeless = |membership| Membership {
@@ -101,7 +101,7 @@ fn properties_differ(old: &MemberCluster, new: &MemberCluster) -> bool {
 }
 
 /// The names of the cluster's namespaces; none if the cluster does not report them.
-fn namespaces(cluster: &MemberCluster) -> Option<(bool, Option<Vec<&String>>)> {
+fn reported_namespaces(cluster: &MemberCluster) -> Option<(bool, Option<Vec<&String>>)> {
     let status = cluster.status.as_ref()?;
     let conditions = status.conditions.as_deref().unwrap_or_default();
     let names = status.namespaces.as_ref().map(|all| all.keys().collect());

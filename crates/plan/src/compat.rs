@@ -126,11 +126,11 @@ pub(crate) mod removal {
     use windlass_api::placement::RolloutStrategy;
     use windlass_api::scoped::Binding;
 
-    use crate::record::{Abandon, DELETE_STRATEGY};
+    use crate::record::{AbandonMarker, DELETE_STRATEGY};
     use crate::removal::wants_abandon;
 
     /// Records a placement's strategy on one of its bindings.
     pub fn note(binding: &mut Binding, strategy: Option<&RolloutStrategy>) {
-        DELETE_STRATEGY.set(binding, wants_abandon(strategy).then_some(&Abandon));
+        DELETE_STRATEGY.set(binding, wants_abandon(strategy).then_some(&AbandonMarker));
     }
 }

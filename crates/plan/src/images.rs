@@ -15,38 +15,42 @@ const NAMED: usize = 5;
 pub type Images = BTreeSet<String>;
 
 /// The values of all fields `image` in these objects, and in those of their envelopes.
-pub fn of_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Images {
+pub fn images_in_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Images {
     let mut found = Images::new();
-    objects.into_iter().for_each(|it| collect(it, &mut found));
+    objects
+        .into_iter()
+        .for_each(|it| collect_images(it, &mut found));
     found
 }
 
 /// The images that the patches of an override's rule set.
-pub(crate) fn of_rule(rule: &Value) -> Images {
+pub(crate) fn images_in_override_rule(rule: &Value) -> Images {
     let mut found = Images::new();
     for patch in rule["jsonPatchOverrides"].as_array().into_iter().flatten() {
         match patch["path"].as_str().filter(|it| it.starts_with("/spec")) {
-            Some(path) if path.ends_with("/image") => found.extend(name_in(&patch["value"])),
-            Some(_) => collect(&patch["value"], &mut found),
+            Some(path) if path.ends_with("/image") => {
+                found.extend(valid_image_name(&patch["value"]))
+            }
+            Some(_) => collect_images(&patch["value"], &mut found),
             None => {}
         }
     }
     found
 }
 
-fn collect(value: &Value, found: &mut Images) {
+fn collect_images(value: &Value, found: &mut Images) {
     match value {
         Value::Object(_) if OPAQUE.iter().any(|kind| value["kind"] == *kind) => {}
         Value::Object(fields) => {
-            found.extend(name_in(&value["image"]));
-            fields.values().for_each(|it| collect(it, found));
+            found.extend(valid_image_name(&value["image"]));
+            fields.values().for_each(|it| collect_images(it, found));
         }
-        Value::Array(items) => items.iter().for_each(|it| collect(it, found)),
+        Value::Array(items) => items.iter().for_each(|it| collect_images(it, found)),
         _ => {}
     }
 }
 
-fn name_in(value: &Value) -> Option<String> {
+fn valid_image_name(value: &Value) -> Option<String> {
     let is_name =
         |it: &&str| (1..=LONGEST).contains(&it.len()) && it.bytes().all(|it| it.is_ascii_graphic());
     value.as_str().filter(is_name).map(str::to_owned)
@@ -61,7 +65,7 @@ fn repository(image: &str) -> &str {
 
 /// One entry for each image that is new or gone, such as `web:1 -> web:2`.
 #[must_use]
-pub fn changes(old: &Images, new: &Images) -> Vec<String> {
+pub fn image_changes(old: &Images, new: &Images) -> Vec<String> {
     let mut gone = Vec::from_iter(old.difference(new));
     let mut changes = Vec::new();
     for image in new.difference(old) {
@@ -78,7 +82,7 @@ pub fn changes(old: &Images, new: &Images) -> Vec<String> {
 }
 
 /// The changes in one sentence.
-pub(crate) fn sentence(changes: &[String]) -> String {
+pub(crate) fn describe_changes(changes: &[String]) -> String {
     match changes {
         [] => "No image changes".to_owned(),
         all => format!("Images: {}", text::some_of(all, NAMED)),
@@ -97,7 +101,7 @@ mod tests {
             |image: &str| json!({"kind": "Pod", "spec": {"initContainers": [{"image": image}]}});
         let secret = json!({"kind": "Secret", "data": {"image": "c2VjcmV0"}});
         let envelope = json!({"kind": "ResourceEnvelope", "data": {"a": pod("db:1"), "b": secret}});
-        let found = of_objects([&pod("web:1"), &envelope, &secret, &pod("two words")]);
+        let found = images_in_objects([&pod("web:1"), &envelope, &secret, &pod("two words")]);
         assert_eq!(Vec::from_iter(found), ["db:1", "web:1"]);
     }
 
@@ -109,7 +113,10 @@ mod tests {
             {"path": "/data/image", "value": "c2VjcmV0"},
         ]);
         let rule = json!({"jsonPatchOverrides": patches});
-        assert_eq!(Vec::from_iter(of_rule(&rule)), ["proxy:1", "web:2"]);
+        assert_eq!(
+            Vec::from_iter(images_in_override_rule(&rule)),
+            ["proxy:1", "web:2"]
+        );
     }
 
     #[test]
@@ -125,7 +132,10 @@ mod tests {
                 "Images: no longer r:5000/b, r:5000/a -> r:5000/a@sha256:1",
             ),
         ] {
-            assert_eq!(sentence(&changes(&set(old), &set(new))), expected);
+            assert_eq!(
+                describe_changes(&image_changes(&set(old), &set(new))),
+                expected
+            );
         }
     }
 }

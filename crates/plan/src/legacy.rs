@@ -8,12 +8,12 @@ use windlass_api::Condition;
 pub const SIGNATURE: &str = "Windlass agent";
 
 /// Whether the Windlass agent wrote this condition `Joined`.
-pub(crate) fn is_signed(joined: &Condition) -> bool {
+pub(crate) fn is_from_windlass_agent(joined: &Condition) -> bool {
     joined.message.starts_with(SIGNATURE)
 }
 
 /// The cluster's record of its version, from a binding's condition `VersionKept`.
-pub(crate) fn kept_record(kept: &Condition) -> Option<&str> {
+pub(crate) fn kept_version_record(kept: &Condition) -> Option<&str> {
     kept.message
         .strip_prefix("The cluster keeps what it records as ")
 }

@@ -14,7 +14,7 @@ use windlass_api::text::{count, cut, cut_counted, fit_middle, shortened};
 use windlass_render::manifest::ManifestId;
 
 use crate::identifier::identifier_of;
-use crate::omission::{self, Omission};
+use crate::omission::{self, DiffOmissionReason};
 
 /// Limit for the three lists of a binding together, in bytes of JSON.
 pub const BUDGET: usize = 256 * 1024;
@@ -35,7 +35,7 @@ const MAX_MESSAGE_BYTES: usize = 8 * 1024;
 
 /// How much was omitted from a binding's status lists.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Omitted {
+pub(crate) struct OmittedCounts {
     pub objects: usize,
     pub differences: usize,
 }
@@ -54,11 +54,11 @@ impl Lists<'_> {
     /// Shortens messages, then values, then omits differences and objects, but only as much as [`BUDGET`] requires.
     /// Returns a text about what was omitted, if anything was. The result does not depend on the times in the lists.
     pub fn fit(self) -> Option<String> {
-        self.fit_after(Omitted::default())
+        self.fit_after_truncation(OmittedCounts::default())
     }
 
     /// As [`Self::fit`], for lists that were already truncated.
-    pub(crate) fn fit_after(self, before: Omitted) -> Option<String> {
+    pub(crate) fn fit_after_truncation(self, before: OmittedCounts) -> Option<String> {
         let surplus = truncate(self.failed) + truncate(self.drifted) + truncate(self.diffed);
         let more = self.shrink().unwrap_or_default();
         let counts = [
@@ -71,7 +71,7 @@ impl Lists<'_> {
         Some(format!("{words} {OMITTED}"))
     }
 
-    fn shrink(self) -> Option<Omitted> {
+    fn shrink(self) -> Option<OmittedCounts> {
         let size =
             |lists: &Lists<'_>| size(&*lists.failed) + size(&*lists.drifted) + size(&*lists.diffed);
         if size(&self) <= BUDGET {
@@ -86,7 +86,7 @@ impl Lists<'_> {
         let drifts = self.drifted.iter_mut().map(|of| &mut of.observed_drifts);
         let diffs = self.diffed.iter_mut().map(|of| &mut of.observed_diffs);
         for difference in drifts.chain(diffs).flatten().flatten() {
-            cut_difference(difference);
+            truncate_difference(difference);
         }
         if size(&self) <= BUDGET {
             return None;
@@ -98,15 +98,15 @@ impl Lists<'_> {
             differences += list.len().saturating_sub(DIFFERENCES);
             list.truncate(DIFFERENCES);
         }
-        Some(Omitted {
-            objects: self.leave_out(),
+        Some(OmittedCounts {
+            objects: self.drop_excess_entries(),
             differences,
         })
     }
 
     /// Omits the last entry of the largest list until the lists are small enough. Returns the number of omitted
     /// entries.
-    fn leave_out(self) -> usize {
+    fn drop_excess_entries(self) -> usize {
         let sizes = |list: Vec<usize>| (list.iter().sum::<usize>(), list);
         let mut lists = [
             sizes(self.failed.iter().map(size).collect()),
@@ -174,7 +174,7 @@ pub fn bare(mut status: BindingStatus, why: &str) -> Option<BindingStatus> {
         );
         last.message = and(&last.message, &more);
     }
-    omission::mark(&mut status, Omission::StatusRejected);
+    omission::add_omission_condition(&mut status, DiffOmissionReason::StatusRejected);
     Some(status)
 }
 
@@ -183,7 +183,7 @@ fn size<T: Serialize>(what: &T) -> usize {
     stored_size(what) + 1
 }
 
-fn cut_difference(difference: &mut PatchDetail) {
+fn truncate_difference(difference: &mut PatchDetail) {
     cut(&mut difference.path, VALUE);
     let values = [
         &mut difference.value_in_hub,

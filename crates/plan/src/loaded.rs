@@ -15,9 +15,9 @@ use crate::content::Content;
 use crate::overrides::missing::Missing;
 use crate::overrides::permission::Effect;
 use crate::overrides::pinned::labels_for;
-use crate::overrides::resolved::effect_of;
+use crate::overrides::resolved::effect_on_cluster;
 use crate::overrides::version::Version;
-use crate::record::{Counts, REPLICAS};
+use crate::record::{ParsedShares, REPLICAS};
 use crate::render::{self, Refusal};
 use crate::shares;
 
@@ -26,7 +26,7 @@ use crate::shares;
 pub struct LoadedAssignment<'a> {
     content: &'a Content,
     overrides: Vec<Result<Version, Missing>>,
-    shares: Option<Counts>,
+    shares: Option<ParsedShares>,
     cluster: &'a str,
     labels: Cow<'a, BTreeMap<String, String>>,
 }
@@ -67,7 +67,7 @@ impl<'a> LoadedAssignment<'a> {
             &self.content.placement,
             Table::opened(&self.content.manifests),
         );
-        let effect = effect_of(
+        let effect = effect_on_cluster(
             placement,
             &self.overrides,
             &tables,
@@ -85,7 +85,7 @@ impl<'a> LoadedAssignment<'a> {
     /// An override can't be applied, or an object can't be placed.
     pub fn manifests(&self, confinement: &Confinement) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
         let overridden = |manifests: &Arc<[Arc<Manifest>]>| {
-            render::overridden(
+            render::apply_overrides(
                 self.content,
                 manifests,
                 &self.overrides,
@@ -94,9 +94,9 @@ impl<'a> LoadedAssignment<'a> {
                 confinement,
             )
         };
-        let chosen = &render::chosen(self.content, self.cluster, &self.labels)?;
+        let chosen = &render::variant_manifests(self.content, self.cluster, &self.labels)?;
         let manifests = match &self.shares {
-            Some(record) => shares::render(record, self.cluster, chosen, overridden),
+            Some(record) => shares::render_with_shares(record, self.cluster, chosen, overridden),
             None => overridden(chosen),
         }?;
         hooks::check(&manifests).map_err(Refusal::Content)?;

@@ -8,14 +8,14 @@ use windlass_status::conditions::find;
 
 /// Why differences may be missing.
 #[derive(Clone, Copy)]
-pub(crate) enum Omission {
+pub(crate) enum DiffOmissionReason {
     SizeLimit,
     StatusRejected,
     Estimated,
 }
 
-impl Omission {
-    const fn words(self) -> (&'static str, &'static str) {
+impl DiffOmissionReason {
+    const fn reason_and_message(self) -> (&'static str, &'static str) {
         match self {
             Self::SizeLimit => (
                 reasons::SIZE_LIMIT,
@@ -34,17 +34,17 @@ impl Omission {
 }
 
 /// The condition DiffReported, if it is True.
-pub(crate) fn diff_reported(status: &BindingStatus) -> Option<&Condition> {
+pub(crate) fn diff_reported_if_true(status: &BindingStatus) -> Option<&Condition> {
     let found = find(status.conditions.as_deref()?, Stage::DiffReported.as_str());
     found.filter(|reported| reported.status == Status::True.as_str())
 }
 
 /// Adds the condition if DiffReported is True. It has the same time, so that an unchanged status needs no write.
-pub(crate) fn mark(status: &mut BindingStatus, why: Omission) {
-    let Some(reported) = diff_reported(status) else {
+pub(crate) fn add_omission_condition(status: &mut BindingStatus, why: DiffOmissionReason) {
+    let Some(reported) = diff_reported_if_true(status) else {
         return;
     };
-    let (reason, message) = why.words();
+    let (reason, message) = why.reason_and_message();
     let incomplete = Condition {
         type_: condition_types::DIFF_INCOMPLETE.to_owned(),
         reason: reason.to_owned(),

@@ -19,13 +19,13 @@ pub const PART_MOST: usize = 1024 * 1024;
 pub type Places = BTreeMap<ManifestId, usize>;
 
 #[derive(Default)]
-struct Part {
+struct SnapshotPart {
     size: usize,
     /// The positions of the part's objects in the selection, ascending.
     members: Vec<usize>,
 }
 
-impl Part {
+impl SnapshotPart {
     fn add(&mut self, at: usize, size: usize) {
         self.size += size;
         self.members.push(at);
@@ -33,7 +33,7 @@ impl Part {
 
     /// Which member must leave a part that is too large, as an index into the members: the smallest one that makes
     /// the part small enough, or else the largest, so that few have to move. Of equal ones, the last.
-    fn too_much(&self, sizes: &[usize]) -> Option<usize> {
+    fn member_to_move_out(&self, sizes: &[usize]) -> Option<usize> {
         let excess = self
             .size
             .checked_sub(PART_MOST)
@@ -60,7 +60,7 @@ pub fn pack<'a>(manifests: &'a [Arc<Manifest>], before: &Places) -> Vec<Vec<&'a 
         .iter()
         .map(|manifest| before.get(&manifest.id.any_version()).copied())
         .collect();
-    assign(&sizes, &was)
+    assign_to_parts(&sizes, &was)
         .into_iter()
         .map(|part| part.into_iter().map(|at| &manifests[at]).collect())
         .collect()
@@ -71,14 +71,14 @@ fn size_of(manifest: &Manifest) -> usize {
 }
 
 /// Positions by part, from the size and the previous part of each object.
-fn assign(sizes: &[usize], was: &[Option<usize>]) -> Vec<Vec<usize>> {
-    let mut parts: Vec<Part> = vec![Part::default()];
+fn assign_to_parts(sizes: &[usize], was: &[Option<usize>]) -> Vec<Vec<usize>> {
+    let mut parts: Vec<SnapshotPart> = vec![SnapshotPart::default()];
     let mut unassigned = Vec::new();
     for (at, part) in was.iter().enumerate() {
         match *part {
             Some(part) => {
                 if parts.len() <= part {
-                    parts.resize_with(part + 1, Part::default);
+                    parts.resize_with(part + 1, SnapshotPart::default);
                 }
                 parts[part].add(at, sizes[at]);
             }
@@ -86,7 +86,7 @@ fn assign(sizes: &[usize], was: &[Option<usize>]) -> Vec<Vec<usize>> {
         }
     }
     for part in &mut parts {
-        while let Some(out) = part.too_much(sizes) {
+        while let Some(out) = part.member_to_move_out(sizes) {
             let at = part.members.remove(out);
             part.size -= sizes[at];
             unassigned.push(at);
@@ -102,7 +102,7 @@ fn assign(sizes: &[usize], was: &[Option<usize>]) -> Vec<Vec<usize>> {
             here += 1;
         }
         if here == parts.len() {
-            parts.push(Part::default());
+            parts.push(SnapshotPart::default());
         }
         parts[here].add(at, sizes[at]);
     }
@@ -230,11 +230,14 @@ mod tests {
     fn overfull_part_moves_as_few_objects_as_possible() {
         let workloads: Vec<usize> = vec![2 * 1024; 100];
         let with = |grown: usize| [vec![grown * 1024], workloads.clone()].concat();
-        let parts = assign(&with(900), &vec![Some(0); 101]);
+        let parts = assign_to_parts(&with(900), &vec![Some(0); 101]);
         assert_eq!((parts[0].len(), &parts[1]), (100, &vec![0]));
         // The smallest object that makes enough room moves, and the others stay.
         let sizes = [620, 450, 10].map(|kib| kib * 1024);
-        assert_eq!(assign(&sizes, &[Some(0); 3]), [vec![0, 2], vec![1]]);
+        assert_eq!(
+            assign_to_parts(&sizes, &[Some(0); 3]),
+            [vec![0, 2], vec![1]]
+        );
     }
 
     #[test]
@@ -262,7 +265,7 @@ mod tests {
                 let names: Vec<u8> = look.keys().copied().collect();
                 let sizes: Vec<usize> = look.values().map(|kib| kib * 1024).collect();
                 let was: Vec<Option<usize>> = names.iter().map(|name| before.get(name).copied()).collect();
-                let parts = assign(&sizes, &was);
+                let parts = assign_to_parts(&sizes, &was);
                 let content = |part: usize| -> usize {
                     parts.get(part).into_iter().flatten().map(|at| sizes[*at]).sum()
                 };

@@ -21,16 +21,17 @@ use windlass_api::scoped::Binding;
 use windlass_api::{division, labels, moves};
 
 pub use self::values::{
-    Abandon, CopiedOverride, Counts, Evicted, Labels, PinnedLabels, Unreadable, Value, WayBack,
+    AbandonMarker, AnnotationValue, CopiedOverride, EvictionTaintState, Labels, LastGoodVersion,
+    ParsedShares, PinnedLabels, UnreadableShares,
 };
 #[doc(hidden)]
-pub use self::values::{RolledBack, StageOf};
+pub use self::values::{InheritedStage, RollbackMarker};
 use crate::effect::Effect;
 
-/// Declares a [`Key`] for each row, and [`BindingRecord`] with a field for each.
+/// Declares a [`RecordField`] for each row, and [`BindingRecord`] with a field for each.
 macro_rules! schema {
     ($($(#[$doc:meta])* $key:ident, $field:ident: $type:ty = $annotation:expr;)*) => {
-        $($(#[$doc])* pub const $key: Key<$type> = Key { annotation: $annotation, value: PhantomData };)*
+        $($(#[$doc])* pub const $key: RecordField<$type> = RecordField { annotation: $annotation, value: PhantomData };)*
 
         /// The annotations of all keys.
         #[cfg(test)]
@@ -73,9 +74,9 @@ schema! {
     /// The last version before the current one that was available on its cluster.
     LAST_AVAILABLE, last_available: ClusterVersion = keys::LAST_AVAILABLE;
     /// In a rolling update with gates: the version that it can return to outside a window.
-    WAY_BACK, way_back: WayBack = keys::PREVIOUS_DIGEST;
+    WAY_BACK, way_back: LastGoodVersion = keys::PREVIOUS_DIGEST;
     /// A rollback has given it its version, so the cluster runs the hooks of rollbacks.
-    ROLLED_BACK, rolled_back: RolledBack = keys::ROLLED_BACK;
+    ROLLED_BACK, rolled_back: RollbackMarker = keys::ROLLED_BACK;
     /// The kept version that the hub may replace, from `windlass recover --accept hub`.
     REPLACE_VERSION, replace_version: String = labels::REPLACE_VERSION;
 
@@ -91,7 +92,7 @@ schema! {
     /// Since when the move has waited for it. Earlier releases wrote none, so an upgrade tries no other cluster.
     TRIED_SINCE, tried_since: Timestamp = keys::TRIED_SINCE;
     /// The cluster in whose stage it is, because it has replaced that one for good.
-    STAGE_OF, stage_of: StageOf = keys::STAGE_OF;
+    STAGE_OF, stage_of: InheritedStage = keys::STAGE_OF;
     /// Since when other clusters do its work.
     FAILED_OVER, failed_over: Timestamp = moves::FAILED_OVER;
     /// A move removes it, and the copy on this cluster stays.
@@ -100,33 +101,33 @@ schema! {
     MOVING_REPLICAS, moving_replicas: MoveReason = moves::MOVING_REPLICAS;
 
     /// Its share of each divided workload.
-    REPLICAS, replicas: Counts = division::REPLICAS;
+    REPLICAS, replicas: ParsedShares = division::REPLICAS;
     /// The eviction that waits until other clusters have its replicas.
     EVICTING, evicting: String = division::EVICTING;
 
     /// An eviction deletes it.
-    EVICTED, evicted: Evicted = labels::EVICTED;
+    EVICTED, evicted: EvictionTaintState = labels::EVICTED;
     /// Its state before it was deselected. KubeFleet reads this.
     PREVIOUS_STATE, previous_state: BindingState = labels::PREVIOUS_BINDING_STATE;
     /// Its objects stay if it is deleted after its placement.
-    DELETE_STRATEGY, delete_strategy: Abandon = labels::DELETE_STRATEGY;
+    DELETE_STRATEGY, delete_strategy: AbandonMarker = labels::DELETE_STRATEGY;
 }
 
 /// One field of the record, for code that doesn't need the others.
-pub struct Key<T> {
+pub struct RecordField<T> {
     pub annotation: &'static str,
     value: PhantomData<T>,
 }
 
-impl<T: Value> Key<T> {
+impl<T: AnnotationValue> RecordField<T> {
     #[must_use]
     pub fn get(&self, binding: &Binding) -> Option<T> {
-        T::parse(self.text(binding)?)
+        T::parse(self.raw_value(binding)?)
     }
 
     /// The stored form of the value.
     #[must_use]
-    pub fn text<'a>(&self, binding: &'a Binding) -> Option<&'a str> {
+    pub fn raw_value<'a>(&self, binding: &'a Binding) -> Option<&'a str> {
         binding
             .annotations()
             .get(self.annotation)
@@ -135,13 +136,13 @@ impl<T: Value> Key<T> {
 
     #[must_use]
     pub fn is_set(&self, binding: &Binding) -> bool {
-        self.text(binding).is_some()
+        self.raw_value(binding).is_some()
     }
 
     /// Whether two states of a binding have different values.
     #[must_use]
     pub fn differs(&self, old: &Binding, new: &Binding) -> bool {
-        self.text(old) != self.text(new)
+        self.raw_value(old) != self.raw_value(new)
     }
 
     /// Sets or removes the value.
@@ -184,7 +185,7 @@ impl BindingRecord {
     }
 
     /// Whether it is a replacement that has never been available.
-    pub fn is_arriving(&self) -> bool {
+    pub fn is_pending_replacement(&self) -> bool {
         self.replacement
             .as_ref()
             .is_some_and(|it| !it.was_available)
@@ -196,12 +197,12 @@ impl BindingRecord {
     }
 
     /// Makes it the home of its slot.
-    pub fn forget_origin(&mut self) {
+    pub fn promote_to_original(&mut self) {
         (self.replaces, self.replacement, self.tried_since) = (None, None, None);
     }
 
-    pub fn forget_moves(&mut self) {
-        self.forget_origin();
+    pub fn clear_move_state(&mut self) {
+        self.promote_to_original();
         self.stage_of = None;
         (self.failed_over, self.moves_to, self.moving_replicas) = (None, None, None);
     }

@@ -28,13 +28,13 @@ const MOST: usize = 30;
 const NAMED: usize = 5;
 
 /// What the selected objects say about their app.
-pub struct App<'a> {
+pub struct SelectedApp<'a> {
     objects: Vec<&'a Value>,
     /// The namespaces of the ServiceAccounts outside of envelopes. An app in envelopes has no other objects on the hub.
     namespaces: BTreeSet<&'a str>,
 }
 
-impl<'a> App<'a> {
+impl<'a> SelectedApp<'a> {
     #[must_use]
     pub fn of(selected: &'a [Arc<Manifest>]) -> Self {
         let ids = selected.iter().map(|it| &it.id);
@@ -50,13 +50,13 @@ impl<'a> App<'a> {
 
     /// Whether objects on the hub can belong to the app.
     #[must_use]
-    pub fn has_accounts(&self) -> bool {
+    pub fn has_service_accounts(&self) -> bool {
         !self.namespaces.is_empty()
     }
 
     /// Whether a binding names accounts of the app.
     #[must_use]
-    pub fn is_bound_by(&self, binding: &Value) -> bool {
+    pub fn is_subject_of_role_binding(&self, binding: &Value) -> bool {
         items(&binding["subjects"]).any(|it| {
             let namespace = match it["kind"].as_str() {
                 Some("ServiceAccount") => it["namespace"].as_str(),
@@ -71,7 +71,7 @@ impl<'a> App<'a> {
     /// The related objects. `on_hub` has the app's bindings and their ClusterRoles, and `crds` the names of
     /// the hub's CRDs.
     #[must_use]
-    pub fn related(&self, on_hub: &[Value], crds: &[String]) -> Vec<ManifestId> {
+    pub fn related_objects(&self, on_hub: &[Value], crds: &[String]) -> Vec<ManifestId> {
         let rbac = self.objects.iter().copied().chain(on_hub);
         let rbac = Vec::from_iter(rbac.filter(|it| ObjectId::of(it).group == RBAC));
         let bindings = on_hub
@@ -81,7 +81,7 @@ impl<'a> App<'a> {
         let roles = rbac.iter().filter_map(|it| cluster_role_of(it));
         let crds = crds
             .iter()
-            .filter(|it| self.has_accounts() && self.owns(it, &rbac));
+            .filter(|it| self.has_service_accounts() && self.owns_crd(it, &rbac));
         let named = |group: &str, kind: &str, name: &str| ManifestId {
             group: group.to_owned(),
             version: "v1".to_owned(),
@@ -106,7 +106,7 @@ impl<'a> App<'a> {
         all.into_iter().rev().take(MOST).rev().collect()
     }
 
-    fn owns(&self, crd: &str, rbac: &[&Value]) -> bool {
+    fn owns_crd(&self, crd: &str, rbac: &[&Value]) -> bool {
         let (plural, group) = crd.split_once('.').unwrap_or_default();
         if group.ends_with("windlass.dev") || group.ends_with("kubernetes-fleet.io") {
             return false;
@@ -144,7 +144,7 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// Records the related objects on the master among new snapshots.
-pub fn record(parts: &mut [Snapshot], related: &[ManifestId]) {
+pub fn record_related_objects(parts: &mut [Snapshot], related: &[ManifestId]) {
     let master = parts
         .iter_mut()
         .find(|it| it.annotations().contains_key(labels::RESOURCE_HASH));
@@ -156,19 +156,19 @@ pub fn record(parts: &mut [Snapshot], related: &[ManifestId]) {
 }
 
 #[must_use]
-pub fn recorded(master: &SnapshotMeta) -> Vec<ManifestId> {
+pub fn recorded_related_objects(master: &SnapshotMeta) -> Vec<ManifestId> {
     let text = crate::snapshots::annotation(master, keys::RELATED);
     text.and_then(|it| serde_json::from_str(it).ok())
         .unwrap_or_default()
 }
 
 /// The message of a binding's condition.
-pub(crate) fn lacking(missing: &[ManifestId]) -> String {
+pub(crate) fn missing_objects_message(missing: &[ManifestId]) -> String {
     text::some_of(missing, NAMED)
 }
 
 /// Sets a placement's condition from those of its bindings.
-pub(crate) fn report<'a>(
+pub(crate) fn set_missing_resources_condition<'a>(
     bindings: impl Iterator<Item = &'a Arc<Binding>>,
     list: &mut Vec<Condition>,
     generation: Option<i64>,

@@ -25,7 +25,7 @@ use windlass_status::defaults::rollout_type;
 
 pub use self::causes::cause;
 pub use crate::compat::removal::*;
-use crate::record::{DELETE_STRATEGY, EVICTED, Evicted, MOVES_TO, PREVIOUS_STATE};
+use crate::record::{DELETE_STRATEGY, EVICTED, EvictionTaintState, MOVES_TO, PREVIOUS_STATE};
 
 /// Whether a binding is neither unscheduled nor being deleted.
 #[must_use]
@@ -72,7 +72,7 @@ pub fn note_orphaning(placement: &mut Placement) {
 /// `--data-retention`.
 #[doc(hidden)]
 #[must_use]
-pub fn retention(
+pub fn data_retention(
     cause: Cause,
     placement: Option<&Placement>,
     binding: &Binding,
@@ -106,7 +106,11 @@ pub fn retention(
 /// to be deleted there. They don't wait for a removal that is held, or that waits for them.
 #[doc(hidden)]
 #[must_use]
-pub fn goes_first(placement: &Placement, binding: &Binding, cluster: &MemberCluster) -> bool {
+pub fn blocks_dependency_removal(
+    placement: &Placement,
+    binding: &Binding,
+    cluster: &MemberCluster,
+) -> bool {
     let is_deleted = placement.metadata.deletion_timestamp.is_some();
     let protection = Protection::of(placement);
     let is_rolling =
@@ -229,8 +233,8 @@ pub fn confirm(placement: &mut Placement) {
 /// Records on a binding that an eviction deletes it.
 pub fn note_eviction(binding: &mut Binding, cluster: &MemberCluster) {
     let evicted = match cluster.spec.taints.iter().flatten().next() {
-        Some(_) => Evicted::Tainted,
-        None => Evicted::Untainted,
+        Some(_) => EvictionTaintState::Tainted,
+        None => EvictionTaintState::Untainted,
     };
     EVICTED.set(binding, Some(&evicted));
 }
@@ -242,7 +246,7 @@ pub fn can_be_called_off(binding: &Binding, strategy: Option<&RolloutStrategy>) 
     binding.metadata.deletion_timestamp.is_some()
         && binding.spec.state == BindingState::Unscheduled
         && (rollout_type(strategy) != RolloutStrategyType::External
-            || EVICTED.get(binding) != Some(Evicted::Untainted))
+            || EVICTED.get(binding) != Some(EvictionTaintState::Untainted))
 }
 
 /// Marks a binding whose objects must be removed with it. The mark is written before the deletion, so that it
@@ -257,7 +261,7 @@ pub fn give_up(binding: &mut Binding) {
 /// As [`give_up`], and records whether an eviction is the cause. The mark of an eviction that was not executed would
 /// turn off the retention of data.
 #[doc(hidden)]
-pub fn give_up_for(binding: &mut Binding, cause: Cause, cluster: &MemberCluster) {
+pub fn mark_for_removal(binding: &mut Binding, cause: Cause, cluster: &MemberCluster) {
     give_up(binding);
     if cause == Cause::Evicted {
         note_eviction(binding, cluster);
@@ -333,7 +337,7 @@ mod tests {
             (Cause::Purged, exists, &deselected, minute, off),
         ] {
             assert_eq!(
-                retention(cause, placement, binding, length),
+                data_retention(cause, placement, binding, length),
                 expected,
                 "{cause:?}"
             );
@@ -503,7 +507,7 @@ mod tests {
             let (mut placement, mut binding) = (Placement::default(), Binding::default());
             placement.spec.strategy.get_or_insert_default().type_ = Some(type_);
             binding.spec.resource_snapshot_name = snapshot.to_owned();
-            give_up_for(&mut binding, cause, &cluster);
+            mark_for_removal(&mut binding, cause, &cluster);
             let found = fate(&cluster, Some(&placement), &binding);
             assert_eq!(
                 found,

@@ -81,7 +81,7 @@ impl Origin {
 /// have not been sanitised before, and no selection rule has checked them.
 #[must_use]
 pub fn open(objects: Vec<Value>, origins: &[Origin], filter: &ApiFilter) -> Opened {
-    open_by(Edition::Latest, objects, origins, filter)
+    open_envelopes_for_edition(Edition::Latest, objects, origins, filter)
 }
 
 /// As [`open`], by the rules that the snapshot was made with. So an upgrade changes nothing on the clusters.
@@ -92,7 +92,7 @@ pub fn open_stored(
     origins: &[Origin],
     filter: &ApiFilter,
 ) -> Opened {
-    open_by(
+    open_envelopes_for_edition(
         Edition::of(group.master.as_deref()),
         objects,
         origins,
@@ -100,7 +100,7 @@ pub fn open_stored(
     )
 }
 
-pub(crate) fn open_by(
+pub(crate) fn open_envelopes_for_edition(
     edition: Edition,
     objects: Vec<Value>,
     origins: &[Origin],
@@ -109,10 +109,12 @@ pub(crate) fn open_by(
     let selected = objects.iter().map(identifier_in).collect();
     let vouched: Vec<bool> = objects.iter().map(windlass_render::is_vouched).collect();
     let checked: Vec<bool> = objects.iter().map(authors::is_checked).collect();
-    let brought = reserved_by_apps(&objects, filter);
+    let brought = reserved_namespaces_of_apps(&objects, filter);
     let refuses = |manifest: &Value| {
         let is_brought = manifest["kind"] == "Namespace" && brought.contains(manifest);
-        filter.refuses_in(edition, manifest).filter(|_| !is_brought)
+        filter
+            .why_refused_in_envelope(edition, manifest)
+            .filter(|_| !is_brought)
     };
     let opened = match edition {
         Edition::Second | Edition::Third => windlass_render::open_in_key_order(objects, &refuses),
@@ -152,13 +154,13 @@ pub(crate) fn open_by(
 }
 
 /// The reserved Namespaces that administrators have placed with their apps. Selection has checked that they meant to.
-fn reserved_by_apps(objects: &[Value], filter: &ApiFilter) -> Vec<Value> {
+fn reserved_namespaces_of_apps(objects: &[Value], filter: &ApiFilter) -> Vec<Value> {
     let of_apps = objects
         .iter()
         .filter(|it| windlass_render::is_vouched(it) && listed::app_of(it).is_some());
     let is_reserved = |it: &&Value| {
         let id = windlass_render::ObjectId::of(it);
-        listed::is_own_namespace(&id) && filter.is_reserved(id.name)
+        listed::is_allowed_app_namespace(&id) && filter.is_reserved(id.name)
     };
     of_apps
         .flat_map(windlass_render::contents)
@@ -187,9 +189,9 @@ pub fn manifests(
     labels: &BTreeMap<String, String>,
     confinement: &Confinement,
 ) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
-    overridden(
+    apply_overrides(
         content,
-        &chosen(content, cluster, labels)?,
+        &variant_manifests(content, cluster, labels)?,
         versions,
         cluster,
         labels,
@@ -202,7 +204,7 @@ pub fn manifests(
 /// # Errors
 /// The cluster lacks a label or value, or the version lacks its variant.
 #[doc(hidden)]
-pub fn chosen(
+pub fn variant_manifests(
     content: &Content,
     name: &str,
     labels: &BTreeMap<String, String>,
@@ -211,7 +213,7 @@ pub fn chosen(
 }
 
 /// As [`manifests`], with other manifests in place of the content's own.
-pub(crate) fn overridden(
+pub(crate) fn apply_overrides(
     content: &Content,
     manifests: &Arc<[Arc<Manifest>]>,
     versions: &[Result<Version, Missing>],
@@ -220,7 +222,7 @@ pub(crate) fn overridden(
     confinement: &Confinement,
 ) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
     if !content.problems.is_empty() {
-        return Err(Refusal::Content(listed(&content.problems)));
+        return Err(Refusal::Content(join_first_messages(&content.problems)));
     }
     let missing: Vec<String> = versions
         .iter()
@@ -228,7 +230,7 @@ pub(crate) fn overridden(
         .map(|missing| format!("cluster {cluster}: {missing}"))
         .collect();
     if !missing.is_empty() {
-        return Err(Refusal::Override(listed(&missing)));
+        return Err(Refusal::Override(join_first_messages(&missing)));
     }
     let overrides: Vec<_> = versions
         .iter()
@@ -262,7 +264,7 @@ pub(crate) fn overridden(
         scope,
         confinement,
     };
-    let rendered = render(&view, &parts).map_err(|errors| refusal(&errors))?;
+    let rendered = render(&view, &parts).map_err(|errors| refusal_from_errors(&errors))?;
     if rendered.iter().all(|part| *part == Rendered::Same) {
         return Ok(Arc::clone(manifests));
     }
@@ -281,9 +283,9 @@ pub(crate) fn overridden(
     Ok(manifests.iter().zip(rendered).filter_map(put).collect())
 }
 
-fn refusal(errors: &[RenderError]) -> Refusal {
+fn refusal_from_errors(errors: &[RenderError]) -> Refusal {
     let texts: Vec<String> = errors.iter().map(ToString::to_string).collect();
-    let text = listed(&texts);
+    let text = join_first_messages(&texts);
     if errors.iter().any(|error| error.by.is_some()) {
         Refusal::Override(text)
     } else {
@@ -291,7 +293,7 @@ fn refusal(errors: &[RenderError]) -> Refusal {
     }
 }
 
-fn listed(texts: &[String]) -> String {
+fn join_first_messages(texts: &[String]) -> String {
     let named = texts[..texts.len().min(NAMED)].join("; ");
     match texts.len().saturating_sub(NAMED) {
         0 => named,

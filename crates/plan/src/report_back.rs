@@ -22,7 +22,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::report::ManifestOutcome;
 use windlass_status::conditions::{NewCondition, find};
 
-use crate::works::meta::{WorkMeta, named};
+use crate::works::meta::{WorkMeta, to_manifest_id};
 use crate::works::plan::envelope_of;
 
 /// How a placement wants the statuses of its objects reported back.
@@ -54,7 +54,7 @@ pub fn mode(
         // The schema rejects this case.
         None => ReportBackMode::Off,
         Some(ReportBackDestination::WorkAPI) => ReportBackMode::InWorks,
-        Some(ReportBackDestination::OriginalResource) if selects_one(policy) => {
+        Some(ReportBackDestination::OriginalResource) if selects_single_cluster(policy) => {
             ReportBackMode::Mirror
         }
         Some(ReportBackDestination::OriginalResource) => ReportBackMode::OfSeveralClusters,
@@ -68,7 +68,7 @@ pub fn mode_of(placement: &Placement) -> ReportBackMode {
     mode(spec.policy.as_ref(), spec.strategy.as_ref())
 }
 
-fn selects_one(policy: Option<&PlacementPolicy>) -> bool {
+fn selects_single_cluster(policy: Option<&PlacementPolicy>) -> bool {
     let Some(policy) = policy else { return false };
     match policy.placement_type {
         Some(PlacementType::PickFixed) => policy
@@ -143,11 +143,11 @@ pub fn of_placement(
                 ),
             ),
         }),
-        ReportBackMode::Mirror => Some(of_binding(bindings)),
+        ReportBackMode::Mirror => Some(status_from_bindings(bindings)),
     }
 }
 
-fn of_binding(bindings: &[Arc<Binding>]) -> ReportBackStatus {
+fn status_from_bindings(bindings: &[Arc<Binding>]) -> ReportBackStatus {
     let stated = bindings
         .iter()
         .filter(|binding| binding.metadata.deletion_timestamp.is_none())
@@ -229,7 +229,7 @@ pub fn of_works(works: &[Arc<WorkMeta>], placed: &[Arc<Manifest>]) -> Vec<Report
         .filter_map(|manifest| {
             let reported = manifest.back_reported_status.as_ref()?;
             let status = reported.observed_status.as_ref()?.0.get("status")?.clone();
-            let id = open.remove(&named(&manifest.identifier))?.clone();
+            let id = open.remove(&to_manifest_id(&manifest.identifier))?.clone();
             // Agents write 0 for kinds without generations.
             let applied = find(&manifest.conditions, Stage::Applied.as_str());
             let generation = applied.and_then(|applied| applied.observed_generation);

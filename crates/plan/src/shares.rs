@@ -14,7 +14,7 @@ use windlass_render::revision;
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 
-use crate::record::{self, Counts, Unreadable};
+use crate::record::{self, ParsedShares, UnreadableShares};
 use crate::render::Refusal;
 
 /// Takes the place of a count while overrides are applied. No override sets a negative count, so any change of the
@@ -33,19 +33,19 @@ pub fn key_of(id: &ManifestId) -> String {
 /// Extends the digest of a binding's version by its counts. Without a record, the digest stays the same.
 #[must_use]
 pub fn digest(version: Digest, binding: &Binding) -> Digest {
-    extend(version, record::REPLICAS.get(binding).as_ref())
+    digest_with_shares(version, record::REPLICAS.get(binding).as_ref())
 }
 
-pub(crate) fn extend(version: Digest, counts: Option<&Counts>) -> Digest {
+pub(crate) fn digest_with_shares(version: Digest, counts: Option<&ParsedShares>) -> Digest {
     let counts = match counts {
         None => return version,
         Some(Err(unreadable)) => json!(unreadable.text),
-        Some(Ok(shares)) => json!([shares.serial, listed(shares)]),
+        Some(Ok(shares)) => json!([shares.serial, shares_as_json(shares)]),
     };
     Digest::of_json(&json!(["windlass-shares-1", version, counts]))
 }
 
-fn listed(shares: &Shares) -> Value {
+fn shares_as_json(shares: &Shares) -> Value {
     let all = shares.workloads.iter();
     Value::from_iter(all.map(|(key, share)| json!([key, share.count, path_of(share)])))
 }
@@ -54,7 +54,7 @@ fn listed(shares: &Shares) -> Value {
 /// has the total from when the division began, which a new hub does not know.
 #[doc(hidden)]
 #[must_use]
-pub fn recorded(binding: &Binding, manifests: &[Arc<Manifest>]) -> Option<revision::Counts> {
+pub fn revision_counts(binding: &Binding, manifests: &[Arc<Manifest>]) -> Option<revision::Counts> {
     let shares = record::shares_of(binding)?;
     let objects = Vec::from_iter(manifests.iter().map(|it| it.digest));
     let content = Digest::of_json(&json!([
@@ -63,7 +63,7 @@ pub fn recorded(binding: &Binding, manifests: &[Arc<Manifest>]) -> Option<revisi
     ]));
     Some(revision::Counts::new(
         shares.serial,
-        Digest::of_json(&listed(&shares)),
+        Digest::of_json(&shares_as_json(&shares)),
         content,
     ))
 }
@@ -82,7 +82,7 @@ pub fn counted(binding: &Binding, manifests: &Manifests) -> Manifests {
     let Some(shares) = record::shares_of(binding) else {
         return Arc::clone(manifests);
     };
-    let counted = change(&shares, manifests, |_, share, object| {
+    let counted = edit_divided_workloads(&shares, manifests, |_, share, object| {
         *entry(object, path_of(share)).ok_or(())? = share.count.into();
         Ok::<(), ()>(())
     });
@@ -90,19 +90,19 @@ pub fn counted(binding: &Binding, manifests: &Manifests) -> Manifests {
 }
 
 /// Renders the manifests for a binding with a record: applies the overrides with `render`, and then writes the counts.
-pub(crate) fn render(
-    counts: &Counts,
+pub(crate) fn render_with_shares(
+    counts: &ParsedShares,
     cluster: &str,
     manifests: &Manifests,
     render: impl FnOnce(&Manifests) -> Result<Manifests, Refusal>,
 ) -> Result<Manifests, Refusal> {
-    let shares = counts.as_ref().map_err(|Unreadable { why, .. }| {
+    let shares = counts.as_ref().map_err(|UnreadableShares { why, .. }| {
         Refusal::Content(format!(
             "cluster {cluster}: the binding's annotation {REPLICAS} can't be read ({why}); remove the annotation, \
              so that the hub writes it again"
         ))
     })?;
-    let reserved = change(shares, manifests, |id, share, object| {
+    let reserved = edit_divided_workloads(shares, manifests, |id, share, object| {
         let path = path_of(share);
         *entry(object, path).ok_or_else(|| {
             Refusal::Content(format!(
@@ -112,7 +112,7 @@ pub(crate) fn render(
         })? = PLACEHOLDER.into();
         Ok(())
     })?;
-    change(shares, &render(&reserved)?, |id, share, object| {
+    edit_divided_workloads(shares, &render(&reserved)?, |id, share, object| {
         let path = path_of(share);
         let count = entry(object, path).ok_or_else(|| {
             Refusal::Override(format!(
@@ -144,7 +144,7 @@ fn path_of(share: &Share) -> &str {
 }
 
 /// Edits the workloads that have a share. Objects in envelopes have none, even if their names match.
-fn change<E>(
+fn edit_divided_workloads<E>(
     shares: &Shares,
     manifests: &[Arc<Manifest>],
     edit: impl Fn(&ManifestId, &Share, &mut Value) -> Result<(), E>,
@@ -185,8 +185,8 @@ mod tests {
         let web = json!({"apiVersion": "apps/v1", "kind": "Deployment",
             "metadata": {"namespace": "shop", "name": "web"}, "spec": {"replicas": 10}});
         let manifests = [Arc::new(Manifest::of_snapshot(web))].into();
-        let all = render(
-            &record::Value::parse(record).unwrap(),
+        let all = render_with_shares(
+            &record::AnnotationValue::parse(record).unwrap(),
             "a",
             &manifests,
             |all| {

@@ -57,7 +57,7 @@ pub struct Workload {
     /// JSON pointer to its replica count.
     pub path: String,
     /// The placed PodDisruptionBudget of its Pods, if that has `minAvailable`.
-    pub(crate) budget: Option<budgets::Budget>,
+    pub(crate) budget: Option<budgets::WorkloadDisruptionBudget>,
 }
 
 /// A workload that can't be divided.
@@ -111,7 +111,7 @@ impl Scale {
 }
 
 /// Why a workload can't be divided, with the next step.
-enum Obstacle {
+enum DivisionBlocker {
     Undivided(String),
     Unknown(String),
 }
@@ -126,23 +126,26 @@ impl Workloads {
     ) -> Self {
         let mut all = Self::default();
         let objects = || manifests.iter().map(|manifest| &manifest.object);
-        let autoscalers = objects().chain(objects().flat_map(enveloped));
-        let facts = Facts {
+        let autoscalers = objects().chain(objects().flat_map(envelope_manifests));
+        let facts = WorkloadResolver {
             scale,
             manifests,
             autoscaled: autoscalers.filter_map(autoscaled).collect(),
             ignored: ignored(placement),
         };
-        for manifest in manifests.iter().filter(|it| asks(&it.object)) {
-            match facts.workload(manifest) {
+        for manifest in manifests.iter().filter(|it| requests_division(&it.object)) {
+            match facts.resolve_workload(manifest) {
                 Ok(workload) => all.divided.push(workload),
-                Err(obstacle) => all.refuse(&manifest.id, obstacle),
+                Err(obstacle) => all.record_undivided(&manifest.id, obstacle),
             }
         }
-        for object in objects().flat_map(enveloped).filter(|it| asks(it)) {
+        for object in objects()
+            .flat_map(envelope_manifests)
+            .filter(|it| requests_division(it))
+        {
             let why = "it is in an envelope; select the object itself, or remove the annotation";
             let id = Manifest::of_snapshot(object.clone()).id;
-            all.refuse(&id, Obstacle::Undivided(why.to_owned()));
+            all.record_undivided(&id, DivisionBlocker::Undivided(why.to_owned()));
         }
         all.divided.stable_sort_by(|a, b| a.key.cmp(&b.key));
         all
@@ -151,7 +154,7 @@ impl Workloads {
     /// Only the workloads for which one of these bindings has a count. Without rules, no other one is divided.
     #[doc(hidden)]
     #[must_use]
-    pub fn counted_in(mut self, bindings: &[Arc<Binding>]) -> Self {
+    pub fn retain_with_recorded_counts(mut self, bindings: &[Arc<Binding>]) -> Self {
         let shares = bindings
             .iter()
             .filter_map(|it| crate::record::shares_of(it));
@@ -162,11 +165,11 @@ impl Workloads {
         self
     }
 
-    fn refuse(&mut self, id: &ManifestId, obstacle: Obstacle) {
+    fn record_undivided(&mut self, id: &ManifestId, obstacle: DivisionBlocker) {
         let key = key_of(id);
         let why = match obstacle {
-            Obstacle::Undivided(why) => format!("{id} is not divided: {why}"),
-            Obstacle::Unknown(why) => {
+            DivisionBlocker::Undivided(why) => format!("{id} is not divided: {why}"),
+            DivisionBlocker::Unknown(why) => {
                 self.unknown.insert(key.clone());
                 format!("{id} can't be divided now: {why}")
             }
@@ -178,7 +181,9 @@ impl Workloads {
     /// them. So no scaling changes the hash of a version, and a return to earlier manifests is recognized as one.
     #[must_use]
     pub fn unscaled(&self, selection: &Selection, stored: &[Arc<Manifest>]) -> Option<Selection> {
-        let stored = stored.iter().filter(|it| is_marked(&it.object));
+        let stored = stored
+            .iter()
+            .filter(|it| is_marked_for_division(&it.object));
         let stored: HashMap<&ManifestId, &Value> = stored.map(|it| (&it.id, &it.object)).collect();
         let unscaled = |manifest: &Manifest| {
             let (before, key) = (stored.get(&manifest.id)?, key_of(&manifest.id));
@@ -204,31 +209,31 @@ impl Workloads {
 }
 
 /// What decides about a workload besides its own manifest.
-struct Facts<'a> {
+struct WorkloadResolver<'a> {
     scale: &'a dyn Fn(&ManifestId) -> Scale,
     manifests: &'a [Arc<Manifest>],
     autoscaled: HashSet<ManifestId>,
     ignored: Vec<IgnoredDifferences>,
 }
 
-impl Facts<'_> {
-    fn workload(&self, manifest: &Manifest) -> Result<Workload, Obstacle> {
+impl WorkloadResolver<'_> {
+    fn resolve_workload(&self, manifest: &Manifest) -> Result<Workload, DivisionBlocker> {
         let (id, object) = (&manifest.id, &manifest.object);
-        if !is_marked(object) {
-            return Err(Obstacle::Unknown(format!(
+        if !is_marked_for_division(object) {
+            return Err(DivisionBlocker::Unknown(format!(
                 "its annotation {DIVIDE_REPLICAS} has an invalid value; set it to \"true\" or \"false\""
             )));
         }
-        let path = self.path(id)?;
+        let path = self.replicas_path(id)?;
         if self.autoscaled.contains(&id.any_version()) {
-            return Err(Obstacle::Undivided(
+            return Err(DivisionBlocker::Undivided(
                 "a placed HorizontalPodAutoscaler or ScaledObject scales it on each cluster; remove the autoscaler or the \
                  annotation"
                     .to_owned(),
             ));
         }
         if self.is_ignored(object, &path) {
-            return Err(Obstacle::Undivided(format!(
+            return Err(DivisionBlocker::Undivided(format!(
                 "{path} is left to the clusters; remove it from ignoreDifferences and from {IGNORE_FIELDS}"
             )));
         }
@@ -237,9 +242,9 @@ impl Facts<'_> {
             count => count.and_then(|it| u32::try_from(i32::try_from(it.as_i64()?).ok()?).ok()),
         };
         let unknown = || format!("{path} has no number of replicas; set it on the hub");
-        let total = total.ok_or_else(|| Obstacle::Unknown(unknown()))?;
+        let total = total.ok_or_else(|| DivisionBlocker::Unknown(unknown()))?;
         let key = key_of(id);
-        let budget = budgets::of(self.manifests, manifest);
+        let budget = budgets::find_disruption_budget(self.manifests, manifest);
         Ok(Workload {
             key,
             total,
@@ -248,8 +253,8 @@ impl Facts<'_> {
         })
     }
 
-    fn path(&self, id: &ManifestId) -> Result<String, Obstacle> {
-        let undivided = |why: &str| Err(Obstacle::Undivided(why.to_owned()));
+    fn replicas_path(&self, id: &ManifestId) -> Result<String, DivisionBlocker> {
+        let undivided = |why: &str| Err(DivisionBlocker::Undivided(why.to_owned()));
         if is_deployment(id) {
             return Ok(DEFAULT_PATH.to_owned());
         }
@@ -261,7 +266,7 @@ impl Facts<'_> {
         }
         match may_be_custom(id).then(|| (self.scale)(id)) {
             Some(Scale::At(path)) => Ok(path),
-            Some(Scale::Unknown(why)) => Err(Obstacle::Unknown(format!(
+            Some(Scale::Unknown(why)) => Err(DivisionBlocker::Unknown(format!(
                 "its CustomResourceDefinition can't be read ({why}); check the rights to read it"
             ))),
             Some(Scale::Absent) | None => undivided(
@@ -286,25 +291,29 @@ impl Facts<'_> {
 #[must_use]
 pub fn any_asks(manifests: &[Arc<Manifest>]) -> bool {
     let mut objects = manifests.iter().map(|manifest| &manifest.object);
-    objects.any(|object| asks(object) || enveloped(object).any(asks))
+    objects.any(|object| {
+        requests_division(object) || envelope_manifests(object).any(requests_division)
+    })
 }
 
 /// The objects whose CRDs [`Workloads::of`] needs.
 pub fn needing_definitions(manifests: &[Arc<Manifest>]) -> impl Iterator<Item = &ManifestId> {
-    let marked = manifests.iter().filter(|it| is_marked(&it.object));
+    let marked = manifests
+        .iter()
+        .filter(|it| is_marked_for_division(&it.object));
     marked.map(|it| &it.id).filter(|id| may_be_custom(id))
 }
 
-fn annotation(object: &Value) -> &Value {
+fn divide_replicas_annotation(object: &Value) -> &Value {
     &object["metadata"]["annotations"][DIVIDE_REPLICAS]
 }
 
-fn is_marked(object: &Value) -> bool {
-    annotation(object) == "true"
+fn is_marked_for_division(object: &Value) -> bool {
+    divide_replicas_annotation(object) == "true"
 }
 
-fn asks(object: &Value) -> bool {
-    !annotation(object).is_null() && annotation(object) != "false"
+fn requests_division(object: &Value) -> bool {
+    !divide_replicas_annotation(object).is_null() && divide_replicas_annotation(object) != "false"
 }
 
 fn is_deployment(id: &ManifestId) -> bool {
@@ -316,7 +325,7 @@ fn may_be_custom(id: &ManifestId) -> bool {
     id.group.contains('.')
 }
 
-fn enveloped(object: &Value) -> impl Iterator<Item = &Value> {
+fn envelope_manifests(object: &Value) -> impl Iterator<Item = &Value> {
     let data = object["data"].as_object();
     let data = data.filter(|_| envelopes(std::iter::once(object)) > 0);
     data.into_iter().flat_map(|data| data.values())

@@ -160,8 +160,9 @@ impl History {
 
 impl Version {
     fn compare(&mut self, before: &Objects, now: &Objects) {
-        self.images = images::of_objects(now.values());
-        self.changed_images = images::changes(&images::of_objects(before.values()), &self.images);
+        self.images = images::images_in_objects(now.values());
+        self.changed_images =
+            images::image_changes(&images::images_in_objects(before.values()), &self.images);
         for (name, object) in now {
             match before.get(name) {
                 None => self.added.push(name.clone()),

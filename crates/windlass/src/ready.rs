@@ -27,7 +27,7 @@ use windlass_hub::preview::gates::read_visible_gates;
 use windlass_hub::preview::tenant::{self, Visible};
 use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::tried::is_latest_tried;
-use windlass_plan::planner::{self, Input, Plan, readiness};
+use windlass_plan::planner::{self, Plan, PlannerInput, readiness};
 use windlass_status::conditions::find;
 use windlass_views::naming;
 use windlass_views::table::line;
@@ -240,7 +240,7 @@ fn compared(
     tolerance: Tolerance,
 ) -> Readiness {
     let (state, unknown) = (&visible.state, Gates::default());
-    let input = Input::new(&state.picture, known.unwrap_or(&unknown));
+    let input = PlannerInput::new(&state.picture, known.unwrap_or(&unknown));
     let Plan {
         placement: plan,
         gates: gated,
@@ -269,7 +269,7 @@ fn compared(
         };
     }
     let counts = planner::summary_after(&state.picture, &plan).counts();
-    let planned = planner::readiness_after(&state.picture, &plan, &gated);
+    let planned = planner::readiness_after_writes(&state.picture, &plan, &gated);
     let is_silent = planned.reason == READY_WHERE_REACHABLE;
     let planned = tolerance.apply(
         planned,

@@ -255,7 +255,7 @@ impl Demand for HubAnswerReferences {
     }
 
     fn deleted(&self, permit: &Permit) {
-        let claims = Deleted::claims(permit);
+        let claims = Deleted::for_volume_claims(permit);
         self.needs.lock().deleted_claims.extend(claims);
     }
 

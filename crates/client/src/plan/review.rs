@@ -18,7 +18,7 @@ use windlass_hub::ApiFilter;
 use windlass_hub::addons::draft::{AddonPreview, AddonPreviewer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::selection::matcher;
-use windlass_plan::selection::proposed::{Proposed, kind_of};
+use windlass_plan::selection::proposed::{ProposedObjects, kind_of};
 use windlass_render::ObjectId;
 
 use super::files::{Files, Others, is_gate_input, simulate_admission};
@@ -119,10 +119,10 @@ impl ProposedFiles {
         how: ProposedApplyOptions<'_>,
     ) -> Result<ApiFilter, Failure> {
         let hub = &Writer::new(client.clone(), MANAGER);
-        let mut proposed = Proposed {
+        let mut proposed = ProposedObjects {
             prunes: how.prunes,
             compares: how.compares || self.has_app_objects(),
-            ..Proposed::default()
+            ..ProposedObjects::default()
         };
         let repositories = &std::mem::take(&mut self.repositories);
         let drafter = AddonPreviewer {
@@ -158,7 +158,7 @@ impl ProposedFiles {
         Ok(filter.with_proposed(proposed))
     }
 
-    fn add_addon_draft(&mut self, draft: AddonPreview, proposed: &mut Proposed) {
+    fn add_addon_draft(&mut self, draft: AddonPreview, proposed: &mut ProposedObjects) {
         let is_there = |name: &&String| {
             self.objects
                 .iter()
@@ -253,7 +253,7 @@ pub fn is_app_object(value: &Value) -> bool {
 /// The existing placements that may select one of the objects, or that one of the overrides may be for.
 async fn affected_placements(
     client: &Client,
-    proposed: &Proposed,
+    proposed: &ProposedObjects,
     namespace: &str,
 ) -> Result<BTreeSet<ObjectKey>, Failure> {
     let mut all = BTreeMap::new();

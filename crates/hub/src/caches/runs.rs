@@ -77,7 +77,7 @@ impl Runs {
     /// The runs of a placement that have not ended.
     #[must_use]
     pub fn open(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>> {
-        reader::unfinished(self.of(placement))
+        reader::unfinished_runs(self.of(placement))
     }
 
     /// Whether no update run is about to roll out a resource snapshot other than the one with `index`.

@@ -19,7 +19,7 @@ use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::gates::{is_rollback, metric_check_name};
-use windlass_plan::planner::runs::measured::{CopyHealth, MeasuredPlacement, Stages};
+use windlass_plan::planner::runs::measured::{CopyHealth, MeasuredPlacement, MeasuredStages};
 use windlass_plan::record::FAILED_OVER;
 use windlass_plan::removal::selected;
 use windlass_rollout::run::{available_since, measured_stages};
@@ -266,7 +266,7 @@ fn check_applies_to_stage(
     };
     let mut all = status.stages_status.iter().flatten();
     let at = all.position(|it| it.stage_name == stage.stage_name);
-    at.is_some_and(|at| Stages::of(&placed, run, status).applies(check, at))
+    at.is_some_and(|at| MeasuredStages::of(&placed, run, status).is_measured_by(check, at))
 }
 
 /// The stage of a check, if it is measured now.

@@ -240,7 +240,7 @@ impl Delivery {
         let about = About::Given(sending.digest, &sending.content);
         let late = self
             .set_awaiting_agent_status(sending.binding, |terms, it, extension| {
-                terms.unanswered(it, extension, about, reading)
+                terms.status_awaiting_agent(it, extension, about, reading)
             })
             .await?;
         Ok(Next::Event.sooner(late))

@@ -96,7 +96,9 @@ impl Delivery {
             .world
             .snapshots
             .get(&ObjectKey::namespaced(&placement.namespace, name));
-        master.map(|it| related::recorded(&it)).unwrap_or_default()
+        master
+            .map(|it| related::recorded_related_objects(&it))
+            .unwrap_or_default()
     }
 
     fn new_reference_lookup(
@@ -155,7 +157,7 @@ impl HubReferenceLookup {
         match &self.occasion {
             DropTrigger::Removal(cause) => *cause,
             DropTrigger::Version(content) => {
-                causes::of_pruning(find_manifest(content, id).map(Arc::as_ref))
+                causes::pruning_cause(find_manifest(content, id).map(Arc::as_ref))
             }
         }
     }

@@ -9,7 +9,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::class::dependencies_of;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_gates::dependencies::resolve;
-use windlass_plan::removal::goes_first;
+use windlass_plan::removal::blocks_dependency_removal;
 
 use super::{Delivery, placement_key_of};
 use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
@@ -40,7 +40,7 @@ impl Delivery {
             };
             let theirs = self.world.bindings_to(key, cluster);
             let leaving = theirs.iter().find(|it| {
-                goes_first(&placement, it, &known)
+                blocks_dependency_removal(&placement, it, &known)
                     && (it.metadata.deletion_timestamp.is_some()
                         || !self.is_first_version_pending(&own))
             });

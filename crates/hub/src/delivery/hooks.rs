@@ -10,7 +10,7 @@ use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::record::ROLLED_BACK;
 use windlass_plan::render::Refusal;
-use windlass_plan::works::agent::runs_hooks;
+use windlass_plan::works::agent::supports_hooks;
 use windlass_render::hooks::record::Direction;
 use windlass_render::{generated, hooks};
 use windlass_status::defaults::EffectiveApply;
@@ -40,7 +40,7 @@ impl Delivery {
                 let entries = agent
                     .as_ref()
                     .and_then(|it| it.status.as_ref()?.agent_status.as_deref());
-                runs_hooks(entries).unwrap_or(true)
+                supports_hooks(entries).unwrap_or(true)
             }
         }
     }

@@ -107,7 +107,11 @@ impl Delivery {
                     report.check_against_works(differing.iter().map(|work| &**work));
                     report.leftovers(&verdicts.leftovers);
                     sending.rules.add_pull_condition(report, manifests);
-                    report.replicas(manifests, &Default::default(), &Default::default());
+                    report.set_observed_replicas(
+                        manifests,
+                        &Default::default(),
+                        &Default::default(),
+                    );
                     report.reported_back(mirror::copy_result(copied.as_ref()));
                 };
                 let late = match is_complete {

@@ -157,10 +157,10 @@ impl Delivery {
                         } = &outcome;
                         report.diagnosed(manifests, differences, leftovers, stuck, diagnoses);
                         rules.add_push_conditions(report, manifests);
-                        hooks.iter().for_each(|it| report.hooks(it));
-                        report.missing(missing);
+                        hooks.iter().for_each(|it| report.set_hook_status(it));
+                        report.set_resources_missing(missing);
                         if class_of(sending.placement).is_some() || !replicas.divided.is_empty() {
-                            report.replicas(&sending.manifests, replicas, diagnoses);
+                            report.set_observed_replicas(&sending.manifests, replicas, diagnoses);
                         }
                     }
                 }

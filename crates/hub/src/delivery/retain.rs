@@ -86,12 +86,12 @@ impl Delivery {
                 // This agent reports no owners, claims or Pods. Waiting for them would block every deletion.
                 owners: OwnerFacts::ASSUMED,
                 survey: SurveyFacts::assumed(
-                    retain::volumes(manifest, &verdicts.staying),
+                    retain::volumes_deleted_with(manifest, &verdicts.staying),
                     contents,
                 ),
                 rollout,
                 may_go_first: rollout == Rollout::Applied
-                    && retain::may_be_in_the_way(manifest, desired),
+                    && retain::may_block_desired_workload(manifest, desired),
                 has_dependents: is_container(id) && holds.any(|(_, hold)| !is_retention(hold)),
                 serves_retained: is_container(id)
                     && retained.any(|it| retain::contains(manifest, &it.id)),
@@ -176,14 +176,17 @@ impl DeletionVerdicts {
         let is_wanted = matches!(verdict, Verdict::HandOver(_) | Verdict::Hold(Hold::Wanted));
         if is_wanted && manifest.object["metadata"]["annotations"][keys::RETAINED_SINCE].is_string()
         {
-            manifest = retain::annotated(&manifest, keys::RETAINED_SINCE, None);
+            manifest = retain::with_annotation(&manifest, keys::RETAINED_SINCE, None);
         }
         let (why, retry) = match verdict {
             Verdict::Delete(permit) => return self.permits.push(permit),
             // The Work is the record of the time.
             Verdict::Retain { since, until } => {
-                let marked =
-                    retain::annotated(&manifest, keys::RETAINED_SINCE, Some(&since.to_string()));
+                let marked = retain::with_annotation(
+                    &manifest,
+                    keys::RETAINED_SINCE,
+                    Some(&since.to_string()),
+                );
                 return self.add(marked, Verdict::Hold(Hold::Retained { since, until }));
             }
             Verdict::HandOver(heir) => {

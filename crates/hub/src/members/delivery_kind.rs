@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names;
 use windlass_plan::cluster::is_push;
-use windlass_plan::works::agent::{AgentKind, DeliveryKind, reads_packs};
+use windlass_plan::works::agent::{AgentKind, DeliveryKind, supports_packs};
 use windlass_plan::works::meta::WorkMeta;
 
 use super::Members;
@@ -28,7 +28,7 @@ impl Members {
     /// Whether a cluster's agent can read packs.
     pub(crate) fn can_read_packs(&self, name: &str) -> bool {
         let cluster = self.world.cluster(name);
-        cluster.is_some_and(|it| self.has_agent_capability(&it, reads_packs, WorkMeta::is_pack))
+        cluster.is_some_and(|it| self.has_agent_capability(&it, supports_packs, WorkMeta::is_pack))
     }
 
     /// What an agent's report says. While that is lost, for example with its namespace, the copy in the MemberCluster

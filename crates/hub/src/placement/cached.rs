@@ -12,7 +12,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::planner::picture::Picture;
-use windlass_plan::planner::reader::PictureSource;
+use windlass_plan::planner::reader::ObservedStateSource;
 use windlass_plan::snapshots::Groups;
 
 use super::actor::Actor;
@@ -42,7 +42,7 @@ impl<'a> CachedStateSource<'a> {
     }
 }
 
-impl PictureSource for CachedStateSource<'_> {
+impl ObservedStateSource for CachedStateSource<'_> {
     type Extent = ClusterReadScope;
 
     fn groups(&self) -> Groups {

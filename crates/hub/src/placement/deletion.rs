@@ -28,7 +28,7 @@ use windlass_plan::owner::owner_reference;
 use windlass_plan::planner::protection::is_protected;
 use windlass_plan::planner::retention;
 use windlass_plan::planner::waiting::waiting;
-use windlass_plan::record::{Abandon, DELETE_STRATEGY};
+use windlass_plan::record::{AbandonMarker, DELETE_STRATEGY};
 use windlass_plan::removal;
 use windlass_status::conditions::{find, set};
 use windlass_status::transitions::{DELETION_PROTECTED, Transition};
@@ -204,7 +204,7 @@ impl Actor {
     async fn mark_bindings_abandoned(&self, bindings: &[Arc<Binding>]) -> Result<(), ApiError> {
         for binding in bindings {
             let mut changed = Binding::clone(binding);
-            DELETE_STRATEGY.set(&mut changed, Some(&Abandon));
+            DELETE_STRATEGY.set(&mut changed, Some(&AbandonMarker));
             if changed.metadata != binding.metadata {
                 let live = self.writer.replace(&changed).await?;
                 self.world.bindings.observe(live);

@@ -14,7 +14,7 @@ use windlass_gates::{Class, Problem};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
-use windlass_plan::planner::gates::lag::Lag;
+use windlass_plan::planner::gates::lag::RolloutLag;
 use windlass_plan::planner::gates::{GatePlan, GateSource, Gates, PreviousPlan};
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::workloads::Workloads;
@@ -83,7 +83,7 @@ impl GateSource for CachedGates<'_> {
         self.world.classes.last_valid_class(name)
     }
 
-    fn lag(&self, placement: &ObjectKey) -> Arc<Lag> {
+    fn lag(&self, placement: &ObjectKey) -> Arc<RolloutLag> {
         let queues = &self.world.queues;
         queues
             .dependents

@@ -17,7 +17,7 @@ use windlass_plan::planner::reader::{self, SelectionInput};
 use windlass_plan::planner::runs::wants_latest;
 use windlass_plan::planner::status::contents_shown;
 use windlass_plan::planner::status_copy::problem;
-use windlass_plan::planner::{self, Input};
+use windlass_plan::planner::{self, PlannerInput};
 use windlass_plan::related;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out;
@@ -146,7 +146,8 @@ impl Actor {
     pub(super) async fn plan(&self, state: &mut PlacementReconcileState) -> PlacementPlan {
         loop {
             let gates = self.read_gates(state, state.class.as_ref());
-            let input = Input::new(&state.picture, &gates).with_others(state.clusters.others());
+            let input = PlannerInput::new(&state.picture, &gates)
+                .with_other_clusters(state.clusters.others());
             let planned = planner::plan(input);
             let mut plan = planned.placement;
             state.gated = planned.gates;
@@ -158,7 +159,7 @@ impl Actor {
                     let key = state.picture.key();
                     self.resources
                         .record_crds_on_snapshots(&key, &mut snapshots.create);
-                    related::record(&mut snapshots.create, &state.related);
+                    related::record_related_objects(&mut snapshots.create, &state.related);
                 }
                 return plan;
             };
@@ -386,7 +387,7 @@ impl Actor {
     /// Reads the parts of the picture that the writes of a reconcile change.
     pub(super) fn refresh_observed_state(&self, state: &mut PlacementReconcileState) {
         let source = CachedStateSource::new(self, state.picture.key());
-        reader::refresh(&mut state.picture, &source);
+        reader::refresh_observed_state(&mut state.picture, &source);
         state.extensions = source.extensions;
     }
 

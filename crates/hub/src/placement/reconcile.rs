@@ -24,7 +24,7 @@ use windlass_cluster::clock::{self};
 use windlass_plan::planner::bindings;
 use windlass_plan::planner::output::{PlacementPlan, RunStep, sooner};
 use windlass_plan::planner::picture::{Picture, Writes};
-use windlass_plan::planner::{readiness_after, summary_after};
+use windlass_plan::planner::{readiness_after_writes, summary_after};
 use windlass_rollout::run::is_initialized;
 
 use super::actor::{Actor, REFUSED_RETRY, duration_until};
@@ -323,7 +323,7 @@ impl Actor {
     fn record_status_telemetry(&self, state: &PlacementReconcileState, plan: &PlacementPlan) {
         let Some(status) = &plan.status else { return };
         let (observer, picture) = (&self.world.observer, &state.picture);
-        let result = || readiness_after(picture, plan, &state.gated);
+        let result = || readiness_after_writes(picture, plan, &state.gated);
         observer.traces.end_if_finished(&picture.key(), result);
         let (placement, summary) = (&picture.placement, summary_after(picture, plan));
         if observer.report_rollout_blockers(placement, status, &summary) {

@@ -172,7 +172,7 @@ impl Actor {
         else {
             return Ok(marked);
         };
-        removal::give_up_for(&mut marked, cause, &cluster);
+        removal::mark_for_removal(&mut marked, cause, &cluster);
         if marked.spec == binding.spec && marked.metadata == binding.metadata {
             return Ok(marked);
         }

@@ -7,7 +7,7 @@ use kube::Client;
 use windlass_api::class::class_of;
 use windlass_api::scoped::Binding;
 use windlass_cluster::{ApiError, Discovery};
-use windlass_plan::record::{Counts, REPLICAS};
+use windlass_plan::record::{ParsedShares, REPLICAS};
 use windlass_plan::workloads::{Workloads, any_asks};
 
 use super::HubState;
@@ -15,7 +15,7 @@ use crate::select::Resources;
 use crate::select::divided::DivisionScope;
 
 /// The counts of each cluster that has any.
-pub(super) type ReplicaCountsByCluster = BTreeMap<String, Counts>;
+pub(super) type ReplicaCountsByCluster = BTreeMap<String, ParsedShares>;
 
 /// Finds the workloads of a placement whose class divides replicas. As on the hub, their scaling makes no new version
 /// in `live`. Returns none if the selection is unknown.

@@ -28,7 +28,7 @@ use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::forecast;
-use windlass_plan::planner::gates::lag::Lag;
+use windlass_plan::planner::gates::lag::RolloutLag;
 use windlass_plan::planner::gates::{GateSource, Gates};
 use windlass_plan::workloads::Workloads;
 
@@ -112,7 +112,7 @@ pub struct GateState {
     own: Option<ObjectKey>,
     dependents: Vec<ObjectKey>,
     /// By dependency.
-    pub(super) lags: BTreeMap<ObjectKey, Arc<Lag>>,
+    pub(super) lags: BTreeMap<ObjectKey, Arc<RolloutLag>>,
     /// Whether the placement is read for one that depends on it.
     is_dependency: bool,
     is_edit_held: bool,

@@ -8,7 +8,7 @@ use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::scoped::Binding;
 use windlass_plan::overrides::resolved::Lists;
-use windlass_plan::planner::Goal;
+use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::removal::{selected, skips_delete_hooks, wants_abandon};
 use windlass_render::hooks::{Event, Hook, Phase, Trigger};
 use windlass_render::manifest::Manifest;
@@ -39,7 +39,7 @@ pub fn preview_hooks(live: &HubState) -> Vec<HookGroup> {
     let Ok(selection) = &live.selection else {
         return Vec::new();
     };
-    let (picture, goal) = (&live.picture, Goal::of(&live.picture));
+    let (picture, goal) = (&live.picture, DesiredPlacement::of(&live.picture));
     if EffectiveApply::of(picture.strategy().and_then(|it| it.apply_strategy.as_ref()))
         .reports_diff()
     {
@@ -66,7 +66,7 @@ pub fn preview_hooks(live: &HubState) -> Vec<HookGroup> {
         let (spec, overrides) = (&binding.spec, &picture.overrides);
         spec.resource_snapshot_name != goal.latest.name
             || Lists::of(spec) != overrides.lists(spec)
-            || overrides.has_other_labels(binding)
+            || overrides.has_relevant_label_change(binding)
     };
     let (inputs, mut groups) = (
         variants::render_inputs(live),

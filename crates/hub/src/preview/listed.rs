@@ -25,7 +25,7 @@ use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::picture::Picture;
-use windlass_plan::planner::reader::{PictureSource, unfinished};
+use windlass_plan::planner::reader::{ObservedStateSource, unfinished_runs};
 use windlass_plan::record::{EVICTED, EVICTING, REPLICAS};
 use windlass_plan::snapshots::{Groups, meta_of};
 
@@ -108,7 +108,7 @@ impl ListedStateSource {
         let runs = list_decodable(&api_in(client.clone(), &key.namespace), None).await;
         self.runs = none_if_refused_or_missing(runs)?.unwrap_or_default();
         self.runs.retain(|run| placement_of_run(run) == *key);
-        if !unfinished(self.runs.clone()).is_empty() {
+        if !unfinished_runs(self.runs.clone()).is_empty() {
             let requests = list_decodable(&api_in(client.clone(), &key.namespace), None).await;
             self.requests = none_if_refused_or_missing(requests)?.unwrap_or_default();
         }
@@ -134,7 +134,7 @@ impl ListedStateSource {
     }
 }
 
-impl PictureSource for ListedStateSource {
+impl ObservedStateSource for ListedStateSource {
     /// A preview has all clusters that its user may see.
     type Extent = ();
 
@@ -277,7 +277,7 @@ pub(super) async fn list_snapshots(
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use windlass_plan::planner::{Goal, reader};
+    use windlass_plan::planner::{DesiredPlacement, reader};
 
     use super::*;
 
@@ -303,7 +303,7 @@ mod tests {
     #[test]
     fn new_version_does_not_get_an_index_that_a_run_uses() {
         let mut source = with_run(&json!({"resourceSnapshotIndexUsed": "5"}));
-        assert_eq!(Goal::of(&picture(&mut source)).latest.index, 6);
+        assert_eq!(DesiredPlacement::of(&picture(&mut source)).latest.index, 6);
     }
 
     #[test]

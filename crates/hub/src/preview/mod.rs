@@ -46,7 +46,7 @@ use windlass_api::{Condition, text};
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
-use windlass_plan::planner::Goal;
+use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::forecast::Forecast;
 use windlass_plan::planner::policy::verdict;
 use windlass_plan::planner::status::standing;
@@ -318,7 +318,7 @@ pub struct Target {
 pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError> {
     let selection = live.selection.as_ref()?;
     let picture = &live.picture;
-    let goal = Goal::of(picture);
+    let goal = DesiredPlacement::of(picture);
     let content = variants::snapshot_content(live, &goal.latest, selection);
     let current = picture.active_bindings().filter(|binding| {
         let mut latest = binding.spec.clone();
@@ -350,7 +350,7 @@ fn fill_preview(
     preview: &mut Preview,
     now: Timestamp,
 ) -> (Forecast, Moves) {
-    let goal = Goal::of(&live.picture);
+    let goal = DesiredPlacement::of(&live.picture);
     let (_, reason) = verdict(&goal.schedule);
     let mut messages = vec![goal.schedule.message.clone()];
     messages.extend(selection.idle.iter().cloned());

@@ -20,7 +20,7 @@ use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::output::{PlacementPlan, sooner};
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::holds_deselected;
-use windlass_plan::planner::{self, Input, Plan, forecast};
+use windlass_plan::planner::{self, Plan, PlannerInput, forecast};
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::LatestSnapshot;
 use windlass_render::data::only_retains;
@@ -275,7 +275,7 @@ impl Simulation {
 
     fn plan(&mut self, gates: &Gates) -> Plan {
         self.picture.bindings = self.bindings.values().cloned().collect();
-        planner::plan(Input::new(&self.picture, gates))
+        planner::plan(PlannerInput::new(&self.picture, gates))
     }
 
     /// Carries out the writes of bindings. Returns whether there were any.

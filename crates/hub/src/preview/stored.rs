@@ -11,7 +11,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
 use windlass_plan::content::{Content, hashes_of, sources_of};
-use windlass_plan::planner::Goal;
+use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::render::{self, Origin};
 use windlass_plan::snapshots::{Group, Groups};
 
@@ -27,7 +27,7 @@ pub(super) async fn read_move_inputs(
 ) -> Result<Vec<String>, ApiError> {
     let mut warnings = Vec::new();
     if let Ok(selection) = &live.selection {
-        let latest = Goal::of(&live.picture).latest;
+        let latest = DesiredPlacement::of(&live.picture).latest;
         let content = Arc::new(variants::snapshot_content(live, &latest, selection));
         live.picture.contents.insert(latest.name, Some(content));
     }

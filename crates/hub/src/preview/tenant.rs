@@ -14,7 +14,7 @@ use windlass_cluster::ApiError;
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::identifier::identifier;
 use windlass_plan::owner::named_by;
-use windlass_plan::planner::Goal;
+use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::removal::selected;
 use windlass_plan::selection::error::SelectError;
 use windlass_status::freshness::lag;
@@ -111,7 +111,7 @@ pub fn may_be_overridden(state: &HubState) -> bool {
 /// Why the selected resources are unknown.
 pub fn targets(state: &HubState) -> Result<BTreeMap<String, Target>, &SelectError> {
     let mut targets = super::targets(state)?;
-    let goal = Goal::of(&state.picture);
+    let goal = DesiredPlacement::of(&state.picture);
     let is_processed = !goal.is_new && state.pending.is_empty();
     for binding in selected(&state.picture.bindings) {
         let is_current = is_processed
@@ -129,7 +129,10 @@ pub fn targets(state: &HubState) -> Result<BTreeMap<String, Target>, &SelectErro
 pub fn is_status_current(state: &HubState) -> bool {
     let status = state.picture.placement.status.as_ref();
     let observed = status.and_then(|status| status.observed_resource_index.as_deref());
-    let latest = Goal::of(&state.picture).latest.index.to_string();
+    let latest = DesiredPlacement::of(&state.picture)
+        .latest
+        .index
+        .to_string();
     selected(&state.picture.bindings).all(|binding| observed == Some(&latest) && lag(binding) == 0)
 }
 
@@ -137,7 +140,7 @@ pub fn is_status_current(state: &HubState) -> bool {
 #[must_use]
 pub fn outline(state: &HubState) -> Option<Outline> {
     let selection = state.selection.as_ref().ok()?;
-    let goal = Goal::of(&state.picture);
+    let goal = DesiredPlacement::of(&state.picture);
     let content = variants::snapshot_content(state, &goal.latest, selection);
     let refused = super::rejection_messages(&content);
     let objects = content

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use windlass_api::text;
 use windlass_plan::planner::bindings::Digests;
 use windlass_plan::planner::gates::Gates;
-use windlass_plan::planner::{self, Input};
+use windlass_plan::planner::{self, PlannerInput};
 
 use super::gates::GateState;
 use super::simulate::{is_in_progress, places_resources};
@@ -25,7 +25,11 @@ pub fn timing_warning_with_gates(
         return None;
     }
     let picture = &live.picture;
-    let plan = planner::plan(Input::new(picture, &Gates::from_source(picture, gates))).placement;
+    let plan = planner::plan(PlannerInput::new(
+        picture,
+        &Gates::from_source(picture, gates),
+    ))
+    .placement;
     let mut digests = Digests::default();
     let mut racing = Vec::new();
     for binding in &picture.bindings {

@@ -95,7 +95,7 @@ pub(super) fn group_into_variants(
     let before_overrides = |cluster: &str| {
         let chosen = inputs
             .get(cluster)
-            .and_then(|it| render::chosen(content, cluster, it).ok());
+            .and_then(|it| render::variant_manifests(content, cluster, it).ok());
         chosen.unwrap_or_else(|| Arc::clone(&content.manifests))
     };
     let mut undivided =

@@ -17,7 +17,7 @@ use windlass_api::{ObjectKey, text};
 use windlass_gates::dependencies::resolve;
 use windlass_plan::brake::Brake;
 use windlass_plan::planner::gates::Gates;
-use windlass_plan::planner::{self, Input};
+use windlass_plan::planner::{self, PlannerInput};
 use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 
@@ -177,7 +177,7 @@ impl Outage {
             replicas: moves::replica_changes(before, after, &self.unhealthy),
             moves: ended.moves,
         };
-        let status = planner::plan(Input::new(&ended.picture, &gates))
+        let status = planner::plan(PlannerInput::new(&ended.picture, &gates))
             .placement
             .status;
         let conditions = status.and_then(|it| it.conditions).unwrap_or_default();

@@ -18,7 +18,7 @@ use windlass_plan::works::agent::order::OrderId;
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::agent::report::State;
 use windlass_plan::works::meta::{WorkMeta, is_current, written};
-use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build_with};
+use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build_work_with_packer};
 use windlass_render::pointer;
 
 use super::abandon::abandon;
@@ -73,7 +73,8 @@ impl DesiredStateWriter<'_> {
             (Act::Keep | Act::Wait, None) => item.act = Act::Create,
             (Act::Create | Act::Replace(_), _) => {}
         }
-        let mut work = build_with(desired, &item, |all| self.packs.get(item.digest, all));
+        let mut work =
+            build_work_with_packer(desired, &item, |all| self.packs.get(item.digest, all));
         finalizers::remove(&mut work, &[labels::WORK_FINALIZER]);
         work.annotations_mut().remove(labels::PAUSED);
         if let Some(order) = order {

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::pull::Work;
 use windlass_cluster::ApiError;
-use windlass_plan::works::withheld::{is_refused, keep_generated, keep_placed};
+use windlass_plan::works::withheld::{is_refused, keep_placed, preserve_generated_values};
 use windlass_render::generated;
 use windlass_render::manifest::Manifest;
 
@@ -29,6 +29,6 @@ impl Pull {
                 works.extend(self.writer.get::<Work>(namespace.as_deref(), &name).await?);
             }
         }
-        Ok(keep_generated(manifests, &works).map(|all| keep_placed(&all, works)))
+        Ok(preserve_generated_values(manifests, &works).map(|all| keep_placed(&all, works)))
     }
 }

@@ -130,7 +130,7 @@ impl Resources {
         let all = Workloads::of(placement, &input.manifests, &scale);
         result.workloads = Arc::new(match which {
             DivisionScope::All => all,
-            DivisionScope::Counted => all.counted_in(&picture.bindings),
+            DivisionScope::Counted => all.retain_with_recorded_counts(&picture.bindings),
         });
         if let Some(group) = latest {
             let stored = self.stored_objects(&key, group, &input).await?;

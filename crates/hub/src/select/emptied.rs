@@ -15,7 +15,9 @@ use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
 use windlass_plan::planner::protection::level;
-use windlass_plan::selection::emptied::{Edit, Remains, remains};
+use windlass_plan::selection::emptied::{
+    DeselectedObjectsOnHub, EmptySelectionEdit, deselected_objects_on_hub,
+};
 use windlass_plan::selection::held::{Judge, Sighting};
 use windlass_plan::selection::matcher;
 use windlass_plan::selection::outcome::Selection;
@@ -75,7 +77,7 @@ impl Resources {
             return Ok(None);
         };
         let snapshot = &group.name().unwrap_or_default();
-        let edit = Edit {
+        let edit = EmptySelectionEdit {
             placement,
             snapshot,
         };
@@ -115,13 +117,13 @@ impl Resources {
                 true => Sighting::Gone,
                 false => watched.look_up_object(id, &vanished),
             };
-            remains(&Judge::new((&key, &terms), &inner.filter, stored, &look))
+            deselected_objects_on_hub(&Judge::new((&key, &terms), &inner.filter, stored, &look))
         };
         let mut result = judge(&BTreeSet::new());
-        if let Remains::Unknown(objects) = result {
+        if let DeselectedObjectsOnHub::Unknown(objects) = result {
             result = judge(&self.watch_held_edit_kinds(&key, objects).await?);
         }
-        Ok(result != Remains::Nothing)
+        Ok(result != DeselectedObjectsOnHub::Nothing)
     }
 
     /// Watches the kinds of some objects, unless a flag excludes them. Returns the objects whose kinds no longer exist.

@@ -109,7 +109,7 @@ impl FetchedObjectStore {
             let proposed = self
                 .filter
                 .proposed()
-                .of_kind(&of_kind.kind.group, &of_kind.kind.kind);
+                .objects_of_kind(&of_kind.kind.group, &of_kind.kind.kind);
             let proposed: HashMap<_, _> = proposed.map(|it| (ObjectKey::of(it), it)).collect();
             for meta in &of_kind.metas {
                 let own = proposed.get(&ObjectKey::of(&**meta));
@@ -395,7 +395,7 @@ impl FetchedObjectStore {
             manifest: same.or(manifest),
             is_by_controllers: written.is_by_controllers(),
             is_hand_written,
-            has_default_count: counts::is_default(live),
+            has_default_count: counts::has_defaulted_replicas(live),
             former,
             left_out,
         });

@@ -16,7 +16,7 @@ impl Resources {
                 continue;
             }
             cache.stop();
-            for object in proposed.of_kind(&kind.group, &kind.kind) {
+            for object in proposed.objects_of_kind(&kind.group, &kind.kind) {
                 if !cache
                     .get(&ObjectKey::of(object))
                     .is_some_and(|it| is_proposed(&it))

@@ -10,7 +10,7 @@ use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::writer::escape_name;
-use windlass_plan::related::{App, cluster_role_of};
+use windlass_plan::related::{SelectedApp, cluster_role_of};
 use windlass_plan::selection::outcome::Selection;
 use windlass_render::manifest::ManifestId;
 
@@ -30,11 +30,17 @@ impl Resources {
         placement: &ObjectKey,
         selection: &Selection,
     ) -> Result<Vec<ManifestId>, ApiError> {
-        let app = App::of(&selection.manifests);
-        if !app.has_accounts() || !placement.namespace.is_empty() {
-            return Ok(app.related(&[], &[]));
+        let app = SelectedApp::of(&selection.manifests);
+        if !app.has_service_accounts() || !placement.namespace.is_empty() {
+            return Ok(app.related_objects(&[], &[]));
         }
-        let proposed = |kind| self.inner.filter.proposed().of_kind(RBAC, kind).cloned();
+        let proposed = |kind| {
+            self.inner
+                .filter
+                .proposed()
+                .objects_of_kind(RBAC, kind)
+                .cloned()
+        };
         let mut on_hub = Vec::new();
         // Apps that extend the API read its configuration in kube-system.
         for (kind, namespace) in [
@@ -51,7 +57,7 @@ impl Resources {
             let bindings = listed.into_iter().flatten().chain(proposed);
             on_hub.extend(
                 bindings
-                    .filter(|it| app.is_bound_by(&it.data))
+                    .filter(|it| app.is_subject_of_role_binding(&it.data))
                     .map(|it| json_with_kind(it, kind)),
             );
         }
@@ -74,7 +80,7 @@ impl Resources {
         let crds = watches
             .filter(|(kind, ..)| *kind == crd_kind())
             .flat_map(|(.., cache)| cache.list());
-        Ok(app.related(&on_hub, &Vec::from_iter(crds.map(|it| it.name_any()))))
+        Ok(app.related_objects(&on_hub, &Vec::from_iter(crds.map(|it| it.name_any()))))
     }
 
     fn rbac_api(&self, kind: &str, namespace: Option<&str>) -> Api<DynamicObject> {

@@ -17,7 +17,7 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
-use windlass_plan::selection::authors::{self, Authors};
+use windlass_plan::selection::authors::{self, AuthorCheckState};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::{Selection, hash_of};
 use windlass_plan::selection::{counts, listed, order};
@@ -29,7 +29,7 @@ use super::{Resources, SelectionCaller, to_select_error};
 #[derive(Default)]
 pub(super) struct CompletedSelectionCache {
     last: Mutex<HashMap<ObjectKey, CompletedSelectionEntry>>,
-    authors: Mutex<Authors>,
+    authors: Mutex<AuthorCheckState>,
 }
 
 #[derive(Clone)]
@@ -38,7 +38,7 @@ struct CompletedSelectionEntry {
     input: Option<Arc<Selection>>,
     snapshot: Option<String>,
     /// None if no envelope needs a check.
-    authors: Option<Authors>,
+    authors: Option<AuthorCheckState>,
     result: Arc<Selection>,
 }
 
@@ -50,7 +50,7 @@ impl CompletedSelectionCache {
 
 impl Resources {
     /// Sets what the hub knows about the authors of envelopes, and wakes the placements that depend on it.
-    pub(crate) fn set_authors(&self, authors: Authors) {
+    pub(crate) fn set_authors(&self, authors: AuthorCheckState) {
         let settled = &self.inner.settled;
         let mut known = settled.authors.lock();
         if *known == authors {
@@ -88,12 +88,15 @@ impl Resources {
         {
             return Ok(Arc::clone(&last.result));
         }
-        let has_authors =
-            key.namespace.is_empty() && input.manifests.iter().any(|it| authors::matters(it));
+        let has_authors = key.namespace.is_empty()
+            && input
+                .manifests
+                .iter()
+                .any(|it| authors::needs_author_check(it));
         let mut last = CompletedSelectionEntry {
             input: None,
             snapshot,
-            authors: has_authors.then_some(Authors::Unknown),
+            authors: has_authors.then_some(AuthorCheckState::Unknown),
             result: Arc::clone(&input),
         };
         if has_authors {
@@ -118,10 +121,10 @@ impl Resources {
         placement: &Placement,
         latest: Option<&Group>,
         input: &Arc<Selection>,
-        authors: Option<&Authors>,
+        authors: Option<&AuthorCheckState>,
     ) -> Result<Arc<Selection>, SelectError> {
         let (key, selectors) = (ObjectKey::of(placement), &placement.spec.resource_selectors);
-        let is_incomplete = listed::is_incomplete(selectors, &input.manifests);
+        let is_incomplete = listed::lacks_listed_envelope(selectors, &input.manifests);
         let defaulted = self.inner.store.default_replica_workloads(&key);
         if !is_incomplete && authors.is_none() && defaulted.is_empty() {
             return Ok(Arc::clone(input));
@@ -136,11 +139,13 @@ impl Resources {
         );
         let (manifests, notes) = (&mut result.manifests, &mut result.idle);
         if is_incomplete {
-            notes.extend(listed::complete(selectors, manifests, &stored)?);
+            notes.extend(listed::add_missing_envelopes(
+                selectors, manifests, &stored,
+            )?);
             manifests.stable_sort_by_key(|it| order::key(&it.id));
         }
         if let Some(known) = authors {
-            notes.extend(authors::mark(manifests, &stored, known)?);
+            notes.extend(authors::mark_checked_envelopes(manifests, &stored, known)?);
         }
         notes.extend(counts::keep(manifests, &stored, &defaulted));
         let digests = |it: &Selection| Vec::from_iter(it.manifests.iter().map(|it| it.digest));
@@ -151,7 +156,7 @@ impl Resources {
     }
 
     /// A command goes by the hub's record.
-    async fn envelope_authors(&self) -> Result<Authors, ApiError> {
+    async fn envelope_authors(&self) -> Result<AuthorCheckState, ApiError> {
         if matches!(self.inner.reader, SelectionCaller::Hub) {
             return Ok(self.inner.settled.authors.lock().clone());
         }
@@ -160,6 +165,8 @@ impl Resources {
             Api::namespaced_with(self.inner.watches.client().clone(), HUB_NAMESPACE, &kind);
         let record =
             none_if_refused_or_missing(api.get(authors::NAME).await.map_err(ApiError::from_kube))?;
-        Ok(record.map_or(Authors::Unchecked, |it| Authors::of(&it.data["data"])))
+        Ok(record.map_or(AuthorCheckState::Unchecked, |it| {
+            AuthorCheckState::of(&it.data["data"])
+        }))
     }
 }

@@ -24,7 +24,7 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Snapshot;
 use windlass_cluster::ApiError;
 use windlass_member::ignored::{self, without_replicas};
-use windlass_plan::selection::former::{Edition, is_by_current_rules};
+use windlass_plan::selection::former::{Edition, is_made_by_current_rules};
 use windlass_plan::selection::left_out::LeftOut;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::{sanitise, waiting};
@@ -270,7 +270,7 @@ impl Resources {
                 held
             }
         };
-        let earlier = Some(edition).filter(|_| !is_by_current_rules(group.master.as_deref()));
+        let earlier = Some(edition).filter(|_| !is_made_by_current_rules(group.master.as_deref()));
         Ok(
             if !is_edited && held.matches_selection(selection, earlier) {
                 reported

@@ -111,7 +111,7 @@ impl JoinCandidate {
         known: &MemberCluster,
         replace: bool,
     ) -> Result<(), Failure> {
-        let Some(kind) = DeliveryKind::reported(known) else {
+        let Some(kind) = DeliveryKind::reported_by(known) else {
             return Ok(());
         };
         if kind == DeliveryKind::Push || known_uid(known).is_some() {

@@ -105,7 +105,7 @@ pub async fn mark_for_replacement(
         let Some(mut live) = live.map_err(|error| failed(&error))? else {
             continue;
         };
-        if REPLACE_VERSION.text(&live) == Some(&kept.record) {
+        if REPLACE_VERSION.raw_value(&live) == Some(&kept.record) {
             continue;
         }
         REPLACE_VERSION.set(&mut live, Some(&kept.record));

@@ -28,7 +28,7 @@ impl Report<'_> {
         if EffectiveApply::of(self.binding.spec.apply_strategy.as_ref()).reports_diff() {
             return self.compared(manifests, found, leftovers, stuck);
         }
-        let explain = |it: &ManifestOutcome| self.explained(it, diagnoses.get(&it.id));
+        let explain = |it: &ManifestOutcome| self.outcome_with_diagnosis(it, diagnoses.get(&it.id));
         let explained: Option<Vec<_>> =
             (!diagnoses.is_empty()).then(|| manifests.iter().map(explain).collect());
         let listed = explained.as_deref().unwrap_or(manifests);
@@ -36,13 +36,17 @@ impl Report<'_> {
         let Some((cause, message)) = self.first_cause(manifests, diagnoses) else {
             return;
         };
-        self.name_in_available(manifests, cause, &message);
-        self.add(WORKLOAD_FAILING, Status::True, cause.as_str(), message);
+        self.add_cause_to_available(manifests, cause, &message);
+        self.add_condition(WORKLOAD_FAILING, Status::True, cause.as_str(), message);
     }
 
     /// An object's result with its diagnosis. A cause replaces the number of available replicas, which changes with
     /// each restart of a container.
-    fn explained(&self, object: &ManifestOutcome, found: Option<&Diagnosis>) -> ManifestOutcome {
+    fn outcome_with_diagnosis(
+        &self,
+        object: &ManifestOutcome,
+        found: Option<&Diagnosis>,
+    ) -> ManifestOutcome {
         let mut explained = object.clone();
         let has_failed = matches!(object.available, Some(Availability::Failed(_)));
         let Some(Availability::NotYet(why) | Availability::Failed(why)) = &mut explained.available
@@ -104,7 +108,12 @@ impl Report<'_> {
     }
 
     /// `Available` names the first object in order, which may only be waiting for the one that fails.
-    fn name_in_available(&mut self, manifests: &[ManifestOutcome], cause: Cause, sentence: &str) {
+    fn add_cause_to_available(
+        &mut self,
+        manifests: &[ManifestOutcome],
+        cause: Cause,
+        sentence: &str,
+    ) {
         let mut conditions = self.status.conditions.iter_mut().flatten();
         let Some(available) = conditions.find(|it| it.type_ == Stage::Available.as_str()) else {
             return;

@@ -34,7 +34,7 @@ pub enum About<'a> {
 
 impl<'a> About<'a> {
     /// The digest that the status will report as observed, and the name of its snapshot.
-    fn observed(self) -> Option<(Digest, &'a str)> {
+    fn observed_version(self) -> Option<(Digest, &'a str)> {
         match self {
             Self::Given(digest, content) | Self::Refused(digest, content) => {
                 Some((digest, content.name.as_str()))
@@ -44,7 +44,7 @@ impl<'a> About<'a> {
     }
 
     /// The digest being delivered. None if the cluster is left unchanged, because no timeout applies then.
-    const fn under_way(self) -> Option<Digest> {
+    const fn digest_in_progress(self) -> Option<Digest> {
         match self {
             Self::Given(digest, _) | Self::NotTaken(digest) => Some(digest),
             Self::Refused(..) | Self::Nothing => None,
@@ -91,30 +91,36 @@ impl Terms {
         about: About<'_>,
         fill: impl FnOnce(&mut Report<'_>),
     ) -> (Extended<BindingStatus>, Wake) {
-        let status = refused::rebuild(binding, extension, about.observed(), self.now, fill);
+        let status = refused::rebuild(binding, extension, about.observed_version(), self.now, fill);
         let cluster = match about {
             About::Given(..) => VersionOnCluster::Delivered,
             _ => VersionOnCluster::Unchanged,
         };
-        self.complete(binding, extension, about, cluster, status)
+        self.complete_status(binding, extension, about, cluster, status)
     }
 
     /// As [`Self::status`], while the Windlass agent has not answered its order. Its last report still holds.
     #[doc(hidden)]
     #[must_use]
-    pub fn unanswered(
+    pub fn status_awaiting_agent(
         &self,
         binding: &Binding,
         extension: &BindingExtension,
         about: About<'_>,
         reading: Reading,
     ) -> (Extended<BindingStatus>, Wake) {
-        let status = refused::rebuild(binding, extension, about.observed(), self.now, |report| {
-            report.reading(reading, &[]);
-            report.keep_rules();
-            report.keep_replicas();
-        });
-        self.complete(
+        let status = refused::rebuild(
+            binding,
+            extension,
+            about.observed_version(),
+            self.now,
+            |report| {
+                report.reading(reading, &[]);
+                report.keep_rules();
+                report.keep_replicas();
+            },
+        );
+        self.complete_status(
             binding,
             extension,
             about,
@@ -140,16 +146,22 @@ impl Terms {
             if running_since(&status, digest).is_none() || has_timed_out(&status) {
                 return None;
             }
-            self.time(binding, Some(digest), &mut status);
+            self.add_processing_clock(binding, Some(digest), &mut status);
             return Some(Extended::new(status, extension));
         }
         let about = About::NotTaken(digest);
         let cluster = &binding.spec.target_cluster;
         let message = format!("the hub can't work on cluster {cluster}: {why}");
         let fill = |report: &mut Report<'_>| report.sync_failed(message);
-        let mut synced = refused::rebuild(binding, &extension, about.observed(), self.now, fill);
-        health_rules::carry_over(binding, &mut synced.released);
-        self.time(binding, about.under_way(), &mut synced.released);
+        let mut synced = refused::rebuild(
+            binding,
+            &extension,
+            about.observed_version(),
+            self.now,
+            fill,
+        );
+        health_rules::keep_health_rules_record(binding, &mut synced.released);
+        self.add_processing_clock(binding, about.digest_in_progress(), &mut synced.released);
         if has_timed_out(&synced.released) {
             return Some(synced);
         }
@@ -159,7 +171,7 @@ impl Terms {
     }
 
     /// Adds what still holds of the previous status, and the clock.
-    fn complete(
+    fn complete_status(
         &self,
         binding: &Binding,
         extension: &BindingExtension,
@@ -171,14 +183,19 @@ impl Terms {
         if cluster == VersionOnCluster::Unchanged {
             kept::carry_over(binding, status);
         }
-        health_rules::carry_over(binding, status);
-        proven::carry_over(binding, extension, status, self.now);
-        let wake = self.time(binding, about.under_way(), status);
+        health_rules::keep_health_rules_record(binding, status);
+        proven::record_past_availability(binding, extension, status, self.now);
+        let wake = self.add_processing_clock(binding, about.digest_in_progress(), status);
         (next, wake)
     }
 
     /// Adds the processing clock and any timeout to an otherwise complete status.
-    fn time(&self, binding: &Binding, digest: Option<Digest>, status: &mut BindingStatus) -> Wake {
+    fn add_processing_clock(
+        &self,
+        binding: &Binding,
+        digest: Option<Digest>,
+        status: &mut BindingStatus,
+    ) -> Wake {
         let none = BindingStatus::default();
         let facts = Facts {
             previous: binding.status.as_ref().unwrap_or(&none),
@@ -251,11 +268,11 @@ mod tests {
             previous_extension: &Default::default(),
             extension: Default::default(),
         };
-        report.synced();
+        report.set_work_synchronized();
         let applied = BindingReason::AllWorkHaveBeenApplied;
-        report.condition(Stage::Applied, Status::True, applied, "");
+        report.add_stage_condition(Stage::Applied, Status::True, applied, "");
         let reason = BindingReason::NotAllWorkAreAvailable;
-        report.condition(Stage::Available, available, reason, "soon");
+        report.add_stage_condition(Stage::Available, available, reason, "soon");
         report.status.observed_digest = Some(observed.to_string());
         binding.status = Some(report.status);
         binding
@@ -301,7 +318,7 @@ mod tests {
         );
         let mut waits = binding(digest, Status::False);
         let mut synced = waits.status.clone().unwrap();
-        terms(10, 10).time(&waits, Some(digest), &mut synced);
+        terms(10, 10).add_processing_clock(&waits, Some(digest), &mut synced);
         waits.status = Some(synced);
         let soon = after_transient_error(&waits, digest, "503", &terms(50, 50));
         assert_eq!(soon, waits.status, "no write");

@@ -17,7 +17,7 @@ use crate::identifier::identifier_of;
 use crate::works::read::{Reading, diffs_message};
 
 /// Builds the DiffReported condition.
-pub(super) fn diff_reported(
+pub(super) fn diff_reported_condition(
     manifests: &[ManifestOutcome],
     differences: &[ObjectDiff],
 ) -> (Stage, Status, BindingReason, String) {
@@ -28,7 +28,7 @@ pub(super) fn diff_reported(
         None => (
             Status::True,
             BindingReason::AllWorkHaveDiffReported,
-            message(differences),
+            diff_reported_message(differences),
         ),
         Some((id, why)) => (
             Status::False,
@@ -42,7 +42,7 @@ pub(super) fn diff_reported(
     (Stage::DiffReported, status, reason, message)
 }
 
-fn message(differences: &[ObjectDiff]) -> String {
+fn diff_reported_message(differences: &[ObjectDiff]) -> String {
     let fields = differences.iter().map(|object| &object.fields);
     let message = diffs_message(fields.clone().filter(|fields| !fields.is_empty()).count());
     match fields.filter(|fields| fields.is_degraded).count() {
@@ -57,7 +57,7 @@ fn message(differences: &[ObjectDiff]) -> String {
 }
 
 /// Keeps the entries of objects that could not be compared this time, and with them their times.
-pub(super) fn carry_over(
+pub(super) fn keep_uncompared_entries(
     reading: &mut Reading,
     manifests: &[ManifestOutcome],
     before: &BindingStatus,
@@ -88,7 +88,7 @@ pub(super) fn carry_over(
 }
 
 /// Adds the objects to the lists, sorted. `before` is the current status of the binding.
-pub(super) fn add(
+pub(super) fn add_differences(
     reading: &mut Reading,
     differences: &[ObjectDiff],
     before: Option<&BindingStatus>,
@@ -103,7 +103,7 @@ pub(super) fn add(
             envelope: object.envelope.as_deref().cloned(),
             ..identifier_of(&object.id)
         };
-        let first = before.and_then(|before| first_seen(before, object.kind, &identifier));
+        let first = before.and_then(|before| first_observed_time(before, object.kind, &identifier));
         let first = first.unwrap_or(&now).clone();
         let fields = Some(object.fields.listed.clone());
         match object.kind {
@@ -131,7 +131,7 @@ pub(super) fn add(
         .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
 }
 
-fn first_seen<'a>(
+fn first_observed_time<'a>(
     before: &'a BindingStatus,
     kind: DiffKind,
     id: &ResourceIdentifier,

@@ -32,7 +32,7 @@ pub fn has_used_rules(binding: &Binding) -> bool {
 }
 
 /// Keeps the record that rules were used while nothing is sent to the cluster.
-pub(super) fn carry_over(binding: &Binding, new: &mut BindingStatus) {
+pub(super) fn keep_health_rules_record(binding: &Binding, new: &mut BindingStatus) {
     if has_used_rules(binding)
         && let Some(list) = &mut new.conditions
         && !is_true(list, Stage::WorkSynchronized.as_str())
@@ -91,7 +91,7 @@ impl Report<'_> {
             return;
         }
         let message = format!("The health rules of PlacementClass {class} apply");
-        self.add(APPLIED, Status::True, RULES_EVALUATED, message);
+        self.add_condition(APPLIED, Status::True, RULES_EVALUATED, message);
         let failed = covered().filter_map(|it| match &it.available {
             Some(Availability::Failed(why)) => Some((&it.id, why)),
             _ => None,
@@ -102,7 +102,7 @@ impl Report<'_> {
                 true => reasons::FINAL_FAILURE,
                 false => Cause::ObjectFailed.as_str(),
             };
-            self.add(FAILED, Status::True, reason, format!("{id}: {why}"));
+            self.add_condition(FAILED, Status::True, reason, format!("{id}: {why}"));
         }
     }
 
@@ -110,7 +110,7 @@ impl Report<'_> {
     pub fn keep_rules(&mut self) {
         if let Some(old) = condition(self.binding, APPLIED).filter(|_| has_used_rules(self.binding))
         {
-            self.add(APPLIED, status(old), &old.reason, old.message.clone());
+            self.add_condition(APPLIED, status(old), &old.reason, old.message.clone());
         }
     }
 
@@ -121,7 +121,7 @@ impl Report<'_> {
                 "The hub can't use PlacementClass {class}, so no object becomes available; see the placement's \
                  condition ClassReady"
             );
-            self.add(APPLIED, Status::Unknown, RULES_UNKNOWN, message);
+            self.add_condition(APPLIED, Status::Unknown, RULES_UNKNOWN, message);
         }
     }
 
@@ -140,7 +140,7 @@ impl Report<'_> {
                  own rules decide for {id}; to use the class's rules, switch to the Windlass agent, or run windlass \
                  migrate {cluster} --to push --member-context CONTEXT"
             );
-            self.add(APPLIED, Status::False, AGENT_CANNOT_EVALUATE, message);
+            self.add_condition(APPLIED, Status::False, AGENT_CANNOT_EVALUATE, message);
         }
     }
 

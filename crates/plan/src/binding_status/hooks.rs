@@ -17,11 +17,11 @@ use crate::identifier::id_of;
 impl Report<'_> {
     /// Call this after [`Self::diagnosed`].
     #[doc(hidden)]
-    pub fn hooks(&mut self, report: &HookReport) {
+    pub fn set_hook_status(&mut self, report: &HookReport) {
         let message = report.message.clone();
         let reason = match report.state {
             State::Succeeded => {
-                return self.add(
+                return self.add_condition(
                     condition_types::HOOKS_SUCCEEDED,
                     Status::True,
                     condition_types::HOOKS_SUCCEEDED,
@@ -46,7 +46,7 @@ impl Report<'_> {
             });
         }
         self.status.failed_placements.take_if(|it| it.is_empty());
-        self.add(
+        self.add_condition(
             condition_types::HOOKS_SUCCEEDED,
             Status::False,
             reason,
@@ -63,7 +63,7 @@ impl Report<'_> {
             .as_ref()
             .filter(|it| it.cause != Cause::Unschedulable);
         if let Some(finding) = finding.filter(|_| !is_named) {
-            self.add(
+            self.add_condition(
                 WORKLOAD_FAILING,
                 Status::True,
                 finding.cause.as_str(),

@@ -7,7 +7,7 @@ use windlass_status::conditions::is_true;
 
 use super::report::Report;
 use crate::legacy;
-use crate::omission::{Omission, diff_reported, mark};
+use crate::omission::{DiffOmissionReason, add_omission_condition, diff_reported_if_true};
 use crate::works::meta::WorkMeta;
 
 /// Whether nothing differs on the cluster, except what the status lists.
@@ -16,20 +16,22 @@ pub fn lists_all_differences(status: &BindingStatus) -> bool {
     let conditions = status.conditions.as_deref().unwrap_or_default();
     // A leftover exists on the cluster but not on the hub, yet no list of differences contains it.
     let has_leftovers = status.leftover_placements.iter().flatten().next().is_some();
-    diff_reported(status).is_some_and(|reported| !legacy::omits_differences(reported))
+    diff_reported_if_true(status).is_some_and(|reported| !legacy::omits_differences(reported))
         && !is_true(conditions, condition_types::DIFF_INCOMPLETE)
         && !has_leftovers
 }
 
 impl Report<'_> {
     /// Records whether the status lists omit any difference that the hub found.
-    pub(super) fn check_against(&mut self, found: &[ObjectDiff]) {
+    pub(super) fn record_omitted_differences(&mut self, found: &[ObjectDiff]) {
         let fields = found.iter().map(|object| &object.fields);
         if fields.clone().any(|fields| fields.is_degraded) {
-            mark(&mut self.status, Omission::Estimated);
+            add_omission_condition(&mut self.status, DiffOmissionReason::Estimated);
         }
         let differing = fields.filter(|fields| !fields.is_empty());
-        self.check_counts(differing.map(|fields| fields.listed.len() + fields.omitted));
+        self.record_omissions_by_count(
+            differing.map(|fields| fields.listed.len() + fields.omitted),
+        );
     }
 
     /// Records whether the status lists omit any difference that an agent found. Call it after [`Self::reading`].
@@ -39,23 +41,23 @@ impl Report<'_> {
             .clone()
             .any(|status| is_true(&status.conditions, condition_types::STATUS_TRIMMED))
         {
-            mark(&mut self.status, Omission::SizeLimit);
+            add_omission_condition(&mut self.status, DiffOmissionReason::SizeLimit);
         }
         let manifests = statuses.flat_map(|status| status.manifest_conditions.iter().flatten());
         let differing = manifests.filter_map(|manifest| manifest.diff_details.as_ref());
-        self.check_counts(
+        self.record_omissions_by_count(
             differing.map(|details| details.observed_diffs.as_ref().map_or(0, Vec::len)),
         );
     }
 
     /// `found` has the number of differences of each object.
-    fn check_counts(&mut self, found: impl Iterator<Item = usize>) {
+    fn record_omissions_by_count(&mut self, found: impl Iterator<Item = usize>) {
         let listed = self.status.diffed_placements.iter().flatten();
         let listed = listed.map(|object| object.observed_diffs.as_ref().map_or(0, Vec::len));
         // An object counts even if its entry has no fields.
         let entries = |fields: usize| 1 + fields;
         if listed.map(entries).sum::<usize>() < found.map(entries).sum() {
-            mark(&mut self.status, Omission::SizeLimit);
+            add_omission_condition(&mut self.status, DiffOmissionReason::SizeLimit);
         }
     }
 }

@@ -22,14 +22,14 @@ pub const VERSION_KEPT: &str = condition_types::VERSION_KEPT;
 /// What the cluster of a binding records about the unknown version that it keeps; none if it keeps none.
 #[must_use]
 pub fn kept_record(binding: &Binding) -> Option<&str> {
-    let (status, kept) = (binding.status.as_ref()?, condition(binding)?);
+    let (status, kept) = (binding.status.as_ref()?, version_kept_condition(binding)?);
     status
         .kept_version
         .as_deref()
-        .or_else(|| legacy::kept_record(kept))
+        .or_else(|| legacy::kept_version_record(kept))
 }
 
-fn condition(binding: &Binding) -> Option<&Condition> {
+fn version_kept_condition(binding: &Binding) -> Option<&Condition> {
     find(
         binding.status.as_ref()?.conditions.as_deref()?,
         VERSION_KEPT,
@@ -44,7 +44,7 @@ pub fn readiness(binding: &Binding, found: Readiness) -> Readiness {
     let Some(kept) = kept_record(binding) else {
         return found;
     };
-    let accepted = REPLACE_VERSION.text(binding);
+    let accepted = REPLACE_VERSION.raw_value(binding);
     match found {
         Readiness::Withheld | Readiness::Failed(_) if accepted.is_some_and(|it| it == kept) => {
             Readiness::Failed(Stage::WorkSynchronized)
@@ -58,7 +58,7 @@ pub fn readiness(binding: &Binding, found: Readiness) -> Readiness {
 /// Carries over the VersionKept condition. It holds until something is delivered, regardless of the rest of the status.
 pub fn carry_over(binding: &Binding, status: &mut BindingStatus) {
     let conditions = status.conditions.get_or_insert_default();
-    if let Some(kept) = condition(binding)
+    if let Some(kept) = version_kept_condition(binding)
         && find(conditions, VERSION_KEPT).is_none()
     {
         conditions.push(kept.clone());
@@ -68,7 +68,8 @@ pub fn carry_over(binding: &Binding, status: &mut BindingStatus) {
 
 /// Whether the cluster is known to run the objects of a different placement with the same name.
 pub fn has_other_placement(binding: &Binding) -> bool {
-    condition(binding).is_some_and(|synced| synced.reason == reason_of(Unknown::Placement))
+    version_kept_condition(binding)
+        .is_some_and(|synced| synced.reason == reason_of(Unknown::Placement))
 }
 
 /// When the first report about a binding's cluster was made, as far as its status shows.
@@ -125,7 +126,7 @@ impl Report<'_> {
         self.sync_kept(message);
         self.status.kept_version = Some(kept.record.clone());
         let message = format!("The cluster keeps what it records as {}", kept.record);
-        self.add(VERSION_KEPT, Status::True, reason_of(kept.why), message);
+        self.add_condition(VERSION_KEPT, Status::True, reason_of(kept.why), message);
     }
 }
 

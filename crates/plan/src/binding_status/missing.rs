@@ -5,17 +5,17 @@ use windlass_api::registry::{condition_types, reasons};
 use windlass_render::manifest::ManifestId;
 
 use super::report::Report;
-use crate::related::lacking;
+use crate::related::missing_objects_message;
 
 impl Report<'_> {
     #[doc(hidden)]
-    pub fn missing(&mut self, missing: &[ManifestId]) {
+    pub fn set_resources_missing(&mut self, missing: &[ManifestId]) {
         if !missing.is_empty() {
-            self.add(
+            self.add_condition(
                 condition_types::RESOURCES_MISSING,
                 Status::True,
                 reasons::NOT_SELECTED,
-                lacking(missing),
+                missing_objects_message(missing),
             );
         }
     }

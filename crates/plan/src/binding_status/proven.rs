@@ -27,7 +27,7 @@ pub fn was_available(binding: &Binding) -> bool {
 
 /// Adds the condition to the next status. Scaling changes the digest but not the generation, and a new policy does the
 /// opposite.
-pub(super) fn carry_over(
+pub(super) fn record_past_availability(
     binding: &Binding,
     extension: &BindingExtension,
     next: &mut BindingStatus,

@@ -12,7 +12,7 @@ use windlass_status::conditions::{find, status as status_of};
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Left, left};
 
-use super::report::{Report, result};
+use super::report::{Report, apply_or_diff_condition};
 use crate::render::Refusal;
 
 /// The end of the message if nothing is sent to the cluster.
@@ -55,7 +55,7 @@ pub fn status(
 /// [`filled`].
 pub fn arrived(binding: &Binding, about: Option<(Digest, &str)>, now: Timestamp) -> BindingStatus {
     filled(binding, about, now, |report| {
-        report.arrived();
+        report.set_desired_state_reached();
     })
 }
 
@@ -103,7 +103,7 @@ pub(super) fn rebuild(
     let mut status = report.status;
     status.observed_digest = about.map(|(digest, _)| digest.to_string());
     // The cluster counts as running its previous version until it reports on the new version.
-    let reached = about.filter(|_| result(&status).is_some());
+    let reached = about.filter(|_| apply_or_diff_condition(&status).is_some());
     status.observed_resource_snapshot_name = reached
         .map(|(_, snapshot)| snapshot.to_owned())
         .or(previous.observed_resource_snapshot_name);
@@ -121,28 +121,28 @@ impl Report<'_> {
 
     /// Reports that the hub sent nothing on purpose, so the cluster keeps running its previous version.
     pub fn sync_kept(&mut self, message: String) {
-        self.not_synced(message);
-        self.left(Some(BindingReason::SyncWorkFailed));
+        self.set_sync_failed(message);
+        self.record_previous_availability(Some(BindingReason::SyncWorkFailed));
     }
 
     /// Reports that an override failed. The hub sent nothing, and does not track the health of the cluster.
     pub fn override_failed(&mut self, why: &str) {
-        self.started();
+        self.set_rollout_started();
         let message = format!("{why}; {UNCHANGED}");
         let reason = BindingReason::OverriddenFailed;
-        self.condition(Stage::Overridden, Status::False, reason, message);
-        self.left(Some(reason));
+        self.add_stage_condition(Stage::Overridden, Status::False, reason, message);
+        self.record_previous_availability(Some(reason));
     }
 
     /// Reports that the hub could not deliver to the cluster, although the content can be built.
     pub fn sync_failed(&mut self, message: String) {
-        self.not_synced(message);
-        self.left(None);
+        self.set_sync_failed(message);
+        self.record_previous_availability(None);
     }
 
     /// Records whether the previous version was available, if nothing has been sent since. The rollout counts the
     /// cluster accordingly. The hub knows nothing else about that version.
-    fn left(&mut self, refused: Option<BindingReason>) {
+    fn record_previous_availability(&mut self, refused: Option<BindingReason>) {
         let (reason, was) = match (left(self.binding), refused) {
             (Left::Available, Some(refused)) => (refused, "The previous version was available"),
             (Left::Available, None) | (Left::Unavailable, _) => (
@@ -153,7 +153,7 @@ impl Report<'_> {
         };
         let message =
             format!("{was}. Its health is not tracked until the new version can be built.");
-        self.condition(Stage::Available, Status::Unknown, reason, message);
+        self.add_stage_condition(Stage::Available, Status::Unknown, reason, message);
     }
 }
 
@@ -197,7 +197,7 @@ mod tests {
             extension: Default::default(),
         };
         if let Some(status) = available {
-            report.condition(
+            report.add_stage_condition(
                 Stage::Available,
                 status,
                 BindingReason::AllWorkAreAvailable,

@@ -28,7 +28,7 @@ const NAMED: usize = 5;
 
 /// A divided workload on a cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Observed {
+pub struct WorkloadReplicaStatus {
     /// What the cluster runs.
     pub running: Running,
     /// A Pod has found no node since all replicas were last available.
@@ -37,10 +37,10 @@ pub struct Observed {
     pub steady: Option<u32>,
 }
 
-impl Observed {
+impl WorkloadReplicaStatus {
     /// Whether some replicas are known not to be available, or only now and then.
     #[must_use]
-    pub fn is_short(self) -> bool {
+    pub fn has_unavailable_replicas(self) -> bool {
         self.steady.is_some()
             || self
                 .running
@@ -49,7 +49,7 @@ impl Observed {
     }
 
     /// The replicas that are available, and not only now and then.
-    pub(crate) fn serving(self) -> Option<u32> {
+    pub(crate) fn serving_replicas(self) -> Option<u32> {
         self.steady.or(self.running.available)
     }
 
@@ -66,7 +66,7 @@ impl Observed {
         }
     }
 
-    fn stored(self, key: &str) -> ObservedWorkload {
+    fn to_observed_workload(self, key: &str) -> ObservedWorkload {
         ObservedWorkload {
             key: key.to_owned(),
             replicas: self.running.replicas,
@@ -82,13 +82,13 @@ impl Observed {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reported {
     /// By key, or by its hash if the report is from a reason.
-    divided: BTreeMap<String, Observed>,
+    divided: BTreeMap<String, WorkloadReplicaStatus>,
     others_serve: Option<bool>,
     /// Since when some replicas have not been available.
     pub short_since: Option<Timestamp>,
 }
 
-fn condition<'a>(binding: &'a Binding, type_: &str) -> Option<&'a Condition> {
+fn find_condition<'a>(binding: &'a Binding, type_: &str) -> Option<&'a Condition> {
     find(binding.status.as_ref()?.conditions.as_deref()?, type_)
 }
 
@@ -96,15 +96,15 @@ impl Reported {
     /// None if the status has no report.
     #[must_use]
     pub fn of(binding: &Binding, extension: &BindingExtension) -> Option<Self> {
-        let condition = condition(binding, condition_types::REPLICAS_AVAILABLE)?;
+        let condition = find_condition(binding, condition_types::REPLICAS_AVAILABLE)?;
         let observed = match &extension.observed_replicas {
-            Some(field) if legacy::reason(field) == condition.reason => field,
+            Some(field) if legacy::format_reason(field) == condition.reason => field,
             _ => &legacy::parse(&condition.reason),
         };
         let divided = observed.divided.iter();
         Some(Self {
             divided: divided
-                .map(|it| (it.key.clone(), Observed::of(it)))
+                .map(|it| (it.key.clone(), WorkloadReplicaStatus::of(it)))
                 .collect_map(),
             others_serve: observed.undivided_serving,
             short_since: (status(condition) == Status::False)
@@ -114,17 +114,17 @@ impl Reported {
 
     /// The workload with this key.
     #[must_use]
-    pub fn get(&self, workload: &str) -> Option<Observed> {
-        let by_hash = || self.divided.get(&legacy::hash(workload));
+    pub fn get(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
+        let by_hash = || self.divided.get(&legacy::workload_key_hash(workload));
         self.divided.get(workload).or_else(by_hash).copied()
     }
 
     /// Whether any Pod is available; none if the report does not say.
-    pub(crate) fn serves(&self) -> Option<bool> {
+    pub(crate) fn has_available_pods(&self) -> Option<bool> {
         let divided = self
             .divided
             .values()
-            .map(|it| it.serving().map(|it| it > 0));
+            .map(|it| it.serving_replicas().map(|it| it > 0));
         let all = Vec::from_iter(divided.chain(self.others_serve.map(Some)));
         match all.contains(&Some(true)) {
             true => Some(true),
@@ -139,7 +139,7 @@ impl Reported {
 
 /// Whether a Pod finds no node on a binding's cluster.
 pub(crate) fn is_unschedulable(binding: &Binding) -> bool {
-    condition(binding, WORKLOAD_FAILING)
+    find_condition(binding, WORKLOAD_FAILING)
         .is_some_and(|it| it.reason == Cause::Unschedulable.as_str())
 }
 
@@ -158,12 +158,12 @@ pub fn has_waiting_pods(binding: &Binding) -> bool {
 }
 
 /// The workloads of a status. Those with a problem come first, so that they fit.
-fn observed(
+fn workload_replica_statuses(
     before: Option<&Reported>,
     manifests: &[Arc<Manifest>],
     report: &ReplicaReport,
     diagnoses: &Diagnoses,
-) -> Vec<(String, Observed)> {
+) -> Vec<(String, WorkloadReplicaStatus)> {
     let divided = manifests.iter().filter_map(|manifest| {
         let (object, key) = (&manifest.object, key_of(&manifest.id));
         let share = u32::try_from(object.pointer(divided_field(object)?)?.as_u64()?).ok()?;
@@ -196,29 +196,29 @@ fn observed(
         let has_no_node = finding.map_or(last.is_some_and(|it| it.is_unschedulable), |it| {
             it.cause == Cause::Unschedulable
         });
-        let mut observed = Observed {
+        let mut observed = WorkloadReplicaStatus {
             running,
             is_unschedulable: false,
             steady: steady.filter(|it| *it < running.replicas),
         };
-        observed.is_unschedulable = has_no_node && observed.is_short();
+        observed.is_unschedulable = has_no_node && observed.has_unavailable_replicas();
         Some((key, observed))
     });
     let mut all = Vec::from_iter(divided);
-    all.stable_sort_by_key(|(_, it)| (it.running.rival.is_none(), !it.is_short()));
+    all.stable_sort_by_key(|(_, it)| (it.running.rival.is_none(), !it.has_unavailable_replicas()));
     all
 }
 
 impl Report<'_> {
     /// Reports what the cluster runs of these manifests.
     #[doc(hidden)]
-    pub fn replicas(
+    pub fn set_observed_replicas(
         &mut self,
         manifests: &[Arc<Manifest>],
         report: &ReplicaReport,
         diagnoses: &Diagnoses,
     ) {
-        let all = observed(
+        let all = workload_replica_statuses(
             Reported::of(self.binding, self.previous_extension).as_ref(),
             manifests,
             report,
@@ -229,10 +229,12 @@ impl Report<'_> {
         }
         let listed = all.iter().take(MAX_WORKLOADS);
         let stored = ObservedReplicas {
-            divided: listed.map(|(key, it)| it.stored(key)).collect(),
+            divided: listed
+                .map(|(key, it)| it.to_observed_workload(key))
+                .collect(),
             undivided_serving: report.others_serve,
         };
-        let reason = legacy::reason(&stored);
+        let reason = legacy::format_reason(&stored);
         let counts = all.iter().map(|(key, it)| {
             let available = it
                 .running
@@ -248,13 +250,13 @@ impl Report<'_> {
             "Available replicas: {}",
             text::some_of(counts.chain(others), NAMED)
         );
-        let is_short = all.iter().any(|(_, it)| it.is_short()) || all.is_empty();
+        let is_short = all.iter().any(|(_, it)| it.has_unavailable_replicas()) || all.is_empty();
         let status = if is_short {
             Status::False
         } else {
             Status::True
         };
-        self.add(
+        self.add_condition(
             condition_types::REPLICAS_AVAILABLE,
             status,
             &reason,
@@ -265,7 +267,7 @@ impl Report<'_> {
 
     /// Keeps the last report while the hub waits for the Windlass agent.
     pub(super) fn keep_replicas(&mut self) {
-        let last = condition(self.binding, condition_types::REPLICAS_AVAILABLE).cloned();
+        let last = find_condition(self.binding, condition_types::REPLICAS_AVAILABLE).cloned();
         self.status.conditions.get_or_insert_default().extend(last);
         self.extension
             .observed_replicas

@@ -31,7 +31,8 @@ fn stored(workloads: usize) -> Value {
             .collect(),
         others_serve: None,
     };
-    let fill = |it: &mut Report<'_>| it.replicas(&manifests, &report, &Diagnoses::new());
+    let fill =
+        |it: &mut Report<'_>| it.set_observed_replicas(&manifests, &report, &Diagnoses::new());
     json!(rebuild(
         &Binding::default(),
         &BindingExtension::default(),
@@ -74,7 +75,7 @@ fn reason_has_the_form_that_earlier_releases_read() {
         serde_json::from_value(field).unwrap()
     };
     let reason = "Reported,Others:0,W5feceb66:6:4:Unschedulable:Earlier:Steady2,W5feceb66:1:_";
-    assert_eq!(legacy::reason(&field("0")), reason);
+    assert_eq!(legacy::format_reason(&field("0")), reason);
     assert_eq!(legacy::parse(reason), field("W5feceb66"));
 }
 

@@ -19,7 +19,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use super::differences;
-use crate::lists::{self, Omitted};
+use crate::lists::{self, OmittedCounts};
 use crate::overrides::permission::Effect;
 use crate::owner::named_by;
 use crate::report_back::ReportBackStatus;
@@ -57,17 +57,23 @@ pub struct Report<'a> {
 }
 
 impl Report<'_> {
-    pub(crate) fn condition(
+    pub(crate) fn add_stage_condition(
         &mut self,
         stage: Stage,
         status: Status,
         reason: BindingReason,
         message: impl Into<String>,
     ) {
-        self.add(stage.as_str(), status, reason.as_str(), message.into());
+        self.add_condition(stage.as_str(), status, reason.as_str(), message.into());
     }
 
-    pub(super) fn add(&mut self, type_: &str, status: Status, reason: &str, message: String) {
+    pub(super) fn add_condition(
+        &mut self,
+        type_: &str,
+        status: Status,
+        reason: &str,
+        message: String,
+    ) {
         let condition = NewCondition {
             type_,
             status,
@@ -80,8 +86,8 @@ impl Report<'_> {
     }
 
     /// Sets RolloutStarted and Overridden, which follow from the binding's spec.
-    pub(crate) fn begun(&mut self) {
-        self.started();
+    pub(crate) fn set_started_and_overridden(&mut self) {
+        self.set_rollout_started();
         let overrides = named_by(&self.binding.spec).len();
         let (reason, message) = match overrides {
             0 => (
@@ -93,11 +99,11 @@ impl Report<'_> {
                 format!("{} applied", text::count_are(number, "override")),
             ),
         };
-        self.condition(Stage::Overridden, Status::True, reason, message);
+        self.add_stage_condition(Stage::Overridden, Status::True, reason, message);
     }
 
-    pub(crate) fn started(&mut self) {
-        self.condition(
+    pub(crate) fn set_rollout_started(&mut self) {
+        self.add_stage_condition(
             Stage::RolloutStarted,
             Status::True,
             BindingReason::RolloutStarted,
@@ -108,9 +114,9 @@ impl Report<'_> {
         );
     }
 
-    pub(crate) fn not_synced(&mut self, message: String) {
-        self.begun();
-        self.condition(
+    pub(crate) fn set_sync_failed(&mut self, message: String) {
+        self.set_started_and_overridden();
+        self.add_stage_condition(
             Stage::WorkSynchronized,
             Status::False,
             BindingReason::SyncWorkFailed,
@@ -124,7 +130,7 @@ impl Report<'_> {
             RemovalWait::Routine(message) => (REMOVAL_IN_PROGRESS, message),
             RemovalWait::Blocked(message) => (BindingReason::SyncWorkFailed.as_str(), message),
         };
-        self.add(
+        self.add_condition(
             Stage::WorkSynchronized.as_str(),
             Status::False,
             reason,
@@ -133,9 +139,9 @@ impl Report<'_> {
     }
 
     /// Reports that the spec has been sent to the cluster. Other conditions report the result.
-    pub(crate) fn synced(&mut self) {
-        self.begun();
-        self.condition(
+    pub(crate) fn set_work_synchronized(&mut self) {
+        self.set_started_and_overridden();
+        self.add_stage_condition(
             Stage::WorkSynchronized,
             Status::True,
             BindingReason::AllWorkSynced,
@@ -163,12 +169,12 @@ impl Report<'_> {
         stuck: &[(ManifestId, String)],
     ) {
         let mut reading = Reading::default();
-        let mut omitted = Omitted {
+        let mut omitted = OmittedCounts {
             objects: 0,
             differences: found.iter().map(|object| object.fields.omitted).sum(),
         };
         if EffectiveApply::of(self.binding.spec.apply_strategy.as_ref()).reports_diff() {
-            reading.conditions = vec![differences::diff_reported(manifests, found)];
+            reading.conditions = vec![differences::diff_reported_condition(manifests, found)];
         } else {
             let reported = report::conditions(manifests, leftovers);
             reading.failed = reported.failed_placements(self.previous_failures(), self.now);
@@ -176,16 +182,16 @@ impl Report<'_> {
             reading.conditions = reported.conditions;
         }
         if let Some(before) = &self.binding.status {
-            differences::carry_over(&mut reading, manifests, before);
+            differences::keep_uncompared_entries(&mut reading, manifests, before);
         }
-        differences::add(&mut reading, found, self.binding.status.as_ref(), self.now);
-        reading.fit(omitted);
+        differences::add_differences(&mut reading, found, self.binding.status.as_ref(), self.now);
+        reading.truncate_lists(omitted);
         self.reading(reading, &[]);
-        self.check_against(found);
+        self.record_omitted_differences(found);
         self.leftovers(stuck);
         if leftovers.len() > stuck.len() {
             let message = "Objects that are no longer placed have not been deleted yet";
-            self.add(
+            self.add_condition(
                 condition_types::PRUNING,
                 Status::True,
                 reasons::DELETION_PENDING,
@@ -201,8 +207,8 @@ impl Report<'_> {
     }
 
     /// Reports that the cluster has reached the desired state, as a preview assumes.
-    pub(crate) fn arrived(&mut self) {
-        self.synced();
+    pub(crate) fn set_desired_state_reached(&mut self) {
+        self.set_work_synchronized();
         let apply = EffectiveApply::of(self.binding.spec.apply_strategy.as_ref());
         let reached: &[(Stage, BindingReason)] = match apply.reports_diff() {
             true => &[(Stage::DiffReported, BindingReason::AllWorkHaveDiffReported)],
@@ -212,7 +218,7 @@ impl Report<'_> {
             ],
         };
         for (stage, reason) in reached {
-            self.condition(*stage, Status::True, *reason, "");
+            self.add_stage_condition(*stage, Status::True, *reason, "");
         }
     }
 
@@ -241,9 +247,9 @@ impl Report<'_> {
 }
 
 /// The condition that reports whether applying or comparing a version succeeded on the cluster.
-pub(super) fn result(status: &BindingStatus) -> Option<&Condition> {
+pub(super) fn apply_or_diff_condition(status: &BindingStatus) -> Option<&Condition> {
     use BindingReason::{ApplyInProgress, DiffReportInProgress, Timeout};
-    if holds_version(status) {
+    if is_blocked_by_pre_hook(status) {
         return None;
     }
     status.conditions.iter().flatten().find(|condition| {
@@ -284,19 +290,19 @@ impl Report<'_> {
         if let Some(before) = &self.binding.status {
             reading.keep_times(before);
         }
-        self.synced();
+        self.set_work_synchronized();
         let some = |empty: bool| (!empty).then_some(());
         self.status.failed_placements = some(reading.failed.is_empty()).map(|()| reading.failed);
         self.status.drifted_placements = some(reading.drifted.is_empty()).map(|()| reading.drifted);
         self.status.diffed_placements = some(reading.diffed.is_empty()).map(|()| reading.diffed);
         for (stage, status, reason, message) in reading.conditions {
-            self.condition(stage, status, reason, message);
+            self.add_stage_condition(stage, status, reason, message);
         }
     }
 }
 
 /// Whether a pre hook keeps the version that a status is about from the cluster.
-pub(crate) fn holds_version(of: &BindingStatus) -> bool {
+pub(crate) fn is_blocked_by_pre_hook(of: &BindingStatus) -> bool {
     let conditions = of.conditions.as_deref().unwrap_or_default();
     let is_false =
         |type_| find(conditions, type_).is_some_and(|it| it.status == Status::False.as_str());

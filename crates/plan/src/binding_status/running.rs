@@ -15,7 +15,7 @@ use windlass_render::revision::Record;
 use windlass_status::freshness::Freshness;
 
 use super::kept::{has_other_placement, kept_record};
-use super::report::result;
+use super::report::apply_or_diff_condition;
 use crate::snapshots::Groups;
 
 /// Index of the resource snapshot that a binding's cluster runs.
@@ -26,7 +26,7 @@ pub fn index(placement: &str, binding: &Binding, fresh: Freshness) -> Option<u64
         return (!has_other_placement(binding)).then_some(revision.index);
     }
     let status = binding.status.as_ref()?;
-    let name = match result(status).is_some_and(|result| fresh.covers(result)) {
+    let name = match apply_or_diff_condition(status).is_some_and(|result| fresh.covers(result)) {
         true => &binding.spec.resource_snapshot_name,
         false => status.observed_resource_snapshot_name.as_ref()?,
     };
@@ -38,7 +38,7 @@ pub fn index(placement: &str, binding: &Binding, fresh: Freshness) -> Option<u64
 /// - this hub's snapshot with that index has other content;
 /// - this hub has no such snapshot, so the next one may get that index; or
 /// - the cluster has applied only a part of the version.
-pub(crate) fn is_ambiguous(binding: &Binding, groups: &Groups) -> bool {
+pub(crate) fn is_kept_index_ambiguous(binding: &Binding, groups: &Groups) -> bool {
     let record = kept_record(binding).map(Record::parse).unwrap_or_default();
     record.revision.is_some_and(|kept| {
         let hashes = groups.hashes();
@@ -98,12 +98,12 @@ mod tests {
     }
 
     fn arrived(report: &mut Report<'_>) {
-        report.arrived();
+        report.set_desired_state_reached();
     }
 
     fn not_applied(report: &mut Report<'_>, reason: BindingReason) {
-        report.synced();
-        report.condition(Stage::Applied, Status::False, reason, "");
+        report.set_work_synchronized();
+        report.add_stage_condition(Stage::Applied, Status::False, reason, "");
     }
 
     fn keep(report: &mut Report<'_>, why: Unknown) {

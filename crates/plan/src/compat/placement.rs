@@ -36,12 +36,16 @@ pub mod forecast {
     use crate::planner::output::PlacementPlan;
     use crate::planner::picture::Picture;
     use crate::planner::steps::ROLLOUT;
-    use crate::planner::{Input, decide};
+    use crate::planner::{PlannerInput, execute_steps};
 
     /// As [`super::plan::rollout`], with the placement's gates.
     #[must_use]
     pub fn rollout(picture: &Picture, gates: &Gates) -> PlacementPlan {
-        let mut plan = decide(&Input::new(&super::selected(picture), gates), ROLLOUT).placement;
+        let mut plan = execute_steps(
+            &PlannerInput::new(&super::selected(picture), gates),
+            ROLLOUT,
+        )
+        .placement;
         plan.policy.status = None;
         plan
     }

@@ -22,7 +22,7 @@ const RIVALS: [(ReplicaConflict, &str); 3] = [
 ];
 
 /// What a reason has in place of a workload's key.
-pub(crate) fn hash(workload: &str) -> String {
+pub(crate) fn workload_key_hash(workload: &str) -> String {
     format!(
         "W{}",
         text::start(&Digest::of_bytes(workload.as_bytes()).to_string(), 8)
@@ -30,12 +30,12 @@ pub(crate) fn hash(workload: &str) -> String {
 }
 
 /// The reason, with the workloads that fit.
-pub(crate) fn reason(observed: &ObservedReplicas) -> String {
+pub(crate) fn format_reason(observed: &ObservedReplicas) -> String {
     let others = observed
         .undivided_serving
         .map(|it| format!(",Others:{}", u8::from(it)));
     let mut reason = format!("Reported{}", others.unwrap_or_default());
-    for part in observed.divided.iter().map(part) {
+    for part in observed.divided.iter().map(format_workload) {
         if reason.len() + part.len() <= LONGEST {
             reason += &part;
         }
@@ -43,9 +43,9 @@ pub(crate) fn reason(observed: &ObservedReplicas) -> String {
     reason
 }
 
-fn part(workload: &ObservedWorkload) -> String {
+fn format_workload(workload: &ObservedWorkload) -> String {
     let mut words = vec![
-        hash(&workload.key),
+        workload_key_hash(&workload.key),
         workload.replicas.to_string(),
         workload
             .available
@@ -58,7 +58,7 @@ fn part(workload: &ObservedWorkload) -> String {
     format!(",{}", words.join(":"))
 }
 
-/// Parses a reason. The key of each workload is its [`hash`].
+/// Parses a reason. The key of each workload is its [`workload_key_hash`].
 pub(crate) fn parse(reason: &str) -> ObservedReplicas {
     let mut observed = ObservedReplicas::default();
     for part in reason.split(',') {

@@ -11,7 +11,7 @@ use windlass_api::overrides::ResourceOverrideSnapshot;
 use windlass_api::scoped::Binding;
 
 use super::version::Version;
-use crate::record::{self, CopiedOverride, Value};
+use crate::record::{self, AnnotationValue, CopiedOverride};
 
 /// Annotation on a binding, with the copies.
 pub const OVERRIDE_COPIES: &str = record::OVERRIDE_COPIES.annotation;
@@ -36,7 +36,9 @@ pub(crate) fn find<'a>(all: &'a [CopiedOverride], key: &ObjectKey) -> Option<&'a
 
 /// The copies for a binding. If they are too large, it gets none: if the originals are then deleted, the cluster keeps
 /// its current objects and gets no changes.
-pub(crate) fn of(versions: impl Iterator<Item = Version>) -> Option<Vec<CopiedOverride>> {
+pub(crate) fn copy_override_snapshots(
+    versions: impl Iterator<Item = Version>,
+) -> Option<Vec<CopiedOverride>> {
     let copies = Vec::from_iter(versions.filter_map(|version| match version {
         Version::Namespaced(snapshot) => Some(CopiedOverride {
             namespace: snapshot.namespace()?,

@@ -83,7 +83,7 @@ impl Kind for ClusterResourceOverride {
     }
 
     fn override_in(snapshot: &Self::Snapshot) -> Override<'_> {
-        version::of_cluster(snapshot)
+        version::cluster_scoped_override(snapshot)
     }
 
     fn into_version(snapshot: Arc<Self::Snapshot>) -> Version {
@@ -121,7 +121,7 @@ impl Kind for ResourceOverride {
     }
 
     fn override_in(snapshot: &Self::Snapshot) -> Override<'_> {
-        version::of_namespace(snapshot)
+        version::namespaced_override(snapshot)
     }
 
     fn into_version(snapshot: Arc<Self::Snapshot>) -> Version {

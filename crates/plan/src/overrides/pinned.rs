@@ -25,9 +25,9 @@ const PLAIN: usize = 128 * 1024;
 const LARGEST: usize = 224 * 1024;
 
 /// The recorded labels, if they apply to the binding's current version.
-pub(crate) fn of_binding(binding: &Binding) -> Option<PinnedLabels> {
+pub(crate) fn binding_pinned_labels(binding: &Binding) -> Option<PinnedLabels> {
     let pinned = record::CLUSTER_LABELS.get(binding);
-    pinned.filter(|it| it.are_for(Assignment::of(&binding.spec)))
+    pinned.filter(|it| it.is_for_version(Assignment::of(&binding.spec)))
 }
 
 /// The labels that the overrides of a binding see. `current` are those that its cluster has now.
@@ -36,24 +36,26 @@ pub fn labels_for<'a>(
     binding: &Binding,
     current: &'a BTreeMap<String, String>,
 ) -> Cow<'a, BTreeMap<String, String>> {
-    of_binding(binding).map_or(Cow::Borrowed(current), |pinned| Cow::Owned(pinned.labels))
+    binding_pinned_labels(binding)
+        .map_or(Cow::Borrowed(current), |pinned| Cow::Owned(pinned.labels))
 }
 
 /// A group of clusters with the same labels, as recorded on an update run.
 #[derive(Serialize, Deserialize)]
-struct Alike {
+struct ClustersWithSameLabels {
     labels: Labels,
     clusters: Vec<String>,
 }
 
 /// The labels that a run has recorded, by cluster. For any other cluster, the current labels count.
-pub(crate) fn of_run(run: &UpdateRun) -> BTreeMap<String, Labels> {
+pub(crate) fn run_pinned_labels(run: &UpdateRun) -> BTreeMap<String, Labels> {
     let text = run.annotations().get(CLUSTER_LABELS);
-    let groups: Option<Vec<Alike>> = text.and_then(|text| match text.starts_with('[') {
-        true => serde_json::from_str(text).ok(),
-        false => serde_json::from_slice(&gzip::decompress(text)?).ok(),
-    });
-    let each = |Alike { labels, clusters }| {
+    let groups: Option<Vec<ClustersWithSameLabels>> =
+        text.and_then(|text| match text.starts_with('[') {
+            true => serde_json::from_str(text).ok(),
+            false => serde_json::from_slice(&gzip::decompress(text)?).ok(),
+        });
+    let each = |ClustersWithSameLabels { labels, clusters }| {
         let clusters = clusters.into_iter();
         clusters.map(move |cluster| (cluster, labels.clone()))
     };
@@ -64,14 +66,14 @@ pub(crate) fn of_run(run: &UpdateRun) -> BTreeMap<String, Labels> {
 ///
 /// # Errors
 /// The record doesn't fit.
-pub(crate) fn text_for_run(clusters: Vec<(String, Labels)>) -> Result<Option<String>, String> {
+pub(crate) fn encode_run_labels(clusters: Vec<(String, Labels)>) -> Result<Option<String>, String> {
     let mut groups: BTreeMap<Labels, Vec<String>> = BTreeMap::new();
     for (cluster, labels) in clusters {
         groups.entry(labels).or_default().push(cluster);
     }
-    let groups: Vec<Alike> = groups
+    let groups: Vec<ClustersWithSameLabels> = groups
         .into_iter()
-        .map(|(labels, clusters)| Alike { labels, clusters })
+        .map(|(labels, clusters)| ClustersWithSameLabels { labels, clusters })
         .collect();
     let text = json!(groups).to_string();
     if text.len() <= PLAIN {
@@ -89,7 +91,7 @@ pub(crate) fn text_for_run(clusters: Vec<(String, Labels)>) -> Result<Option<Str
 }
 
 /// The run with this record; none if it already has it.
-pub(crate) fn on_run(run: &UpdateRun, text: Option<String>) -> Option<UpdateRun> {
+pub(crate) fn run_with_pinned_labels(run: &UpdateRun, text: Option<String>) -> Option<UpdateRun> {
     if run.annotations().get(CLUSTER_LABELS) == text.as_ref() {
         return None;
     }

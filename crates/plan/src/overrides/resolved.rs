@@ -19,7 +19,7 @@ use windlass_render::variants::{Table, add_effects};
 use windlass_render::{Cluster, Override, PlacementKey, effects};
 use windlass_status::assignment::OverrideSnapshots;
 
-use self::tables::Tables;
+use self::tables::SnapshotVariantTables;
 use super::missing::{Missing, Pending, StoreFailure};
 use super::permission::{Effect, granted};
 use super::pinned::labels_for;
@@ -55,7 +55,7 @@ pub struct Resolved {
     /// The labels and values of the clusters that have values.
     with_values: BTreeMap<String, Labels>,
     /// The rules of Addons. Like overrides, they make a version depend on a cluster's labels.
-    tables: Tables,
+    tables: SnapshotVariantTables,
     /// Overrides whose current version has no snapshot yet, in order.
     pending: Vec<Pending>,
     /// Clusters that stay as they are because of a deleted override.
@@ -69,7 +69,7 @@ pub struct Resolved {
 }
 
 /// What a binding refers to while the current version of an override has no snapshot.
-enum Instead<'a> {
+enum PendingOverrideFallback<'a> {
     /// No snapshot, because the version has no effect on the binding's cluster.
     Nothing,
     /// An earlier version with the same effect on the cluster, or a version that can't be stored.
@@ -104,7 +104,7 @@ impl Lists {
         OverrideSnapshots::from(spec).into()
     }
 
-    pub(crate) fn naming<'a>(named: impl IntoIterator<Item = &'a Version>) -> Self {
+    pub(crate) fn from_versions<'a>(named: impl IntoIterator<Item = &'a Version>) -> Self {
         let mut lists = Self::default();
         for version in named {
             let key = version.key();
@@ -204,35 +204,35 @@ impl Resolved {
             let instead = self
                 .pending
                 .iter()
-                .map(|pending| self.instead(pending, spec));
+                .map(|pending| self.fallback_while_pending(pending, spec));
             named.extend(instead.filter_map(|instead| match instead {
-                Instead::Named(version) => Some(version),
-                Instead::Nothing | Instead::Waits => None,
+                PendingOverrideFallback::Named(version) => Some(version),
+                PendingOverrideFallback::Nothing | PendingOverrideFallback::Waits => None,
             }));
             named.stable_sort_by_key(|version| version.precedence());
         }
-        Lists::naming(named)
+        Lists::from_versions(named)
     }
 
     /// Like [`Self::lists`], with other versions than the current ones.
-    pub(crate) fn lists_of(&self, versions: &[Version], cluster: &str) -> Lists {
+    pub(crate) fn snapshot_lists_for(&self, versions: &[Version], cluster: &str) -> Lists {
         let cluster = self.cluster(cluster);
         let versions = versions.iter();
-        Lists::naming(versions.filter(|version| version.as_override().matches(cluster)))
+        Lists::from_versions(versions.filter(|version| version.as_override().matches(cluster)))
     }
 
     /// The current versions of the overrides that apply to the placement, in order.
-    pub(crate) fn current(&self) -> &[Version] {
+    pub(crate) fn current_versions(&self) -> &[Version] {
         &self.current
     }
 
     /// Whether the current versions of all overrides have their snapshots.
-    pub(crate) const fn is_stored(&self) -> bool {
+    pub(crate) const fn has_all_snapshots(&self) -> bool {
         self.pending.is_empty()
     }
 
     /// Whether the current version of an override will get its snapshot in a moment.
-    pub(crate) fn has_pending(&self) -> bool {
+    pub(crate) fn has_pending_snapshot(&self) -> bool {
         let mut pending = self.pending.iter();
         pending.any(|pending| matches!(pending.trouble, StoreFailure::None))
     }
@@ -246,7 +246,12 @@ impl Resolved {
         }
         let mut pending = self.pending.iter();
         self.waiting.contains(&spec.target_cluster)
-            || pending.any(|pending| matches!(self.instead(pending, spec), Instead::Waits))
+            || pending.any(|pending| {
+                matches!(
+                    self.fallback_while_pending(pending, spec),
+                    PendingOverrideFallback::Waits
+                )
+            })
     }
 
     /// Messages about the versions without a snapshot that keep any of these bindings from its desired state, and
@@ -254,10 +259,14 @@ impl Resolved {
     #[must_use]
     pub fn notes(&self, bindings: &[Arc<Binding>]) -> Vec<String> {
         let concerns = |pending: &&Pending| {
-            selected(bindings).any(|binding| match self.instead(pending, &binding.spec) {
-                Instead::Waits => true,
-                Instead::Named(version) => version.key() == pending.version.key(),
-                Instead::Nothing => false,
+            selected(bindings).any(|binding| {
+                match self.fallback_while_pending(pending, &binding.spec) {
+                    PendingOverrideFallback::Waits => true,
+                    PendingOverrideFallback::Named(version) => {
+                        version.key() == pending.version.key()
+                    }
+                    PendingOverrideFallback::Nothing => false,
+                }
             })
         };
         let mut notes: Vec<String> = self
@@ -276,10 +285,14 @@ impl Resolved {
     }
 
     /// What a binding refers to while a version has no snapshot.
-    fn instead<'a>(&'a self, pending: &'a Pending, spec: &BindingSpec) -> Instead<'a> {
+    fn fallback_while_pending<'a>(
+        &'a self,
+        pending: &'a Pending,
+        spec: &BindingSpec,
+    ) -> PendingOverrideFallback<'a> {
         let cluster = self.cluster(&spec.target_cluster);
         if !pending.version.as_override().matches(cluster) {
-            return Instead::Nothing;
+            return PendingOverrideFallback::Nothing;
         }
         let parent = pending.version.parent();
         let effect = |version: &Version| {
@@ -292,9 +305,9 @@ impl Resolved {
             .filter_map(|key| self.known.get(&key))
             .find(|earlier| earlier.parent() == parent && effect(earlier) == wanted);
         match (same, &pending.trouble) {
-            (Some(earlier), _) => Instead::Named(earlier),
-            (None, StoreFailure::Refused(_)) => Instead::Named(&pending.version),
-            (None, StoreFailure::None | StoreFailure::ForNow(_)) => Instead::Waits,
+            (Some(earlier), _) => PendingOverrideFallback::Named(earlier),
+            (None, StoreFailure::Refused(_)) => PendingOverrideFallback::Named(&pending.version),
+            (None, StoreFailure::None | StoreFailure::ForNow(_)) => PendingOverrideFallback::Waits,
         }
     }
 
@@ -327,29 +340,32 @@ impl Resolved {
     /// The effect of a binding's overrides with the current labels of its cluster; none if it has no overrides.
     #[must_use]
     pub fn effect(&self, spec: &BindingSpec) -> Option<Effect> {
-        self.effect_with(spec, self.labels(&spec.target_cluster))
+        self.effect_with_labels(spec, self.labels(&spec.target_cluster))
     }
 
     /// The effect that a binding asks for. A changed label may still wait for its rollout.
     pub(crate) fn effect_of(&self, binding: &Binding) -> Option<Effect> {
         granted(binding).or_else(|| {
             let labels = labels_for(binding, self.labels(&binding.spec.target_cluster));
-            self.effect_with(&binding.spec, &labels)
+            self.effect_with_labels(&binding.spec, &labels)
         })
     }
 
     /// Whether the current labels and values of a binding's cluster would give it other manifests.
     #[doc(hidden)]
     #[must_use]
-    pub fn has_other_labels(&self, binding: &Binding) -> bool {
+    pub fn has_relevant_label_change(&self, binding: &Binding) -> bool {
         self.effect_of(binding) != self.effect(&binding.spec)
     }
 
-    pub(crate) fn effect_with(&self, spec: &BindingSpec, labels: &Labels) -> Option<Effect> {
+    pub(crate) fn effect_with_labels(&self, spec: &BindingSpec, labels: &Labels) -> Option<Effect> {
         let (cluster, overrides) = (&spec.target_cluster, OverrideSnapshots::from(spec));
         let found = Vec::from_iter(overrides.keys().map(|key| self.version(key)));
-        let (tables, name) = (self.tables(&spec.resource_snapshot_name), cluster.as_str());
-        effect_of(
+        let (tables, name) = (
+            self.variant_tables(&spec.resource_snapshot_name),
+            cluster.as_str(),
+        );
+        effect_on_cluster(
             self.placement.as_ref()?,
             &found,
             tables,
@@ -411,7 +427,7 @@ impl Resolved {
 }
 
 /// The effect of overrides and variants on a cluster; none if a version has neither.
-pub(crate) fn effect_of(
+pub(crate) fn effect_on_cluster(
     placement: &ObjectKey,
     versions: &[Result<Version, Missing>],
     tables: &[Table],

@@ -32,7 +32,7 @@ impl Version {
     /// Key of the override, from the name of the snapshot, because labels can be edited.
     #[must_use]
     pub fn parent(&self) -> ObjectKey {
-        self.parts().0
+        self.override_key_and_index().0
     }
 
     /// Kind and key of the override.
@@ -49,11 +49,11 @@ impl Version {
     /// would swap places whenever an override is edited.
     #[must_use]
     pub fn precedence(&self) -> impl Ord + use<> {
-        self.parts()
+        self.override_key_and_index()
     }
 
     /// Key of the override, and the index.
-    fn parts(&self) -> (ObjectKey, u64) {
+    fn override_key_and_index(&self) -> (ObjectKey, u64) {
         let key = self.key();
         let parts = key.name.rsplit_once('-');
         match parts.and_then(|(name, index)| Some((name, index.parse().ok()?))) {
@@ -72,7 +72,7 @@ impl Version {
     }
 
     /// The override's spec, as JSON.
-    pub(crate) fn content(&self) -> serde_json::Value {
+    pub(crate) fn spec_json(&self) -> serde_json::Value {
         match self {
             Self::Cluster(snapshot) => serde_json::json!(snapshot.spec.override_spec),
             Self::Namespaced(snapshot) => serde_json::json!(snapshot.spec.override_spec),
@@ -83,19 +83,19 @@ impl Version {
     #[must_use]
     pub fn as_override(&self) -> Override<'_> {
         match self {
-            Self::Cluster(snapshot) => of_cluster(snapshot),
-            Self::Namespaced(snapshot) => of_namespace(snapshot),
+            Self::Cluster(snapshot) => cluster_scoped_override(snapshot),
+            Self::Namespaced(snapshot) => namespaced_override(snapshot),
         }
     }
 }
 
 /// The content of a snapshot of a ClusterResourceOverride.
-pub(crate) fn of_cluster(snapshot: &ClusterResourceOverrideSnapshot) -> Override<'_> {
+pub(crate) fn cluster_scoped_override(snapshot: &ClusterResourceOverrideSnapshot) -> Override<'_> {
     Override::of_cluster(&snapshot.name_any(), &snapshot.spec.override_spec)
 }
 
 /// The content of a snapshot of a ResourceOverride.
-pub(crate) fn of_namespace(snapshot: &ResourceOverrideSnapshot) -> Override<'_> {
+pub(crate) fn namespaced_override(snapshot: &ResourceOverrideSnapshot) -> Override<'_> {
     let namespace = snapshot.metadata.namespace.as_deref().unwrap_or_default();
     Override::of_namespace(
         namespace,

@@ -29,23 +29,25 @@ use windlass_status::duration;
 use windlass_status::ready::Readiness;
 use windlass_status::runs::{clusters, clusters_in, find, index_used, is_going_back};
 
-use self::progress::Progress;
-use super::cluster::{Clusters, Origin};
-use super::context::Context;
-use super::draft::Draft;
-use super::gates::auto_run_record::{Admission, AutoRunRecord, Intent, RecordedVersion, digest};
-use super::gates::hold::Change;
-use super::gates::report::Note;
-use super::gates::runs::unknown_stage;
+use self::progress::AutoRunProgress;
+use super::cluster::{ClusterPlans, VersionOrigin};
+use super::context::PlanContext;
+use super::draft::PlanDraft;
+use super::gates::auto_run_record::{
+    AutoRunIntent, AutoRunRecord, RecordedVersion, RunAdmission, digest,
+};
+use super::gates::hold::RolloutChange;
+use super::gates::report::GateNote;
+use super::gates::runs::unknown_stage_error;
 use super::gates::{Due, GatePlan};
 use super::output::{RunsPlan, sooner};
 use super::picture::Writes;
-use super::protection::would_hold;
-use super::runs::{RunFacts, RunPlanner, is_initialized_by, run_binding, unresolved};
+use super::protection::is_kept_if_deselected;
+use super::runs::{RunFacts, RunPlanner, is_initialized_by, to_run_binding, unresolved};
 use super::stored::StoredBinding;
-use super::succeeded::Succeeded;
+use super::succeeded::LastSucceededVersion;
 use super::summary::is_in_progress;
-use super::wanted::{self, Fate};
+use super::wanted::{self, RunDisposition};
 use crate::effect::Effect;
 use crate::owner::owner_reference;
 use crate::removal::is_selected;
@@ -59,20 +61,20 @@ const LONGEST_NAME: usize = 63;
 const LONGEST_CAUSE: usize = 200;
 
 /// The inputs of the decision.
-struct Auto<'a> {
-    context: &'a Context<'a>,
+struct AutoRunPlanner<'a> {
+    context: &'a PlanContext<'a>,
     facts: &'a RunFacts<'a>,
     settings: &'a AutoRun,
-    progress: Progress<'a>,
-    succeeded: Option<Succeeded<'a>>,
+    progress: AutoRunProgress<'a>,
+    succeeded: Option<LastSucceededVersion<'a>>,
 }
 
 /// Adds the run that the hub has created last to the record. Returns whether there is one.
-fn admit(context: &Context<'_>, plan: &mut GatePlan) -> bool {
+fn admit_created_run(context: &PlanContext<'_>, plan: &mut GatePlan) -> bool {
     let runs = context.picture.runs.iter().map(|open| &*open.run);
     let next = runs.filter(|run| !is_initialized(run)).filter_map(|run| {
         match context.auto_runs.admission(context.picture, run) {
-            Admission::Next(intent) => Some((run, intent)),
+            RunAdmission::Next(intent) => Some((run, intent)),
             _ => None,
         }
     });
@@ -83,21 +85,28 @@ fn admit(context: &Context<'_>, plan: &mut GatePlan) -> bool {
     true
 }
 
-fn write_record(record: &AutoRunRecord, context: &Context<'_>, plan: &mut GatePlan) {
+fn write_record(record: &AutoRunRecord, context: &PlanContext<'_>, plan: &mut GatePlan) {
     plan.record = Some(json!(record).to_string());
     plan.due.clone_from(&context.gates.due);
     plan.report.kept.push(GateCondition::AutoRun);
-    plan.report.auto_run = context.gates.write_error.as_deref().map(not_started);
+    plan.report.auto_run = context
+        .gates
+        .write_error
+        .as_deref()
+        .map(run_not_started_note);
 }
 
 /// Decides about the next automatic run, and gives clusters without a version the last one that succeeded.
-pub(super) fn decide<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let (picture, plan) = (context.picture, &mut draft.gates);
-    if admit(context, plan) || picture.unselected.is_some() || !picture.is_external() {
+    if admit_created_run(context, plan) || picture.unselected.is_some() || !picture.is_external() {
         return;
     }
     let gates = context.gates;
-    let Some(settings) = gates.auto_run().filter(|_| gates.class_problem().is_none()) else {
+    let Some(settings) = gates
+        .auto_run_settings()
+        .filter(|_| gates.class_problem().is_none())
+    else {
         return;
     };
     let facts = &RunFacts::decided(
@@ -109,48 +118,48 @@ pub(super) fn decide<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     let lasting = unresolved(&picture.overrides, &facts.selected, &picture.bindings);
     let lasting = lasting.or_else(|| picture.refused.clone());
     let is_changing = picture.snapshot_waits
-        || picture.overrides.has_pending()
+        || picture.overrides.has_pending_snapshot()
         || picture.writes != Writes::Expected
         || draft.clusters.iter().any(|it| it.stored.is_none());
     if lasting.is_some() || is_changing {
-        plan.report.auto_run = lasting.as_deref().map(not_started);
+        plan.report.auto_run = lasting.as_deref().map(run_not_started_note);
         plan.report.kept.push(GateCondition::AutoRun);
         return;
     }
-    let auto = Auto {
+    let auto = AutoRunPlanner {
         context,
         facts,
         settings,
-        progress: Progress::of(context, &draft.runs),
-        succeeded: Succeeded::of(context),
+        progress: AutoRunProgress::of(context, &draft.runs),
+        succeeded: LastSucceededVersion::of(context),
     };
-    let mut record = auto.progress.updated();
-    let catch_up = auto.catch_up();
-    if catch_up.is_none() && auto.progress.active().is_none() {
+    let mut record = auto.progress.updated_record();
+    let catch_up = auto.catch_up_digest();
+    if catch_up.is_none() && auto.progress.active_run().is_none() {
         record.catch_up = None;
     }
     if record != context.auto_runs {
         return write_record(&record, context, plan);
     }
-    plan.expired = auto.progress.expired();
-    plan.report.auto_run = Some(auto.decide(catch_up, plan));
+    plan.expired = auto.progress.expired_runs();
+    plan.report.auto_run = Some(auto.plan_next_run(catch_up, plan));
     if let Some(succeeded) = &auto.succeeded {
         start_new_clusters(context, succeeded, &draft.runs, &mut draft.clusters);
-        if auto.progress.active().is_none() {
-            rename(succeeded, &mut draft.clusters);
+        if auto.progress.active_run().is_none() {
+            adopt_succeeded_snapshots(succeeded, &mut draft.clusters);
         }
     }
 }
 
 /// Gives clusters the snapshots of the last version that succeeded if they already have its content, as after a revert.
-fn rename(succeeded: &Succeeded<'_>, all: &mut Clusters<'_>) {
-    for stored in succeeded.misnamed() {
-        let version = succeeded.on(&stored.binding.spec);
+fn adopt_succeeded_snapshots(succeeded: &LastSucceededVersion<'_>, all: &mut ClusterPlans<'_>) {
+    for stored in succeeded.bindings_needing_snapshot_swap() {
+        let version = succeeded.version_for_cluster(&stored.binding.spec);
         let cluster = all.get_mut(stored.cluster).filter(|it| it.update.is_none());
-        if let Some(cluster) = cluster.filter(|it| it.had() != Some(&version))
-            && cluster.may(Change::Settings)
+        if let Some(cluster) = cluster.filter(|it| it.version_before_plan() != Some(&version))
+            && cluster.request_change(RolloutChange::Settings)
         {
-            cluster.give(version, Origin::Inherited);
+            cluster.assign_version(version, VersionOrigin::Inherited);
         }
     }
 }
@@ -158,10 +167,10 @@ fn rename(succeeded: &Succeeded<'_>, all: &mut Clusters<'_>) {
 /// The last version that succeeded has passed its approvals and checks. So a cluster without any version doesn't wait
 /// for a run, which may be days away.
 fn start_new_clusters(
-    context: &Context<'_>,
-    succeeded: &Succeeded<'_>,
+    context: &PlanContext<'_>,
+    succeeded: &LastSucceededVersion<'_>,
     runs: &RunsPlan,
-    all: &mut Clusters<'_>,
+    all: &mut ClusterPlans<'_>,
 ) {
     let stored = context
         .picture
@@ -184,37 +193,40 @@ fn start_new_clusters(
     );
     for cluster in all
         .iter_mut()
-        .filter(|it| it.role.is_selected() && it.given().is_none())
+        .filter(|it| it.role.is_selected() && it.version_after_plan().is_none())
     {
         let change = match cluster.record.lost_snapshot {
-            Some(_) => Change::Replacement,
-            None => Change::CatchUp,
+            Some(_) => RolloutChange::Replacement,
+            None => RolloutChange::CatchUp,
         };
         let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));
-        if was_selected && !busy.contains(&*cluster.name) && cluster.may(change) {
-            cluster.give(succeeded.on(&cluster.spec()), Origin::Inherited);
+        if was_selected && !busy.contains(&*cluster.name) && cluster.request_change(change) {
+            cluster.assign_version(
+                succeeded.version_for_cluster(&cluster.spec()),
+                VersionOrigin::Inherited,
+            );
         }
     }
 }
 
-fn not_started(why: &str) -> Note {
+fn run_not_started_note(why: &str) -> GateNote {
     let message = format!("No update run can start: {why}");
-    Note::new(GateReason::RunNotStarted, &message)
+    GateNote::new(GateReason::RunNotStarted, &message)
 }
 
-impl Auto<'_> {
-    fn decide(&self, catch_up: Option<String>, plan: &mut GatePlan) -> Note {
+impl AutoRunPlanner<'_> {
+    fn plan_next_run(&self, catch_up: Option<String>, plan: &mut GatePlan) -> GateNote {
         let (picture, record) = (self.context.picture, &self.context.auto_runs);
         let latest = self.context.latest_version();
         let is_new = record.started.as_ref() != Some(&latest.digest) && self.has_work();
-        let intent = |version: &RecordedVersion, catch_up: Option<String>| Intent {
+        let intent = |version: &RecordedVersion, catch_up: Option<String>| AutoRunIntent {
             after: record.last_uid(picture),
             version: version.clone(),
-            is_return: catch_up.is_none() && wanted::is_return(self.context),
+            is_return: catch_up.is_none() && wanted::is_revert_to_good_version(self.context),
             catch_up,
         };
-        let active = self.progress.active();
-        let is_held = is_new && !self.context.gates.may(Change::NewTarget);
+        let active = self.progress.active_run();
+        let is_held = is_new && !self.context.gates.allows_change(RolloutChange::NewTarget);
         let next = match &self.succeeded {
             _ if is_new && !is_held => Some(intent(latest, None)),
             Some(succeeded)
@@ -227,18 +239,20 @@ impl Auto<'_> {
         let known = self.context.gates.due.as_ref();
         plan.due = next
             .as_ref()
-            .map(|it| Due::after(known, digest(&json!(it)), picture.now));
-        let yields = |run| is_stuck(run) || wanted::fate(self.context, run) == Fate::Replaced;
+            .map(|it| Due::for_digest(known, digest(&json!(it)), picture.now));
+        let yields = |run| {
+            is_stuck(run) || wanted::run_disposition(self.context, run) == RunDisposition::Replaced
+        };
         match (active, next) {
             (Some(run), _) if is_going_back(run) && (is_held || !is_new || !yields(run)) => {
                 let message = format!("Update run {} takes its clusters back", run.name_any());
-                Note::new(GateReason::RunInProgress, &message)
+                GateNote::new(GateReason::RunInProgress, &message)
             }
-            (Some(run), None) if !is_held => in_progress(run, ""),
+            (Some(run), None) if !is_held => run_in_progress_note(run, ""),
             (Some(run), _) if is_held || !yields(run) => {
                 let index = latest.index;
                 plan.report.newer = Some(wanted::newer_version_message(self.context));
-                in_progress(
+                run_in_progress_note(
                     run,
                     &format!("; index {index} with the current overrides is next"),
                 )
@@ -248,10 +262,10 @@ impl Auto<'_> {
                     "Index {} waits until the placement is resumed",
                     latest.index
                 );
-                Note::new(GateReason::Paused, &message)
+                GateNote::new(GateReason::Paused, &message)
             }
-            (_, Some(next)) => self.start(&next, plan),
-            (_, None) => self.at_rest(),
+            (_, Some(next)) => self.plan_run_creation(&next, plan),
+            (_, None) => self.idle_note(),
         }
     }
 
@@ -259,19 +273,20 @@ impl Auto<'_> {
     /// any would only make them wait.
     fn has_work(&self) -> bool {
         let picture = self.context.picture;
-        self.context.selected().next().is_some()
-            && (!picture.manifests.is_empty() || self.progress.bound().next().is_some())
+        self.context.selected_bindings().next().is_some()
+            && (!picture.manifests.is_empty()
+                || self.progress.bindings_with_version().next().is_some())
     }
 
     /// Plans the creation of a run, unless it could not be initialized. That would use up the version's only run.
-    fn start(&self, intent: &Intent, plan: &mut GatePlan) -> Note {
+    fn plan_run_creation(&self, intent: &AutoRunIntent, plan: &mut GatePlan) -> GateNote {
         let run = self.new_run(intent);
-        if let Some(why) = self.obstacle(&run) {
-            return not_started(&why);
+        if let Some(why) = self.why_run_cannot_start(&run) {
+            return run_not_started_note(&why);
         }
-        let is_restored = self.context.auto_runs.succeeded().is_some()
+        let is_restored = self.context.auto_runs.last_succeeded_version().is_some()
             && self.succeeded.is_none()
-            && self.progress.bound().next().is_none();
+            && self.progress.bindings_with_version().next().is_none();
         let settle_time = self
             .context
             .gates
@@ -280,34 +295,34 @@ impl Auto<'_> {
         let quiet = match intent {
             _ if is_restored => QUIET_AFTER_RESTORE.max(settle_time),
             // A version that has succeeded is complete, so a long settle time would only delay it.
-            Intent {
+            AutoRunIntent {
                 is_return: true, ..
             }
-            | Intent {
+            | AutoRunIntent {
                 catch_up: Some(_), ..
             } => settle_time.min(SETTLE_TIME),
             _ => settle_time,
         };
-        let at = plan.due.as_ref().and_then(|due| due.end(quiet));
+        let at = plan.due.as_ref().and_then(|due| due.settle_deadline(quiet));
         let at = at.filter(|at| *at > self.context.picture.now && !self.context.gates.skips_delay);
         let note = match &self.context.gates.write_error {
-            Some(why) => not_started(why),
-            None if is_restored => in_progress(
+            Some(why) => run_not_started_note(why),
+            None if is_restored => run_in_progress_note(
                 &run,
                 " when it has not changed for 2m, because a restore may be in progress",
             ),
-            None if quiet > SETTLE_TIME => in_progress(
+            None if quiet > SETTLE_TIME => run_in_progress_note(
                 &run,
                 &format!(" when it has not changed for {}", duration::show(quiet)),
             ),
-            None => in_progress(&run, ""),
+            None => run_in_progress_note(&run, ""),
         };
         plan.wake_at = sooner(plan.wake_at, at);
         plan.run = at.is_none().then_some(run);
         note
     }
 
-    fn obstacle(&self, run: &UpdateRun) -> Option<String> {
+    fn why_run_cannot_start(&self, run: &UpdateRun) -> Option<String> {
         let (gates, name) = (self.context.gates, &self.settings.strategy_name);
         let class = gates.class()?;
         let Some(strategy) = gates.strategy.as_deref() else {
@@ -316,7 +331,7 @@ impl Auto<'_> {
                 class.name()
             ));
         };
-        if let Some(why) = unknown_stage(class, name, &strategy.spec) {
+        if let Some(why) = unknown_stage_error(class, name, &strategy.spec) {
             return Some(why);
         }
         let planner = RunPlanner::new(self.context, self.facts);
@@ -329,7 +344,7 @@ impl Auto<'_> {
         }
     }
 
-    fn new_run(&self, intent: &Intent) -> UpdateRun {
+    fn new_run(&self, intent: &AutoRunIntent) -> UpdateRun {
         let (picture, index) = (self.context.picture, intent.version.index);
         let key = picture.key();
         let mut suffix = digest(&json!(intent));
@@ -371,18 +386,18 @@ impl Auto<'_> {
     }
 
     /// A digest of what a catch-up run would do; none if there is nothing to do.
-    fn catch_up(&self) -> Option<String> {
+    fn catch_up_digest(&self) -> Option<String> {
         let (picture, succeeded) = (self.context.picture, self.succeeded.as_ref()?);
         let update = |stored: &StoredBinding<'_>| {
             let effect = picture.overrides.effect(&stored.binding.spec);
             json!([stored.binding.metadata.uid, effect.map(Effect::variables)])
         };
-        let mut work: Vec<_> = succeeded.lagging().map(update).collect();
+        let mut work: Vec<_> = succeeded.bindings_needing_catch_up().map(update).collect();
         let deselected = self.context.stored.iter().filter(|it| {
             it.binding.spec.state == BindingState::Unscheduled
                 && !it.is_deleting()
                 && it.version.is_some()
-                && !would_hold(&picture.placement, it.binding)
+                && !is_kept_if_deselected(&picture.placement, it.binding)
         });
         let removals: Vec<_> = deselected
             .map(|it| json!(it.binding.metadata.uid))
@@ -399,7 +414,7 @@ impl Auto<'_> {
             .context
             .stored
             .iter()
-            .map(|it| run_binding(self.context, it));
+            .map(|it| to_run_binding(self.context, it));
         let mut new = bindings.filter(|binding| {
             let is_selected = self.facts.selected.contains(&*binding.spec.target_cluster);
             is_selected && !binding.deleting && binding.moved_by.is_none()
@@ -408,36 +423,36 @@ impl Auto<'_> {
     }
 
     /// The note while no run is active or due.
-    fn at_rest(&self) -> Note {
+    fn idle_note(&self) -> GateNote {
         let (record, latest) = (&self.context.auto_runs, self.context.latest_version());
-        let what = if record.succeeded() != Some(latest) && self.has_work() {
+        let what = if record.last_succeeded_version() != Some(latest) && self.has_work() {
             format!("Index {} was not rolled out", latest.index)
         } else if record.catch_up.is_some() {
             "Some clusters could not catch up".to_owned()
         } else if self.has_work() {
-            return Note::new(GateReason::UpToDate, "No update run is needed");
+            return GateNote::new(GateReason::UpToDate, "No update run is needed");
         } else {
             let message = "An update run starts when the placement selects objects and clusters";
-            return Note::new(GateReason::UpToDate, message);
+            return GateNote::new(GateReason::UpToDate, message);
         };
-        let cause = text::shortened(&self.progress.last_outcome(), LONGEST_CAUSE);
+        let cause = text::shortened(&self.progress.last_attempt_message(), LONGEST_CAUSE);
         let mut letters = cause.trim_end_matches('.').chars();
         let first = letters.next().unwrap_or_default().to_uppercase();
         let message = format!(
             "{first}{}. {what}; to try again: windlass run retry {}",
             letters.as_str(),
-            self.progress.to_retry()
+            self.progress.retry_target()
         );
-        Note::new(GateReason::VersionNotRolledOut, &message)
+        GateNote::new(GateReason::VersionNotRolledOut, &message)
     }
 }
 
-fn in_progress(run: &UpdateRun, rest: &str) -> Note {
+fn run_in_progress_note(run: &UpdateRun, rest: &str) -> GateNote {
     let index = index_used(run).map(|index| index.to_string());
     let index = index.or_else(|| run.spec.resource_snapshot_index.clone());
     let what = index.map_or("the latest version".to_owned(), |it| format!("index {it}"));
     let message = format!("Update run {} rolls out {what}{rest}", run.name_any());
-    Note::new(GateReason::RunInProgress, &message)
+    GateNote::new(GateReason::RunInProgress, &message)
 }
 
 /// Whether a newer version may replace a run. A user's decision to stop it always holds.

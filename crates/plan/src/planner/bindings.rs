@@ -53,7 +53,7 @@ impl BindingPlan {
         let changed = |live: &Arc<Binding>| {
             let name = live.name_any();
             let next = match replaced.get(&name) {
-                Some(next) => Arc::new(written(next, Some(live))),
+                Some(next) => Arc::new(binding_after_write(next, Some(live))),
                 None => Arc::clone(live),
             };
             if !deleted.contains(&name) {
@@ -63,13 +63,16 @@ impl BindingPlan {
             next.metadata.deletion_timestamp.get_or_insert(Time(now));
             (!next.finalizers().is_empty()).then(|| Arc::new(next))
         };
-        let created = self.create.iter().map(|new| Arc::new(written(new, None)));
+        let created = self
+            .create
+            .iter()
+            .map(|new| Arc::new(binding_after_write(new, None)));
         existing.iter().filter_map(changed).chain(created).collect()
     }
 }
 
 /// A binding with the generation that it gets when it is written.
-fn written(next: &Binding, live: Option<&Binding>) -> Binding {
+fn binding_after_write(next: &Binding, live: Option<&Binding>) -> Binding {
     let mut next = next.clone();
     let generation = live.and_then(|live| live.metadata.generation);
     let is_new = live.is_none_or(|live| live.spec != next.spec);
@@ -116,11 +119,11 @@ pub fn digest_of(
 #[derive(Debug, Default)]
 pub struct Digests {
     /// Cached digests, by snapshot hash and override effect. Each key has only a few apply strategies.
-    known: BTreeMap<(String, Effect), Vec<Known>>,
+    known: BTreeMap<(String, Effect), Vec<ApplyStrategyDigest>>,
 }
 
 /// An apply strategy, and the digest for it.
-type Known = (EffectiveApply, Digest);
+type ApplyStrategyDigest = (EffectiveApply, Digest);
 
 impl Digests {
     /// As [`digest_of`], but cached.
@@ -144,11 +147,11 @@ impl Digests {
         overrides: &Resolved,
     ) -> Option<Digest> {
         let effect = overrides.effect_of(binding);
-        self.content(Assignment::of(&binding.spec), effect, groups, latest)
+        self.content_digest(Assignment::of(&binding.spec), effect, groups, latest)
     }
 
     /// The digest of a version whose overrides have this effect.
-    pub(super) fn content(
+    pub(super) fn content_digest(
         &mut self,
         version: Assignment<'_>,
         effect: Option<Effect>,
@@ -199,7 +202,7 @@ pub fn behind(
         let (spec, apply) = (&live.spec, live.spec.apply_strategy.as_ref());
         overrides.waits(spec)
             || Lists::of(spec) != overrides.lists(spec)
-            || overrides.has_other_labels(live)
+            || overrides.has_relevant_label_change(live)
             || wanted.is_some_and(|it| apply.is_none() || EffectiveApply::of(apply) != it)
     };
     let all = existing.iter();

@@ -12,10 +12,10 @@ use windlass_render::data::only_retains;
 use windlass_status::digest::Digest;
 
 use super::bindings::on;
-use super::context::Context;
-use super::gates::hold::{Change, Hold};
+use super::context::PlanContext;
+use super::gates::hold::{RolloutChange, RolloutHold};
 use super::stored::StoredBinding;
-use super::version::Version;
+use super::version::ResolvedVersion;
 use crate::record::{BindingRecord, Labels};
 use crate::removal::can_be_called_off;
 
@@ -27,22 +27,22 @@ pub(super) struct ClusterPlan<'a> {
     /// Its binding before this plan, with the version and the replicas that it serves, and its last version that was
     /// available. None if this plan creates the binding.
     pub stored: Option<&'a StoredBinding<'a>>,
-    pub role: Role,
+    pub role: RoleInPlacement,
     /// Why the latest policy has selected it, unless its binding already says so.
     pub decision: Option<ClusterDecision>,
-    /// The version that it gets in this plan. See [`Self::given`].
-    pub update: Option<Update>,
+    /// The version that it gets in this plan. See [`Self::version_after_plan`].
+    pub update: Option<VersionUpdate>,
     /// Its part in moves and evictions, and its counts. What depends on its version follows from `update`.
     pub record: BindingRecord,
     /// What would hold back a change.
-    pub holds: Vec<Hold>,
+    pub holds: Vec<RolloutHold>,
     /// What does hold one back.
-    pub waits_for: Vec<Hold>,
+    pub waits_for: Vec<RolloutHold>,
 }
 
 /// The part that a cluster has in the placement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Role {
+pub(super) enum RoleInPlacement {
     /// Its binding is being deleted, or the selection is unknown.
     Undecided,
     /// An eviction was interrupted after it had marked this cluster's binding. The eviction checks its budget again,
@@ -63,7 +63,7 @@ pub(super) enum Role {
     Removed,
 }
 
-impl Role {
+impl RoleInPlacement {
     pub const fn is_selected(self) -> bool {
         matches!(self, Self::Selected | Self::Extra) || self.is_set_aside()
     }
@@ -79,14 +79,14 @@ impl Role {
 }
 
 /// A version that a cluster gets now.
-pub(super) struct Update {
-    pub version: Version,
-    pub origin: Origin,
+pub(super) struct VersionUpdate {
+    pub version: ResolvedVersion,
+    pub origin: VersionOrigin,
 }
 
 /// Where a cluster's next version comes from.
-pub(super) enum Origin {
-    RollingUpdate(Change),
+pub(super) enum VersionOrigin {
+    RollingUpdate(RolloutChange),
     Run(RunOrigin),
     /// From another copy of its slot, or from the last run that succeeded.
     Inherited,
@@ -94,7 +94,7 @@ pub(super) enum Origin {
 
 /// Which way a run moves its clusters.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Course {
+pub(super) enum RunDirection {
     Forward,
     /// The run was created to return to an earlier version.
     Back,
@@ -104,7 +104,7 @@ pub(super) enum Course {
 
 pub(super) struct RunOrigin {
     pub uid: String,
-    pub course: Course,
+    pub course: RunDirection,
     /// The cluster's labels when the run started.
     pub labels: Labels,
 }
@@ -115,7 +115,7 @@ impl<'a> ClusterPlan<'a> {
             name: stored.cluster.to_owned(),
             binding_name: stored.name.to_owned(),
             stored: Some(stored),
-            role: Role::Undecided,
+            role: RoleInPlacement::Undecided,
             decision: None,
             update: None,
             record: stored.record.clone(),
@@ -125,11 +125,11 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// A selected cluster that has no binding; none until the removal of its last one has finished.
-    pub fn new(context: &Context<'_>, decision: ClusterDecision) -> Option<Self> {
+    pub fn new(context: &PlanContext<'_>, decision: ClusterDecision) -> Option<Self> {
         let (name, key) = (decision.cluster_name.clone(), context.picture.key());
         // A new binding stops such a removal, and takes over the remaining objects.
         let is_stopped = |it| can_be_called_off(it, context.picture.strategy()) || only_retains(it);
-        let ending = context.ending(&name);
+        let ending = context.deleting_bindings(&name);
         if !ending.iter().copied().all(is_stopped) {
             return None;
         }
@@ -146,7 +146,7 @@ impl<'a> ClusterPlan<'a> {
             name,
             binding_name,
             stored: None,
-            role: Role::Selected,
+            role: RoleInPlacement::Selected,
             decision: Some(decision),
             update: None,
             record: BindingRecord::default(),
@@ -156,29 +156,35 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// The version that it has been given before this plan.
-    pub fn had(&self) -> Option<&'a Version> {
+    pub fn version_before_plan(&self) -> Option<&'a ResolvedVersion> {
         self.stored?.version.as_ref()
     }
 
     /// The version that it has been given after this plan.
-    pub fn given(&self) -> Option<&Version> {
+    pub fn version_after_plan(&self) -> Option<&ResolvedVersion> {
         let update = self.update.as_ref();
-        update.map(|update| &update.version).or(self.had())
+        update
+            .map(|update| &update.version)
+            .or(self.version_before_plan())
     }
 
-    pub fn give(&mut self, version: Version, origin: Origin) {
-        self.update = Some(Update { version, origin });
+    pub fn assign_version(&mut self, version: ResolvedVersion, origin: VersionOrigin) {
+        self.update = Some(VersionUpdate { version, origin });
     }
 
     /// Whether nothing holds back a change. If something does, the cluster now waits for it.
-    pub fn may(&mut self, change: Change) -> bool {
-        self.may_skipping(change, &[])
+    pub fn request_change(&mut self, change: RolloutChange) -> bool {
+        self.request_change_skipping_gates(change, &[])
     }
 
-    /// As [`Self::may`], for a version that passes these gates.
-    pub fn may_skipping(&mut self, change: Change, skipped: &[SkippableGate]) -> bool {
+    /// As [`Self::request_change`], for a version that passes these gates.
+    pub fn request_change_skipping_gates(
+        &mut self,
+        change: RolloutChange,
+        skipped: &[SkippableGate],
+    ) -> bool {
         let mut is_free = true;
-        let stopping = self.holds.iter().filter(|hold| hold.stops(change));
+        let stopping = self.holds.iter().filter(|hold| hold.blocks_change(change));
         for hold in stopping.filter(|hold| !hold.is_skipped(skipped)) {
             is_free = false;
             if !self.waits_for.contains(hold) {
@@ -189,20 +195,23 @@ impl<'a> ClusterPlan<'a> {
     }
 
     /// Whether it has a binding after this plan that is not being deleted.
-    pub fn stays(&self) -> bool {
-        self.role != Role::Removed && !self.stored.is_some_and(StoredBinding::is_deleting)
+    pub fn has_binding_after_plan(&self) -> bool {
+        self.role != RoleInPlacement::Removed
+            && !self.stored.is_some_and(StoredBinding::is_deleting)
     }
 
     /// The state of its binding after this plan.
     pub fn state(&self) -> BindingState {
         let stored = self.stored.map(|it| &it.binding.spec.state);
         match (self.role, stored) {
-            (Role::Draining | Role::Deselected, _) => BindingState::Unscheduled,
+            (RoleInPlacement::Draining | RoleInPlacement::Deselected, _) => {
+                BindingState::Unscheduled
+            }
             _ if self.update.is_some() => BindingState::Bound,
             (role, Some(state)) if !role.is_decided() || *state != BindingState::Unscheduled => {
                 state.clone()
             }
-            _ if self.had().is_some() => BindingState::Bound,
+            _ if self.version_before_plan().is_some() => BindingState::Bound,
             _ => BindingState::Scheduled,
         }
     }
@@ -216,16 +225,16 @@ impl<'a> ClusterPlan<'a> {
     /// The labels that the overrides of its given version see, unless those are the current ones.
     pub fn pinned_labels(&self) -> Option<&Labels> {
         match self.update.as_ref().map(|update| &update.origin) {
-            Some(Origin::Run(run)) => Some(self.labels_in(run)),
+            Some(VersionOrigin::Run(run)) => Some(self.labels_for_run(run)),
             Some(_) => None,
             None => Some(&self.stored?.pinned_labels()?.labels),
         }
     }
 
     /// The labels that a run gives it. A rollback restores those from before the run.
-    pub fn labels_in<'b>(&'b self, run: &'b RunOrigin) -> &'b Labels {
+    pub fn labels_for_run<'b>(&'b self, run: &'b RunOrigin) -> &'b Labels {
         let pinned = self.stored.and_then(StoredBinding::pinned_labels);
-        let Some(pinned) = pinned.filter(|_| run.course == Course::Undoing) else {
+        let Some(pinned) = pinned.filter(|_| run.course == RunDirection::Undoing) else {
             return &run.labels;
         };
         let is_moved = self.record.update_run.as_ref() == Some(&run.uid);
@@ -236,16 +245,16 @@ impl<'a> ClusterPlan<'a> {
 
 /// The clusters of a plan. Besides its binding, a cluster may have earlier ones that are being deleted, or a duplicate.
 /// Each of those has a value, too, so that it counts until it is gone.
-pub(crate) struct Clusters<'a> {
+pub(crate) struct ClusterPlans<'a> {
     all: Vec<ClusterPlan<'a>>,
     /// The position of each cluster's own value.
     positions: HashMap<String, usize>,
 }
 
-impl<'a> Clusters<'a> {
+impl<'a> ClusterPlans<'a> {
     /// If the answer to a create is lost while a cluster's last binding disappears, the next attempt uses another name.
     /// The binding that has the cluster's objects, or else the older one, is then the cluster's own.
-    pub(crate) fn of(context: &'a Context<'a>) -> Self {
+    pub(crate) fn of(context: &'a PlanContext<'a>) -> Self {
         let stored = &context.stored;
         let rank = |at: usize| {
             let it = &stored[at];
@@ -281,12 +290,14 @@ impl<'a> Clusters<'a> {
     }
 
     /// The values of the bindings that are not being deleted: first each cluster's own, and then the duplicates.
-    pub(super) fn split(&mut self) -> (Vec<&mut ClusterPlan<'a>>, Vec<&mut ClusterPlan<'a>>) {
+    pub(super) fn partition_duplicates(
+        &mut self,
+    ) -> (Vec<&mut ClusterPlan<'a>>, Vec<&mut ClusterPlan<'a>>) {
         let (mut own, mut duplicates) = (Vec::new(), Vec::new());
         for (at, cluster) in self.all.iter_mut().enumerate() {
             if self.positions.get(&cluster.name) == Some(&at) {
                 own.push(cluster);
-            } else if cluster.stays() {
+            } else if cluster.has_binding_after_plan() {
                 duplicates.push(cluster);
             }
         }

@@ -19,20 +19,20 @@ use windlass_status::runs::index_used;
 
 use super::gates::Gates;
 use super::gates::auto_run_record::{AutoRunRecord, RecordedVersion};
-use super::gates::hold::Hold;
+use super::gates::hold::RolloutHold;
 use super::gates::windows::WindowStates;
 use super::other_clusters::OtherClusters;
 use super::picture::Picture;
 use super::replicas;
 use super::slots::{self, CopyHealth};
 use super::stored::StoredBinding;
-use super::version::{Version, Versions};
+use super::version::{ResolvedVersion, VersionResolver};
 use crate::record::Labels;
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
 
 /// The input of a plan. It sets the bindings that only retain objects aside, so that no step has to.
-pub struct Input<'a> {
+pub struct PlannerInput<'a> {
     /// The picture without those bindings, as if their removal had ended.
     pub(super) picture: Cow<'a, Picture>,
     pub(super) whole: &'a Picture,
@@ -41,12 +41,12 @@ pub struct Input<'a> {
     others: Option<&'a OtherClusters>,
 }
 
-impl<'a> Input<'a> {
+impl<'a> PlannerInput<'a> {
     /// The input for a picture that has the whole fleet.
     #[must_use]
     pub fn new(whole: &'a Picture, gates: &'a Gates) -> Self {
         Self {
-            picture: whole.active(),
+            picture: whole.with_active_bindings_only(),
             whole,
             gates,
             others: None,
@@ -55,13 +55,13 @@ impl<'a> Input<'a> {
 
     /// With `others`, the picture needs only the clusters that have bindings.
     #[must_use]
-    pub fn with_others(self, others: Option<&'a OtherClusters>) -> Self {
+    pub fn with_other_clusters(self, others: Option<&'a OtherClusters>) -> Self {
         Self { others, ..self }
     }
 }
 
 /// The input, and the facts that follow from it. No step changes them.
-pub(crate) struct Context<'a> {
+pub(crate) struct PlanContext<'a> {
     /// The picture without the bindings that only retain objects.
     pub picture: &'a Picture,
     /// The picture with those bindings. Their names, and those that they refer to, are taken.
@@ -76,7 +76,7 @@ pub(crate) struct Context<'a> {
     /// The request for a rebalance, if it is valid.
     pub rebalance: Option<Rebalance>,
     pub(super) auto_runs: AutoRunRecord,
-    pub(super) versions: Versions<'a>,
+    pub(super) versions: VersionResolver<'a>,
     /// The bindings of `picture`.
     pub stored: Vec<StoredBinding<'a>>,
     /// The bindings of `whole` that are being deleted, by cluster.
@@ -84,19 +84,23 @@ pub(crate) struct Context<'a> {
     members: HashMap<&'a str, &'a MemberCluster>,
 }
 
-impl<'a> Context<'a> {
-    pub fn new(input: &'a Input<'a>, latest: &'a LatestSnapshot, policy_snapshot: &'a str) -> Self {
-        Self::with_picture(input, &input.picture, latest, policy_snapshot)
+impl<'a> PlanContext<'a> {
+    pub fn new(
+        input: &'a PlannerInput<'a>,
+        latest: &'a LatestSnapshot,
+        policy_snapshot: &'a str,
+    ) -> Self {
+        Self::with_observed_state(input, &input.picture, latest, policy_snapshot)
     }
 
     /// A context whose steps see `active`. It can outlive the input.
-    pub fn with_picture(
-        input: &Input<'a>,
+    pub fn with_observed_state(
+        input: &PlannerInput<'a>,
         active: &'a Picture,
         latest: &'a LatestSnapshot,
         policy_snapshot: &'a str,
     ) -> Self {
-        let versions = Versions::new(active, latest, &input.gates.earlier_overrides);
+        let versions = VersionResolver::new(active, latest, &input.gates.earlier_overrides);
         let read = |binding: &'a Arc<Binding>| {
             StoredBinding::of(
                 active,
@@ -154,8 +158,8 @@ impl<'a> Context<'a> {
     }
 
     /// Whether a binding's cluster is unhealthy, and other clusters run its replicas. Update runs skip it.
-    pub(super) fn is_absent(&self, stored: &StoredBinding<'_>) -> bool {
-        slots::is_absent(&stored.record, || self.health(stored.cluster))
+    pub(super) fn is_down_with_replicas_moved(&self, stored: &StoredBinding<'_>) -> bool {
+        slots::is_down_with_replicas_moved(&stored.record, || self.health(stored.cluster))
     }
 
     pub(super) fn health(&self, cluster: &str) -> CopyHealth {
@@ -165,10 +169,10 @@ impl<'a> Context<'a> {
         )
     }
 
-    /// See [`slots::replaced`].
-    pub(super) fn replaced(&self) -> BTreeMap<&'a str, &'a Arc<Binding>> {
+    /// See [`slots::replacements_by_cluster`].
+    pub(super) fn replacements_by_cluster(&self) -> BTreeMap<&'a str, &'a Arc<Binding>> {
         let picture = self.picture;
-        slots::replaced(&picture.placement, &picture.bindings, &|it| self.health(it))
+        slots::replacements_by_cluster(&picture.placement, &picture.bindings, &|it| self.health(it))
     }
 
     /// Whether a cluster is leaving the fleet, or has left it.
@@ -180,12 +184,12 @@ impl<'a> Context<'a> {
     }
 
     /// The bindings of a cluster that are being deleted.
-    pub(super) fn ending(&self, cluster: &str) -> &[&'a Binding] {
+    pub(super) fn deleting_bindings(&self, cluster: &str) -> &[&'a Binding] {
         self.ending.get(cluster).map_or(&[], Vec::as_slice)
     }
 
     /// The bindings that are neither unscheduled nor being deleted.
-    pub(super) fn selected(&self) -> impl Iterator<Item = &StoredBinding<'a>> + Clone {
+    pub(super) fn selected_bindings(&self) -> impl Iterator<Item = &StoredBinding<'a>> + Clone {
         self.stored.iter().filter(|it| is_selected(it.binding))
     }
 
@@ -195,7 +199,7 @@ impl<'a> Context<'a> {
     }
 
     /// Whether a binding asks for the content that is on the hub now, whatever its snapshots are called.
-    pub(super) fn has_latest(&self, stored: &StoredBinding<'_>) -> bool {
+    pub(super) fn has_latest_content(&self, stored: &StoredBinding<'_>) -> bool {
         let latest = self.versions.latest(&stored.binding.spec);
         stored
             .version
@@ -212,7 +216,9 @@ impl<'a> Context<'a> {
     /// Whether [`Self::latest_version`] has everything that users have applied.
     pub(super) fn is_latest_known(&self) -> bool {
         let picture = self.picture;
-        picture.unselected.is_none() && !picture.snapshot_waits && picture.overrides.is_stored()
+        picture.unselected.is_none()
+            && !picture.snapshot_waits
+            && picture.overrides.has_all_snapshots()
     }
 
     /// Whether a recorded version has the content that is on the hub now.
@@ -223,7 +229,11 @@ impl<'a> Context<'a> {
     }
 
     /// The version that a run gives a cluster, with the cluster's current labels.
-    pub(super) fn version_in(&self, run: &UpdateRun, entry: &ClusterStatus) -> Option<Version> {
+    pub(super) fn version_from_run(
+        &self,
+        run: &UpdateRun,
+        entry: &ClusterStatus,
+    ) -> Option<ResolvedVersion> {
         let snapshot = master_snapshot(&run.spec.placement_name, index_used(run)?);
         let apply = run.status.as_ref()?.applied_strategy.as_ref();
         let (name, assignment) = (
@@ -248,25 +258,25 @@ impl<'a> Context<'a> {
             .as_ref()
             .filter(|_| is_selected(stored.binding));
         has.is_some_and(|has| {
-            self.version_in(run, entry)
+            self.version_from_run(run, entry)
                 .is_some_and(|given| has.has_content_of(&given))
         })
     }
 
     /// The gates that are closed for a cluster.
-    pub(super) fn holds_on(&self, cluster: &str, has_version: bool) -> Vec<Hold> {
-        let window = self.windows.hold(cluster, self.labels(cluster));
-        self.gates.holds_on(cluster, has_version, window)
+    pub(super) fn cluster_holds(&self, cluster: &str, has_version: bool) -> Vec<RolloutHold> {
+        let window = self.windows.hold_for_cluster(cluster, self.labels(cluster));
+        self.gates.cluster_holds(cluster, has_version, window)
     }
 
     /// The failover settings of the class.
-    pub(super) fn failover(&self) -> Option<&'a Failover> {
+    pub(super) fn failover_settings(&self) -> Option<&'a Failover> {
         self.gates.class().and_then(Class::failover)
     }
 
     /// Whether a binding that is to be removed must stay until other clusters have its replicas.
-    pub(super) fn keeps_replicas(&self, stored: &StoredBinding<'_>) -> bool {
-        replicas::are_needed(self.gates, stored.binding, stored.record.shares())
+    pub(super) fn are_replicas_still_needed(&self, stored: &StoredBinding<'_>) -> bool {
+        replicas::are_replicas_still_needed(self.gates, stored.binding, stored.record.shares())
             && !replicas::asks_for_no_cluster(self.picture)
     }
 }

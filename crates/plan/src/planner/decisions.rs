@@ -16,19 +16,19 @@ use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::is_initialized;
 use windlass_status::runs::{clusters, find, index_used};
 
-use super::cluster::{ClusterPlan, Role};
-use super::context::Context;
-use super::draft::Draft;
-use super::gates::auto_run_record::{Intent, is_automatic};
-use super::gates::hold::Change;
+use super::cluster::{ClusterPlan, RoleInPlacement};
+use super::context::PlanContext;
+use super::draft::PlanDraft;
+use super::gates::auto_run_record::{AutoRunIntent, is_automatic};
+use super::gates::hold::RolloutChange;
 use super::gates::is_rollback;
 use super::holds::confirm_selection;
 
-pub(super) fn record<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let mut next = context.gates.decided.clone();
     let mut skipped = Vec::new();
     for gate in SkippableGate::ALL {
-        let Some(version) = skip_after(context, gate, draft) else {
+        let Some(version) = gate_skip_after_plan(context, gate, draft) else {
             continue;
         };
         if version != SKIP_ENDED {
@@ -65,7 +65,11 @@ pub(super) fn record<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
 }
 
 /// The value of a skip after this plan; none if there has never been one.
-fn skip_after(context: &Context<'_>, gate: SkippableGate, draft: &mut Draft<'_>) -> Option<String> {
+fn gate_skip_after_plan(
+    context: &PlanContext<'_>,
+    gate: SkippableGate,
+    draft: &mut PlanDraft<'_>,
+) -> Option<String> {
     let (picture, value) = (
         context.picture,
         context.gates.decided.get(gate.skip_annotation())?,
@@ -81,9 +85,13 @@ fn skip_after(context: &Context<'_>, gate: SkippableGate, draft: &mut Draft<'_>)
     }
     let waits = |cluster: &ClusterPlan<'_>| {
         let latest = context.versions.latest(&cluster.spec());
-        matches!(cluster.role, Role::Deselected | Role::Draining)
-            || cluster.role.is_selected()
-                && !cluster.had().is_some_and(|it| it.has_content_of(&latest))
+        matches!(
+            cluster.role,
+            RoleInPlacement::Deselected | RoleInPlacement::Draining
+        ) || cluster.role.is_selected()
+            && !cluster
+                .version_before_plan()
+                .is_some_and(|it| it.has_content_of(&latest))
     };
     let mut runs = picture.runs.iter();
     let is_needed = value == latest && draft.clusters.iter().any(waits)
@@ -92,8 +100,8 @@ fn skip_after(context: &Context<'_>, gate: SkippableGate, draft: &mut Draft<'_>)
 }
 
 /// Whether a run rolls out the version with this digest.
-fn has_version(context: &Context<'_>, run: &UpdateRun, digest: &str) -> bool {
-    match Intent::of(run) {
+fn has_version(context: &PlanContext<'_>, run: &UpdateRun, digest: &str) -> bool {
+    match AutoRunIntent::of(run) {
         Some(intent) => intent.version.digest == digest,
         None => {
             context.latest_version().digest == digest
@@ -103,7 +111,10 @@ fn has_version(context: &Context<'_>, run: &UpdateRun, digest: &str) -> bool {
 }
 
 /// The gates that a run passes.
-pub(super) fn skipped_by_run(context: &Context<'_>, run: &UpdateRun) -> Vec<SkippableGate> {
+pub(super) fn gates_skipped_by_run(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+) -> Vec<SkippableGate> {
     let is_skipped = |gate: &SkippableGate| {
         let version = context.gates.decided.get(gate.skip_annotation());
         run.annotations().contains_key(gate.skipped_by_annotation())
@@ -114,7 +125,7 @@ pub(super) fn skipped_by_run(context: &Context<'_>, run: &UpdateRun) -> Vec<Skip
 
 /// Whether a run is a user's rollback that has not begun, and the placement would roll forward by itself afterwards.
 /// Once the run has begun, a user can resume the placement.
-pub(super) fn needs_pause(context: &Context<'_>, run: &UpdateRun) -> bool {
+pub(super) fn needs_pause(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
     let gates = context.gates;
     let is_about_to_begin = run.spec.state == Some(RunState::Run)
         && is_initialized(run)
@@ -122,10 +133,10 @@ pub(super) fn needs_pause(context: &Context<'_>, run: &UpdateRun) -> bool {
             .status
             .iter()
             .all(|it| find(&it.conditions, RunCondition::Progressing).is_none());
-    let rolls_forward = gates.auto_run().is_some()
+    let rolls_forward = gates.auto_run_settings().is_some()
         || gates.class_problem().is_some() && context.auto_runs.started.is_some();
     let differs = |entry| {
-        let version = context.version_in(run, entry);
+        let version = context.version_from_run(run, entry);
         version.is_none_or(|it| {
             !it.has_content_of(
                 &context
@@ -136,7 +147,7 @@ pub(super) fn needs_pause(context: &Context<'_>, run: &UpdateRun) -> bool {
     };
     is_about_to_begin
         && rolls_forward
-        && gates.may(Change::NewTarget)
+        && gates.allows_change(RolloutChange::NewTarget)
         && !is_automatic(run)
         && is_rollback(run, &context.picture.bindings)
         && clusters(run).any(differs)

@@ -34,14 +34,14 @@ use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS, Share, Shares};
 use windlass_render::ObjectId;
 use windlass_scheduler::division::Rules;
 
-use self::counts::{Count, Role, Seat};
+use self::counts::{ClusterAllocation, DivisionRole, ReplicaCount};
 use self::divided_versions::DividedVersions;
-use self::parties::Party;
-use self::summary::{Facts, Finding};
-use super::context::Context;
-use super::draft::Draft;
+use self::parties::DivisionParticipant;
+use self::summary::{Facts, WorkloadDivisionStatus};
+use super::context::PlanContext;
+use super::draft::PlanDraft;
 use super::gates::division_report::{DivisionReport, Reason};
-use super::gates::hold::Hold;
+use super::gates::hold::RolloutHold;
 use super::output::sooner;
 use super::replicas;
 use crate::shares::key_of;
@@ -51,22 +51,23 @@ use crate::workloads::{Workload, Workloads, any_asks};
 type ShareByWorkload = BTreeMap<String, Share>;
 
 /// Gives each cluster its counts.
-pub(super) fn divide<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(super) fn divide_replicas<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let (picture, class) = (context.picture, context.gates.class());
     let replicas = class.and_then(|class| class.spec().replicas.as_ref());
     let has_counts = context.stored.iter().any(|it| it.record.replicas.is_some());
-    let workloads = replicas::workloads(context.gates).filter(|_| picture.unselected.is_none());
+    let workloads =
+        replicas::workloads_to_divide(context.gates).filter(|_| picture.unselected.is_none());
     draft.gates.report.division = if replicas.is_none() && !has_counts {
-        without_rules(context)
+        report_missing_rules(context)
     } else if context.gates.class.is_none() && class_of(&*picture.placement).is_some() {
         // The user of a command may not read the class. That does not end the division.
         DivisionReport::default()
     } else if let Some(workloads) = workloads {
         // A class with an invalid selector can't be used, so it has no rules here.
         let rules = replicas.and_then(|replicas| Rules::new(replicas).ok());
-        with_workloads(context, draft, workloads, rules.as_ref())
+        divide_workloads(context, draft, workloads, rules.as_ref())
     } else {
-        hold_uncounted(context, draft);
+        hold_clusters_without_count(context, draft);
         let why = match context.gates.class_problem() {
             Some(_) => "The replica counts stay until the class can be used; see ClassReady",
             None => "The replica counts stay until the hub knows the selected workloads",
@@ -75,9 +76,9 @@ pub(super) fn divide<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
     };
 }
 
-fn with_workloads(
-    context: &Context<'_>,
-    draft: &mut Draft<'_>,
+fn divide_workloads(
+    context: &PlanContext<'_>,
+    draft: &mut PlanDraft<'_>,
     all: &Workloads,
     rules: Option<&Rules<'_>>,
 ) -> DivisionReport {
@@ -85,16 +86,16 @@ fn with_workloads(
     let mut versions = DividedVersions::new(context, &all.divided, &parties);
     let former = rules.map(|_| former::of(all, &parties, &mut versions));
     let former = former.unwrap_or_default();
-    let mut division = Division::new(context, all, &former, &parties, versions);
-    let mut findings: Vec<Finding> = all
+    let mut division = ReplicaDivision::new(context, all, &former, &parties, versions);
+    let mut findings: Vec<WorkloadDivisionStatus> = all
         .refused
         .iter()
-        .map(|it| Finding::new(Reason::WorkloadRefused, it.why.clone()))
+        .map(|it| WorkloadDivisionStatus::new(Reason::WorkloadRefused, it.why.clone()))
         .collect();
     for workload in &all.divided {
         findings.push(match rules {
             Some(_) => division.divide(workload),
-            None => division.freeze(workload),
+            None => division.freeze_shares(workload),
         });
         // One binding remembers the total, so that scaling doesn't rewrite all.
         if let Some(share) = division.shares_of(workload).next() {
@@ -124,25 +125,28 @@ fn with_workloads(
     report.missing = findings.into_iter().filter_map(|it| it.missing).collect();
     let times = parties
         .iter()
-        .flat_map(|it| [it.available_at(), it.deadline(context)]);
+        .flat_map(|it| [it.available_at(), it.availability_deadline(context)]);
     let available_at = times.flatten().filter(|at| *at > context.picture.now).min();
-    let (missing, records) = (division.versions.missing.take(), division.records());
+    let (missing, records) = (
+        division.versions.missing.take(),
+        division.into_share_records(),
+    );
     for (cluster, record) in draft
         .clusters
         .iter_mut()
-        .filter(|it| it.stays())
+        .filter(|it| it.has_binding_after_plan())
         .zip(records)
     {
         cluster.record.replicas = record.map(Ok);
     }
-    draft.need_content(missing);
+    draft.request_snapshot_content(missing);
     draft.gates.wake_at = sooner(draft.gates.wake_at, available_at);
     draft.continues |= !former.is_empty() || report.reason() == Some(Reason::Moving);
     report
 }
 
 /// Reports workloads that ask for division, although the placement has no rules for it.
-fn without_rules(context: &Context<'_>) -> DivisionReport {
+fn report_missing_rules(context: &PlanContext<'_>) -> DivisionReport {
     let has_no_class = class_of(&*context.picture.placement).is_none();
     if !(has_no_class || context.gates.class().is_some()) || !any_asks(&context.picture.manifests) {
         return DivisionReport::default();
@@ -156,25 +160,32 @@ fn without_rules(context: &Context<'_>) -> DivisionReport {
 
 /// Keeps an update run from giving a cluster a divided workload while no count can be computed. The cluster would run
 /// the snapshot's total.
-fn hold_uncounted(context: &Context<'_>, draft: &mut Draft<'_>) {
+fn hold_clusters_without_count(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) {
     let parties = parties::of(context, &draft.clusters, None);
     let mut versions = DividedVersions::new(context, &[], &parties);
-    let is_held = |it| Party::has_binding(it) && it.changes_version() && versions.lacks_count(it);
+    let is_held = |it| {
+        DivisionParticipant::has_binding(it) && it.changes_version() && versions.lacks_count(it)
+    };
     let held = Vec::from_iter(parties.iter().map(is_held));
     let missing = versions.missing;
-    for (cluster, is_held) in draft.clusters.iter_mut().filter(|it| it.stays()).zip(held) {
+    for (cluster, is_held) in draft
+        .clusters
+        .iter_mut()
+        .filter(|it| it.has_binding_after_plan())
+        .zip(held)
+    {
         if is_held {
             cluster.update = None;
-            cluster.waits_for.push(Hold::Count);
+            cluster.waits_for.push(RolloutHold::Count);
         }
     }
-    draft.need_content(missing);
+    draft.request_snapshot_content(missing);
 }
 
 /// The next shares of all parties, workload by workload.
-struct Division<'a> {
-    context: &'a Context<'a>,
-    parties: &'a [Party<'a>],
+struct ReplicaDivision<'a> {
+    context: &'a PlanContext<'a>,
+    parties: &'a [DivisionParticipant<'a>],
     versions: DividedVersions<'a>,
     /// The next shares of each party.
     next: Vec<ShareByWorkload>,
@@ -183,13 +194,13 @@ struct Division<'a> {
     is_first: bool,
 }
 
-impl<'a> Division<'a> {
+impl<'a> ReplicaDivision<'a> {
     /// Starts with the shares that stay as they are.
     fn new(
-        context: &'a Context<'a>,
+        context: &'a PlanContext<'a>,
         all: &Workloads,
         former: &[Workload],
-        parties: &'a [Party<'a>],
+        parties: &'a [DivisionParticipant<'a>],
         mut versions: DividedVersions<'a>,
     ) -> Self {
         let is_divided = |key: &String| all.divided.iter().chain(former).any(|it| it.key == *key);
@@ -197,7 +208,8 @@ impl<'a> Division<'a> {
         for party in parties {
             let stored = party.stored.iter().flat_map(|it| &it.workloads);
             let kept = stored.filter(|(key, _)| {
-                all.unknown.contains(*key) || !is_divided(key) && versions.divides(party, key)
+                all.unknown.contains(*key)
+                    || !is_divided(key) && versions.divides_workload(party, key)
             });
             next.push(
                 kept.map(|(key, share)| (key.clone(), share.clone()))
@@ -216,14 +228,14 @@ impl<'a> Division<'a> {
     }
 
     /// In the first rollout, an empty record reserves the share of a binding without a version.
-    fn reserves(&self, party: &Party<'_>) -> bool {
+    fn reserves_share(&self, party: &DivisionParticipant<'_>) -> bool {
         party.snapshot().is_none()
             && self.has_workloads
             && (self.is_first || party.stored.is_some())
     }
 
     /// Adds the next shares of one workload.
-    fn divide(&mut self, workload: &Workload) -> Finding {
+    fn divide(&mut self, workload: &Workload) -> WorkloadDivisionStatus {
         let (key, picture) = (&workload.key, self.context.picture);
         let id = std::cell::LazyCell::new(|| {
             let manifest = picture.manifests.iter().find(|it| key_of(&it.id) == *key);
@@ -232,65 +244,77 @@ impl<'a> Division<'a> {
         let (mut seats, mut positions, mut facts) = (Vec::new(), Vec::new(), Facts::default());
         let mut is_gradual = false;
         for (at, party) in self.parties.iter().enumerate() {
-            if party.has_overrides() && id.is_some_and(|id| party.leaves_out(picture, &id)) {
+            if party.has_overrides()
+                && id.is_some_and(|id| party.is_excluded_by_override(picture, &id))
+            {
                 continue;
             }
             let (role, count) = match party.role {
-                role if self.versions.divides(party, key) => (role, party.count(key)),
-                Role::Outgoing { .. } | Role::FailedOver => continue,
-                _ if self.reserves(party) || party.snapshot().is_some() => (Role::Reserved, None),
+                role if self.versions.divides_workload(party, key) => {
+                    (role, party.stored_replica_count(key))
+                }
+                DivisionRole::Outgoing { .. } | DivisionRole::FailedOver => continue,
+                _ if self.reserves_share(party) || party.snapshot().is_some() => {
+                    (DivisionRole::Reserved, None)
+                }
                 _ => {
                     facts.newcomers.push(party.cluster());
                     continue;
                 }
             };
             // A report of differences runs nothing, so there is nothing to wait for.
-            is_gradual |= role != Role::Reserved && !party.reports_diff();
-            seats.push(Seat {
+            is_gradual |= role != DivisionRole::Reserved && !party.reports_diff();
+            seats.push(ClusterAllocation {
                 cluster: party.cluster(),
                 role,
                 quota: party.quota,
                 count,
-                supply: party.supply(self.context, key),
+                supply: party.replica_availability(self.context, key),
                 target: 0,
             });
-            if role != Role::Reserved && !party.reports_diff() {
-                facts.available.push(party.available(self.context, key));
-                let rival = party.observed(key).and_then(|it| it.running.rival);
+            if role != DivisionRole::Reserved && !party.reports_diff() {
+                facts
+                    .available
+                    .push(party.available_replicas(self.context, key));
+                let rival = party.reported_replicas(key).and_then(|it| it.running.rival);
                 facts.rivals.extend(rival.map(|it| (it, party.cluster())));
             }
             positions.push(at);
         }
-        facts.leftover = counts::step(key, workload.total, &mut seats, is_gradual);
+        facts.leftover =
+            counts::advance_replica_counts(key, workload.total, &mut seats, is_gradual);
         for (seat, at) in seats.iter().zip(positions) {
             self.next[at].extend(
                 seat.count
-                    .map(|count| (key.clone(), share(workload, count))),
+                    .map(|count| (key.clone(), new_share(workload, count))),
             );
         }
-        Finding::of(workload, &seats, &facts)
+        WorkloadDivisionStatus::of(workload, &seats, &facts)
     }
 
     /// Keeps the shares of a workload that has no rules. Each cluster would otherwise run the total.
-    fn freeze(&mut self, workload: &Workload) -> Finding {
+    fn freeze_shares(&mut self, workload: &Workload) -> WorkloadDivisionStatus {
         let (key, mut sum, mut outgoing) = (&workload.key, 0, Vec::new());
         for (party, next) in self.parties.iter().zip(&mut self.next) {
-            if self.versions.divides(party, key) {
-                let earlier = party.supply(self.context, key).earlier;
+            if self.versions.divides_workload(party, key) {
+                let earlier = party.replica_availability(self.context, key).earlier;
                 let all = party
-                    .count(key)
+                    .stored_replica_count(key)
                     .map(|it| it.all)
                     .max(earlier)
                     .unwrap_or_default();
-                next.insert(key.clone(), share(workload, Count { all, settled: all }));
+                next.insert(
+                    key.clone(),
+                    new_share(workload, ReplicaCount { all, settled: all }),
+                );
                 sum += u64::from(all);
                 outgoing.extend(
-                    (all > 0 && matches!(party.role, Role::Outgoing { .. }))
+                    (all > 0 && matches!(party.role, DivisionRole::Outgoing { .. }))
                         .then_some(party.cluster()),
                 );
             }
         }
-        Finding::frozen(workload, sum, &outgoing)
+        WorkloadDivisionStatus::for_frozen_counts(workload, sum, &outgoing)
     }
 
     fn shares_of(&mut self, workload: &Workload) -> impl Iterator<Item = &mut Share> {
@@ -300,16 +324,16 @@ impl<'a> Division<'a> {
     }
 
     /// The next record of each party.
-    fn records(mut self) -> Vec<Option<Shares>> {
+    fn into_share_records(mut self) -> Vec<Option<Shares>> {
         let all = self.parties.iter().zip(std::mem::take(&mut self.next));
         all.map(|(party, next)| {
-            (self.reserves(party) || !next.is_empty()).then(|| record(party, next))
+            (self.reserves_share(party) || !next.is_empty()).then(|| next_share_record(party, next))
         })
         .collect()
     }
 }
 
-fn share(workload: &Workload, count: Count) -> Share {
+fn new_share(workload: &Workload, count: ReplicaCount) -> Share {
     let mut share = Share::default();
     share.count = count.all;
     share.path = (workload.path != DEFAULT_PATH).then(|| workload.path.clone());
@@ -318,14 +342,16 @@ fn share(workload: &Workload, count: Count) -> Share {
 }
 
 /// The record with these shares. Its serial increases if the cluster gets anything else.
-fn record(party: &Party<'_>, next: ShareByWorkload) -> Shares {
-    fn delivered(all: &ShareByWorkload) -> impl Iterator<Item = (&String, u32, &Option<String>)> {
+fn next_share_record(party: &DivisionParticipant<'_>, next: ShareByWorkload) -> Shares {
+    fn delivered_share_fields(
+        all: &ShareByWorkload,
+    ) -> impl Iterator<Item = (&String, u32, &Option<String>)> {
         all.iter()
             .map(|(key, share)| (key, share.count, &share.path))
     }
     let mut record = Shares::default();
     let stored = party.stored.unwrap_or(&record);
-    let differs = delivered(&stored.workloads).ne(delivered(&next));
+    let differs = delivered_share_fields(&stored.workloads).ne(delivered_share_fields(&next));
     record.serial = stored.serial.wrapping_add(differs.into());
     record.workloads = next;
     record

@@ -3,14 +3,14 @@
 use jiff::Timestamp;
 use windlass_scheduler::Schedule;
 
-use super::cluster::Clusters;
-use super::context::Context;
+use super::cluster::ClusterPlans;
+use super::context::PlanContext;
 use super::gates::GatePlan;
 use super::output::{Missing, RunsPlan};
 
 /// What the steps have decided so far.
-pub(crate) struct Draft<'a> {
-    pub clusters: Clusters<'a>,
+pub(crate) struct PlanDraft<'a> {
+    pub clusters: ClusterPlans<'a>,
     /// Why each cluster is selected or not. It is empty while the selection is unknown.
     pub schedule: Schedule,
     pub runs: RunsPlan,
@@ -24,11 +24,11 @@ pub(crate) struct Draft<'a> {
     pub missing: Option<Missing>,
 }
 
-impl<'a> Draft<'a> {
+impl<'a> PlanDraft<'a> {
     /// A draft that changes nothing.
-    pub fn of(context: &'a Context<'a>) -> Self {
+    pub fn of(context: &'a PlanContext<'a>) -> Self {
         Self {
-            clusters: Clusters::of(context),
+            clusters: ClusterPlans::of(context),
             schedule: Schedule {
                 selected: Vec::new(),
                 unselected: Vec::new(),
@@ -46,7 +46,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Asks for the content of a snapshot, if one is named.
-    pub(super) fn need_content(&mut self, snapshot: Option<String>) {
+    pub(super) fn request_snapshot_content(&mut self, snapshot: Option<String>) {
         self.missing = self.missing.take().or(snapshot.map(Missing::Content));
     }
 }

@@ -1,4 +1,4 @@
-//! The plan for one placement: a pure function from its [`Input`] to everything that must be written. The hub carries
+//! The plan for one placement: a pure function from its [`PlannerInput`] to everything that must be written. The hub carries
 //! it out in its order, and previews and `windlass wait` compare it with what exists.
 //!
 //! If a write fails, the hub adds that to the picture, and asks for a new plan.
@@ -13,15 +13,15 @@ use windlass_rollout::EvictionPlan;
 use windlass_scheduler::Schedule;
 
 use super::bindings::BindingPlan;
-use super::context::{Context, Input};
-use super::draft::Draft;
+use super::context::{PlanContext, PlannerInput};
+use super::draft::PlanDraft;
 use super::gates::GatePlan;
 use super::gates::report::Report;
 use super::output::{Missing, PlacementPlan};
 use super::picture::{Picture, Writes};
 use super::policy::PolicyPlan;
 use super::resource_snapshots::{self, SnapshotPlan};
-use super::steps::{STEPS, Step};
+use super::steps::{PlannerStep, STEPS};
 use super::{evictions, holds, policy, readiness, retention, scheduling, status, summary, writes};
 use crate::selection::error::SelectError;
 use crate::snapshots::LatestSnapshot;
@@ -36,8 +36,8 @@ pub struct Plan {
 
 /// Plans all writes for a placement.
 #[must_use]
-pub fn plan(input: Input<'_>) -> Plan {
-    let mut plan = decide(&input, STEPS);
+pub fn plan(input: PlannerInput<'_>) -> Plan {
+    let mut plan = execute_steps(&input, STEPS);
     // During a large rollout most reconciles end here, so they don't copy the picture.
     if input.picture.status_waits && input.picture.evictions.all.is_empty() {
         return plan;
@@ -45,10 +45,10 @@ pub fn plan(input: Input<'_>) -> Plan {
     let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
     report.is_edit_held = input.gates.is_edit_held;
     report.retained = retention::message(&input.whole.bindings);
-    let after = after(input.picture, &placement.bindings);
+    let after = observed_after_writes(input.picture, &placement.bindings);
     placement.evictions = evictions::plan(&after, input.gates, &placement.latest);
     if !after.status_waits
-        && let Some(draft) = status_of(&after, placement, report)
+        && let Some(draft) = status_after_writes(&after, placement, report)
     {
         let missing = draft.missing.map(Missing::Content);
         placement.missing = placement.missing.take().or(missing);
@@ -59,21 +59,21 @@ pub fn plan(input: Input<'_>) -> Plan {
 }
 
 /// Takes the steps. The result has neither the status nor the verdicts on evictions.
-pub(crate) fn decide(input: &Input<'_>, steps: &[&[Step]]) -> Plan {
+pub(crate) fn execute_steps(input: &PlannerInput<'_>, steps: &[&[PlannerStep]]) -> Plan {
     let (snapshots, latest) = next_snapshot(input.whole);
     let is_decided = input.picture.unselected.is_none();
     let mut policy = match is_decided {
         true => policy::plan(input.whole),
         false => PolicyPlan::default(),
     };
-    let context = Context::new(input, &latest, &policy.latest);
-    let mut draft = Draft::of(&context);
+    let context = PlanContext::new(input, &latest, &policy.latest);
+    let mut draft = PlanDraft::of(&context);
     for step in steps.iter().copied().flatten() {
         step(&context, &mut draft);
     }
-    holds::report(&context, &mut draft);
-    let bindings = writes::bindings(&context, &draft);
-    let Draft {
+    holds::report_blocking_gates(&context, &mut draft);
+    let bindings = writes::plan_binding_writes(&context, &draft);
+    let PlanDraft {
         schedule,
         runs,
         gates,
@@ -97,7 +97,7 @@ pub(crate) fn decide(input: &Input<'_>, steps: &[&[Step]]) -> Plan {
 
 /// What the selectors and the policy of a placement ask for. No class changes that.
 #[derive(Debug)]
-pub struct Goal {
+pub struct DesiredPlacement {
     /// The resource snapshot that is the latest after the next plan.
     pub latest: LatestSnapshot,
     /// Whether that plan creates it.
@@ -106,7 +106,7 @@ pub struct Goal {
     pub schedule: Schedule,
 }
 
-impl Goal {
+impl DesiredPlacement {
     #[must_use]
     pub fn of(picture: &Picture) -> Self {
         let (snapshots, latest) = next_snapshot(picture);
@@ -137,18 +137,22 @@ fn next_snapshot(picture: &Picture) -> (Option<SnapshotPlan>, LatestSnapshot) {
 /// The summary of the rollout after the writes of a plan.
 #[must_use]
 pub fn summary_after(picture: &Picture, plan: &PlacementPlan) -> Summary {
-    let after = after(Cow::Borrowed(picture), &plan.bindings);
-    let outdated = summary::outdated(&after, &plan.latest, &plan.bindings.held);
-    summary::of(&after, &plan.latest, &outdated)
+    let after = observed_after_writes(Cow::Borrowed(picture), &plan.bindings);
+    let outdated = summary::outdated_clusters(&after, &plan.latest, &plan.bindings.held);
+    summary::summarize_selected_clusters(&after, &plan.latest, &outdated)
 }
 
 /// The readiness after the writes of a plan. Unlike the status, it exists in every status form.
 #[must_use]
-pub fn readiness_after(picture: &Picture, plan: &PlacementPlan, gates: &GatePlan) -> Readiness {
+pub fn readiness_after_writes(
+    picture: &Picture,
+    plan: &PlacementPlan,
+    gates: &GatePlan,
+) -> Readiness {
     let none = PlacementStatus::default();
     let status = plan.status.as_ref().unwrap_or(&none);
-    readiness::of_plan(
-        &after(Cow::Borrowed(picture), &plan.bindings),
+    readiness::readiness_of_plan(
+        &observed_after_writes(Cow::Borrowed(picture), &plan.bindings),
         plan,
         &gates.report,
         status,
@@ -156,7 +160,10 @@ pub fn readiness_after(picture: &Picture, plan: &PlacementPlan, gates: &GatePlan
 }
 
 /// The picture after the writes of bindings.
-fn after<'a>(mut picture: Cow<'a, Picture>, plan: &BindingPlan) -> Cow<'a, Picture> {
+fn observed_after_writes<'a>(
+    mut picture: Cow<'a, Picture>,
+    plan: &BindingPlan,
+) -> Cow<'a, Picture> {
     if !plan.is_empty() && picture.writes == Writes::Expected {
         picture.to_mut().bindings = plan.after(&picture.bindings, picture.now);
     }
@@ -164,14 +171,20 @@ fn after<'a>(mut picture: Cow<'a, Picture>, plan: &BindingPlan) -> Cow<'a, Pictu
 }
 
 /// The status after the writes; none if there is nothing to report yet.
-fn status_of(after: &Picture, plan: &PlacementPlan, gates: &Report) -> Option<status::StatusDraft> {
+fn status_after_writes(
+    after: &Picture,
+    plan: &PlacementPlan,
+    gates: &Report,
+) -> Option<status::StatusDraft> {
     let scheduling = match &after.unselected {
-        None => return Some(status::decided(after, plan, gates)),
+        None => return Some(status::status_after_decision(after, plan, gates)),
         Some(SelectError::Pending(_)) => return None,
         Some(SelectError::User(message)) => Scheduling::InvalidSelectors(message),
         Some(SelectError::Unwritten(message) | SelectError::Api { message, .. }) => {
             Scheduling::Undecided(message)
         }
     };
-    Some(status::undecided(after, scheduling, plan, gates))
+    Some(status::status_without_decision(
+        after, scheduling, plan, gates,
+    ))
 }

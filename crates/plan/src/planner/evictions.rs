@@ -19,8 +19,8 @@ use windlass_status::freshness;
 use windlass_status::freshness::Freshness;
 
 use super::bindings::Digests;
-use super::context::Context;
-use super::draft::Draft;
+use super::context::PlanContext;
+use super::draft::PlanDraft;
 use super::gates::Gates;
 use super::open::OpenEvictions;
 use super::picture::Picture;
@@ -37,7 +37,7 @@ pub fn plan(picture: &Picture, gates: &Gates, latest: &LatestSnapshot) -> Evicti
     for verdict in &mut plan.verdicts {
         let is_marked =
             |binding: &Arc<Binding>| EVICTING.get(binding).as_ref() == Some(&verdict.eviction);
-        if let Some(binding) = must_move(picture, gates, verdict) {
+        if let Some(binding) = binding_to_drain_first(picture, gates, verdict) {
             verdict.outcome = Outcome::Waiting;
             verdict.why = Why {
                 message: format!(
@@ -56,7 +56,7 @@ pub fn plan(picture: &Picture, gates: &Gates, latest: &LatestSnapshot) -> Evicti
 }
 
 /// Marks the clusters whose replicas must move before their eviction, and unmarks those whose eviction is withdrawn.
-pub(super) fn mark<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(super) fn mark_evicting_clusters<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let mut records = context.stored.iter().map(|it| &it.record);
     if !records.any(|it| it.replicas.is_some() || it.evicting.is_some()) {
         return;
@@ -69,7 +69,7 @@ pub(super) fn mark<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         })
     };
     let moving = verdicts.iter().filter_map(|verdict| {
-        let binding = must_move(context.picture, context.gates, verdict)?;
+        let binding = binding_to_drain_first(context.picture, context.gates, verdict)?;
         Some((binding.name_any(), &verdict.eviction))
     });
     let moving: HashMap<_, _> = moving.collect();
@@ -88,13 +88,18 @@ pub(super) fn mark<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
 }
 
 /// The binding that a verdict would evict, if it still has replicas that are needed.
-fn must_move<'a>(picture: &'a Picture, gates: &Gates, verdict: &Verdict) -> Option<&'a Binding> {
+fn binding_to_drain_first<'a>(
+    picture: &'a Picture,
+    gates: &Gates,
+    verdict: &Verdict,
+) -> Option<&'a Binding> {
     let Outcome::Evict(uid) = &verdict.outcome else {
         return None;
     };
     let mut bindings = picture.bindings.iter().map(Arc::as_ref);
     let binding = bindings.find(|binding| binding.metadata.uid.as_ref() == Some(uid))?;
-    replicas::are_needed(gates, binding, shares_of(binding).as_ref()).then_some(binding)
+    replicas::are_replicas_still_needed(gates, binding, shares_of(binding).as_ref())
+        .then_some(binding)
 }
 
 /// Decides the evictions of a placement from its bindings, without regard to divided replicas.
@@ -105,7 +110,7 @@ pub fn verdicts(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
         return EvictionPlan::default();
     }
     if picture.placement.metadata.deletion_timestamp.is_some() {
-        return decide(EvictionTarget::Deleting, &[], open, picture.now);
+        return plan_open_evictions(EvictionTarget::Deleting, &[], open, picture.now);
     }
     let bindings = Vec::from_iter(picture.active_bindings());
     let uids: Vec<String> = bindings
@@ -116,10 +121,10 @@ pub fn verdicts(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
     let views: Vec<EvictionBinding<'_>> = bindings
         .iter()
         .zip(&uids)
-        .map(|(binding, uid)| view(picture, latest, &mut digests, binding, uid))
+        .map(|(binding, uid)| eviction_binding_view(picture, latest, &mut digests, binding, uid))
         .collect();
     let target = EvictionTarget::Stays(picture.policy());
-    decide(target, &views, open, picture.now)
+    plan_open_evictions(target, &views, open, picture.now)
 }
 
 /// Decides the evictions of a placement that does not exist.
@@ -129,7 +134,7 @@ pub fn of_missing(evictions: &[Arc<Eviction>], now: Timestamp) -> EvictionPlan {
         all: evictions.to_vec(),
         ..OpenEvictions::default()
     };
-    decide(EvictionTarget::Missing, &[], &open, now)
+    plan_open_evictions(EvictionTarget::Missing, &[], &open, now)
 }
 
 /// Whether the plan has consequences that can't be undone: a binding is deleted, or an eviction is rejected.
@@ -139,7 +144,7 @@ pub fn is_final(plan: &EvictionPlan) -> bool {
     verdicts.any(|verdict| matches!(verdict.outcome, Outcome::Evict(_) | Outcome::NotExecuted))
 }
 
-fn decide(
+fn plan_open_evictions(
     placement: EvictionTarget<'_>,
     bindings: &[EvictionBinding<'_>],
     open: &OpenEvictions,
@@ -156,7 +161,7 @@ fn decide(
 }
 
 /// The state of a binding, relative to the content that it was last given.
-fn view<'a>(
+fn eviction_binding_view<'a>(
     picture: &Picture,
     latest: &LatestSnapshot,
     digests: &mut Digests,
@@ -177,7 +182,7 @@ fn view<'a>(
         // The watch may not have reported the hub's own deletions yet.
         deleting: binding.metadata.deletion_timestamp.is_some()
             || picture.evictions.evicted.contains(uid),
-        readiness: Readiness::of(picture.classify(binding, digest), reports_diff),
+        readiness: Readiness::of(picture.binding_readiness(binding, digest), reports_diff),
         diff_reported: reports_diff && reported,
     }
 }

@@ -20,11 +20,11 @@ use windlass_gates::Problem;
 use windlass_gates::windows::Closed;
 
 pub use self::run::{Check, Run, Stage};
-use super::context::{Context, Input};
-use super::entry::{Plan, decide, plan};
-use super::gates::hold::{Change, Held};
+use super::context::{PlanContext, PlannerInput};
+use super::entry::{Plan, execute_steps, plan};
+use super::gates::hold::{BlockingGates, RolloutChange};
 use super::gates::is_rollback;
-use super::gates::report::Note;
+use super::gates::report::GateNote;
 use super::gates::windows::WindowStates;
 use super::gates::{GatePlan, GateSource, Gates};
 use super::output::PlacementPlan;
@@ -146,8 +146,8 @@ pub fn can_move(picture: &Picture, gates: &Gates) -> bool {
 pub fn next_opening(picture: &Picture, gates: &Gates) -> Option<Timestamp> {
     let windows = WindowStates::new(picture, gates);
     let clusters = picture.clusters.iter();
-    let mut held = Held::default();
-    for hold in clusters.filter_map(|it| windows.hold(&it.name_any(), it.labels())) {
+    let mut held = BlockingGates::default();
+    for hold in clusters.filter_map(|it| windows.hold_for_cluster(&it.name_any(), it.labels())) {
         held.add("", &hold);
     }
     held.by_window?.opens_at
@@ -173,7 +173,7 @@ pub fn settle(mut picture: Picture, source: &dyn GateSource) -> Settled {
     // Only an automatic run waits for these writes, and under another strategy they would be the rollout itself.
     if picture.is_external() {
         let gates = Gates::from_source(&picture, source);
-        let first = decide(&Input::new(&picture, &gates), ROLLOUT).placement;
+        let first = execute_steps(&PlannerInput::new(&picture, &gates), ROLLOUT).placement;
         add_snapshots(&mut picture, &first);
         picture.bindings = first.bindings.after(&picture.bindings, picture.now);
     }
@@ -183,7 +183,7 @@ pub fn settle(mut picture: Picture, source: &dyn GateSource) -> Settled {
         let Plan {
             placement: plan,
             gates: mut gated,
-        } = plan(Input::new(&picture, &gates));
+        } = plan(PlannerInput::new(&picture, &gates));
         let Some(record) = records.next().and_then(|_| gated.record.take()) else {
             return Settled {
                 picture,
@@ -214,12 +214,12 @@ impl Settled {
     #[must_use]
     pub fn forecast(&self) -> Forecast {
         let plan = &self.plan;
-        let input = Input::new(&self.picture, &self.gates);
-        let context = &Context::new(&input, &plan.latest, &plan.policy.latest);
+        let input = PlannerInput::new(&self.picture, &self.gates);
+        let context = &PlanContext::new(&input, &plan.latest, &plan.policy.latest);
         let run = self.gated.run.as_ref();
         let run = run.and_then(|run| Run::of(run, context, &plan.schedule));
         let new_clusters = self.new_clusters();
-        let held = self.held(context, run.as_ref());
+        let held = self.blocking_gates(context, run.as_ref());
         let report = &self.gated.report;
         let class = report.class.as_ref();
         let class = class.filter(|note| note.reason == GateReason::ClassValid);
@@ -233,13 +233,13 @@ impl Settled {
             }),
             problems: problems
                 .map(Notice::of_problem)
-                .chain(report.pause().map(Notice::of_note))
+                .chain(report.pause_note().map(Notice::of_note))
                 .collect(),
             closed_window: self.closed_window(context).map(|closed| ClosedWindow {
                 opens_at: closed.opens_at.map(Time),
                 waits: closed.awaited(),
             }),
-            dependencies: waiting(&held),
+            dependencies: dependency_waits(&held),
             holds_back: !held.is_empty(),
             no_run: report
                 .auto_run
@@ -252,8 +252,8 @@ impl Settled {
     }
 
     /// The closed windows of the selected clusters that open first.
-    fn closed_window(&self, context: &Context<'_>) -> Option<Closed> {
-        let mut held = Held::default();
+    fn closed_window(&self, context: &PlanContext<'_>) -> Option<Closed> {
+        let mut held = BlockingGates::default();
         for name in self
             .plan
             .schedule
@@ -261,22 +261,24 @@ impl Settled {
             .iter()
             .map(|it| &it.cluster_name)
         {
-            let hold = context.windows.hold(name, context.labels(name));
+            let hold = context.windows.hold_for_cluster(name, context.labels(name));
             hold.iter().for_each(|hold| held.add(name, hold));
         }
         held.by_window
     }
 
     /// The gates that clusters would wait for. The hub's plan has only those of a run's current stage.
-    fn held(&self, context: &Context<'_>, run: Option<&Run>) -> Held {
+    fn blocking_gates(&self, context: &PlanContext<'_>, run: Option<&Run>) -> BlockingGates {
         if !self.picture.is_external() {
             return self.gated.report.held.clone();
         }
         // No gate holds the return to a version that has succeeded.
         if self.gated.run.iter().any(|run| is_rollback(run, &[])) {
-            return Held::default();
+            return BlockingGates::default();
         }
-        let behind = context.selected().filter(|it| !context.is_up_to_date(it));
+        let behind = context
+            .selected_bindings()
+            .filter(|it| !context.is_up_to_date(it));
         let staged = run
             .iter()
             .flat_map(|run| &run.stages)
@@ -285,13 +287,15 @@ impl Settled {
             .map(|it| it.cluster)
             .chain(staged.map(String::as_str));
         let removed = run.iter().flat_map(|run| &run.removes);
-        let changes = updated.map(|it| (it, Change::Update));
-        let versioned = context.selected().filter(|it| it.version.is_some());
+        let changes = updated.map(|it| (it, RolloutChange::Update));
+        let versioned = context
+            .selected_bindings()
+            .filter(|it| it.version.is_some());
         let versioned = BTreeSet::from_iter(versioned.map(|it| it.cluster));
-        let mut held = Held::default();
-        for (cluster, change) in changes.chain(removed.map(|it| (&**it, Change::Removal))) {
-            let holds = context.holds_on(cluster, versioned.contains(cluster));
-            for hold in holds.iter().filter(|hold| hold.stops(change)) {
+        let mut held = BlockingGates::default();
+        for (cluster, change) in changes.chain(removed.map(|it| (&**it, RolloutChange::Removal))) {
+            let holds = context.cluster_holds(cluster, versioned.contains(cluster));
+            for hold in holds.iter().filter(|hold| hold.blocks_change(change)) {
                 held.add(cluster, hold);
             }
         }
@@ -327,10 +331,10 @@ impl Settled {
 
 impl Notice {
     fn of_problem(problem: &Problem) -> Self {
-        Self::of_note(&Note::new(problem.reason, &problem.message))
+        Self::of_note(&GateNote::new(problem.reason, &problem.message))
     }
 
-    fn of_note(note: &Note) -> Self {
+    fn of_note(note: &GateNote) -> Self {
         Self {
             reason: note.reason.as_str(),
             message: note.message.clone(),
@@ -338,7 +342,7 @@ impl Notice {
     }
 }
 
-fn waiting(held: &Held) -> Vec<Waiting> {
+fn dependency_waits(held: &BlockingGates) -> Vec<Waiting> {
     let mut all: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (cluster, waits) in &held.by_dependency {
         all.entry(waits.clone()).or_default().push(cluster.clone());

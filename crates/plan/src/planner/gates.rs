@@ -26,8 +26,8 @@ use windlass_gates::{Class, Problem};
 
 use self::auto_run_record::AutoRunRecord;
 use self::decided::Decided;
-use self::hold::{Change, Hold, Upgrade};
-use self::lag::Lag;
+use self::hold::{DependencyUpgrade, RolloutChange, RolloutHold};
+use self::lag::RolloutLag;
 pub use self::read::clusters_with_a_version;
 use self::report::Report;
 pub use self::runs::{check_name, has_verdict, is_rollback, metric_check_name};
@@ -98,7 +98,7 @@ pub(super) struct Dependency {
     placed: BTreeSet<String>,
     /// The clusters on which its assigned version is available.
     ready: BTreeSet<String>,
-    lag: Arc<Lag>,
+    lag: Arc<RolloutLag>,
 }
 
 /// An automatic run or a rolling update that is needed, and since when.
@@ -110,13 +110,13 @@ pub struct Due {
 
 impl Due {
     /// The state after a plan that needs what this digest stands for.
-    pub(super) fn after(known: Option<&Self>, digest: String, now: Timestamp) -> Self {
+    pub(super) fn for_digest(known: Option<&Self>, digest: String, now: Timestamp) -> Self {
         let known = known.filter(|known| known.digest == digest);
         let since = known.map_or(now, |known| known.since.min(now));
         Self { digest, since }
     }
 
-    pub(super) fn end(&self, settle_time: SignedDuration) -> Option<Timestamp> {
+    pub(super) fn settle_deadline(&self, settle_time: SignedDuration) -> Option<Timestamp> {
         self.since.checked_add(settle_time).ok()
     }
 }
@@ -132,7 +132,7 @@ pub struct GatePlan {
     pub annotations: Vec<(&'static str, String)>,
     /// For the placements that depend on this one, if there are any.
     #[doc(hidden)]
-    pub lag: Option<Lag>,
+    pub lag: Option<RolloutLag>,
     /// An automatic run to create. It starts after a later plan has added it to the record.
     pub run: Option<UpdateRun>,
     /// Metric checks to create.
@@ -161,7 +161,7 @@ impl Gates {
     }
 
     /// The settings of automatic runs, if the placement has such runs.
-    pub(super) fn auto_run(&self) -> Option<&AutoRun> {
+    pub(super) fn auto_run_settings(&self) -> Option<&AutoRun> {
         self.class()?
             .spec()
             .auto_run
@@ -173,7 +173,9 @@ impl Gates {
     #[doc(hidden)]
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.class.is_none() && self.dependencies.is_none() && self.holds().next().is_none()
+        self.class.is_none()
+            && self.dependencies.is_none()
+            && self.placement_holds().next().is_none()
     }
 
     pub(super) fn has_windows(&self) -> bool {
@@ -190,13 +192,13 @@ impl Gates {
     }
 
     /// Why nothing can fail over or rebalance.
-    pub(super) fn obstacle_to_moves(&self) -> Option<&Problem> {
+    pub(super) fn problem_blocking_moves(&self) -> Option<&Problem> {
         let class = self.class_problem().filter(|_| self.last_valid.is_none());
         class.or(self.dependency_problem())
     }
 
     /// The first dependency that a cluster waits for. It completes a sentence that ends with "waits".
-    pub(super) fn dependency(&self, cluster: &str) -> Option<String> {
+    pub(super) fn dependency_wait_message(&self, cluster: &str) -> Option<String> {
         let all = self.dependencies.as_ref()?.as_ref().ok()?;
         let first = all.iter().find(|it| !it.ready.contains(cluster))?;
         let state = match first.placed.contains(cluster) {
@@ -207,56 +209,62 @@ impl Gates {
     }
 
     /// The dependency whose latest version a cluster lacks. One whose version has failed comes first.
-    fn upgrade(&self, cluster: &str) -> Option<Upgrade> {
+    fn pending_dependency_upgrade(&self, cluster: &str) -> Option<DependencyUpgrade> {
         let all = self.dependencies.as_ref()?.as_ref().ok()?;
         let behind = all
             .iter()
             .filter(|it| it.placed.contains(cluster) && it.lag.includes(cluster));
         let first = behind.min_by_key(|it| !it.lag.has_failed)?;
-        Some(Upgrade {
+        Some(DependencyUpgrade {
             dependency: first.key.to_string(),
             has_failed: first.lag.has_failed,
         })
     }
 
     /// The gates that are closed for the whole placement.
-    fn holds(&self) -> impl Iterator<Item = Hold> {
+    fn placement_holds(&self) -> impl Iterator<Item = RolloutHold> {
         let holds = [
-            self.class_problem().map(|_| Hold::ClassProblem),
-            self.dependency_problem().map(|_| Hold::DependencyProblem),
-            self.decided.is_paused().then_some(Hold::Paused),
+            self.class_problem().map(|_| RolloutHold::ClassProblem),
+            self.dependency_problem()
+                .map(|_| RolloutHold::DependencyProblem),
+            self.decided.is_paused().then_some(RolloutHold::Paused),
         ];
         holds.into_iter().flatten()
     }
 
     /// Whether no hold on the whole placement stops a change.
-    pub(super) fn may(&self, change: Change) -> bool {
-        !self.holds().any(|hold| hold.stops(change))
+    pub(super) fn allows_change(&self, change: RolloutChange) -> bool {
+        !self
+            .placement_holds()
+            .any(|hold| hold.blocks_change(change))
     }
 
     /// The gates that are closed for a cluster, given the state of its windows. A problem of the class hides the others.
-    pub(super) fn holds_on(
+    pub(super) fn cluster_holds(
         &self,
         cluster: &str,
         has_version: bool,
-        window: Option<Hold>,
-    ) -> Vec<Hold> {
+        window: Option<RolloutHold>,
+    ) -> Vec<RolloutHold> {
         if self.class_problem().is_some() {
-            return vec![Hold::ClassProblem];
+            return vec![RolloutHold::ClassProblem];
         }
         let holds = [
             window,
-            self.upgrade(cluster)
+            self.pending_dependency_upgrade(cluster)
                 .filter(|_| has_version)
-                .map(Hold::Upgrade),
-            self.dependency(cluster).map(Hold::Dependency),
+                .map(RolloutHold::Upgrade),
+            self.dependency_wait_message(cluster)
+                .map(RolloutHold::Dependency),
         ];
-        self.holds().chain(holds.into_iter().flatten()).collect()
+        self.placement_holds()
+            .chain(holds.into_iter().flatten())
+            .collect()
     }
 }
 
 /// The earlier resource snapshots that a failover would give a replacement. They must not expire.
-pub(super) fn fallbacks(picture: &Picture) -> impl Iterator<Item = String> {
+pub(super) fn failover_fallback_snapshots(picture: &Picture) -> impl Iterator<Item = String> {
     let mut conditions = picture
         .placement
         .status
@@ -269,12 +277,12 @@ pub(super) fn fallbacks(picture: &Picture) -> impl Iterator<Item = String> {
 }
 
 /// The resource snapshot that newly selected clusters get, or that a rolling update goes back to. It must not expire.
-pub(super) fn pinned(picture: &Picture) -> Option<String> {
+pub(super) fn pinned_snapshot(picture: &Picture) -> Option<String> {
     if !picture.is_external() {
-        return decided::snapshot_of(picture, &Decided::of(picture).rollback_target()?);
+        return decided::rollback_snapshot_name(picture, &Decided::of(picture).rollback_target()?);
     }
     class_of(&*picture.placement)?;
     AutoRunRecord::of(&picture.placement)
-        .succeeded()?
+        .last_succeeded_version()?
         .snapshot(picture)
 }

@@ -14,7 +14,7 @@ use super::picture::Picture;
 const NAMED: usize = 3;
 
 /// Sets or removes the condition. It blocks nothing.
-pub(super) fn report(picture: &Picture, status: &mut PlacementStatus) {
+pub(super) fn report_ignored_health_rules(picture: &Picture, status: &mut PlacementStatus) {
     let list = status.conditions.get_or_insert_default();
     let class = class_of(&*picture.placement);
     let bindings = class.iter().flat_map(|_| &picture.bindings);

@@ -51,7 +51,7 @@ impl Ran {
     }
 
     /// The part of the version that a placement of this scope may restore.
-    fn within(mut self, scope: Scope) -> Self {
+    fn restrict_to_scope(mut self, scope: Scope) -> Self {
         if scope == Scope::Namespaced {
             (self.lists.cluster, self.labels) = (None, None);
         }
@@ -65,16 +65,16 @@ impl Ran {
 
 /// The versions of one cluster.
 #[derive(Default)]
-struct Timeline {
+struct ClusterVersionHistory {
     /// The cluster's versions, oldest first, except those that a run started but did not finish.
     good: Vec<Ran>,
     /// The last version that a run started on the cluster.
     last: Option<Ran>,
 }
 
-impl Timeline {
+impl ClusterVersionHistory {
     /// Adds a version that was found on the cluster, unless it is the one that the last run left there.
-    fn found(&mut self, mut found: Ran) {
+    fn add_observed_version(&mut self, mut found: Ran) {
         let is_same = |known: &&Ran| known.is_same_version(&found);
         if self.last.iter().any(|last| is_same(&last)) {
             return;
@@ -84,7 +84,7 @@ impl Timeline {
         self.good.push(found);
     }
 
-    fn before(&self, index: u64, position: usize) -> Option<&Ran> {
+    fn good_version_before(&self, index: u64, position: usize) -> Option<&Ran> {
         let mut all = self.good.iter();
         all.rfind(|ran| ran.index == index && ran.until <= position)
     }
@@ -96,7 +96,7 @@ pub struct History<'a> {
     scope: Scope,
     /// The update runs in the order in which they started. Runs that have not started come last.
     runs: Vec<&'a UpdateRun>,
-    clusters: BTreeMap<&'a str, Timeline>,
+    clusters: BTreeMap<&'a str, ClusterVersionHistory>,
     /// The version that each cluster's binding currently asks for.
     now: BTreeMap<&'a str, Ran>,
     /// Indexes that runs have started to roll out.
@@ -113,7 +113,7 @@ impl<'a> History<'a> {
     ) -> Self {
         let key = ObjectKey::of(placement);
         runs.retain(|run| is_run_of(placement, run));
-        runs.stable_sort_by_key(|run| order(run));
+        runs.stable_sort_by_key(|run| run_sort_key(run));
         let selected = bindings.iter().filter(|binding| is_selected(binding));
         let bindings: BTreeMap<&str, &Binding> = selected
             .map(|binding| (binding.spec.target_cluster.as_str(), *binding))
@@ -127,7 +127,7 @@ impl<'a> History<'a> {
             started: BTreeSet::new(),
         };
         for (position, run) in history.runs.clone().into_iter().enumerate() {
-            history.add(position, run, &bindings);
+            history.add_run(position, run, &bindings);
         }
         for (cluster, binding) in bindings {
             let Some(index) = history.index_of(&binding.spec.resource_snapshot_name) else {
@@ -136,15 +136,15 @@ impl<'a> History<'a> {
             let now = Ran {
                 index,
                 lists: Lists::of(&binding.spec),
-                labels: pinned::of_binding(binding).map(|record| record.labels),
+                labels: pinned::binding_pinned_labels(binding).map(|record| record.labels),
                 until: history.runs.len(),
             }
-            .within(history.scope);
+            .restrict_to_scope(history.scope);
             history
                 .clusters
                 .entry(cluster)
                 .or_default()
-                .found(now.clone());
+                .add_observed_version(now.clone());
             history.now.insert(cluster, now);
         }
         history
@@ -158,10 +158,17 @@ impl<'a> History<'a> {
         self.index_of(previous.resource_snapshot_name.as_deref()?)
     }
 
-    fn add(&mut self, position: usize, run: &'a UpdateRun, bindings: &BTreeMap<&str, &Binding>) {
+    fn add_run(
+        &mut self,
+        position: usize,
+        run: &'a UpdateRun,
+        bindings: &BTreeMap<&str, &Binding>,
+    ) {
         let Some(index) = index_used(run) else { return };
-        let mut recorded = pinned::of_run(run);
-        for cluster in clusters(run).filter(|cluster| has(cluster, RunCondition::Started)) {
+        let mut recorded = pinned::run_pinned_labels(run);
+        for cluster in
+            clusters(run).filter(|cluster| is_condition_true(cluster, RunCondition::Started))
+        {
             let name = cluster.cluster_name.as_str();
             let moved = bindings
                 .get(name)
@@ -170,7 +177,8 @@ impl<'a> History<'a> {
                 Some(Ran {
                     index: self.previous_index(previous)?,
                     lists: OverrideSnapshots::from(previous).into(),
-                    labels: moved.and_then(|binding| pinned::of_binding(binding)?.before),
+                    labels: moved
+                        .and_then(|binding| pinned::binding_pinned_labels(binding)?.before),
                     until: position,
                 })
             });
@@ -180,25 +188,25 @@ impl<'a> History<'a> {
                 labels: recorded.remove(name),
                 until: position + 1,
             }
-            .within(self.scope);
+            .restrict_to_scope(self.scope);
             self.started.insert(index);
             let timeline = self.clusters.entry(name).or_default();
             if let Some(previous) = previous {
-                timeline.found(previous.within(self.scope));
+                timeline.add_observed_version(previous.restrict_to_scope(self.scope));
             }
-            if has(cluster, RunCondition::Succeeded) && !has_rolled_back(run) {
+            if is_condition_true(cluster, RunCondition::Succeeded) && !has_rolled_back(run) {
                 timeline.good.push(given.clone());
             }
             timeline.last = Some(given);
         }
     }
 
-    fn position(&self, run: &str) -> Option<usize> {
+    fn run_position(&self, run: &str) -> Option<usize> {
         let mut runs = self.runs.iter();
         runs.position(|known| known.metadata.name.as_deref() == Some(run))
     }
 
-    fn good(&self, index: u64) -> impl Iterator<Item = &Ran> {
+    fn good_versions(&self, index: u64) -> impl Iterator<Item = &Ran> {
         let all = self.clusters.values().flat_map(|timeline| &timeline.good);
         all.filter(move |ran| ran.index == index)
     }
@@ -206,13 +214,13 @@ impl<'a> History<'a> {
     /// Whether runs have started to roll out an index, but it has not succeeded on any cluster.
     #[must_use]
     pub fn has_only_failed(&self, index: u64) -> bool {
-        self.started.contains(&index) && self.good(index).next().is_none()
+        self.started.contains(&index) && self.good_versions(index).next().is_none()
     }
 
     /// The run that came after clusters last got an index; none if no run did.
     #[must_use]
     pub fn run_after(&self, index: u64) -> Option<&'a str> {
-        let until = self.good(index).map(|ran| ran.until).max()?;
+        let until = self.good_versions(index).map(|ran| ran.until).max()?;
         self.runs.get(until)?.metadata.name.as_deref()
     }
 
@@ -225,11 +233,12 @@ impl<'a> History<'a> {
             end = position;
             let run = self.runs.get(position)?;
             if let Some(undone) = run.annotations().get(OVERRIDES_BEFORE) {
-                if clusters(run)
-                    .all(|it| has(it, RunCondition::Started) || has(it, RunCondition::Skipped))
-                    && clusters(run).next().is_some()
+                if clusters(run).all(|it| {
+                    is_condition_true(it, RunCondition::Started)
+                        || is_condition_true(it, RunCondition::Skipped)
+                }) && clusters(run).next().is_some()
                 {
-                    end = self.position(undone)?.min(position);
+                    end = self.run_position(undone)?.min(position);
                 }
                 continue;
             }
@@ -243,7 +252,7 @@ impl<'a> History<'a> {
             if index_used(run) != Some(index) || had != BTreeSet::from([index]) {
                 return None;
             }
-            if self.differs_from_before(index, position, run) {
+            if self.has_changed_overrides(index, position, run) {
                 return run.metadata.name.as_deref();
             }
         }
@@ -251,7 +260,7 @@ impl<'a> History<'a> {
     }
 
     /// Whether a cluster that the run changed now has different overrides than before the run.
-    fn differs_from_before(&self, index: u64, position: usize, run: &UpdateRun) -> bool {
+    fn has_changed_overrides(&self, index: u64, position: usize, run: &UpdateRun) -> bool {
         let moved = clusters(run).filter(|cluster| cluster.previous.is_some());
         moved
             .map(|cluster| cluster.cluster_name.as_str())
@@ -259,7 +268,7 @@ impl<'a> History<'a> {
                 let then = self
                     .clusters
                     .get(cluster)
-                    .and_then(|timeline| timeline.before(index, position));
+                    .and_then(|timeline| timeline.good_version_before(index, position));
                 then.zip(self.now.get(cluster)).is_some_and(|(then, now)| {
                     let labels = then.labels.as_ref().zip(now.labels.as_ref());
                     then.lists != now.lists || labels.is_some_and(|(then, now)| then != now)
@@ -271,10 +280,15 @@ impl<'a> History<'a> {
     /// last ran with the index. Clusters that never ran it are missing. None if the run does not exist.
     #[must_use]
     pub fn before(&self, index: u64, run: Option<&str>) -> Option<BTreeMap<&'a str, &Ran>> {
-        let position = run.map_or(Some(self.runs.len()), |run| self.position(run))?;
+        let position = run.map_or(Some(self.runs.len()), |run| self.run_position(run))?;
         let each = self.clusters.iter().filter_map(|(cluster, timeline)| {
             let later = || timeline.good.iter().find(|ran| ran.index == index);
-            Some((*cluster, timeline.before(index, position).or_else(later)?))
+            Some((
+                *cluster,
+                timeline
+                    .good_version_before(index, position)
+                    .or_else(later)?,
+            ))
         });
         Some(each.collect_map())
     }
@@ -310,11 +324,12 @@ pub fn overrides_for(
     let Some((before, index)) = run.annotations().get(OVERRIDES_BEFORE).zip(index) else {
         return current;
     };
-    let mut overrides = current.within(picture.key(), picture.clusters.clone());
+    let mut overrides =
+        current.with_placement_and_clusters(picture.key(), picture.clusters.clone());
     let bindings: Vec<_> = picture.bindings.iter().map(|binding| &**binding).collect();
     let history = History::of(&picture.placement, runs, &bindings);
     let Some(earlier) = history.before(index, Some(before)) else {
-        overrides.lose(format!(
+        overrides.set_restore_error(format!(
             "the annotation {OVERRIDES_BEFORE} names {before}, which is not an update run of this placement"
         ));
         return overrides;
@@ -329,7 +344,7 @@ pub fn overrides_for(
             if history.scope == Scope::Namespaced {
                 lists.cluster = overrides.lists(&binding.spec).cluster;
             }
-            overrides.restore(cluster, lists, ran.labels.clone(), find);
+            overrides.restore_cluster_overrides(cluster, lists, ran.labels.clone(), find);
         }
     }
     overrides
@@ -342,13 +357,14 @@ fn overrides_of_retry(
     current: Resolved,
     find: &dyn Fn(&ObjectKey) -> Option<Version>,
 ) -> Resolved {
-    let mut overrides = current.within(picture.key(), picture.clusters.clone());
+    let mut overrides =
+        current.with_placement_and_clusters(picture.key(), picture.clusters.clone());
     for entry in clusters(first) {
         let mut lists = Lists::from(OverrideSnapshots::from(entry));
         if Scope::of(first) == Scope::Namespaced {
             lists.cluster = overrides.lists(&on(&entry.cluster_name)).cluster;
         }
-        overrides.restore(&entry.cluster_name, lists, None, find);
+        overrides.restore_cluster_overrides(&entry.cluster_name, lists, None, find);
     }
     overrides
 }
@@ -362,7 +378,7 @@ pub fn is_run_of(placement: &Placement, run: &UpdateRun) -> bool {
 }
 
 /// Sort key for runs. Times have whole seconds, so within one second the run that was written last sorts last.
-fn order(run: &UpdateRun) -> impl Ord + use<> {
+fn run_sort_key(run: &UpdateRun) -> impl Ord + use<> {
     let starts =
         clusters(run).filter_map(|cluster| runs::find(&cluster.conditions, RunCondition::Started));
     let start = starts.map(|started| started.last_transition_time.0).min();
@@ -377,7 +393,7 @@ fn order(run: &UpdateRun) -> impl Ord + use<> {
     )
 }
 
-fn has(cluster: &ClusterStatus, type_: RunCondition) -> bool {
+fn is_condition_true(cluster: &ClusterStatus, type_: RunCondition) -> bool {
     runs::is(&cluster.conditions, type_)
 }
 

@@ -8,39 +8,44 @@ use windlass_api::decisions::SkippableGate;
 use windlass_gates::SETTLE_TIME;
 use windlass_status::decisions::reported_pause;
 
-use super::cluster::Clusters;
-use super::context::Context;
-use super::draft::Draft;
+use super::cluster::ClusterPlans;
+use super::context::PlanContext;
+use super::draft::PlanDraft;
 use super::gates::Due;
-use super::gates::hold::{Held, Hold};
+use super::gates::hold::{BlockingGates, RolloutHold};
 use super::output::{Missing, sooner};
 use super::slots;
 use super::stored::StoredBinding;
 use crate::overrides::resolved::Lists;
 
-pub(crate) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let picture = context.picture;
     let (skipped, is_settling) = match picture.is_external() {
         true => (Vec::new(), false),
-        false => (skipped(context), is_settling(context, draft)),
+        false => (
+            skipped_gates(context),
+            is_within_settle_time(context, draft),
+        ),
     };
     let is_resuming = is_resuming(context, draft);
     draft.gates.report.keeps_pause = is_resuming;
     for cluster in draft.clusters.iter_mut() {
-        let has_version = cluster.had().is_some();
-        cluster.holds = context.holds_on(&cluster.name, has_version);
+        let has_version = cluster.version_before_plan().is_some();
+        cluster.holds = context.cluster_holds(&cluster.name, has_version);
         cluster
             .holds
-            .extend((is_settling && has_version).then_some(Hold::Settling));
+            .extend((is_settling && has_version).then_some(RolloutHold::Settling));
         cluster.holds.retain(|hold| !hold.is_skipped(&skipped));
-        cluster.holds.extend(is_resuming.then_some(Hold::Settling));
+        cluster
+            .holds
+            .extend(is_resuming.then_some(RolloutHold::Settling));
         // An update run waits for overrides before it starts.
         if !picture.is_external() && picture.overrides.waits(&cluster.spec()) {
-            cluster.holds.push(Hold::Overrides);
+            cluster.holds.push(RolloutHold::Overrides);
         }
     }
     if context.gates.has_windows() {
-        note_lost_bindings(context, &mut draft.clusters);
+        mark_lost_binding_successors(context, &mut draft.clusters);
     }
 }
 
@@ -48,7 +53,7 @@ pub(crate) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
 const LAG_RETRY: SignedDuration = SignedDuration::from_millis(200);
 
 /// Whether a user has just resumed a rolling update, and the hub may not have stored the fix that came before that.
-fn is_resuming(context: &Context<'_>, draft: &mut Draft<'_>) -> bool {
+fn is_resuming(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
     let (picture, decided) = (context.picture, &context.gates.decided);
     let has_ended = !decided.is_paused() && reported_pause(&picture.placement).is_some();
     if !has_ended
@@ -58,11 +63,13 @@ fn is_resuming(context: &Context<'_>, draft: &mut Draft<'_>) -> bool {
     {
         return false;
     }
-    picture.snapshot_waits || picture.overrides.has_pending() || !confirm_selection(context, draft)
+    picture.snapshot_waits
+        || picture.overrides.has_pending_snapshot()
+        || !confirm_selection(context, draft)
 }
 
 /// Whether the API server confirms that the hub has seen all changes. If not, the hub asks, or asks again.
-pub(super) fn confirm_selection(context: &Context<'_>, draft: &mut Draft<'_>) -> bool {
+pub(super) fn confirm_selection(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
     let picture = context.picture;
     let is_current = picture
         .is_current
@@ -79,27 +86,27 @@ pub(super) fn confirm_selection(context: &Context<'_>, draft: &mut Draft<'_>) ->
 }
 
 /// The gates that the latest version passes in a rolling update.
-fn skipped(context: &Context<'_>) -> Vec<SkippableGate> {
+fn skipped_gates(context: &PlanContext<'_>) -> Vec<SkippableGate> {
     let decided = &context.gates.decided;
     let is_skipped = |gate: &SkippableGate| {
         decided.get(gate.skip_annotation()).is_some()
-            && decided.skips(*gate, &context.latest_version().digest)
+            && decided.skips_gate(*gate, &context.latest_version().digest)
     };
     SkippableGate::ALL.into_iter().filter(is_skipped).collect()
 }
 
 /// Whether a rolling update with dependencies has only just got its latest version.
-fn is_settling(context: &Context<'_>, draft: &mut Draft<'_>) -> bool {
+fn is_within_settle_time(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
     let (gates, now) = (context.gates, context.picture.now);
     if gates.dependencies.is_none() || gates.skips_delay {
         return false;
     }
-    let due = Due::after(
+    let due = Due::for_digest(
         gates.due.as_ref(),
         context.latest_version().digest.clone(),
         now,
     );
-    let end = due.end(SETTLE_TIME).filter(|end| *end > now);
+    let end = due.settle_deadline(SETTLE_TIME).filter(|end| *end > now);
     draft.gates.due = Some(due);
     draft.gates.wake_at = sooner(draft.gates.wake_at, end);
     end.is_some()
@@ -107,7 +114,7 @@ fn is_settling(context: &Context<'_>, draft: &mut Draft<'_>) -> bool {
 
 /// Marks the new bindings that follow one that was evicted or deleted, or whose cluster leaves. They need no window. A
 /// lost binding has only one successor, so that a placement can't grow during a freeze.
-fn note_lost_bindings(context: &Context<'_>, clusters: &mut Clusters<'_>) {
+fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut ClusterPlans<'_>) {
     let (picture, stored) = (context.picture, context.stored.iter());
     let mut new = clusters
         .iter_mut()
@@ -141,8 +148,8 @@ fn note_lost_bindings(context: &Context<'_>, clusters: &mut Clusters<'_>) {
 }
 
 /// Reports the gates that clusters wait for after all steps.
-pub(super) fn report(context: &Context<'_>, draft: &mut Draft<'_>) {
-    let mut held = Held::default();
+pub(super) fn report_blocking_gates(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) {
+    let mut held = BlockingGates::default();
     for cluster in draft.clusters.iter() {
         for hold in &cluster.waits_for {
             held.add(&cluster.name, hold);
@@ -152,5 +159,6 @@ pub(super) fn report(context: &Context<'_>, draft: &mut Draft<'_>) {
     if held.by_window.is_some() || !context.picture.runs.is_empty() {
         plan.wake_at = sooner(plan.wake_at, context.windows.next_change());
     }
-    plan.report.add(context.picture, context.gates, held);
+    plan.report
+        .add_gate_notes(context.picture, context.gates, held);
 }

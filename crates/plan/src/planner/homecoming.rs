@@ -15,7 +15,7 @@ use super::slots;
 use crate::record::{EVICTED, MOVES_TO};
 
 /// The bindings of clusters that a policy has given up, and that still have data of the placement.
-fn homes(picture: &Picture) -> Vec<&Binding> {
+fn deselected_bindings_with_data(picture: &Picture) -> Vec<&Binding> {
     let is_pick_n = slots::is_pick_n(picture);
     let has_data = |binding: &Binding| {
         let record = DataRecord::of(binding);
@@ -34,13 +34,13 @@ fn homes(picture: &Picture) -> Vec<&Binding> {
 
 /// Schedules so that a cluster with the placement's data wins ties against clusters that the placement got later. It
 /// never displaces a cluster that the current policy has chosen.
-pub(super) fn schedule<'a>(
+pub(super) fn schedule_with_data_affinity<'a>(
     picture: &'a Picture,
     existing: &[ExistingBinding<'a>],
     schedule: impl Fn(&[ExistingBinding<'_>]) -> Schedule,
 ) -> Schedule {
-    let (plain, homes) = (schedule(existing), homes(picture));
-    let Some(oldest) = homes.iter().map(|home| created(home)).min() else {
+    let (plain, homes) = (schedule(existing), deselected_bindings_with_data(picture));
+    let Some(oldest) = homes.iter().map(|home| creation_time(home)).min() else {
         return plain;
     };
     let is_established = |binding: &&ExistingBinding<'_>| {
@@ -48,7 +48,7 @@ pub(super) fn schedule<'a>(
         let is_older = all.any(|it| {
             it.spec.target_cluster == binding.cluster
                 && !it.spec.resource_snapshot_name.is_empty()
-                && created(it) <= oldest
+                && creation_time(it) <= oldest
         });
         !binding.deleting
             && binding.state != BindingState::Unscheduled
@@ -91,7 +91,7 @@ pub(super) fn schedule<'a>(
     schedule(&all)
 }
 
-fn created(binding: &Binding) -> Timestamp {
+fn creation_time(binding: &Binding) -> Timestamp {
     binding
         .creation_timestamp()
         .map_or(Timestamp::MAX, |it| it.0)

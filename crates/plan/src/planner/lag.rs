@@ -8,43 +8,46 @@ use windlass_status::ready::Readiness;
 use windlass_status::runs::{index_used, is};
 
 use super::cluster::ClusterPlan;
-use super::context::Context;
-use super::draft::Draft;
+use super::context::PlanContext;
+use super::draft::PlanDraft;
 use super::gates::auto_run_record::is_catch_up;
-use super::gates::lag::Lag;
+use super::gates::lag::RolloutLag;
 use super::runs;
 use super::stored::StoredBinding;
 use crate::selection::error::SelectError;
 
-pub(super) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(super) fn report_lag_to_dependents<'a>(
+    context: &'a PlanContext<'a>,
+    draft: &mut PlanDraft<'a>,
+) {
     let picture = context.picture;
     if !context.gates.has_dependents {
         return;
     }
     let lag = match context.is_latest_known() {
         // Users may have applied a version that the hub can't store.
-        false => Lag {
+        false => RolloutLag {
             has_failed: picture.refused.is_some()
                 || matches!(picture.unselected, Some(SelectError::User(_))),
-            ..Lag::unknown()
+            ..RolloutLag::unknown()
         },
         true => {
             // The plan's writes may or may not happen, so a cluster needs the version before and after them.
             let lacks_it = |cluster: &&ClusterPlan<'_>| {
                 let latest = context.versions.latest(&cluster.spec());
-                let both = [cluster.had(), cluster.given()];
+                let both = [cluster.version_before_plan(), cluster.version_after_plan()];
                 !both
                     .iter()
                     .all(|it| it.is_some_and(|it| it.has_content_of(&latest)))
             };
-            let is_unproven = is_unproven(context, draft);
+            let is_unproven = has_run_without_success(context, draft);
             let behind = draft
                 .clusters
                 .iter()
                 .filter(|it| it.role.is_selected())
                 .filter(|it| is_unproven || lacks_it(it));
-            let unverified = runs::unverified(context, &draft.runs);
-            Lag {
+            let unverified = runs::unverified_clusters(context, &draft.runs);
+            RolloutLag {
                 is_unknown: false,
                 clusters: behind
                     .map(|it| &*it.name)
@@ -59,20 +62,22 @@ pub(super) fn note<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
 }
 
 /// Whether the latest version has had its run, and has not succeeded. Clusters may keep it all the same.
-fn is_unproven(context: &Context<'_>, draft: &Draft<'_>) -> bool {
+fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
     let (picture, record) = (context.picture, &context.auto_runs);
-    if context.gates.auto_run().is_none() {
+    if context.gates.auto_run_settings().is_none() {
         return picture.is_external() && has_failed(context, draft);
     }
     let is_attempt = |run: &UpdateRun| {
         !is_catch_up(run) && run.spec.state.unwrap_or_default() != RunState::Initialize
     };
     record.started.as_ref() == Some(&context.latest_version().digest)
-        && !record.succeeded().is_some_and(|it| context.is_latest(it))
+        && !record
+            .last_succeeded_version()
+            .is_some_and(|it| context.is_latest(it))
         && !picture.runs.iter().any(|open| is_attempt(&open.run))
 }
 
-fn has_failed(context: &Context<'_>, draft: &Draft<'_>) -> bool {
+fn has_failed(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
     let (picture, gates) = (context.picture, context.gates);
     if !picture.is_external() {
         let is_broken = |it: &StoredBinding<'_>| {
@@ -83,10 +88,10 @@ fn has_failed(context: &Context<'_>, draft: &Draft<'_>) -> bool {
         };
         return gates.decided.rollback_target().is_some()
             || context
-                .selected()
-                .any(|it| is_broken(it) && context.has_latest(it));
+                .selected_bindings()
+                .any(|it| is_broken(it) && context.has_latest_content(it));
     }
-    if gates.auto_run().is_some() {
+    if gates.auto_run_settings().is_some() {
         let note = draft.gates.report.auto_run.as_ref();
         return note.is_some_and(|it| it.reason == GateReason::VersionNotRolledOut);
     }

@@ -53,6 +53,6 @@ pub mod waiting;
 mod wanted;
 pub(crate) mod writes;
 
-pub use self::context::Input;
-pub(crate) use self::entry::decide;
-pub use self::entry::{Goal, Plan, plan, readiness_after, summary_after};
+pub use self::context::PlannerInput;
+pub(crate) use self::entry::execute_steps;
+pub use self::entry::{DesiredPlacement, Plan, plan, readiness_after_writes, summary_after};

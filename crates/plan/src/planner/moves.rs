@@ -41,13 +41,13 @@ use windlass_status::duration;
 use windlass_status::ready::Readiness;
 use windlass_status::runs::index_used;
 
-pub(super) use self::result::verify;
-use self::slot::{Slot, SlotCopy, plus};
-use super::cluster::{ClusterPlan, Clusters, Role};
-use super::context::{Context, Input};
-use super::draft::Draft;
+pub(super) use self::result::verify_failovers;
+use self::slot::{ClusterCopy, ScheduledCopy, saturating_add_duration};
+use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
+use super::context::{PlanContext, PlannerInput};
+use super::draft::PlanDraft;
 use super::gates::Gates;
-use super::gates::hold::Hold;
+use super::gates::hold::RolloutHold;
 use super::gates::move_report::MoveReport;
 use super::output::sooner;
 use super::picture::Picture;
@@ -59,7 +59,7 @@ const FIRST_TRY: SignedDuration = SignedDuration::from_mins(5);
 
 /// What the moves of a placement decide besides the values of its clusters.
 #[derive(Debug, Default)]
-struct Moves {
+struct MoveDecisions {
     plan: MovePlan,
     report: MoveReport,
     wake_at: Option<Timestamp>,
@@ -69,22 +69,23 @@ struct Moves {
     is_covered: OnceCell<bool>,
 }
 
-impl Moves {
-    fn wake(&mut self, at: Timestamp) {
+impl MoveDecisions {
+    fn requeue_at(&mut self, at: Timestamp) {
         self.wake_at = sooner(self.wake_at, Some(at));
     }
 
-    fn note_failover(&mut self, state: MoveState, sentence: String) {
-        self.report.note(MoveCondition::Failover, state, sentence);
+    fn report_failover(&mut self, state: MoveState, sentence: String) {
+        self.report
+            .add_message(MoveCondition::Failover, state, sentence);
     }
 
-    fn are_replicas_covered(&self, context: &Context<'_>) -> bool {
+    fn are_replicas_covered(&self, context: &PlanContext<'_>) -> bool {
         *self
             .is_covered
             .get_or_init(|| result::are_replicas_covered(context))
     }
 
-    fn take(&mut self, step: Step) {
+    fn add_step(&mut self, step: Step) {
         self.plan.steps.push(step);
     }
 }
@@ -99,77 +100,84 @@ pub fn rebalance(
     gates: &Gates,
     allow_volumes: bool,
 ) -> Result<Vec<Route>, String> {
-    let input = Input::new(picture, gates);
+    let input = PlannerInput::new(picture, gates);
     let latest = picture.groups.newest().unwrap_or_default();
-    let context = &Context::new(&input, &latest, "");
+    let context = &PlanContext::new(&input, &latest, "");
     if !slots::is_pick_n(picture) {
         return Err(rebalance::ONLY_PICK_N.to_owned());
-    } else if let Some(obstacle) = obstacle(context) {
+    } else if let Some(obstacle) = find_move_blocker(context) {
         return Err(obstacle.why);
     }
-    let mut clusters = Clusters::of(context);
-    rebalance::propose(context, &Slot::all(context, &mut clusters), allow_volumes)
+    let mut clusters = ClusterPlans::of(context);
+    rebalance::propose_moves(
+        context,
+        &ScheduledCopy::all(context, &mut clusters),
+        allow_volumes,
+    )
 }
 
 /// Decides the moves. It adds new copies to the schedule, and takes out those that it deletes.
-pub(super) fn decide<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
-    if is_unused(context) {
+pub(super) fn plan_moves<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
+    if can_skip_moves(context) {
         return;
     }
-    let (mut moves, is_decided) = (Moves::default(), context.picture.unselected.is_none());
-    let mut slots = Slot::all(context, &mut draft.clusters);
+    let (mut moves, is_decided) = (
+        MoveDecisions::default(),
+        context.picture.unselected.is_none(),
+    );
+    let mut slots = ScheduledCopy::all(context, &mut draft.clusters);
     slots.retain(|slot| slot.copies.iter().any(|it| needs_decision(context, it)));
-    if is_decided && context.rebalance.is_none() && has_request(context) {
+    if is_decided && context.rebalance.is_none() && has_rebalance_request(context) {
         let example = r#"{"moves": [{"from": "CLUSTER", "to": "CLUSTER"}]}"#;
         let why = format!(
             "the annotation {REBALANCE} is invalid; remove it, or give it the form {example}"
         );
-        rebalance::blocked(&mut moves, MoveState::Blocked, &why);
+        rebalance::report_blocked(&mut moves, MoveState::Blocked, &why);
     }
-    match obstacle(context) {
-        Some(obstacle) => report_obstacle(context, &mut slots, &obstacle, &mut moves),
-        None => take_steps(context, &mut slots, &mut draft.schedule, &mut moves),
+    match find_move_blocker(context) {
+        Some(obstacle) => report_move_blocker(context, &mut slots, &obstacle, &mut moves),
+        None => advance_moves(context, &mut slots, &mut draft.schedule, &mut moves),
     }
     if is_decided {
         let added = slots
             .into_iter()
-            .filter_map(|slot| finish(context, slot, &mut moves));
+            .filter_map(|slot| finalize_scheduled_copy(context, slot, &mut moves));
         for cluster in Vec::from_iter(added) {
             // A copy without a version gets one from the rollout.
-            draft.continues |= cluster.given().is_none();
+            draft.continues |= cluster.version_after_plan().is_none();
             draft.clusters.add(cluster);
         }
         if let Some(settings) = context
-            .failover()
-            .filter(|_| !moves.report.has(MoveCondition::Failover))
+            .failover_settings()
+            .filter(|_| !moves.report.has_condition(MoveCondition::Failover))
         {
             let after = duration::show(settings.after());
             let sentence =
                 format!("No failover is needed. An unhealthy cluster fails over after {after}");
-            moves.note_failover(MoveState::NotNeeded, sentence);
+            moves.report_failover(MoveState::NotNeeded, sentence);
         }
     }
-    draft.need_content(moves.missing);
+    draft.request_snapshot_content(moves.missing);
     draft.gates.wake_at = sooner(draft.gates.wake_at, moves.wake_at);
     (draft.gates.moves, draft.gates.report.moves) = (moves.plan, moves.report);
 }
 
-fn take_steps(
-    context: &Context<'_>,
-    slots: &mut [Slot<'_, '_>],
+fn advance_moves(
+    context: &PlanContext<'_>,
+    slots: &mut [ScheduledCopy<'_, '_>],
     schedule: &mut Schedule,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) {
     let mut needs = Vec::new();
-    sharing::finish(context, slots, moves);
+    sharing::finish_replica_moves(context, slots, moves);
     for (at, slot) in slots.iter_mut().enumerate() {
-        volumes::remember(slot);
-        way_back::note_arrivals(context, slot, moves);
-        needs.extend(failover::find_loss(context, at, slot, moves));
+        volumes::record_reported_volumes(slot);
+        way_back::record_available_replacements(context, slot, moves);
+        needs.extend(failover::handle_lost_copies(context, at, slot, moves));
     }
-    failover::replace(context, slots, needs, schedule, moves);
-    rebalance::start(context, slots, schedule, moves);
-    way_back::fill_vacancy(context, slots, schedule, moves);
+    failover::add_replacements(context, slots, needs, schedule, moves);
+    rebalance::start_requested_moves(context, slots, schedule, moves);
+    way_back::promote_extra_copy(context, slots, schedule, moves);
     let is_serving = |name: &str| {
         let mut copies = slots.iter().filter_map(|slot| slot.find(name));
         context.is_healthy(name) && copies.all(|it| it.record.is_in_service())
@@ -179,21 +187,21 @@ fn take_steps(
         .iter()
         .any(|it| is_serving(&it.cluster_name));
     for slot in slots.iter_mut() {
-        way_back::settle(context, slot, has_others, moves);
-        set_aside(slot);
+        way_back::reconcile_copies(context, slot, has_others, moves);
+        set_aside_replaced_copies(slot);
     }
-    removal::remove(context, slots, schedule, moves);
+    removal::remove_marked_copies(context, slots, schedule, moves);
 }
 
 /// Whether the placement neither has moves nor can get any. Most placements end here.
-fn is_unused(context: &Context<'_>) -> bool {
-    context.failover().is_none()
-        && !has_lost_settings(context)
-        && !has_request(context)
+fn can_skip_moves(context: &PlanContext<'_>) -> bool {
+    context.failover_settings().is_none()
+        && !has_lost_failover_settings(context)
+        && !has_rebalance_request(context)
         && !context.stored.iter().any(|it| it.record.is_moving())
 }
 
-fn has_request(context: &Context<'_>) -> bool {
+fn has_rebalance_request(context: &PlanContext<'_>) -> bool {
     context
         .picture
         .placement
@@ -202,7 +210,7 @@ fn has_request(context: &Context<'_>) -> bool {
 }
 
 /// Whether the placement could fail over until its class became unusable.
-fn has_lost_settings(context: &Context<'_>) -> bool {
+fn has_lost_failover_settings(context: &PlanContext<'_>) -> bool {
     let status = context.picture.placement.status.iter();
     let mut conditions = status.flat_map(|it| it.conditions.iter().flatten());
     context.gates.class_problem().is_some()
@@ -210,102 +218,109 @@ fn has_lost_settings(context: &Context<'_>) -> bool {
 }
 
 /// Whether anything about the slot of a copy may change.
-fn needs_decision(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> bool {
+fn needs_decision(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool {
     let mut routes = context.rebalance.iter().flat_map(|it| &it.moves);
     copy.record.is_moving() || !copy.is_healthy() || routes.any(|route| route.from == copy.name)
 }
 
 /// Why nothing moves. The copies and their marks stay as they are.
-struct Obstacle {
+struct MoveBlocker {
     state: MoveState,
     why: String,
 }
 
-fn obstacle(context: &Context<'_>) -> Option<Obstacle> {
+fn find_move_blocker(context: &PlanContext<'_>) -> Option<MoveBlocker> {
     let (picture, mut state) = (context.picture, MoveState::Blocked);
-    let why = if let Some(problem) = context.gates.obstacle_to_moves() {
+    let why = if let Some(problem) = context.gates.problem_blocking_moves() {
         problem.message.clone()
     } else if class_of(&*picture.placement).is_some() && context.gates.class().is_none() {
         "the placement's class is not known".to_owned()
     } else if let Some(why) = &picture.unselected {
         format!("can't determine what the placement selects: {why}")
-    } else if EffectiveApply::of(picture.apply()).reports_diff() {
+    } else if EffectiveApply::of(picture.apply_strategy()).reports_diff() {
         state = MoveState::NotApplicable;
         "the placement only reports differences, so it runs nothing that could move".to_owned()
     } else {
         return None;
     };
-    Some(Obstacle { state, why })
+    Some(MoveBlocker { state, why })
 }
 
-fn report_obstacle(
-    context: &Context<'_>,
-    slots: &mut [Slot<'_, '_>],
-    obstacle: &Obstacle,
-    moves: &mut Moves,
+fn report_move_blocker(
+    context: &PlanContext<'_>,
+    slots: &mut [ScheduledCopy<'_, '_>],
+    obstacle: &MoveBlocker,
+    moves: &mut MoveDecisions,
 ) {
     if context.rebalance.is_some() {
-        rebalance::blocked(moves, obstacle.state, &obstacle.why);
+        rebalance::report_blocked(moves, obstacle.state, &obstacle.why);
     }
-    let is_needed = |slot: &Slot<'_, '_>| {
+    let is_needed = |slot: &ScheduledCopy<'_, '_>| {
         slot.copies.len() > 1
-            || context.failover().is_some() && slot.copies.iter().any(|it| !it.is_healthy())
+            || context.failover_settings().is_some()
+                && slot.copies.iter().any(|it| !it.is_healthy())
     };
-    if has_lost_settings(context) || slots.iter().any(is_needed) {
-        moves.note_failover(obstacle.state, format!("Nothing moves: {}", obstacle.why));
+    if has_lost_failover_settings(context) || slots.iter().any(is_needed) {
+        moves.report_failover(obstacle.state, format!("Nothing moves: {}", obstacle.why));
     }
-    slots.iter_mut().for_each(set_aside);
+    slots.iter_mut().for_each(set_aside_replaced_copies);
 }
 
 /// Sets aside the unhealthy or given-up copies of a slot whose work another copy does, or whose replicas other clusters
 /// run.
-fn set_aside(slot: &mut Slot<'_, '_>) {
+fn set_aside_replaced_copies(slot: &mut ScheduledCopy<'_, '_>) {
     let is_covered = slot.added.is_some() || slot.copies.iter().any(|it| it.record.is_in_service());
     for copy in slot.copies.iter_mut().filter(|it| it.role.is_selected()) {
-        let is_out = !copy.is_healthy() || copy.is_given_up();
+        let is_out = !copy.is_healthy() || copy.is_abandoned_replacement();
         let is_away = is_out && !copy.record.is_in_service() && !copy.is_evicting();
         if is_away && (is_covered || copy.is_divided()) {
-            copy.role = Role::SetAside;
+            copy.role = RoleInPlacement::SetAside;
         }
     }
 }
 
 /// Lets a slot count once in the rollout, and makes its last copy its home. Returns the copy that it gets.
-fn finish(
-    context: &Context<'_>,
-    mut slot: Slot<'_, '_>,
-    moves: &mut Moves,
+fn finalize_scheduled_copy(
+    context: &PlanContext<'_>,
+    mut slot: ScheduledCopy<'_, '_>,
+    moves: &mut MoveDecisions,
 ) -> Option<ClusterPlan<'static>> {
     let is_alone = slot.copies.len() == 1 && slot.added.is_none();
     for copy in &mut slot.copies {
-        if let Some(until) = first_try(context, copy) {
-            moves.wake(until);
-            copy.holds.push(Hold::FirstTry);
+        if let Some(until) = first_attempt_deadline(context, copy) {
+            moves.requeue_at(until);
+            copy.holds.push(RolloutHold::FirstTry);
         }
         // A failover goes on until it has worked, even if the lost cluster has left the fleet.
-        if is_alone && !(copy.is_arriving_failover() && context.failover().is_some()) {
-            copy.record.forget_origin();
+        if is_alone
+            && !(copy.is_pending_failover_replacement() && context.failover_settings().is_some())
+        {
+            copy.record.promote_to_original();
         }
     }
     let roles = slot.copies.iter_mut().map(|it| &mut it.role);
     let roles = roles.chain(slot.added.iter_mut().map(|it| &mut it.role));
-    let (counted, mut others): (Vec<_>, Vec<_>) = roles.partition(|it| **it == Role::Selected);
+    let (counted, mut others): (Vec<_>, Vec<_>) =
+        roles.partition(|it| **it == RoleInPlacement::Selected);
     if let Some(first) = others
         .first_mut()
         .filter(|it| counted.is_empty() && it.is_set_aside())
     {
-        **first = Role::Absent;
+        **first = RoleInPlacement::Absent;
     }
     for role in counted.into_iter().skip(1) {
-        *role = Role::Extra;
+        *role = RoleInPlacement::Extra;
     }
     slot.added
 }
 
 /// Until when rollouts leave a new copy alone. Otherwise it would get the latest version before anything serves there.
 /// A version that is newer than the copy may be a fix, and does not wait.
-fn first_try(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option<Timestamp> {
-    if !copy.is_arriving() || !copy.has_version() {
+fn first_attempt_deadline(
+    context: &PlanContext<'_>,
+    copy: &ClusterCopy<'_, '_>,
+) -> Option<Timestamp> {
+    if !copy.is_pending_replacement() || !copy.has_version() {
         return None;
     }
     let (picture, created) = (context.picture, copy.stored.binding.creation_timestamp()?.0);
@@ -322,6 +337,7 @@ fn first_try(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option<Timestamp
         Readiness::Unreachable => copy.is_healthy(),
         _ => false,
     };
-    let until = attempts::deadline(context, copy).unwrap_or_else(|| plus(created, FIRST_TRY));
+    let until = attempts::availability_deadline(context, copy)
+        .unwrap_or_else(|| saturating_add_duration(created, FIRST_TRY));
     (is_trying && is_older && until > picture.now).then_some(until)
 }

@@ -54,9 +54,9 @@ impl OtherClusters {
             && is_current
             && !may_need_cluster(picture)
             && picture.active_bindings().count() == schedule.selected.len()
-            && bound(picture).into_iter().eq(selected);
+            && bound_clusters(picture).into_iter().eq(selected);
         is_settled.then(|| Self {
-            inputs: inputs(picture),
+            inputs: scheduling_inputs_hash(picture),
             unselected: schedule.shown().to_vec(),
             wake_at: schedule.wake_at,
             trouble: schedule.trouble.clone(),
@@ -67,13 +67,13 @@ impl OtherClusters {
     /// The clusters that a plan for this picture needs; none if it needs the whole fleet.
     #[must_use]
     pub fn needed<'a>(&self, picture: &'a Picture) -> Option<BTreeSet<&'a str>> {
-        if self.inputs != inputs(picture)
+        if self.inputs != scheduling_inputs_hash(picture)
             || self.wake_at.is_some_and(|at| at <= picture.now)
             || !picture.evictions.all.is_empty()
         {
             return None;
         }
-        let bound = bound(picture);
+        let bound = bound_clusters(picture);
         // A run treats a cluster that is missing in the picture as one that has left the fleet.
         let has_runs_clusters = picture.runs.iter().all(|open| {
             let mut stages = open.run.status.iter().flat_map(stages);
@@ -94,7 +94,7 @@ impl OtherClusters {
     }
 
     /// Adds the unselected clusters to a schedule that was computed only for the bound clusters.
-    pub(super) fn complete(&self, schedule: &mut Schedule) {
+    pub(super) fn add_to_schedule(&self, schedule: &mut Schedule) {
         schedule.unselected.clone_from(&self.unselected);
         schedule.wake_at = self.wake_at;
         schedule.trouble.clone_from(&self.trouble);
@@ -117,13 +117,13 @@ fn may_need_cluster(picture: &Picture) -> bool {
         unhealthy.contains(&copy.spec.target_cluster)
             || replacement_of(copy).is_some_and(|it| !it.was_available)
     };
-    slots::all(picture)
+    slots::scheduled_copies(picture)
         .values()
         .any(|copies| copies.iter().all(|it| may_fail(it)))
 }
 
 /// A cluster that only retains objects is not among these, or each plan would read the whole fleet for a day.
-fn bound(picture: &Picture) -> BTreeSet<&str> {
+fn bound_clusters(picture: &Picture) -> BTreeSet<&str> {
     picture
         .active_bindings()
         .map(|one| &*one.spec.target_cluster)
@@ -131,7 +131,7 @@ fn bound(picture: &Picture) -> BTreeSet<&str> {
 }
 
 /// Hashes everything that scheduling depends on, except the clusters and the time.
-fn inputs(picture: &Picture) -> u64 {
+fn scheduling_inputs_hash(picture: &Picture) -> u64 {
     let mut hasher = DefaultHasher::new();
     let placement = &picture.placement.metadata;
     (&placement.uid, placement.generation).hash(&mut hasher);

@@ -15,22 +15,22 @@ use windlass_render::Cluster;
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 
 use super::cluster::ClusterPlan;
-use super::context::Context;
+use super::context::PlanContext;
 use super::gates::auto_run_record::key_of;
-use super::gates::decided::snapshot_of;
-use super::gates::hold::Change;
+use super::gates::decided::rollback_snapshot_name;
+use super::gates::hold::RolloutChange;
 use super::picture::Picture;
-use super::stand_in::version_for;
+use super::stand_in::inherited_version;
 use super::stored::StoredBinding;
-use super::version::Version;
+use super::version::ResolvedVersion;
 use crate::overrides::resolved::Lists;
 use crate::overrides::version::Version as OverrideVersion;
 use crate::owner::{named_by, parent_of_named};
 use crate::record::LAST_AVAILABLE;
 
-pub(super) struct Paused<'a> {
-    context: &'a Context<'a>,
-    target: Option<Target>,
+pub(super) struct PausedRollout<'a> {
+    context: &'a PlanContext<'a>,
+    target: Option<ResolvedRollbackTarget>,
     /// The cluster whose version new clusters get.
     model: Option<&'a StoredBinding<'a>>,
     /// Whether a cluster has the latest version.
@@ -38,7 +38,7 @@ pub(super) struct Paused<'a> {
 }
 
 /// The target of a rollback.
-struct Target {
+struct ResolvedRollbackTarget {
     snapshot: String,
     index: Option<u64>,
     restored: Vec<OverrideVersion>,
@@ -51,7 +51,7 @@ fn index_of(picture: &Picture, snapshot: &str) -> Option<u64> {
 }
 
 /// The override snapshots of each version that a cluster has, or had before.
-fn known_overrides(context: &Context<'_>) -> BTreeSet<BTreeSet<ObjectKey>> {
+fn known_overrides(context: &PlanContext<'_>) -> BTreeSet<BTreeSet<ObjectKey>> {
     let mut known = BTreeSet::new();
     for stored in context.stored.iter().filter(|it| it.version.is_some()) {
         known.insert(BTreeSet::from_iter(named_by(&stored.binding.spec)));
@@ -61,17 +61,17 @@ fn known_overrides(context: &Context<'_>) -> BTreeSet<BTreeSet<ObjectKey>> {
     known
 }
 
-impl Target {
+impl ResolvedRollbackTarget {
     /// A tenant writes the target, and it passes all gates. So it never decides about an administrator's overrides, and
     /// only brings back what some cluster has or had.
-    fn of(context: &Context<'_>) -> Option<Self> {
+    fn of(context: &PlanContext<'_>) -> Option<Self> {
         let (picture, target) = (context.picture, context.gates.decided.rollback_target()?);
         let namespace = picture.key().namespace;
         let is_own = |key: &ObjectKey| namespace.is_empty() || key.namespace == namespace;
         let applies = |it: &OverrideVersion| {
             picture
                 .overrides
-                .current()
+                .current_versions()
                 .iter()
                 .any(|now| now.parent() == it.parent())
         };
@@ -92,7 +92,7 @@ impl Target {
             .iter()
             .map(|text| key_of(text))
             .filter(|key| is_own(key) && was_without(key));
-        let snapshot = snapshot_of(picture, &target)?;
+        let snapshot = rollback_snapshot_name(picture, &target)?;
         Some(Self {
             index: index_of(picture, &snapshot),
             snapshot,
@@ -105,7 +105,12 @@ impl Target {
         })
     }
 
-    fn on(&self, context: &Context<'_>, name: &str, has: &Version) -> Version {
+    fn version_for_cluster(
+        &self,
+        context: &PlanContext<'_>,
+        name: &str,
+        has: &ResolvedVersion,
+    ) -> ResolvedVersion {
         let labels = &*context.labels_and_values(name);
         let kept = has.overrides.keys().into_iter();
         let kept = kept.filter_map(|key| context.versions.override_snapshot(&key));
@@ -116,56 +121,64 @@ impl Target {
             .filter(|it| it.as_override().matches(Cluster { name, labels }));
         all.extend(matching.cloned());
         all.stable_sort_by_key(OverrideVersion::precedence);
-        let lists = Lists::naming(&all);
+        let lists = Lists::from_versions(&all);
         let mut assignment = Assignment::new(&self.snapshot, lists.as_snapshots(), None);
         assignment.apply = has.apply;
         context.versions.with_labels(name, assignment, labels)
     }
 }
 
-impl<'a> Paused<'a> {
+impl<'a> PausedRollout<'a> {
     /// None if the rolling update may head for the latest version.
-    pub fn of(context: &'a Context<'a>) -> Option<Self> {
-        if context.gates.may(Change::NewTarget) {
+    pub fn of(context: &'a PlanContext<'a>) -> Option<Self> {
+        if context.gates.allows_change(RolloutChange::NewTarget) {
             return None;
         }
         let index =
             |it: &StoredBinding<'_>| index_of(context.picture, &it.version.as_ref()?.snapshot);
-        let is_latest = |it: &StoredBinding<'_>| context.has_latest(it);
+        let is_latest = |it: &StoredBinding<'_>| context.has_latest_content(it);
         // During a rollout, the oldest version is the one that has worked.
         let versioned = context.stored.iter().filter(|it| index(it).is_some());
         Some(Self {
             context,
-            target: Target::of(context),
+            target: ResolvedRollbackTarget::of(context),
             model: versioned.min_by_key(|it| (index(it), is_latest(it))),
-            is_latest_running: context.selected().any(is_latest),
+            is_latest_running: context.selected_bindings().any(is_latest),
         })
     }
 
-    fn is_before_target(&self, has: &Version) -> bool {
+    fn is_before_target(&self, has: &ResolvedVersion) -> bool {
         let own = index_of(self.context.picture, &has.snapshot);
         own < self.target.as_ref().and_then(|it| it.index)
     }
 
     /// The version for a cluster, and the kind of change; none if the pause holds it. `is_revert`: the cluster had the
     /// latest version before.
-    pub fn version(
+    pub fn version_for_cluster(
         &self,
         cluster: &ClusterPlan<'_>,
-        latest: &Version,
+        latest: &ResolvedVersion,
         is_revert: bool,
-    ) -> Option<(Version, Change)> {
+    ) -> Option<(ResolvedVersion, RolloutChange)> {
         let (context, name) = (self.context, &cluster.name);
-        let rolled_back = |has: &Version| Some(self.target.as_ref()?.on(context, name, has));
-        let (version, change) = match cluster.given() {
+        let rolled_back = |has: &ResolvedVersion| {
+            Some(
+                self.target
+                    .as_ref()?
+                    .version_for_cluster(context, name, has),
+            )
+        };
+        let (version, change) = match cluster.version_after_plan() {
             None => {
-                let same = version_for(context, self.model?, name, None)?;
-                (rolled_back(&same).unwrap_or(same), Change::CatchUp)
+                let same = inherited_version(context, self.model?, name, None)?;
+                (rolled_back(&same).unwrap_or(same), RolloutChange::CatchUp)
             }
             Some(has) => match rolled_back(has) {
-                Some(target) if self.is_before_target(has) => (target, Change::CatchUp),
-                Some(target) => (target, Change::Rollback),
-                None if is_revert && self.is_latest_running => (latest.clone(), Change::Revert),
+                Some(target) if self.is_before_target(has) => (target, RolloutChange::CatchUp),
+                Some(target) => (target, RolloutChange::Rollback),
+                None if is_revert && self.is_latest_running => {
+                    (latest.clone(), RolloutChange::Revert)
+                }
                 None => return None,
             },
         };

@@ -160,7 +160,7 @@ impl Picture {
     }
 
     /// The picture with only those bindings.
-    pub(super) fn active(&self) -> Cow<'_, Self> {
+    pub(super) fn with_active_bindings_only(&self) -> Cow<'_, Self> {
         let mut active = Cow::Borrowed(self);
         if self.bindings.iter().any(|it| only_retains(it)) {
             active.to_mut().bindings.retain(|it| !only_retains(it));
@@ -193,7 +193,7 @@ impl Picture {
     }
 
     /// The placement's apply strategy, if it sets one.
-    pub(super) fn apply(&self) -> Option<&ApplyStrategy> {
+    pub(super) fn apply_strategy(&self) -> Option<&ApplyStrategy> {
         self.strategy()?.apply_strategy.as_ref()
     }
 
@@ -204,7 +204,11 @@ impl Picture {
     }
 
     /// Whether a binding is ready with the content that has this digest, by the placement's rolling update settings.
-    pub(super) fn classify(&self, binding: &Binding, desired_digest: Option<Digest>) -> Readiness {
+    pub(super) fn binding_readiness(
+        &self,
+        binding: &Binding,
+        desired_digest: Option<Digest>,
+    ) -> Readiness {
         let rolling = self.strategy().and_then(|all| all.rolling_update.as_ref());
         let facts = Facts {
             binding,

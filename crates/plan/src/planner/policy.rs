@@ -44,7 +44,7 @@ pub fn plan(picture: &Picture) -> PolicyPlan {
     let key = picture.key();
     let bindings = picture.bindings.iter();
     let named = bindings.map(|binding| &*binding.spec.scheduling_policy_snapshot_name);
-    let policy = unnumbered(picture.policy());
+    let policy = without_unversioned_fields(picture.policy());
     let named: BTreeSet<&str> = named.collect();
     let mut known: Vec<(u64, &Arc<PolicySnapshot>)> = picture
         .policies
@@ -56,7 +56,7 @@ pub fn plan(picture: &Picture) -> PolicyPlan {
     let current = known
         .last()
         .copied()
-        .filter(|(_, snapshot)| holds(snapshot, policy.as_ref()));
+        .filter(|(_, snapshot)| contains_policy(snapshot, policy.as_ref()));
     let latest_index = match current {
         Some((index, _)) => index,
         None => {
@@ -78,7 +78,7 @@ pub fn plan(picture: &Picture) -> PolicyPlan {
                 (labels::IS_LATEST_SNAPSHOT.to_owned(), "true".to_owned()),
                 (labels::POLICY_INDEX.to_owned(), index.to_string()),
             ]));
-            object.metadata.annotations = Some(annotations(picture, BTreeMap::new()));
+            object.metadata.annotations = Some(snapshot_annotations(picture, BTreeMap::new()));
             object.metadata.owner_references =
                 Some(vec![crate::owner::owner_reference(&key, &picture.uid())]);
             plan.create = Some(object);
@@ -87,7 +87,7 @@ pub fn plan(picture: &Picture) -> PolicyPlan {
     };
     plan.latest = names::policy_snapshot(&key.name, latest_index);
     for (index, snapshot) in &known {
-        if let Some(changed) = relabelled(picture, snapshot, *index == latest_index) {
+        if let Some(changed) = with_updated_metadata(picture, snapshot, *index == latest_index) {
             plan.update.push(changed);
         }
     }
@@ -167,7 +167,7 @@ pub fn latest_index(snapshots: &[Arc<PolicySnapshot>]) -> Option<u64> {
         .max()
 }
 
-fn relabelled(
+fn with_updated_metadata(
     picture: &Picture,
     snapshot: &PolicySnapshot,
     latest: bool,
@@ -178,12 +178,12 @@ fn relabelled(
         .insert(labels::IS_LATEST_SNAPSHOT.to_owned(), latest.to_string());
     if latest {
         let existing = snapshot.annotations().clone();
-        changed.metadata.annotations = Some(annotations(picture, existing));
+        changed.metadata.annotations = Some(snapshot_annotations(picture, existing));
     }
     (changed.metadata != snapshot.metadata).then_some(changed)
 }
 
-fn annotations(
+fn snapshot_annotations(
     picture: &Picture,
     mut existing: BTreeMap<String, String>,
 ) -> BTreeMap<String, String> {
@@ -204,7 +204,7 @@ fn annotations(
 }
 
 /// The policy without the fields whose change creates no new snapshot.
-fn unnumbered(policy: Option<&PlacementPolicy>) -> Option<PlacementPolicy> {
+fn without_unversioned_fields(policy: Option<&PlacementPolicy>) -> Option<PlacementPolicy> {
     policy.cloned().map(|policy| PlacementPolicy {
         number_of_clusters: None,
         ..policy
@@ -213,8 +213,8 @@ fn unnumbered(policy: Option<&PlacementPolicy>) -> Option<PlacementPolicy> {
 
 /// Whether a snapshot contains that policy. KubeFleet's hub also stores the number of PickN, and earlier versions of
 /// this hub used another hash.
-fn holds(snapshot: &PolicySnapshot, policy: Option<&PlacementPolicy>) -> bool {
-    let stored = unnumbered(snapshot.spec.policy.as_ref());
+fn contains_policy(snapshot: &PolicySnapshot, policy: Option<&PlacementPolicy>) -> bool {
+    let stored = without_unversioned_fields(snapshot.spec.policy.as_ref());
     stored.as_ref() == policy || snapshot.spec.policy_hash == hash(policy)
 }
 

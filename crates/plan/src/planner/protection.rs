@@ -24,7 +24,7 @@ use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::identifier::{id_of, identifier_in};
-use crate::selection::held::some_of;
+use crate::selection::held::format_first_names;
 use crate::selection::listed::app_of;
 use crate::selection::order;
 use crate::selection::outcome::{Selection, hash_of};
@@ -52,25 +52,28 @@ pub fn protects_all(placement: &Placement) -> bool {
 /// Whether a binding stays although the policy has deselected its cluster. The hub still delivers its last version.
 #[must_use]
 pub fn holds_deselected(placement: &Placement, binding: &Binding) -> bool {
-    binding.spec.state == BindingState::Unscheduled && would_hold(placement, binding)
+    binding.spec.state == BindingState::Unscheduled && is_kept_if_deselected(placement, binding)
 }
 
 /// Whether a binding stays if the policy deselects its cluster.
-pub(super) fn would_hold(placement: &Placement, binding: &Binding) -> bool {
+pub(super) fn is_kept_if_deselected(placement: &Placement, binding: &Binding) -> bool {
     protects_all(placement)
         && binding.metadata.deletion_timestamp.is_none()
         && !binding.spec.resource_snapshot_name.is_empty()
 }
 
 /// A message about the deselected clusters that keep their resources; none if there are none.
-pub(super) fn held_clusters(placement: &Placement, bindings: &[Arc<Binding>]) -> Option<String> {
+pub(super) fn held_clusters_message(
+    placement: &Placement,
+    bindings: &[Arc<Binding>],
+) -> Option<String> {
     let held = bindings.iter().filter(|b| holds_deselected(placement, b));
     let held: BTreeSet<&str> = held.map(|b| b.spec.target_cluster.as_str()).collect();
     (!held.is_empty()).then(|| {
         format!(
             "clusters that are no longer selected keep their last version: {}. Select them again. Or, to delete the \
              resources there with all their data, set the annotation {} to true",
-            some_of(held.into_iter()),
+            format_first_names(held.into_iter()),
             labels::DELETION_PROTECTION
         )
     })
@@ -121,7 +124,7 @@ impl Protected {
         if missing.is_empty() {
             return Self::nothing(found);
         }
-        let kept = reported(missing.iter().map(|manifest| &manifest.id));
+        let kept = kept_objects_message(missing.iter().map(|manifest| &manifest.id));
         Self::keeping(found, missing, kept)
     }
 
@@ -153,19 +156,19 @@ pub fn missing(found: &[Arc<Manifest>], stored: &[Arc<Manifest>]) -> Vec<Arc<Man
         .flat_map(|it| contents(&it.object));
     known.extend(of_apps.map(|it| id_of(&identifier_in(it)).any_version()));
     // If a new render of an Addon lacks an envelope, the envelope was replaced with all its content, not deleted.
-    let rendered: BTreeSet<_> = found.iter().filter_map(|m| rendered_for(m)).collect();
+    let rendered: BTreeSet<_> = found.iter().filter_map(|m| envelope_owner(m)).collect();
     stored
         .iter()
         .filter(|manifest| !known.contains(&manifest.id.any_version()))
-        .filter(|manifest| rendered_for(manifest).is_none_or(|it| !rendered.contains(&it)))
+        .filter(|manifest| envelope_owner(manifest).is_none_or(|it| !rendered.contains(&it)))
         .cloned()
         .collect()
 }
 
 /// The Addon whose render an envelope holds, or its app.
-fn rendered_for(manifest: &Manifest) -> Option<Writer<'_>> {
+fn envelope_owner(manifest: &Manifest) -> Option<EnvelopeOwner<'_>> {
     if let Some(app) = app_of(&manifest.object) {
-        return Some(Writer::App(app));
+        return Some(EnvelopeOwner::App(app));
     }
     let metadata = manifest.object.get("metadata")?;
     metadata.get("annotations")?.get(labels::ADDON_VOUCHED)?;
@@ -173,20 +176,20 @@ fn rendered_for(manifest: &Manifest) -> Option<Writer<'_>> {
         .get("labels")?
         .get(labels::ADDON)?
         .as_str()
-        .map(Writer::Addon)
+        .map(EnvelopeOwner::Addon)
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Writer<'a> {
+enum EnvelopeOwner<'a> {
     Addon(&'a str),
     App(&'a str),
 }
 
-fn reported<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>) -> String {
+fn kept_objects_message<'a>(kept: impl ExactSizeIterator<Item = &'a ManifestId>) -> String {
     format!(
         "deleted or no longer selected on the hub, but kept on the clusters: {}. Create or select them again, \
          or remove the annotation {} to delete them on the clusters, with any data in them",
-        some_of(kept),
+        format_first_names(kept),
         labels::DELETION_PROTECTION
     )
 }

@@ -31,7 +31,7 @@ use crate::snapshots::Groups;
 
 /// The inputs of one placement's picture, from caches or from lists. No method has a default, so that no source can
 /// forget one.
-pub trait PictureSource {
+pub trait ObservedStateSource {
     /// Tells the caller which part of the fleet the picture has.
     type Extent;
 
@@ -81,7 +81,7 @@ pub struct SelectionInput {
 }
 
 /// Reads a picture without its selection.
-pub fn read<S: PictureSource>(
+pub fn read<S: ObservedStateSource>(
     placement: Arc<Placement>,
     source: &mut S,
     now: Timestamp,
@@ -129,14 +129,14 @@ pub fn read<S: PictureSource>(
     };
     let runs = add_snapshots_of_runs(&mut picture, source.runs());
     picture.runs = runs.into_iter().map(open).collect();
-    picture.evictions = evictions(&picture, source);
+    picture.evictions = read_open_evictions(&picture, source);
     let (clusters, extent) = source.clusters(&picture);
     picture.clusters = clusters;
     (picture, extent)
 }
 
 /// Reads the parts of a picture again that the writes of a reconcile change.
-pub fn refresh(picture: &mut Picture, source: &impl PictureSource) {
+pub fn refresh_observed_state(picture: &mut Picture, source: &impl ObservedStateSource) {
     picture.groups = source.groups();
     picture.policies = source.policies();
     picture.bindings = source.bindings();
@@ -160,13 +160,19 @@ pub fn add_selection(picture: &mut Picture, selection: SelectionInput) {
     } = selection;
 }
 
-fn evictions(picture: &Picture, source: &mut impl PictureSource) -> OpenEvictions {
+fn read_open_evictions(picture: &Picture, source: &mut impl ObservedStateSource) -> OpenEvictions {
     let (known, budget) = (source.evictions(), source.budget());
     let open = known.iter().filter(|it| !windlass_rollout::is_over(it));
     let open = Vec::from_iter(open.cloned());
     let (all, evicted) = match open.is_empty() || source.postpones_evictions(picture) {
         true => Default::default(),
-        false => (open, known.iter().filter_map(|it| evicted_by(it)).collect()),
+        false => (
+            open,
+            known
+                .iter()
+                .filter_map(|it| evicted_binding_uid(it))
+                .collect(),
+        ),
     };
     OpenEvictions {
         all,
@@ -176,7 +182,7 @@ fn evictions(picture: &Picture, source: &mut impl PictureSource) -> OpenEviction
 }
 
 /// UID of the binding that was deleted for a finished eviction.
-fn evicted_by(eviction: &Eviction) -> Option<String> {
+fn evicted_binding_uid(eviction: &Eviction) -> Option<String> {
     let status = eviction.status.as_ref()?;
     let is_executed = is_true(
         status.conditions.as_deref()?,
@@ -189,16 +195,16 @@ fn evicted_by(eviction: &Eviction) -> Option<String> {
 fn add_snapshots_of_runs(picture: &mut Picture, runs: Vec<Arc<UpdateRun>>) -> Vec<Arc<UpdateRun>> {
     let placement = picture.placement.name_any();
     if picture.is_external() {
-        picture.brought = brought(&runs, &placement);
+        picture.brought = snapshots_used_by_runs(&runs, &placement);
     }
-    let open = unfinished(runs);
+    let open = unfinished_runs(runs);
     picture.pinned = pinned(&open, &placement);
     open
 }
 
 /// The runs that have not ended, by name.
 #[must_use]
-pub fn unfinished(mut runs: Vec<Arc<UpdateRun>>) -> Vec<Arc<UpdateRun>> {
+pub fn unfinished_runs(mut runs: Vec<Arc<UpdateRun>>) -> Vec<Arc<UpdateRun>> {
     runs.retain(|run| run.metadata.deletion_timestamp.is_none() && !is_over(run));
     runs.stable_sort_by_key(|run| run.name_any());
     runs
@@ -225,13 +231,13 @@ pub fn pinned(open: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
 
 /// Names of the resource snapshots that runs have rolled out or found on clusters.
 #[must_use]
-pub fn brought(runs: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
+pub fn snapshots_used_by_runs(runs: &[Arc<UpdateRun>], placement: &str) -> BTreeSet<String> {
     runs.iter()
-        .flat_map(|run| brought_by(run, placement))
+        .flat_map(|run| snapshots_used_by_run(run, placement))
         .collect()
 }
 
-fn brought_by(run: &UpdateRun, placement: &str) -> BTreeSet<String> {
+fn snapshots_used_by_run(run: &UpdateRun, placement: &str) -> BTreeSet<String> {
     let found = clusters(run).filter_map(|cluster| cluster.previous.as_ref());
     // Remove duplicates first, because most clusters had the same snapshot.
     let found: BTreeSet<&str> = found
@@ -268,7 +274,7 @@ mod tests {
             let run: UpdateRun = serde_json::from_value(json!({"metadata": {"name": "r"}, "spec": {"placementName": "web", "stagedRolloutStrategyName": "s"},
                 "status": {"resourceSnapshotIndexUsed": "5", "stagesStatus": [{"stageName": "s", "clusters": clusters}]}}))
             .unwrap();
-            let found = brought_by(&run, "web");
+            let found = snapshots_used_by_run(&run, "web");
             assert_eq!(found.iter().collect::<Vec<_>>(), expected);
         }
     }

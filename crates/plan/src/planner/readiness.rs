@@ -56,17 +56,17 @@ pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) 
     let strategy = Some(picture.strategy());
     let held = behind(&picture.bindings, latest, &picture.overrides, strategy);
     let (runs, gates) = (RunsPlan::default(), Report::default());
-    decide(picture, latest, &held, &runs, &gates, status)
+    compute_readiness(picture, latest, &held, &runs, &gates, status)
 }
 
 /// The readiness of a plan's status. The picture includes the plan's writes.
-pub(super) fn of_plan(
+pub(super) fn readiness_of_plan(
     picture: &Picture,
     plan: &PlacementPlan,
     gates: &Report,
     status: &PlacementStatus,
 ) -> Readiness {
-    decide(
+    compute_readiness(
         picture,
         &plan.latest,
         &plan.bindings.held,
@@ -76,7 +76,7 @@ pub(super) fn of_plan(
     )
 }
 
-fn decide(
+fn compute_readiness(
     picture: &Picture,
     latest: &LatestSnapshot,
     held: &BTreeSet<String>,
@@ -95,10 +95,10 @@ fn decide(
     if let Some(why) = &picture.refused {
         return Readiness::new(State::Stalled, SNAPSHOT_REJECTED, why);
     }
-    let outdated = summary::outdated(picture, latest, held);
-    let summary = summary::of(picture, latest, &outdated);
+    let outdated = summary::outdated_clusters(picture, latest, held);
+    let summary = summary::summarize_selected_clusters(picture, latest, &outdated);
     let counts = summary.counts();
-    let unfulfilled = unfulfilled(picture, status);
+    let unfulfilled = unmet_scheduled_condition(picture, status);
     let is_done = summary.is_done_where_reachable();
     let is_over = match counts.total {
         0 => reported.state != State::Reconciling,
@@ -107,7 +107,7 @@ fn decide(
                 || unfulfilled.is_none() && counts.failing + counts.updating == 0
         }
     };
-    if is_over && let Some(pending) = pending(picture) {
+    if is_over && let Some(pending) = pending_selection_readiness(picture) {
         return pending;
     }
     // After a failed write, a selected cluster may have no binding. Only the roll-up knows that.
@@ -117,11 +117,11 @@ fn decide(
     if let Some(scheduled) = unfulfilled {
         message = format!("{message} Scheduling is incomplete: {}", scheduled.message);
     }
-    let pause = pause(latest, runs, gates)
+    let pause = why_no_run_progresses(latest, runs, gates)
         .filter(|_| picture.is_external() && !outdated.is_empty() && !is_done);
     let gate = match is_done {
-        true => gates.objection(),
-        false => gates.blocker(pause.is_some()),
+        true => gates.readiness_blocker(),
+        false => gates.rollout_blocker(pause.is_some()),
     };
     if let Some(pause) = gate.map(|gate| &gate.message).or(pause.as_ref()) {
         // A table cuts a long message, so the cause comes first. A failed version has no progress to report.
@@ -136,7 +136,7 @@ fn decide(
     if let Some(newer) = gates.newer.as_ref().filter(|_| !is_done) {
         message = format!("{message} {newer}.");
     }
-    let objection = division_report::objection(status);
+    let objection = division_report::readiness_blocker(status);
     let reason = match (summary.blocking().next(), unfulfilled) {
         _ if summary.has_timed_out() => {
             return Readiness::new(State::Stalled, Cause::Timeout.as_str(), &message);
@@ -152,7 +152,9 @@ fn decide(
             None => READY_WHERE_REACHABLE,
         },
         (None, None) => match gate {
-            Some(gate) => return Readiness::new(gate.state(), gate.reason.as_str(), &message),
+            Some(gate) => {
+                return Readiness::new(gate.readiness_state(), gate.reason.as_str(), &message);
+            }
             None if pause.is_some() => reasons::ROLLOUT_PENDING,
             None => PROGRESSING,
         },
@@ -161,14 +163,17 @@ fn decide(
 }
 
 /// The condition Scheduled, unless it is True.
-fn unfulfilled<'a>(picture: &Picture, status: &'a PlacementStatus) -> Option<&'a Condition> {
+fn unmet_scheduled_condition<'a>(
+    picture: &Picture,
+    status: &'a PlacementStatus,
+) -> Option<&'a Condition> {
     let type_ = placement_scheduled(Scope::of(&*picture.placement));
     find(status.conditions.as_deref()?, type_)
         .filter(|scheduled| conditions::status(scheduled) != Status::True)
 }
 
 /// Why the placement is not ready despite a finished rollout: a snapshot is pending, or no object is selected.
-fn pending(picture: &Picture) -> Option<Readiness> {
+fn pending_selection_readiness(picture: &Picture) -> Option<Readiness> {
     let (reason, message) = if picture.snapshot_waits {
         let message = "The selected resources have changed; waiting for their snapshot";
         (reasons::SNAPSHOT_PENDING, message)
@@ -182,7 +187,11 @@ fn pending(picture: &Picture) -> Option<Readiness> {
 }
 
 /// Under External, why no update run moves the clusters that lack the latest version.
-fn pause(latest: &LatestSnapshot, runs: &RunsPlan, gates: &Report) -> Option<String> {
+fn why_no_run_progresses(
+    latest: &LatestSnapshot,
+    runs: &RunsPlan,
+    gates: &Report,
+) -> Option<String> {
     let Some(name) = &runs.rolling else {
         let automatic = gates.auto_run.as_ref();
         if let Some(note) = automatic.filter(|note| note.reason == GateReason::RunInProgress) {
@@ -202,7 +211,9 @@ fn pause(latest: &LatestSnapshot, runs: &RunsPlan, gates: &Report) -> Option<Str
     let is_paused = match RunReason::parse(&progressing.reason)? {
         RunReason::UpdateRunWaiting | RunReason::UpdateRunStopped => true,
         // A run is stuck at a gate, or on clusters. The summary names those.
-        RunReason::UpdateRunStuck => gates.has_any() && stages(&step.plan.status).any(is_waiting),
+        RunReason::UpdateRunStuck => {
+            gates.has_any_gate() && stages(&step.plan.status).any(is_waiting)
+        }
         _ => false,
     };
     is_paused.then(|| format!("Update run {name}: {}", progressing.message))
@@ -257,7 +268,7 @@ pub fn failed_index(status: &PlacementStatus, extension: &PlacementExtension) ->
 }
 
 /// Adds the conditions of the gates to a status, and the readiness unless the status must look like KubeFleet's.
-pub(super) fn report(
+pub(super) fn add_gate_and_ready_conditions(
     picture: &Picture,
     plan: &PlacementPlan,
     gates: &Report,
@@ -267,11 +278,15 @@ pub(super) fn report(
     report_failed_index(picture, &plan.latest, gates, status);
     let status = &mut status.released;
     gates.division.write_to(picture, status);
-    super::health_rules::report(picture, status);
+    super::health_rules::report_ignored_health_rules(picture, status);
     match picture.status_form {
         StatusForm::KubeFleet => clear(status),
         StatusForm::Observed(_) => {
-            of_plan(picture, plan, gates, status).report(&picture.placement, status, picture.now);
+            readiness_of_plan(picture, plan, gates, status).report(
+                &picture.placement,
+                status,
+                picture.now,
+            );
         }
     }
 }

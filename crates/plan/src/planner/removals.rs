@@ -22,26 +22,26 @@ const NAMED: usize = 100;
 const LONGEST: usize = 600;
 
 /// The notes about removals; none if there is no removal.
-pub(super) fn notes(picture: &Picture) -> Vec<String> {
+pub(super) fn removal_messages(picture: &Picture) -> Vec<String> {
     let (mut begun, mut planned) = (BTreeMap::new(), BTreeMap::new());
-    for binding in removed(picture) {
+    for binding in bindings_being_removed(picture) {
         let cluster = binding.spec.target_cluster.as_str();
         if binding.metadata.deletion_timestamp.is_some() {
-            begun.insert(cluster, progress(picture, binding));
+            begun.insert(cluster, removal_progress_message(picture, binding));
         } else if !picture.is_external() {
             // Under External, another note names these bindings.
-            planned.insert(cluster, obstacle(picture, cluster));
+            planned.insert(cluster, why_removal_not_started(picture, cluster));
         }
     }
     [("is being removed", begun), ("will be removed", planned)]
         .into_iter()
         .filter(|(_, waits)| !waits.is_empty())
-        .map(|(what, waits)| format!("the placement {what} from {}", listed(&waits)))
+        .map(|(what, waits)| format!("the placement {what} from {}", format_cluster_waits(&waits)))
         .collect()
 }
 
 /// The bindings whose objects are deleted. If the cluster is selected again, its new binding takes them over.
-fn removed(picture: &Picture) -> Vec<&Binding> {
+fn bindings_being_removed(picture: &Picture) -> Vec<&Binding> {
     let bindings = picture.bindings.iter().map(|binding| &**binding);
     let (ending, live): (Vec<_>, Vec<_>) = bindings.partition(|binding| !is_selected(binding));
     if ending.is_empty() {
@@ -67,33 +67,33 @@ fn removed(picture: &Picture) -> Vec<&Binding> {
 }
 
 /// What a removal that has begun waits for.
-fn progress(picture: &Picture, binding: &Binding) -> String {
+fn removal_progress_message(picture: &Picture, binding: &Binding) -> String {
     let cluster = &binding.spec.target_cluster;
     match wait_reason(binding) {
         Some(reason) => text::shortened(reason, LONGEST),
-        None if picture.unreachable.contains(cluster) => unreachable(cluster),
+        None if picture.unreachable.contains(cluster) => unreachable_message(cluster),
         None => "removing".to_owned(),
     }
 }
 
 /// Why a removal has not begun.
-fn obstacle(picture: &Picture, cluster: &str) -> String {
+fn why_removal_not_started(picture: &Picture, cluster: &str) -> String {
     const ROOM: &str = "waiting until the rollout strategy allows it";
     let protection = labels::DELETION_PROTECTION;
     if protects_all(&picture.placement) {
         format!("held by the annotation {protection}")
     } else if picture.unreachable.contains(cluster) {
-        format!("{ROOM}, and {}", unreachable(cluster))
+        format!("{ROOM}, and {}", unreachable_message(cluster))
     } else {
         ROOM.to_owned()
     }
 }
 
-fn unreachable(cluster: &str) -> String {
+fn unreachable_message(cluster: &str) -> String {
     format!("waiting for cluster {cluster} to be reachable")
 }
 
-fn listed(waits: &BTreeMap<&str, String>) -> String {
+fn format_cluster_waits(waits: &BTreeMap<&str, String>) -> String {
     let mut waits: Vec<_> = waits.iter().collect();
     waits.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
     let explained = waits.iter().take(EXPLAINED);
@@ -169,7 +169,7 @@ mod tests {
         let away = deleted(unscheduled("away"));
         let all = vec![blocked, away, unscheduled("west"), bound("north")];
         assert_eq!(
-            notes(&picture(all)),
+            removal_messages(&picture(all)),
             [
                 "the placement is being removed from away (waiting for cluster away to be reachable), east (waiting \
                  for Namespace web)",
@@ -193,7 +193,7 @@ mod tests {
             ("selected again", picture(selected_again)),
             ("leaves without a purge", leaves),
         ] {
-            assert_eq!(notes(&picture), [""; 0], "{what}");
+            assert_eq!(removal_messages(&picture), [""; 0], "{what}");
         }
     }
 
@@ -203,14 +203,14 @@ mod tests {
         let all = (labels::DELETION_PROTECTION.to_owned(), "all".to_owned());
         let placement = Arc::make_mut(&mut picture.placement);
         placement.annotations_mut().extend([all]);
-        let note = notes(&picture).concat();
+        let note = removal_messages(&picture).concat();
         assert!(note.contains("east (held by the annotation"), "{note}");
     }
 
     #[test]
     fn removal_note_is_truncated_for_a_large_fleet() {
         let all = (0..200).map(|n| deleted(unscheduled(&format!("c{n:03}"))));
-        let note = notes(&picture(all.collect())).concat();
+        let note = removal_messages(&picture(all.collect())).concat();
         assert!(note.contains("c009 (removing), c010, c011"), "{note}");
         assert!(note.ends_with("c109 and 90 more"), "{note}");
     }

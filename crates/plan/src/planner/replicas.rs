@@ -21,7 +21,7 @@ const NAMED: usize = 5;
 
 /// The workloads that ask a placement for division; none if that is unknown. Without a class that has `replicas`, they
 /// are those that still have counts.
-pub(super) fn workloads(gates: &Gates) -> Option<&Workloads> {
+pub(super) fn workloads_to_divide(gates: &Gates) -> Option<&Workloads> {
     static NONE: Workloads = Workloads {
         divided: Vec::new(),
         refused: Vec::new(),
@@ -35,9 +35,13 @@ pub(super) fn workloads(gates: &Gates) -> Option<&Workloads> {
 }
 
 /// Whether a binding that is to be removed must stay until other clusters have its replicas.
-pub(super) fn are_needed(gates: &Gates, binding: &Binding, shares: Option<&Shares>) -> bool {
+pub(super) fn are_replicas_still_needed(
+    gates: &Gates,
+    binding: &Binding,
+    shares: Option<&Shares>,
+) -> bool {
     let is_divided = |key: &String| {
-        workloads(gates).is_none_or(|all| {
+        workloads_to_divide(gates).is_none_or(|all| {
             all.unknown.contains(key) || all.divided.iter().any(|it| it.key == *key)
         })
     };
@@ -63,14 +67,17 @@ pub(super) fn asks_for_no_cluster(picture: &Picture) -> bool {
 }
 
 /// A workload's key for messages, such as `Deployment shop/web`.
-pub(super) fn shown(key: &str) -> String {
+pub(super) fn format_workload_key(key: &str) -> String {
     let (kind, name) = key.split_once('/').unwrap_or(("", key));
     let kind = kind.split_once('.').map_or(kind, |(kind, _)| kind);
     format!("{kind} {}", name.trim_start_matches('/'))
 }
 
 /// Appends each selected cluster's counts to the reason that its entry in the status shows.
-pub(super) fn add_counts(bindings: &[Arc<Binding>], decisions: &mut [ClusterDecision]) {
+pub(super) fn append_counts_to_reasons(
+    bindings: &[Arc<Binding>],
+    decisions: &mut [ClusterDecision],
+) {
     let records = selected(bindings);
     let records: HashMap<&str, Shares> = records
         .filter_map(|binding| Some((&*binding.spec.target_cluster, shares_of(binding)?)))
@@ -79,7 +86,8 @@ pub(super) fn add_counts(bindings: &[Arc<Binding>], decisions: &mut [ClusterDeci
     for decision in decisions.iter_mut().filter(|decision| decision.selected) {
         if let Some(record) = records.get(&*decision.cluster_name) {
             let counts = record.workloads.iter();
-            let counts = counts.map(|(key, share)| format!("{}: {}", shown(key), share.count));
+            let counts =
+                counts.map(|(key, share)| format!("{}: {}", format_workload_key(key), share.count));
             let counts = text::some_of(counts, NAMED);
             decision.reason = format!("{}; replicas of {counts}", decision.reason);
         }

@@ -54,7 +54,7 @@ impl SnapshotPlan {
 }
 
 /// Names of snapshots that must not be deleted, or not be reused.
-struct Named {
+struct ReferencedSnapshots {
     /// Snapshots that bindings or update runs refer to.
     in_use: BTreeSet<String>,
     /// Under strategy External, snapshots that have reached a cluster. Only these are rollback targets.
@@ -63,7 +63,7 @@ struct Named {
     observed: BTreeSet<String>,
 }
 
-impl Named {
+impl ReferencedSnapshots {
     fn of(picture: &Picture) -> Self {
         let (retaining, bindings): (Vec<_>, Vec<_>) =
             picture.bindings.iter().partition(|it| only_retains(it));
@@ -78,8 +78,8 @@ impl Named {
             in_use: named
                 .union(&picture.pinned)
                 .cloned()
-                .chain(gates::pinned(picture))
-                .chain(gates::fallbacks(picture))
+                .chain(gates::pinned_snapshot(picture))
+                .chain(gates::failover_fallback_snapshots(picture))
                 .collect(),
             observed: observed
                 .chain(retaining.into_iter().map(snapshot))
@@ -98,7 +98,7 @@ impl Named {
 /// snapshots that no longer exist: a new one with such a name would be rolled out to their clusters at once.
 #[must_use]
 pub fn plan(picture: &Picture) -> SnapshotPlan {
-    let (key, named) = (picture.key(), Named::of(picture));
+    let (key, named) = (picture.key(), ReferencedSnapshots::of(picture));
     let hash = picture.hash.to_string();
     let mut plan = SnapshotPlan::default();
     let groups = &picture.groups;
@@ -145,11 +145,15 @@ pub fn plan(picture: &Picture) -> SnapshotPlan {
             plan.rolled_out.push(Arc::clone(master));
         }
     }
-    plan.expired = expired(picture, &named, &plan);
+    plan.expired = expired_snapshots(picture, &named, &plan);
     plan
 }
 
-fn expired(picture: &Picture, named: &Named, plan: &SnapshotPlan) -> Vec<Arc<SnapshotMeta>> {
+fn expired_snapshots(
+    picture: &Picture,
+    named: &ReferencedSnapshots,
+    plan: &SnapshotPlan,
+) -> Vec<Arc<SnapshotMeta>> {
     let complete: Vec<(&u64, &Group)> = picture
         .groups
         .iter()
@@ -206,14 +210,15 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
             annotations.extend(
                 tables.map(|it| (keys::ADDON_CLUSTER_VALUES.to_owned(), json!(it).to_string())),
             );
-            annotations.extend(images(picture).map(|all| (keys::IMAGES.to_owned(), all)));
+            annotations
+                .extend(images_annotation(picture).map(|all| (keys::IMAGES.to_owned(), all)));
             (names::master_snapshot(&key.name, index), annotations)
         } else {
             let part = position as u64 - 1;
             let annotations = BTreeMap::from([(labels::SUBINDEX.to_owned(), part.to_string())]);
             (names::sub_snapshot(&key.name, index, part), annotations)
         };
-        objects.push(snapshot(
+        objects.push(build_snapshot(
             picture,
             index,
             position == 0,
@@ -227,15 +232,15 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
 }
 
 /// The value of `windlass.dev/images`. Only update runs report images.
-fn images(picture: &Picture) -> Option<String> {
+fn images_annotation(picture: &Picture) -> Option<String> {
     let objects = picture.manifests.iter().map(|manifest| &manifest.object);
     let all = picture
         .is_external()
-        .then(|| crate::images::of_objects(objects))?;
+        .then(|| crate::images::images_in_objects(objects))?;
     Some(Vec::from_iter(all).join(" ")).filter(|text| text.len() <= IMAGES_LIMIT)
 }
 
-fn snapshot(
+fn build_snapshot(
     picture: &Picture,
     index: u64,
     master: bool,

@@ -20,7 +20,7 @@ const CLUSTERS: usize = 5;
 
 /// An object that a cluster retains.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OnCluster {
+pub struct RetainedOnCluster {
     /// Name of the cluster.
     pub cluster: String,
     /// The object and its deadline.
@@ -28,7 +28,9 @@ pub struct OnCluster {
 }
 
 /// The objects that the bindings of a placement report as retained. The next deadline comes first.
-pub fn retained<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Vec<OnCluster> {
+pub fn retained_objects<'a>(
+    bindings: impl IntoIterator<Item = &'a Binding>,
+) -> Vec<RetainedOnCluster> {
     // While a new binding takes over, two bindings may report an object. The earlier deadline is the safer one to show.
     let mut found: BTreeMap<(&String, ManifestId), Retained> = BTreeMap::new();
     for binding in bindings {
@@ -39,10 +41,12 @@ pub fn retained<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Vec<OnCl
             }
         }
     }
-    let all = found.into_iter().map(|((cluster, _), object)| OnCluster {
-        cluster: cluster.clone(),
-        object,
-    });
+    let all = found
+        .into_iter()
+        .map(|((cluster, _), object)| RetainedOnCluster {
+            cluster: cluster.clone(),
+            object,
+        });
     let mut all = Vec::from_iter(all);
     all.stable_sort_by_key(|it| (it.object.until, text::natural(&it.cluster)));
     all
@@ -51,9 +55,9 @@ pub fn retained<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Vec<OnCl
 /// Names the retained objects, their clusters and their deadlines, and says what to do. None if nothing is retained.
 #[must_use]
 pub fn message(bindings: &[Arc<Binding>]) -> Option<String> {
-    let all = retained(bindings.iter().map(Arc::as_ref));
+    let all = retained_objects(bindings.iter().map(Arc::as_ref));
     let since = all.iter().map(|it| it.object.since).max()?;
-    let mut objects: BTreeMap<ManifestId, Vec<&OnCluster>> = BTreeMap::new();
+    let mut objects: BTreeMap<ManifestId, Vec<&RetainedOnCluster>> = BTreeMap::new();
     for one in &all {
         let copies = objects.entry(one.object.id.any_version());
         copies.or_default().push(one);
@@ -78,7 +82,7 @@ pub fn message(bindings: &[Arc<Binding>]) -> Option<String> {
 }
 
 /// One object on all its clusters, which are sorted by deadline.
-fn describe(copies: &[&OnCluster]) -> Option<String> {
+fn describe(copies: &[&RetainedOnCluster]) -> Option<String> {
     let (first, last) = (&copies.first()?.object, &copies.last()?.object);
     let clusters = text::some_of(copies.iter().map(|it| &it.cluster), CLUSTERS);
     let deadline = match first.until == last.until {

@@ -1,7 +1,7 @@
 //! The step of a rolling update. [`plan_rolling`] has its budgets.
 //!
 //! Windows don't limit two kinds of change: a return to the version that a cluster had before, and a new binding that
-//! follows a lost one. While the placement is paused, [`Paused`] chooses the versions.
+//! follows a lost one. While the placement is paused, [`PausedRollout`] chooses the versions.
 
 use std::collections::HashSet;
 
@@ -14,33 +14,35 @@ use windlass_rollout::{
 use windlass_status::freshness::lag;
 use windlass_status::ready;
 
-use super::cluster::{ClusterPlan, Origin, Role};
-use super::context::Context;
-use super::draft::Draft;
-use super::gates::hold::{Change, Hold};
-use super::paused::Paused;
-use super::protection::would_hold;
-use super::version::Version;
+use super::cluster::{ClusterPlan, RoleInPlacement, VersionOrigin};
+use super::context::PlanContext;
+use super::draft::PlanDraft;
+use super::gates::hold::{RolloutChange, RolloutHold};
+use super::paused::PausedRollout;
+use super::protection::is_kept_if_deselected;
+use super::version::ResolvedVersion;
 use crate::binding_status::kept;
-use crate::record::WayBack;
+use crate::record::LastGoodVersion;
 
-pub(crate) fn update<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let picture = context.picture;
     if picture.unselected.is_some() || picture.is_external() {
         return;
     }
     let takes_part = |cluster: &&mut ClusterPlan<'_>| match cluster.role {
-        Role::Removed | Role::Draining => false,
+        RoleInPlacement::Removed | RoleInPlacement::Draining => false,
         // Protection keeps these bindings, so they must not use the surge budget of their replacements.
-        Role::Deselected => !cluster
+        RoleInPlacement::Deselected => !cluster
             .stored
-            .is_some_and(|it| would_hold(&picture.placement, it.binding)),
+            .is_some_and(|it| is_kept_if_deselected(&picture.placement, it.binding)),
         _ => true,
     };
     let clusters = draft.clusters.iter_mut().filter(takes_part);
-    let paused = Paused::of(context);
-    let turns = Vec::from_iter(clusters.map(|cluster| Turn::of(context, paused.as_ref(), cluster)));
-    let plan = within_budget(context, &turns);
+    let paused = PausedRollout::of(context);
+    let turns = Vec::from_iter(
+        clusters.map(|cluster| UpdateCandidate::of(context, paused.as_ref(), cluster)),
+    );
+    let plan = plan_within_budget(context, &turns);
     draft.wake_at = plan.wake_at;
     let updated: HashSet<&String> = plan.update.iter().chain(&plan.bind).collect();
     let (removed, held): (HashSet<_>, HashSet<_>) =
@@ -49,27 +51,29 @@ pub(crate) fn update<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         let (cluster, name) = (&*turn.cluster, &turn.cluster.binding_name);
         if updated.contains(name) {
             turn.cluster
-                .give(turn.version, Origin::RollingUpdate(turn.change));
-        } else if held.contains(name) || cluster.role.is_set_aside() && turn.gap != Gap::None {
-            turn.cluster.waits_for.push(Hold::Turn);
-        } else if removed.contains(name) && turn.cluster.may(Change::Removal) {
-            turn.cluster.role = Role::Removed;
+                .assign_version(turn.version, VersionOrigin::RollingUpdate(turn.change));
+        } else if held.contains(name)
+            || cluster.role.is_set_aside() && turn.gap != VersionDifference::None
+        {
+            turn.cluster.waits_for.push(RolloutHold::Turn);
+        } else if removed.contains(name) && turn.cluster.request_change(RolloutChange::Removal) {
+            turn.cluster.role = RoleInPlacement::Removed;
         }
     }
 }
 
 /// A cluster, and what its turn would give it.
-struct Turn<'a, 'b> {
+struct UpdateCandidate<'a, 'b> {
     cluster: &'b mut ClusterPlan<'a>,
-    version: Version,
-    change: Change,
-    gap: Gap,
-    waits: Waits,
+    version: ResolvedVersion,
+    change: RolloutChange,
+    gap: VersionDifference,
+    waits: UpdateWaitReason,
 }
 
 /// How a cluster differs from the latest version.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Gap {
+enum VersionDifference {
     None,
     /// Only in what affects no object.
     Settings,
@@ -77,23 +81,23 @@ enum Gap {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Waits {
+enum UpdateWaitReason {
     No,
     /// For the hub's own work.
     ForHub,
     ForGate,
 }
 
-impl<'a, 'b> Turn<'a, 'b> {
+impl<'a, 'b> UpdateCandidate<'a, 'b> {
     fn of(
-        context: &Context<'_>,
-        paused: Option<&Paused<'_>>,
+        context: &PlanContext<'_>,
+        paused: Option<&PausedRollout<'_>>,
         cluster: &'b mut ClusterPlan<'a>,
     ) -> Self {
         let latest = context.versions.latest(&cluster.spec());
         let is_revert = is_revert(context, cluster, &latest);
-        let instead = paused.and_then(|it| it.version(cluster, &latest, is_revert));
-        let gap = gap(
+        let instead = paused.and_then(|it| it.version_for_cluster(cluster, &latest, is_revert));
+        let gap = version_difference(
             cluster,
             instead.as_ref().map_or(&latest, |(version, _)| version),
         );
@@ -102,24 +106,30 @@ impl<'a, 'b> Turn<'a, 'b> {
             .is_some_and(|(version, _)| *version != latest)
         {
             // The status must say that the cluster lacks the version on the hub.
-            cluster.waits_for.extend([Hold::Paused, Hold::Turn]);
+            cluster
+                .waits_for
+                .extend([RolloutHold::Paused, RolloutHold::Turn]);
         }
         // A report of differences changes nothing on a cluster.
-        let is_gated = gap == Gap::Objects
-            && matches!(cluster.role, Role::Selected | Role::Extra)
+        let is_gated = gap == VersionDifference::Objects
+            && matches!(
+                cluster.role,
+                RoleInPlacement::Selected | RoleInPlacement::Extra
+            )
             && !latest.apply.reports_diff();
-        let lost = lost_version(context, cluster).map(|version| (version, Change::Replacement));
+        let lost = version_of_lost_binding(context, cluster)
+            .map(|version| (version, RolloutChange::Replacement));
         let (version, change) = match lost.or(instead) {
             Some(chosen) => chosen,
-            None if is_revert && paused.is_none() => (latest, Change::Revert),
-            None => (latest, Change::Update),
+            None if is_revert && paused.is_none() => (latest, RolloutChange::Revert),
+            None => (latest, RolloutChange::Update),
         };
-        let waits = if !cluster.may(Change::Settings) {
-            Waits::ForHub
-        } else if is_gated && !cluster.may(change) {
-            Waits::ForGate
+        let waits = if !cluster.request_change(RolloutChange::Settings) {
+            UpdateWaitReason::ForHub
+        } else if is_gated && !cluster.request_change(change) {
+            UpdateWaitReason::ForGate
         } else {
-            Waits::No
+            UpdateWaitReason::No
         };
         Self {
             cluster,
@@ -130,25 +140,26 @@ impl<'a, 'b> Turn<'a, 'b> {
         }
     }
 
-    fn view(&self) -> RolloutBinding<'_> {
+    fn to_rollout_binding(&self) -> RolloutBinding<'_> {
         let cluster = &*self.cluster;
         RolloutBinding {
             name: &cluster.binding_name,
             cluster: &cluster.name,
             state: cluster.state(),
-            deleting: !cluster.stays() || cluster.role == Role::Evicting,
-            waits: self.waits != Waits::No,
-            on_target: self.gap == Gap::None,
-            settings_only: self.gap == Gap::Settings,
+            deleting: !cluster.has_binding_after_plan()
+                || cluster.role == RoleInPlacement::Evicting,
+            waits: self.waits != UpdateWaitReason::No,
+            on_target: self.gap == VersionDifference::None,
+            settings_only: self.gap == VersionDifference::Settings,
             readiness: readiness(cluster),
-            previously_bound: cluster.given().is_some(),
+            previously_bound: cluster.version_after_plan().is_some(),
         }
     }
 }
 
-fn gap(cluster: &ClusterPlan<'_>, latest: &Version) -> Gap {
-    let Some(has) = cluster.given() else {
-        return Gap::Objects;
+fn version_difference(cluster: &ClusterPlan<'_>, latest: &ResolvedVersion) -> VersionDifference {
+    let Some(has) = cluster.version_after_plan() else {
+        return VersionDifference::Objects;
     };
     // A binding from KubeFleet or from strategy External lacks what a rolling update records.
     let stored = cluster.stored.filter(|_| cluster.update.is_none());
@@ -167,19 +178,23 @@ fn gap(cluster: &ClusterPlan<'_>, latest: &Version) -> Gap {
     if has_objects
         && has.apply == latest.apply
         && has_apply
-        && !cluster.holds.contains(&Hold::Overrides)
+        && !cluster.holds.contains(&RolloutHold::Overrides)
     {
-        Gap::None
+        VersionDifference::None
     } else if has.has_content_of(latest) || has_objects && is_quiet() {
-        Gap::Settings
+        VersionDifference::Settings
     } else {
-        Gap::Objects
+        VersionDifference::Objects
     }
 }
 
 /// The version that a new binding gets instead of the latest one, because it follows a lost one outside a window.
-fn lost_version(context: &Context<'_>, cluster: &ClusterPlan<'_>) -> Option<Version> {
-    let is_needed = cluster.given().is_none() && cluster.holds.iter().any(Hold::is_window);
+fn version_of_lost_binding(
+    context: &PlanContext<'_>,
+    cluster: &ClusterPlan<'_>,
+) -> Option<ResolvedVersion> {
+    let is_needed =
+        cluster.version_after_plan().is_none() && cluster.holds.iter().any(RolloutHold::is_window);
     let snapshot = cluster
         .record
         .lost_snapshot
@@ -195,13 +210,20 @@ fn lost_version(context: &Context<'_>, cluster: &ClusterPlan<'_>) -> Option<Vers
 }
 
 /// Whether the latest version is the one that a cluster had before. Only gates need to know.
-fn is_revert(context: &Context<'_>, cluster: &ClusterPlan<'_>, latest: &Version) -> bool {
-    let Some(has) = cluster.given().filter(|_| !context.gates.is_empty()) else {
+fn is_revert(
+    context: &PlanContext<'_>,
+    cluster: &ClusterPlan<'_>,
+    latest: &ResolvedVersion,
+) -> bool {
+    let Some(has) = cluster
+        .version_after_plan()
+        .filter(|_| !context.gates.is_empty())
+    else {
         return false;
     };
     match cluster.record.way_back {
-        Some(WayBack::To(content)) => latest.content == Some(content),
-        Some(WayBack::Closed) => false,
+        Some(LastGoodVersion::To(content)) => latest.content == Some(content),
+        Some(LastGoodVersion::Closed) => false,
         // The binding got its version before the class had windows.
         None => {
             let groups = &context.picture.groups;
@@ -236,26 +258,29 @@ fn readiness(cluster: &ClusterPlan<'_>) -> Readiness {
     }
 }
 
-fn within_budget(context: &Context<'_>, turns: &[Turn<'_, '_>]) -> RollingPlan {
-    let count =
-        |counts: &dyn Fn(&Turn<'_, '_>) -> bool| turns.iter().filter(|it| counts(it)).count();
+fn plan_within_budget(context: &PlanContext<'_>, turns: &[UpdateCandidate<'_, '_>]) -> RollingPlan {
+    let count = |counts: &dyn Fn(&UpdateCandidate<'_, '_>) -> bool| {
+        turns.iter().filter(|it| counts(it)).count()
+    };
     let with_role = |role| count(&|turn| turn.cluster.role == role);
     let counted = turns.iter().filter(|it| !it.cluster.role.is_set_aside());
-    let bindings = Vec::from_iter(counted.map(Turn::view));
+    let bindings = Vec::from_iter(counted.map(UpdateCandidate::to_rollout_binding));
     let policy = context.picture.policy();
     // The target of PickAll is the number of these bindings, which already leaves out the absent ones.
     let absent = match policy.and_then(|it| it.placement_type) {
         None | Some(PlacementType::PickAll) => 0,
-        Some(PlacementType::PickN | PlacementType::PickFixed) => with_role(Role::Absent),
+        Some(PlacementType::PickN | PlacementType::PickFixed) => with_role(RoleInPlacement::Absent),
     };
     // A cluster whose first version waits for a gate must not use up the budget of the others, unless it replaces one.
-    let gated = count(&|turn| turn.waits == Waits::ForGate && turn.cluster.given().is_none());
-    let uncounted = absent + gated.saturating_sub(with_role(Role::Deselected));
+    let gated = count(&|turn| {
+        turn.waits == UpdateWaitReason::ForGate && turn.cluster.version_after_plan().is_none()
+    });
+    let uncounted = absent + gated.saturating_sub(with_role(RoleInPlacement::Deselected));
     let strategy = context.picture.strategy();
     let config = strategy.and_then(|strategy| strategy.rolling_update.as_ref());
     let view = RollingView {
         bindings: &bindings,
-        target: (target_count(policy, &bindings) + with_role(Role::Extra))
+        target: (target_count(policy, &bindings) + with_role(RoleInPlacement::Extra))
             .saturating_sub(uncounted),
         max_unavailable: config.and_then(|config| config.max_unavailable.as_ref()),
         max_surge: config.and_then(|config| config.max_surge.as_ref()),

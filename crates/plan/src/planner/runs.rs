@@ -23,19 +23,19 @@ use windlass_rollout::run::{self, Ask, Init, RunPlan, holder, is_initialized, is
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::runs::{clusters_in, note};
 
-use self::facts::is_final;
+use self::facts::needs_user_action;
 pub use self::facts::{
     RunFacts, ended, first_unmet_condition, grace, is_initialized_by, members, named_index, unfit,
     unfulfilled, unknown_strategy, unresolved, wants_latest,
 };
 use self::gates::GatedRun;
 pub(crate) use self::planner::RunPlanner;
-pub(crate) use self::planner::run_binding;
-use super::cluster::{Clusters, Course, Origin, Role, RunOrigin};
-use super::context::Context;
+pub(crate) use self::planner::to_run_binding;
+use super::cluster::{ClusterPlans, RoleInPlacement, RunDirection, RunOrigin, VersionOrigin};
+use super::context::PlanContext;
 use super::decisions::needs_pause;
-use super::draft::Draft;
-use super::gates::auto_run_record::Admission;
+use super::draft::PlanDraft;
+use super::gates::auto_run_record::RunAdmission;
 use super::gates::is_rollback;
 use super::open::OpenRun;
 use super::output::{Missing, RunStep, RunsPlan, sooner};
@@ -50,7 +50,7 @@ const STRAY: &str = "the run has the label windlass.dev/auto-run, but is not the
 
 impl RunStep {
     /// A step that only changes the status.
-    fn status(run: &Arc<UpdateRun>, status: UpdateRunStatus) -> Self {
+    fn status_only(run: &Arc<UpdateRun>, status: UpdateRunStatus) -> Self {
         let plan = RunPlan {
             status,
             ..RunPlan::default()
@@ -64,19 +64,24 @@ impl RunStep {
 }
 
 /// The clusters that a run has changed, and whose checks may still take the version back.
-pub(super) fn unverified<'a>(context: &'a Context<'a>, plan: &'a RunsPlan) -> Vec<&'a str> {
-    let of =
-        |step: &'a RunStep| Some(GatedRun::of(context, &step.run)?.unverified(&step.plan.status));
+pub(super) fn unverified_clusters<'a>(
+    context: &'a PlanContext<'a>,
+    plan: &'a RunsPlan,
+) -> Vec<&'a str> {
+    let of = |step: &'a RunStep| {
+        Some(GatedRun::of(context, &step.run)?.unverified_clusters(&step.plan.status))
+    };
     plan.steps.iter().filter_map(of).flatten().collect()
 }
 
 /// Takes the next step of each update run.
-pub(super) fn advance<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(super) fn advance_runs<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let (picture, latest) = (context.picture, context.latest);
     if picture.runs.is_empty() {
         return;
     }
-    let plan = |facts: RunFacts<'_>| steps(&RunPlanner::new(context, &facts), &draft.clusters);
+    let plan =
+        |facts: RunFacts<'_>| plan_run_steps(&RunPlanner::new(context, &facts), &draft.clusters);
     draft.runs = match &picture.unselected {
         None => plan(RunFacts::decided(
             picture,
@@ -89,7 +94,7 @@ pub(super) fn advance<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         }
     };
     for step in &draft.runs.steps {
-        follow(context, step, &mut draft.clusters);
+        apply_step_to_clusters(context, step, &mut draft.clusters);
         let (status, report) = (&step.plan.status, &mut draft.gates.report);
         let gated = GatedRun::of(context, &step.run);
         draft
@@ -101,8 +106,8 @@ pub(super) fn advance<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
         }
         report.is_going_back = gated.is_none() || status.rollback_status.is_some();
         if let Some(gated) = gated {
-            report.measuring = gated.measuring(status);
-            gated.note_waits(status, &mut draft.clusters);
+            report.measuring = gated.measuring_note(status);
+            gated.mark_waiting_clusters(status, &mut draft.clusters);
         }
     }
     if draft.runs.needs_current {
@@ -111,7 +116,11 @@ pub(super) fn advance<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
 }
 
 /// Updates and removes the clusters that a run's step names.
-fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
+fn apply_step_to_clusters(
+    context: &PlanContext<'_>,
+    step: &RunStep,
+    clusters: &mut ClusterPlans<'_>,
+) {
     if step.plan.moves.is_empty() && step.plan.remove.is_empty() {
         return;
     }
@@ -121,16 +130,16 @@ fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
     let mut by_binding: HashMap<&str, _> = stored.collect();
     for name in &step.plan.remove {
         if let Some(cluster) = by_binding.get_mut(&**name)
-            && cluster.role != Role::Evicting
+            && cluster.role != RoleInPlacement::Evicting
         {
-            cluster.role = Role::Removed;
+            cluster.role = RoleInPlacement::Removed;
         }
     }
-    let mut recorded = pinned::of_run(&step.run);
+    let mut recorded = pinned::run_pinned_labels(&step.run);
     let course = match step.plan.status.rollback_status {
-        Some(_) => Course::Undoing,
-        None if is_rollback(&step.run, &context.picture.bindings) => Course::Back,
-        None => Course::Forward,
+        Some(_) => RunDirection::Undoing,
+        None if is_rollback(&step.run, &context.picture.bindings) => RunDirection::Back,
+        None => RunDirection::Forward,
     };
     for change in &step.plan.moves {
         let Some(cluster) = by_binding.get_mut(&*change.binding) else {
@@ -149,20 +158,20 @@ fn follow(context: &Context<'_>, step: &RunStep, clusters: &mut Clusters<'_>) {
         let version =
             context
                 .versions
-                .with_labels(&cluster.name, assignment, cluster.labels_in(&run));
-        cluster.give(version, Origin::Run(run));
+                .with_labels(&cluster.name, assignment, cluster.labels_for_run(&run));
+        cluster.assign_version(version, VersionOrigin::Run(run));
     }
 }
 
 /// The next step of every run of a placement: new runs are initialized, then runs that were taken over end, then the
 /// others continue.
-pub(crate) fn steps(planner: &RunPlanner<'_>, clusters: &Clusters<'_>) -> RunsPlan {
+pub(crate) fn plan_run_steps(planner: &RunPlanner<'_>, clusters: &ClusterPlans<'_>) -> RunsPlan {
     let picture = planner.facts.picture;
     let mut plan = RunsPlan::default();
     if planner.facts.may_begin {
-        initialize(planner, &mut plan);
+        initialize_new_runs(planner, &mut plan);
     }
-    let now_open = after(picture, &plan);
+    let now_open = unfinished_runs_after_plan(picture, &plan);
     let refs: Vec<&UpdateRun> = now_open.iter().map(|run| &**run).collect();
     let yields = run::superseded(&refs);
     let by = |run: &UpdateRun| {
@@ -202,7 +211,7 @@ pub(crate) fn steps(planner: &RunPlanner<'_>, clusters: &Clusters<'_>) -> RunsPl
             });
         }
     }
-    plan.rolling = rolling(picture, &plan);
+    plan.rolling = controlling_run_name(picture, &plan);
     plan
 }
 
@@ -210,7 +219,7 @@ pub(crate) fn steps(planner: &RunPlanner<'_>, clusters: &Clusters<'_>) -> RunsPl
 /// and may let another run start.
 fn has_next_step(
     planner: &RunPlanner<'_>,
-    clusters: &Clusters<'_>,
+    clusters: &ClusterPlans<'_>,
     open: &OpenRun,
     step: &RunPlan,
 ) -> bool {
@@ -226,19 +235,19 @@ fn has_next_step(
 #[must_use]
 pub fn hold(picture: &Picture, why: &SelectError) -> RunsPlan {
     let mut plan = RunsPlan::default();
-    if is_final(why) {
+    if needs_user_action(why) {
         let open = picture.runs.iter().filter(|open| !open.is_stuck);
         let held = open.map(|open| {
             let status = run::hold(&open.run, &why.to_string(), picture.now);
-            RunStep::status(&open.run, status)
+            RunStep::status_only(&open.run, status)
         });
         plan.steps = held.collect();
     }
-    plan.rolling = rolling(picture, &plan);
+    plan.rolling = controlling_run_name(picture, &plan);
     plan
 }
 
-fn initialize(planner: &RunPlanner<'_>, plan: &mut RunsPlan) {
+fn initialize_new_runs(planner: &RunPlanner<'_>, plan: &mut RunsPlan) {
     let picture = planner.facts.picture;
     let new = picture.runs.iter();
     for open in new.filter(|open| !is_initialized(&open.run) && !open.is_stuck) {
@@ -247,11 +256,11 @@ fn initialize(planner: &RunPlanner<'_>, plan: &mut RunsPlan) {
             .shared_strategy(&open.run)
             .or(open.strategy.as_ref());
         let initialized = match planner.context.auto_runs.admission(picture, &open.run) {
-            Admission::Next(_) => continue,
-            Admission::Stray => Init::Status(Box::new(refuse(&open.run, STRAY, picture.now))),
-            Admission::Admitted => {
+            RunAdmission::Next(_) => continue,
+            RunAdmission::Stray => Init::Status(Box::new(refuse(&open.run, STRAY, picture.now))),
+            RunAdmission::Admitted => {
                 let initialized = planner.initialize(&open.run, strategy, overrides);
-                unless_too_large(initialized, &open.run, overrides, picture.now)
+                fail_if_labels_too_large(initialized, &open.run, overrides, picture.now)
             }
         };
         let is_latest = wants_latest(&open.run);
@@ -270,20 +279,22 @@ fn initialize(planner: &RunPlanner<'_>, plan: &mut RunsPlan) {
                     is_latest && picture.is_current.is_none() && is_initialized_by(status);
             }
         }
-        let step = RunStep::status(&open.run, initialized.into_status());
+        let step = RunStep::status_only(&open.run, initialized.into_status());
         plan.steps.push(step);
     }
 }
 
 /// A run that can't record its clusters' labels would roll out whatever they are later.
-fn unless_too_large(
+fn fail_if_labels_too_large(
     initialized: Init,
     run: &UpdateRun,
     overrides: &Resolved,
     now: Timestamp,
 ) -> Init {
     let refusal = match &initialized {
-        Init::Status(status) if is_initialized_by(status) => labels_of(status, overrides).err(),
+        Init::Status(status) if is_initialized_by(status) => {
+            pinned_labels_record(status, overrides).err()
+        }
         _ => None,
     };
     refusal.map_or(initialized, |why| {
@@ -291,13 +302,16 @@ fn unless_too_large(
     })
 }
 
-fn labels_of(status: &UpdateRunStatus, overrides: &Resolved) -> Result<Option<String>, String> {
+fn pinned_labels_record(
+    status: &UpdateRunStatus,
+    overrides: &Resolved,
+) -> Result<Option<String>, String> {
     let clusters = clusters_in(status).map(|cluster| &*cluster.cluster_name);
-    pinned::text_for_run(overrides.relevant_labels(clusters))
+    pinned::encode_run_labels(overrides.relevant_labels(clusters))
 }
 
 /// The runs that are unfinished after the steps of a plan.
-fn after(picture: &Picture, plan: &RunsPlan) -> Vec<Arc<UpdateRun>> {
+fn unfinished_runs_after_plan(picture: &Picture, plan: &RunsPlan) -> Vec<Arc<UpdateRun>> {
     let mut runs: Vec<Arc<UpdateRun>> = picture.runs.iter().map(|open| open.run.clone()).collect();
     for step in &plan.steps {
         let is_it = |run: &&mut Arc<UpdateRun>| run.metadata.name == step.run.metadata.name;
@@ -311,8 +325,8 @@ fn after(picture: &Picture, plan: &RunsPlan) -> Vec<Arc<UpdateRun>> {
     runs
 }
 
-fn rolling(picture: &Picture, plan: &RunsPlan) -> Option<String> {
-    let open = after(picture, plan);
+fn controlling_run_name(picture: &Picture, plan: &RunsPlan) -> Option<String> {
+    let open = unfinished_runs_after_plan(picture, plan);
     let refs: Vec<&UpdateRun> = open.iter().map(|run| &**run).collect();
     holder(&refs).map(ResourceExt::name_any)
 }
@@ -368,5 +382,8 @@ pub fn with_labels(picture: &Picture, step: &RunStep) -> Option<UpdateRun> {
     let mut runs = picture.runs.iter();
     let open = runs.find(|open| open.run.metadata.uid == step.run.metadata.uid)?;
     let overrides = open.overrides.as_ref().unwrap_or(&picture.overrides);
-    pinned::on_run(&step.run, labels_of(&step.plan.status, overrides).ok()?)
+    pinned::run_with_pinned_labels(
+        &step.run,
+        pinned_labels_record(&step.plan.status, overrides).ok()?,
+    )
 }

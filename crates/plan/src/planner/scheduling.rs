@@ -13,44 +13,48 @@ use windlass_scheduler::{
     ClusterView, ExistingBinding, Schedule, SchedulingView, may_become_eligible, schedule,
 };
 
-use super::cluster::{ClusterPlan, Clusters, Role};
-use super::context::Context;
-use super::draft::Draft;
+use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
+use super::context::PlanContext;
+use super::draft::PlanDraft;
 use super::picture::Picture;
 use super::{homecoming, slots};
 use crate::record::{FAILED_OVER, replacement_of};
 
 /// If it is unknown what the placement selects, its clusters keep what they run. Only the bindings of leaving clusters
 /// are deleted. Otherwise anybody who can edit the placement could stop a cluster from leaving.
-pub(super) fn assign_roles<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(super) fn assign_roles<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     if context.picture.unselected.is_none() {
-        draft.schedule = select_with(context.picture, context.whole, context.policy_snapshot);
+        draft.schedule =
+            schedule_with_retained_data(context.picture, context.whole, context.policy_snapshot);
         if let Some(others) = context.others {
-            others.complete(&mut draft.schedule);
+            others.add_to_schedule(&mut draft.schedule);
         }
-        return follow_schedule(context, &draft.schedule.selected, &mut draft.clusters);
+        return set_roles_from_schedule(context, &draft.schedule.selected, &mut draft.clusters);
     }
     for cluster in draft.clusters.iter_mut() {
-        if cluster.stays() && context.is_leaving(&cluster.name) {
-            cluster.role = Role::Removed;
+        if cluster.has_binding_after_plan() && context.is_leaving(&cluster.name) {
+            cluster.role = RoleInPlacement::Removed;
         }
     }
 }
 
 /// Gives each cluster the role that the scheduler's decisions imply.
-pub(crate) fn follow_schedule(
-    context: &Context<'_>,
+pub(crate) fn set_roles_from_schedule(
+    context: &PlanContext<'_>,
     selected: &[ClusterDecision],
-    clusters: &mut Clusters<'_>,
+    clusters: &mut ClusterPlans<'_>,
 ) {
     let decisions: BTreeMap<&str, _> = selected
         .iter()
         .map(|it| (&*it.cluster_name, it))
         .collect_map();
-    for duplicate in clusters.split().1 {
-        duplicate.role = Role::Removed;
+    for duplicate in clusters.partition_duplicates().1 {
+        duplicate.role = RoleInPlacement::Removed;
     }
-    for cluster in clusters.iter_mut().filter(|it| it.role != Role::Removed) {
+    for cluster in clusters
+        .iter_mut()
+        .filter(|it| it.role != RoleInPlacement::Removed)
+    {
         let Some(stored) = cluster.stored else {
             continue;
         };
@@ -59,10 +63,12 @@ pub(crate) fn follow_schedule(
         let uid = stored.binding.metadata.uid.as_ref();
         let is_evicting = uid.is_some_and(|uid| context.gates.evicting.contains(uid));
         cluster.role = match decisions.get(stored.cluster) {
-            None if stored.is_deleting() && context.keeps_replicas(stored) => Role::Draining,
-            _ if stored.is_deleting() => Role::Undecided,
+            None if stored.is_deleting() && context.are_replicas_still_needed(stored) => {
+                RoleInPlacement::Draining
+            }
+            _ if stored.is_deleting() => RoleInPlacement::Undecided,
             _ if was_deselected && is_evicting && !context.is_leaving(stored.cluster) => {
-                Role::Evicting
+                RoleInPlacement::Evicting
             }
             Some(&decision) => {
                 let is_outdated = spec.scheduling_policy_snapshot_name != context.policy_snapshot;
@@ -70,19 +76,21 @@ pub(crate) fn follow_schedule(
                 if was_deselected {
                     (record.previous_state, record.evicted) = (None, None);
                 }
-                Role::Selected
+                RoleInPlacement::Selected
             }
-            None if context.is_leaving(stored.cluster) || stored.version.is_none() => Role::Removed,
+            None if context.is_leaving(stored.cluster) || stored.version.is_none() => {
+                RoleInPlacement::Removed
+            }
             None => {
-                record.forget_moves();
+                record.clear_move_state();
                 // An eviction that was not executed must not turn off the retention of data.
                 record.evicted = None;
                 if !was_deselected {
                     record.previous_state = Some(spec.state.clone());
                 }
-                match context.keeps_replicas(stored) {
-                    true => Role::Draining,
-                    false => Role::Deselected,
+                match context.are_replicas_still_needed(stored) {
+                    true => RoleInPlacement::Draining,
+                    false => RoleInPlacement::Deselected,
                 }
             }
         };
@@ -104,13 +112,13 @@ pub fn ineligible(picture: &Picture) -> BTreeSet<String> {
             && !it.deleting
             && it.membership.health.is_some_and(|it| !it.healthy)
     };
-    let paused =
-        clusters(picture).filter(|it| may_become_eligible(it, picture.now) || is_passed_over(it));
+    let paused = cluster_views(picture)
+        .filter(|it| may_become_eligible(it, picture.now) || is_passed_over(it));
     paused.map(|cluster| cluster.name.to_owned()).collect()
 }
 
 /// The clusters of a picture, with their latest heartbeats.
-pub(super) fn clusters(picture: &Picture) -> impl Iterator<Item = ClusterView<'_>> {
+pub(super) fn cluster_views(picture: &Picture) -> impl Iterator<Item = ClusterView<'_>> {
     picture.clusters.iter().map(|cluster| {
         let mut cluster = ClusterView::of(cluster);
         let last_heartbeat = picture.heartbeats.get(cluster.name).copied();
@@ -120,12 +128,12 @@ pub(super) fn clusters(picture: &Picture) -> impl Iterator<Item = ClusterView<'_
 }
 
 /// Keeps the scheduler from choosing a cluster. It still counts for topology domains and property scores.
-pub(super) const fn exclude(cluster: &mut ClusterView<'_>) {
+pub(super) const fn mark_unschedulable(cluster: &mut ClusterView<'_>) {
     cluster.membership.joined = false;
 }
 
 /// A cluster that the placement has. With `is_fixed`, the scheduler keeps it; otherwise it only wins ties.
-pub(super) const fn holding(cluster: &str, is_fixed: bool) -> ExistingBinding<'_> {
+pub(super) const fn existing_binding_for(cluster: &str, is_fixed: bool) -> ExistingBinding<'_> {
     ExistingBinding {
         cluster,
         state: BindingState::Bound,
@@ -136,7 +144,7 @@ pub(super) const fn holding(cluster: &str, is_fixed: bool) -> ExistingBinding<'_
 }
 
 /// Schedules with this policy instead of the placement's.
-pub(super) fn schedule_with(
+pub(super) fn schedule_with_policy(
     picture: &Picture,
     policy: Option<&PlacementPolicy>,
     clusters: &[ClusterView<'_>],
@@ -154,11 +162,15 @@ pub(super) fn schedule_with(
 /// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
 #[must_use]
 pub fn select(whole: &Picture, policy_snapshot: &str) -> Schedule {
-    select_with(&whole.active(), whole, policy_snapshot)
+    schedule_with_retained_data(&whole.with_active_bindings_only(), whole, policy_snapshot)
 }
 
 /// Only `whole` has the bindings that only retain objects. They break ties.
-fn select_with(picture: &Picture, whole: &Picture, policy_snapshot: &str) -> Schedule {
+fn schedule_with_retained_data(
+    picture: &Picture,
+    whole: &Picture,
+    policy_snapshot: &str,
+) -> Schedule {
     // A binding may refer to a policy snapshot that does not exist, for example after a restore. That alone is no
     // reason to select another cluster. In normal operation the hub keeps every policy snapshot that a binding refers
     // to.
@@ -167,40 +179,43 @@ fn select_with(picture: &Picture, whole: &Picture, policy_snapshot: &str) -> Sch
         let mut known = picture.policies.iter();
         name == policy_snapshot || !name.is_empty() && known.all(|it| it.name_any() != *name)
     };
-    let mut clusters: Vec<ClusterView<'_>> = clusters(picture).collect();
-    let followers = followers(picture, &clusters, &is_current);
+    let mut clusters: Vec<ClusterView<'_>> = cluster_views(picture).collect();
+    let followers = follower_copies(picture, &clusters, &is_current);
     // The policy may reject the copies of an app with volumes, but no better cluster displaces them.
     let fixed = followers.iter().filter(|it| it.has_volumes);
     let fixed: BTreeSet<&str> = fixed.map(|it| it.leader).collect();
-    let hidden: BTreeSet<&str> = followers.iter().map(Follower::cluster).collect();
+    let hidden: BTreeSet<&str> = followers.iter().map(FollowerCopy::cluster).collect();
     let mut existing: Vec<ExistingBinding<'_>> = picture
         .bindings
         .iter()
         .map(|binding| ExistingBinding {
             cluster: &binding.spec.target_cluster,
-            state: state(binding),
+            state: state_for_scheduler(binding),
             deleting: binding.metadata.deletion_timestamp.is_some(),
             current_policy: is_current(binding) || fixed.contains(&*binding.spec.target_cluster),
             score: binding.spec.cluster_decision.cluster_score,
         })
-        .chain(lost(picture, policy_snapshot))
+        .chain(lost_bindings(picture, policy_snapshot))
         .collect();
     existing.retain(|binding| !hidden.contains(binding.cluster));
     let is_hidden = |cluster: &&mut ClusterView<'_>| hidden.contains(cluster.name);
-    clusters.iter_mut().filter(is_hidden).for_each(exclude);
-    let mut schedule = homecoming::schedule(whole, &existing, |existing| {
-        schedule_with(picture, picture.policy(), &clusters, existing)
+    clusters
+        .iter_mut()
+        .filter(is_hidden)
+        .for_each(mark_unschedulable);
+    let mut schedule = homecoming::schedule_with_data_affinity(whole, &existing, |existing| {
+        schedule_with_policy(picture, picture.policy(), &clusters, existing)
     });
     if !followers.is_empty() {
         let unselected = &mut schedule.unselected;
         unselected.retain(|it| !hidden.contains(it.cluster_name.as_str()));
-        follow(&mut schedule.selected, &followers);
+        select_follower_copies(&mut schedule.selected, &followers);
     }
     schedule
 }
 
 /// The state that the scheduler sees. If N decreases, it drops Scheduled bindings first.
-fn state(binding: &Binding) -> BindingState {
+fn state_for_scheduler(binding: &Binding) -> BindingState {
     match &binding.spec.state {
         BindingState::Bound if FAILED_OVER.is_set(binding) => BindingState::Scheduled,
         BindingState::Unscheduled if slots::is_copy(binding) => BindingState::Bound,
@@ -209,13 +224,13 @@ fn state(binding: &Binding) -> BindingState {
 }
 
 /// A copy that is selected as long as another copy of its slot is.
-struct Follower<'a> {
+struct FollowerCopy<'a> {
     binding: &'a Binding,
     leader: &'a str,
     has_volumes: bool,
 }
 
-impl<'a> Follower<'a> {
+impl<'a> FollowerCopy<'a> {
     fn cluster(&self) -> &'a str {
         &self.binding.spec.target_cluster
     }
@@ -223,29 +238,29 @@ impl<'a> Follower<'a> {
 
 /// All copies but one of each slot. A copy that leaves, or that a changed policy rejects, is not among them, so the
 /// scheduler drops it.
-fn followers<'a>(
+fn follower_copies<'a>(
     picture: &'a Picture,
     clusters: &[ClusterView<'_>],
     is_current: &dyn Fn(&Binding) -> bool,
-) -> Vec<Follower<'a>> {
-    let slots = slots::shared(picture);
+) -> Vec<FollowerCopy<'a>> {
+    let slots = slots::multi_copy_groups(picture);
     if slots.is_empty() {
         return Vec::new();
     }
     let copies = slots.values().flatten();
     let copies: Vec<_> = copies
-        .map(|it| holding(&it.spec.target_cluster, is_current(it)))
+        .map(|it| existing_binding_for(&it.spec.target_cluster, is_current(it)))
         .collect();
     let names: BTreeSet<&str> = copies.iter().map(|it| it.cluster).collect();
     let own = clusters.iter().filter(|it| names.contains(it.name));
     let mut all = picture.policy().cloned().unwrap_or_default();
     all.placement_type = Some(PlacementType::PickAll);
     let own: Vec<_> = own.copied().collect();
-    let fitting = schedule_with(picture, Some(&all), &own, &copies).selected;
+    let fitting = schedule_with_policy(picture, Some(&all), &own, &copies).selected;
     let fitting: BTreeSet<&str> = fitting.iter().map(|it| &*it.cluster_name).collect();
     let best = match copies.iter().all(|it| it.current_policy) {
         true => Vec::new(),
-        false => schedule_with(picture, picture.policy(), clusters, &copies).selected,
+        false => schedule_with_policy(picture, picture.policy(), clusters, &copies).selected,
     };
     let mut found = Vec::new();
     for mut copies in slots.into_values() {
@@ -265,7 +280,7 @@ fn followers<'a>(
         {
             let leader = leader.spec.target_cluster.as_str();
             let others = copies.iter().filter(|it| it.spec.target_cluster != leader);
-            found.extend(others.map(|binding| Follower {
+            found.extend(others.map(|binding| FollowerCopy {
                 binding,
                 leader,
                 has_volumes,
@@ -275,7 +290,7 @@ fn followers<'a>(
     found
 }
 
-fn follow(selected: &mut Vec<ClusterDecision>, followers: &[Follower<'_>]) {
+fn select_follower_copies(selected: &mut Vec<ClusterDecision>, followers: &[FollowerCopy<'_>]) {
     let chosen: BTreeSet<String> = selected.iter().map(|it| it.cluster_name.clone()).collect();
     for follower in followers.iter().filter(|it| chosen.contains(it.leader)) {
         selected.push(ClusterDecision {
@@ -290,7 +305,7 @@ fn follow(selected: &mut Vec<ClusterDecision>, followers: &[Follower<'_>]) {
 /// Clusters that the policy has selected but that no longer have a binding, although nobody gave them up: somebody
 /// deleted the binding by mistake. The placement still runs there, so the scheduler prefers these clusters to others
 /// with the same score.
-fn lost<'a>(
+fn lost_bindings<'a>(
     picture: &'a Picture,
     policy_snapshot: &str,
 ) -> impl Iterator<Item = ExistingBinding<'a>> {
@@ -309,5 +324,5 @@ fn lost<'a>(
     let chosen = decisions.flatten().filter(|decision| decision.selected);
     chosen
         .filter(move |decision| !known.contains(&*decision.cluster_name))
-        .map(|decision| holding(&decision.cluster_name, false))
+        .map(|decision| existing_binding_for(&decision.cluster_name, false))
 }

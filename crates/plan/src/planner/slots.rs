@@ -18,7 +18,7 @@ use super::picture::Picture;
 use crate::record::{BindingRecord, EVICTING, FAILED_OVER, MOVES_TO, REPLACES, replacement_of};
 
 /// The copies of each slot, by the name of the home's cluster. The home is first, then the oldest replacement.
-pub(super) type Slots<'a> = BTreeMap<String, Vec<&'a Arc<Binding>>>;
+pub(super) type ScheduledCopies<'a> = BTreeMap<String, Vec<&'a Arc<Binding>>>;
 
 /// Whether a cluster can run its copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,18 +48,21 @@ impl CopyHealth {
 }
 
 /// The health of the cluster with this name.
-pub(super) type HealthOf<'a> = &'a dyn Fn(&str) -> CopyHealth;
+pub(super) type ClusterHealthLookup<'a> = &'a dyn Fn(&str) -> CopyHealth;
 
 /// Whether a copy's cluster is down, and other clusters run its replicas.
-pub(super) fn is_absent(record: &BindingRecord, health: impl FnOnce() -> CopyHealth) -> bool {
+pub(super) fn is_down_with_replicas_moved(
+    record: &BindingRecord,
+    health: impl FnOnce() -> CopyHealth,
+) -> bool {
     record.failed_over.is_some() && record.replicas.is_some() && health().is_down()
 }
 
 pub(super) fn is_pick_n(picture: &Picture) -> bool {
-    picks_n(&picture.placement)
+    has_pick_n_policy(&picture.placement)
 }
 
-fn picks_n(placement: &Placement) -> bool {
+fn has_pick_n_policy(placement: &Placement) -> bool {
     let policy = placement.spec.policy.as_ref();
     policy.and_then(|it| it.placement_type) == Some(PlacementType::PickN)
 }
@@ -77,12 +80,15 @@ pub(super) fn is_in_service(binding: &Binding) -> bool {
 }
 
 /// All slots of a placement. Only PickN has slots with more than one copy.
-pub(super) fn all(picture: &Picture) -> Slots<'_> {
-    group(&picture.placement, &picture.bindings)
+pub(super) fn scheduled_copies(picture: &Picture) -> ScheduledCopies<'_> {
+    group_by_original_cluster(&picture.placement, &picture.bindings)
 }
 
-fn group<'a>(placement: &Placement, bindings: &'a [Arc<Binding>]) -> Slots<'a> {
-    let (mut slots, is_pick_n) = (Slots::new(), picks_n(placement));
+fn group_by_original_cluster<'a>(
+    placement: &Placement,
+    bindings: &'a [Arc<Binding>],
+) -> ScheduledCopies<'a> {
+    let (mut slots, is_pick_n) = (ScheduledCopies::new(), has_pick_n_policy(placement));
     let mut seen = BTreeSet::new();
     for binding in bindings.iter().filter(|it| is_copy(it)) {
         let cluster = binding.spec.target_cluster.as_str();
@@ -102,27 +108,30 @@ fn group<'a>(placement: &Placement, bindings: &'a [Arc<Binding>]) -> Slots<'a> {
 }
 
 /// The slots that have more than one copy.
-pub(super) fn shared(picture: &Picture) -> Slots<'_> {
-    shared_among(&picture.placement, &picture.bindings)
+pub(super) fn multi_copy_groups(picture: &Picture) -> ScheduledCopies<'_> {
+    multi_copy_groups_among(&picture.placement, &picture.bindings)
 }
 
-fn shared_among<'a>(placement: &Placement, bindings: &'a [Arc<Binding>]) -> Slots<'a> {
+fn multi_copy_groups_among<'a>(
+    placement: &Placement,
+    bindings: &'a [Arc<Binding>],
+) -> ScheduledCopies<'a> {
     if bindings.iter().all(|it| !REPLACES.is_set(it)) {
-        return Slots::new();
+        return ScheduledCopies::new();
     }
-    let mut slots = group(placement, bindings);
+    let mut slots = group_by_original_cluster(placement, bindings);
     slots.retain(|_, copies| copies.len() > 1);
     slots
 }
 
 /// For each cluster whose work another copy has taken over, that copy. Update runs update it instead.
-pub(super) fn replaced<'a>(
+pub(super) fn replacements_by_cluster<'a>(
     placement: &Placement,
     bindings: &'a [Arc<Binding>],
-    health: HealthOf<'_>,
+    health: ClusterHealthLookup<'_>,
 ) -> BTreeMap<&'a str, &'a Arc<Binding>> {
     let mut found = BTreeMap::new();
-    for copies in shared_among(placement, bindings).into_values() {
+    for copies in multi_copy_groups_among(placement, bindings).into_values() {
         let Some(serving) = copies.iter().find(|it| is_in_service(it)) else {
             continue;
         };
@@ -140,13 +149,16 @@ pub(super) fn replaced<'a>(
 }
 
 /// Appends each copy's part in a move to the reason that its entry in the status shows.
-pub(super) fn add_roles(bindings: &[Arc<Binding>], decisions: &mut [ClusterDecision]) {
+pub(super) fn append_move_roles_to_reasons(
+    bindings: &[Arc<Binding>],
+    decisions: &mut [ClusterDecision],
+) {
     for binding in bindings.iter().filter(|it| is_copy(it)) {
         let replaces = REPLACES.get(binding).zip(replacement_of(binding));
         let roles = [
             replaces.map(|(home, it)| format!("; replaces cluster {home} (reason {})", it.reason)),
             FAILED_OVER
-                .text(binding)
+                .raw_value(binding)
                 .map(|at| format!("; failed over at {at}")),
             MOVES_TO
                 .get(binding)

@@ -8,22 +8,22 @@ use windlass_api::placement::NamespacedName;
 use windlass_render::Cluster;
 use windlass_status::assignment::OverrideSnapshots;
 
-use super::context::Context;
+use super::context::PlanContext;
 use super::stored::StoredBinding;
-use super::version::Version;
+use super::version::ResolvedVersion;
 use crate::overrides::resolved::Lists;
 use crate::overrides::version::Version as OverrideVersion;
 use crate::owner::{named_by, parent_of_named};
 
 /// The version of `source` for another cluster; none if it has no version, or its snapshot is lost. If that cluster
 /// `has` a version, the overrides that concern only that cluster stay as they are.
-pub(super) fn version_for(
-    context: &Context<'_>,
+pub(super) fn inherited_version(
+    context: &PlanContext<'_>,
     source: &StoredBinding<'_>,
     cluster: &str,
-    has: Option<&Version>,
-) -> Option<Version> {
-    translate(
+    has: Option<&ResolvedVersion>,
+) -> Option<ResolvedVersion> {
+    translate_version(
         context,
         source.cluster,
         source.version.as_ref()?,
@@ -32,54 +32,62 @@ pub(super) fn version_for(
     )
 }
 
-/// As [`version_for`], for any version of the cluster `source`.
-pub(super) fn translate(
-    context: &Context<'_>,
+/// As [`inherited_version`], for any version of the cluster `source`.
+pub(super) fn translate_version(
+    context: &PlanContext<'_>,
     source: &str,
-    version: &Version,
+    version: &ResolvedVersion,
     cluster: &str,
-    has: Option<&Version>,
-) -> Option<Version> {
+    has: Option<&ResolvedVersion>,
+) -> Option<ResolvedVersion> {
     let mut version = version.assignment();
     let (_, group) = context.picture.groups.by_name(version.snapshot)?;
-    let translation = Translation {
+    let translation = OverrideTranslator {
         context,
         source,
         target: cluster,
     };
     let lists = match has {
-        Some(has) => translation.lists(version.overrides, has.overrides.keys()),
-        None => translation.or_current(version.overrides, rolled_out(context)),
+        Some(has) => translation.translate_snapshots(version.overrides, has.overrides.keys()),
+        None => {
+            translation.translate_or_use_current(version.overrides, rolled_out_overrides(context))
+        }
     };
     version.overrides = lists.as_snapshots();
     group
         .is_complete()
-        .then(|| context.versions.on(cluster, version))
+        .then(|| context.versions.with_current_labels(cluster, version))
 }
 
 /// Whether a copy has been given the version of `source`, with its overrides.
-pub(super) fn follows(
-    context: &Context<'_>,
+pub(super) fn has_version_of_source(
+    context: &PlanContext<'_>,
     copy: &StoredBinding<'_>,
     source: &StoredBinding<'_>,
 ) -> bool {
     let (Some(has), Some(other)) = (&copy.version, &source.version) else {
         return copy.version == source.version;
     };
-    let wanted = version_for(context, source, copy.cluster, Some(has));
+    let wanted = inherited_version(context, source, copy.cluster, Some(has));
     // If the snapshot is lost, its name is all that is known.
-    wanted.map_or(has.snapshot == other.snapshot, |it| has.matches(&it))
+    wanted.map_or(has.snapshot == other.snapshot, |it| {
+        has.matches_ignoring_labels(&it)
+    })
 }
 
 /// Whether a copy has been given the version that is on the hub now.
-pub(super) fn has_latest(context: &Context<'_>, copy: &StoredBinding<'_>) -> bool {
+pub(super) fn has_latest_version(context: &PlanContext<'_>, copy: &StoredBinding<'_>) -> bool {
     let latest = context.versions.latest(&copy.binding.spec);
-    copy.version.as_ref().is_some_and(|it| it.matches(&latest))
+    copy.version
+        .as_ref()
+        .is_some_and(|it| it.matches_ignoring_labels(&latest))
 }
 
 /// The override snapshots that have reached a cluster. The current ones may still wait for a run or a window.
-fn rolled_out(context: &Context<'_>) -> Vec<ObjectKey> {
-    let bound = context.selected().flat_map(|it| named_by(&it.binding.spec));
+fn rolled_out_overrides(context: &PlanContext<'_>) -> Vec<ObjectKey> {
+    let bound = context
+        .selected_bindings()
+        .flat_map(|it| named_by(&it.binding.spec));
     let mut bound = Vec::from_iter(bound.collect::<BTreeSet<_>>());
     // During a rollout, the oldest version is the one that has passed all stages.
     bound.sort_unstable_by_key(|key| (key.name.len(), key.name.clone()));
@@ -91,21 +99,21 @@ fn rolled_out(context: &Context<'_>) -> Vec<ObjectKey> {
 }
 
 /// Translates the override snapshots of one cluster for another.
-pub(super) struct Translation<'a> {
-    pub context: &'a Context<'a>,
+pub(super) struct OverrideTranslator<'a> {
+    pub context: &'a PlanContext<'a>,
     pub source: &'a str,
     pub target: &'a str,
 }
 
-impl Translation<'_> {
-    /// As [`Self::lists`], with the current snapshot of each override that `others` lacks.
-    pub fn or_current(
+impl OverrideTranslator<'_> {
+    /// As [`Self::translate_snapshots`], with the current snapshot of each override that `others` lacks.
+    pub fn translate_or_use_current(
         &self,
         named: OverrideSnapshots<'_>,
         others: impl IntoIterator<Item = ObjectKey>,
     ) -> Lists {
-        let current = self.context.picture.overrides.current().iter();
-        self.lists(
+        let current = self.context.picture.overrides.current_versions().iter();
+        self.translate_snapshots(
             named,
             others
                 .into_iter()
@@ -121,18 +129,20 @@ impl Translation<'_> {
     /// | is in `named` | that one |
     /// | has a rule for the source, so it has not reached the source's version | none |
     /// | is in `others` | the first one there |
-    fn lists(&self, named: OverrideSnapshots<'_>, others: Vec<ObjectKey>) -> Lists {
+    fn translate_snapshots(&self, named: OverrideSnapshots<'_>, others: Vec<ObjectKey>) -> Lists {
         let mut chosen: BTreeMap<Option<ObjectKey>, Option<ObjectKey>> = BTreeMap::new();
         for key in named.keys() {
             chosen.insert(parent_of_named(&key), Some(key));
         }
         for key in others {
             let entry = chosen.entry(parent_of_named(&key));
-            entry.or_insert_with(|| (self.matches(&key, self.source) != Some(true)).then_some(key));
+            entry.or_insert_with(|| {
+                (self.has_rule_for_cluster(&key, self.source) != Some(true)).then_some(key)
+            });
         }
         let mut lists = Lists::default();
         for key in chosen.into_values().flatten() {
-            if self.matches(&key, self.target) == Some(false) {
+            if self.has_rule_for_cluster(&key, self.target) == Some(false) {
                 continue;
             }
             let ObjectKey { namespace, name } = key;
@@ -147,7 +157,7 @@ impl Translation<'_> {
     }
 
     /// Whether an override snapshot has a rule for a cluster; none if the snapshot is not known.
-    fn matches(&self, key: &ObjectKey, name: &str) -> Option<bool> {
+    fn has_rule_for_cluster(&self, key: &ObjectKey, name: &str) -> Option<bool> {
         let (context, labels) = (self.context, self.context.labels(name));
         Some(
             context

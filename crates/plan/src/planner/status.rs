@@ -32,7 +32,7 @@ use super::gates::report::Report;
 use super::output::PlacementPlan;
 use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
-use super::protection::{held_clusters, is_protected};
+use super::protection::{held_clusters_message, is_protected};
 use super::{readiness, replicas, retention, slots};
 use crate::binding_status::running;
 use crate::cluster::is_push;
@@ -41,7 +41,7 @@ use crate::related;
 use crate::removal::{is_selected, selected};
 use crate::report_back::{self, ReportBackMode};
 use crate::selection::error::SelectError;
-use crate::selection::held::some_of;
+use crate::selection::held::format_first_names;
 use crate::snapshots::LatestSnapshot;
 
 /// Maximum write rate for the status of one placement, in bytes per second.
@@ -90,9 +90,13 @@ fn shared_snapshot<'a>(
 
 /// The status after a decision, from the bindings in the picture.
 #[must_use]
-pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -> StatusDraft {
+pub(super) fn status_after_decision(
+    picture: &Picture,
+    plan: &PlacementPlan,
+    gates: &Report,
+) -> StatusDraft {
     let (schedule, latest) = (&plan.schedule, &plan.latest);
-    let mut contents = Contents::of(picture);
+    let mut contents = SnapshotResourceLookup::of(picture);
     let resources = match picture.snapshot_waits {
         true => contents.get(&latest.name).unwrap_or_default(),
         false => {
@@ -100,13 +104,16 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -
             manifests.map(|manifest| identifier(manifest)).collect()
         }
     };
-    let others = contents.shared(Some(&plan.policy.latest), latest);
-    let selected = schedule.selected.iter().map(|one| shown(picture, one));
+    let others = contents.shared_snapshot_resources(Some(&plan.policy.latest), latest);
+    let selected = schedule
+        .selected
+        .iter()
+        .map(|one| decision_for_display(picture, one));
     let mut decisions: Vec<_> = selected.chain(schedule.shown().iter().cloned()).collect();
-    slots::add_roles(&picture.bindings, &mut decisions);
-    replicas::add_counts(&picture.bindings, &mut decisions);
+    slots::append_move_roles_to_reasons(&picture.bindings, &mut decisions);
+    replicas::append_counts_to_reasons(&picture.bindings, &mut decisions);
     let mut message = vec![schedule.message.clone()];
-    message.extend(notes(picture));
+    message.extend(scheduling_notes(picture));
     message.extend(schedule.trouble.iter().cloned());
     message.extend(picture.overrides.notes(&picture.bindings));
     let refused = picture.refused.as_ref();
@@ -131,7 +138,7 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -
     set_from_bindings(picture, &mut status.released);
     set_deletion_held(picture, &mut status.released);
     set_retained(picture, gates, &mut status.released);
-    readiness::report(picture, plan, gates, &mut status);
+    readiness::add_gate_and_ready_conditions(picture, plan, gates, &mut status);
     StatusDraft {
         status,
         missing: contents.missing,
@@ -139,7 +146,7 @@ pub(super) fn decided(picture: &Picture, plan: &PlacementPlan, gates: &Report) -
 }
 
 /// The decision for a selected cluster, as its entry shows it.
-fn shown(picture: &Picture, decision: &ClusterDecision) -> ClusterDecision {
+fn decision_for_display(picture: &Picture, decision: &ClusterDecision) -> ClusterDecision {
     match picture.status_form {
         StatusForm::KubeFleet => decision.clone(),
         StatusForm::Observed(_) => with_short_reason(decision),
@@ -148,7 +155,7 @@ fn shown(picture: &Picture, decision: &ClusterDecision) -> ClusterDecision {
 
 /// The status while nothing can be decided: why, and the state of what runs, according to the last decision.
 #[must_use]
-pub(super) fn undecided(
+pub(super) fn status_without_decision(
     picture: &Picture,
     scheduling: Scheduling<'_>,
     plan: &PlacementPlan,
@@ -159,17 +166,17 @@ pub(super) fn undecided(
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
         let mut status = extended_standing(placement, scheduling, picture.status_form, picture.now);
         set_retained(picture, gates, &mut status.released);
-        readiness::report(picture, plan, gates, &mut status);
+        readiness::add_gate_and_ready_conditions(picture, plan, gates, &mut status);
         return StatusDraft {
             status,
             missing: None,
         };
     };
-    let mut contents = Contents::of(picture);
+    let mut contents = SnapshotResourceLookup::of(picture);
     // If the snapshot's content is unavailable, keep the resources from the previous status.
     let resources = contents.get(&latest.name);
     let resources = resources.unwrap_or_else(|| selected_before(placement).to_vec());
-    let others = contents.shared(None, latest);
+    let others = contents.shared_snapshot_resources(None, latest);
     let strategy = picture.strategy();
     let known = (placement.metadata.generation == Some(generation)).then_some(strategy);
     let held = match picture.is_external() {
@@ -179,7 +186,7 @@ pub(super) fn undecided(
     let outcome = Outcome {
         scheduling,
         in_force: Some(generation),
-        decisions: &decisions_of(picture),
+        decisions: &decisions_from_bindings(picture),
         policy_snapshot: None,
         held: &held,
         latest,
@@ -195,7 +202,7 @@ pub(super) fn undecided(
         set_deletion_held(picture, &mut status.released);
     }
     set_retained(picture, gates, &mut status.released);
-    readiness::report(picture, plan, gates, &mut status);
+    readiness::add_gate_and_ready_conditions(picture, plan, gates, &mut status);
     StatusDraft {
         status,
         missing: contents.missing,
@@ -203,12 +210,12 @@ pub(super) fn undecided(
 }
 
 /// The contents of snapshots that a status shows.
-struct Contents<'a> {
+struct SnapshotResourceLookup<'a> {
     picture: &'a Picture,
     missing: Option<String>,
 }
 
-impl<'a> Contents<'a> {
+impl<'a> SnapshotResourceLookup<'a> {
     const fn of(picture: &'a Picture) -> Self {
         Self {
             picture,
@@ -227,7 +234,7 @@ impl<'a> Contents<'a> {
 
     /// Under External, all selected clusters may share a snapshot that is not the latest. The status then shows its
     /// content.
-    fn shared(
+    fn shared_snapshot_resources(
         &mut self,
         policy: Option<&str>,
         latest: &LatestSnapshot,
@@ -274,7 +281,10 @@ fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
     let mut digests = Digests::default();
     let facts = |binding: &Arc<Binding>| {
         let desired = digests.of(binding, &picture.groups, outcome.latest, &picture.overrides);
-        (desired, index_of(picture, outcome, binding, desired))
+        (
+            desired,
+            reported_resource_index(picture, outcome, binding, desired),
+        )
     };
     let facts: Vec<_> = picture.bindings.iter().map(facts).collect();
     let views = picture
@@ -285,7 +295,7 @@ fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
             binding,
             desired_digest: *desired,
             snapshot_index: index.as_deref(),
-            current_policy: counts(binding, outcome.policy_snapshot),
+            current_policy: is_selected_by_policy(binding, outcome.policy_snapshot),
             held_back: outcome.held.contains(&binding.name_any()),
             unreachable: picture.unreachable.contains(&binding.spec.target_cluster),
         });
@@ -306,7 +316,7 @@ fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
         scope: Scope::of(&*picture.placement),
         generation: picture.placement.metadata.generation.unwrap_or_default(),
         strategy: rollout_type(spec.strategy.as_ref()),
-        mode: mode(picture, outcome),
+        mode: reported_mode(picture, outcome),
         policy: spec.policy.as_ref(),
         previous: picture.placement.status.as_ref(),
         scheduling: outcome.scheduling,
@@ -317,7 +327,10 @@ fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
         resources_of: &resources_of,
         status_form: outcome.status_form,
         run: outcome.run,
-        budget: Budget::for_clusters(bindings.keys().copied(), size_of_rest(&picture.placement)),
+        budget: Budget::for_clusters(
+            bindings.keys().copied(),
+            size_without_status(&picture.placement),
+        ),
     };
     let unreachable = match outcome.status_form {
         StatusForm::Observed(_) => reachable::unreachable(&picture.clusters),
@@ -328,7 +341,7 @@ fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
 
 /// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
 /// because the bindings have not changed.
-fn mode(picture: &Picture, outcome: &Outcome<'_>) -> Mode {
+fn reported_mode(picture: &Picture, outcome: &Outcome<'_>) -> Mode {
     let wanted = picture.placement.spec.strategy.as_ref();
     let wanted = wanted.and_then(|strategy| strategy.apply_strategy.as_ref());
     let generation = picture.placement.metadata.generation;
@@ -343,7 +356,7 @@ fn mode(picture: &Picture, outcome: &Outcome<'_>) -> Mode {
 }
 
 /// The index that a cluster's entry shows: the one that it runs, or in KubeFleet's form the one that it should run.
-fn index_of(
+fn reported_resource_index(
     picture: &Picture,
     outcome: &Outcome<'_>,
     binding: &Binding,
@@ -355,7 +368,7 @@ fn index_of(
             binding,
             Freshness::of(binding, desired),
         );
-        let index = index.filter(|_| !running::is_ambiguous(binding, &picture.groups));
+        let index = index.filter(|_| !running::is_kept_index_ambiguous(binding, &picture.groups));
         return index.map(|index| index.to_string());
     }
     let snapshot = binding.spec.resource_snapshot_name.as_str();
@@ -369,7 +382,7 @@ fn index_of(
 }
 
 /// Size of the object without its status, in bytes of JSON.
-fn size_of_rest(placement: &Placement) -> usize {
+fn size_without_status(placement: &Placement) -> usize {
     let spec = serde_json::to_vec(&placement.spec).map_or(0, |text| text.len());
     let metadata = serde_json::to_vec(&placement.metadata).map_or(0, |text| text.len());
     spec + metadata
@@ -387,7 +400,7 @@ fn set_reported_back(picture: &Picture, status: &mut PlacementStatus) {
     let type_ = report_back::condition_type(placement);
     let list = status.conditions.get_or_insert_default();
     let pushed = match report_back::mode_of(placement) {
-        ReportBackMode::InWorks => pushed(picture),
+        ReportBackMode::InWorks => push_mode_clusters(picture),
         _ => Vec::new(),
     };
     match report_back::of_placement(placement, &picture.bindings, &pushed) {
@@ -400,7 +413,7 @@ fn set_reported_back(picture: &Picture, status: &mut PlacementStatus) {
 }
 
 /// The selected clusters in push mode.
-fn pushed(picture: &Picture) -> Vec<&str> {
+fn push_mode_clusters(picture: &Picture) -> Vec<&str> {
     let in_push_mode = picture.clusters.iter().filter(|cluster| is_push(cluster));
     let in_push_mode: BTreeSet<&str> = in_push_mode
         .filter_map(|cluster| cluster.metadata.name.as_deref())
@@ -417,7 +430,7 @@ fn pushed(picture: &Picture) -> Vec<&str> {
 fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
     let type_ = placement_deletion_held(Scope::of(&*picture.placement));
     let list = status.conditions.get_or_insert_default();
-    let clusters = held_clusters(&picture.placement, &picture.bindings);
+    let clusters = held_clusters_message(&picture.placement, &picture.bindings);
     let held = picture.kept.iter().cloned().chain(clusters);
     match held.reduce(|objects, clusters| format!("{objects}; {clusters}")) {
         None => drop(remove(list, type_)),
@@ -443,7 +456,12 @@ fn set_from_bindings(picture: &Picture, status: &mut PlacementStatus) {
         status.conditions.get_or_insert_default(),
         picture.placement.metadata.generation,
     );
-    related::report(selected(&picture.bindings), list, generation, picture.now);
+    related::set_missing_resources_condition(
+        selected(&picture.bindings),
+        list,
+        generation,
+        picture.now,
+    );
 }
 
 fn set_retained(picture: &Picture, gates: &Report, status: &mut PlacementStatus) {
@@ -488,13 +506,13 @@ fn extended_standing(
 
 /// Whether a binding belongs to a selected cluster: selected by the current policy, or by any policy if none is
 /// given.
-fn counts(binding: &Binding, policy: Option<&str>) -> bool {
+fn is_selected_by_policy(binding: &Binding, policy: Option<&str>) -> bool {
     is_selected(binding)
         && policy.is_none_or(|policy| binding.spec.scheduling_policy_snapshot_name == policy)
 }
 
 /// The current decisions according to the bindings, with the last reported reasons.
-fn decisions_of(picture: &Picture) -> Vec<ClusterDecision> {
+fn decisions_from_bindings(picture: &Picture) -> Vec<ClusterDecision> {
     let entries = picture
         .placement
         .status
@@ -509,7 +527,7 @@ fn decisions_of(picture: &Picture) -> Vec<ClusterDecision> {
         .collect();
     let decision = |binding: &Arc<Binding>| {
         let cluster = &binding.spec.target_cluster;
-        let mut decision = shown(picture, &binding.spec.cluster_decision);
+        let mut decision = decision_for_display(picture, &binding.spec.cluster_decision);
         decision.cluster_name.clone_from(cluster);
         decision.selected = true;
         if let Some(reason) = reported.get(cluster.as_str()) {
@@ -520,7 +538,7 @@ fn decisions_of(picture: &Picture) -> Vec<ClusterDecision> {
     let counted = picture
         .bindings
         .iter()
-        .filter(|binding| counts(binding, None));
+        .filter(|binding| is_selected_by_policy(binding, None));
     counted.map(decision).collect()
 }
 
@@ -528,7 +546,7 @@ fn decisions_of(picture: &Picture) -> Vec<ClusterDecision> {
 fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> BTreeSet<&'a str> {
     bindings
         .iter()
-        .filter(|binding| counts(binding, policy))
+        .filter(|binding| is_selected_by_policy(binding, policy))
         .map(|binding| {
             let status = binding.status.as_ref();
             let runs = status.and_then(|status| status.observed_resource_snapshot_name.as_deref());
@@ -540,10 +558,10 @@ fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> B
 /// Messages that accompany the result of scheduling: selectors that match nothing; bindings that could not be
 /// written; under External, changed labels that wait for a run, and clusters that keep their resources although they
 /// are no longer selected.
-fn notes(picture: &Picture) -> Vec<String> {
+fn scheduling_notes(picture: &Picture) -> Vec<String> {
     let mut notes = picture.idle.clone();
     notes.extend(picture.idle_ignore_rules());
-    notes.extend(super::removals::notes(picture));
+    notes.extend(super::removals::removal_messages(picture));
     if let Writes::Rejected(why) = &picture.writes {
         notes.push(format!("can't write a binding: {why}"));
     }
@@ -552,12 +570,12 @@ fn notes(picture: &Picture) -> Vec<String> {
         let relabelled = picture
             .bindings
             .iter()
-            .filter(|binding| is_selected(binding) && overrides.has_other_labels(binding));
+            .filter(|binding| is_selected(binding) && overrides.has_relevant_label_change(binding));
         let relabelled = BTreeSet::from_iter(relabelled.map(|it| it.spec.target_cluster.as_str()));
         if !relabelled.is_empty() {
             notes.push(format!(
                 "the labels of {} have changed; overrides use the earlier labels there until the next update run",
-                some_of(relabelled.into_iter())
+                format_first_names(relabelled.into_iter())
             ));
         }
         let left: BTreeSet<String> = picture

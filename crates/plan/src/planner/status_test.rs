@@ -29,7 +29,7 @@ fn external_strategy_mentions_but_does_not_count_deselected_clusters() {
             bindings: bindings.to_vec(),
             ..Picture::of(Arc::new(placement.clone()), jiff::Timestamp::UNIX_EPOCH)
         };
-        notes(&picture).join("; ")
+        scheduling_notes(&picture).join("; ")
     };
     assert_eq!(notes_of(&placement), "");
     placement.spec.strategy = Some(RolloutStrategy {

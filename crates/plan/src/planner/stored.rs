@@ -12,9 +12,9 @@ use windlass_status::freshness::lag;
 use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::picture::Picture;
-use super::version::{Version, Versions};
-use crate::binding_status::replicas::{Observed, Reported};
-use crate::binding_status::report::holds_version;
+use super::version::{ResolvedVersion, VersionResolver};
+use crate::binding_status::replicas::{Reported, WorkloadReplicaStatus};
+use crate::binding_status::report::is_blocked_by_pre_hook;
 use crate::binding_status::{proven, refused};
 use crate::record::{BindingRecord, PinnedLabels};
 use crate::shares;
@@ -25,26 +25,26 @@ pub(crate) struct StoredBinding<'a> {
     pub cluster: &'a str,
     pub record: BindingRecord,
     /// The version that the cluster was given; none until its first rollout.
-    pub version: Option<Version>,
+    pub version: Option<ResolvedVersion>,
     /// The digest that a current status refers to: of that version, and of the cluster's counts.
     pub digest: Option<Digest>,
-    pub served: Served<'a>,
+    pub served: ServingState<'a>,
     /// The last report about its replicas.
     pub reported: Option<Reported>,
     /// The last version that was available on the cluster. That may be the current one.
-    pub last_available: Option<Version>,
+    pub last_available: Option<ResolvedVersion>,
 }
 
 /// What a cluster serves, according to its last report.
 #[derive(Clone, Copy)]
-pub(crate) struct Served<'a> {
+pub(crate) struct ServingState<'a> {
     /// Name of the resource snapshot that it runs. That is an earlier one until the given version has arrived.
     pub snapshot: Option<&'a str>,
     /// How far it is with the version and the counts that it was given.
     pub readiness: Readiness,
 }
 
-impl Served<'_> {
+impl ServingState<'_> {
     /// Stands in for a report that doesn't count.
     pub const UNKNOWN: Self = Self {
         snapshot: None,
@@ -52,7 +52,7 @@ impl Served<'_> {
     };
 
     /// The replicas of its share that the other clusters may rely on. Those that a move adds must be available first.
-    pub fn replicas(self, share: &Share) -> u32 {
+    pub fn reliable_replicas(self, share: &Share) -> u32 {
         let before = share.from.filter(|_| self.readiness != Readiness::Ready);
         before.map_or(share.count, |before| before.min(share.count))
     }
@@ -61,13 +61,17 @@ impl Served<'_> {
 impl<'a> StoredBinding<'a> {
     pub fn of(
         picture: &Picture,
-        versions: &Versions<'_>,
+        versions: &VersionResolver<'_>,
         binding: &'a Arc<Binding>,
         extension: &BindingExtension,
     ) -> Self {
-        let (record, version) = (BindingRecord::of(binding), versions.of_binding(binding));
+        let (record, version) = (
+            BindingRecord::of(binding),
+            versions.resolve_binding(binding),
+        );
         let content = version.as_ref().and_then(|version| version.content);
-        let digest = content.map(|content| shares::extend(content, record.replicas.as_ref()));
+        let digest =
+            content.map(|content| shares::digest_with_shares(content, record.replicas.as_ref()));
         let status = binding.status.as_ref();
         let mut stored = Self {
             binding,
@@ -76,9 +80,9 @@ impl<'a> StoredBinding<'a> {
             record,
             version,
             digest,
-            served: Served {
+            served: ServingState {
                 snapshot: status.and_then(|it| it.observed_resource_snapshot_name.as_deref()),
-                readiness: picture.classify(binding, digest),
+                readiness: picture.binding_readiness(binding, digest),
             },
             reported: Reported::of(binding, extension),
             last_available: None,
@@ -86,7 +90,7 @@ impl<'a> StoredBinding<'a> {
         let earlier = stored.record.last_available.as_ref();
         stored.last_available = match stored.has_proven_version(picture) {
             true => stored.version.clone(),
-            false => earlier.and_then(|it| versions.of_record(stored.cluster, it)),
+            false => earlier.and_then(|it| versions.resolve_record(stored.cluster, it)),
         };
         stored
     }
@@ -94,16 +98,16 @@ impl<'a> StoredBinding<'a> {
     /// Whether the last report shows that the given version works. A cluster that has fallen silent since is no
     /// evidence against it, and one that runs no replica is none for it.
     fn has_proven_version(&self, picture: &Picture) -> bool {
-        self.was_last_available(picture) && !self.reports_diff() && !self.lacks_replicas()
+        self.was_last_available(picture) && !self.reports_diff() && !self.has_any_zero_share()
     }
 
     /// Whether the last report says that all it was given is available.
     fn was_last_available(&self, picture: &Picture) -> bool {
         let readiness = match self.served.readiness {
-            Readiness::Unreachable => self.last_report(picture),
+            Readiness::Unreachable => self.last_reported_readiness(picture),
             readiness => readiness,
         };
-        matches!(readiness, Readiness::Ready | Readiness::ReadyAt(_)) && self.is_reported()
+        matches!(readiness, Readiness::Ready | Readiness::ReadyAt(_)) && self.is_status_current()
     }
 
     /// Whether the given version has been available on the cluster at some time.
@@ -111,14 +115,17 @@ impl<'a> StoredBinding<'a> {
         self.was_last_available(picture) || proven::was_available(self.binding)
     }
 
-    pub fn observed(&self, workload: &str) -> Option<Observed> {
+    pub fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
         self.reported.as_ref()?.get(workload)
     }
 
     /// How many replicas of its share were available at the last report; none if that does not say.
-    pub fn available(&self, picture: &Picture, workload: &str) -> Option<u32> {
+    pub fn available_replicas(&self, picture: &Picture, workload: &str) -> Option<u32> {
         let share = self.record.shares()?.workloads.get(workload)?.count;
-        match self.observed(workload).and_then(Observed::serving) {
+        match self
+            .reported_replicas(workload)
+            .and_then(WorkloadReplicaStatus::serving_replicas)
+        {
             Some(available) => Some(available.min(share)),
             None => (share == 0 || self.was_last_available(picture)).then_some(share),
         }
@@ -126,18 +133,22 @@ impl<'a> StoredBinding<'a> {
 
     /// Whether anything served at the last report. Without numbers, a copy that has reported on a version counts,
     /// unless a move has added it and it has never been available.
-    pub fn serves(&self, picture: &Picture) -> bool {
-        match self.reported.as_ref().and_then(Reported::serves) {
+    pub fn is_serving(&self, picture: &Picture) -> bool {
+        match self
+            .reported
+            .as_ref()
+            .and_then(Reported::has_available_pods)
+        {
             Some(true) => true,
-            _ if self.is_idle() => false,
+            _ if self.has_only_zero_shares() => false,
             _ if self.was_last_available(picture) => true,
             Some(false) => false,
-            None => self.served.snapshot.is_some() && !self.record.is_arriving(),
+            None => self.served.snapshot.is_some() && !self.record.is_pending_replacement(),
         }
     }
 
     /// The readiness in the last report, without a period for objects that can't be tracked.
-    pub fn last_report(&self, picture: &Picture) -> Readiness {
+    pub fn last_reported_readiness(&self, picture: &Picture) -> Readiness {
         let facts = Facts {
             binding: self.binding,
             desired_digest: self.digest,
@@ -148,7 +159,7 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// Whether the status is about the last change of the spec. If that goes A → B → A, an old report about A is not.
-    pub fn is_reported(&self) -> bool {
+    pub fn is_status_current(&self) -> bool {
         lag(self.binding) == 0
     }
 
@@ -161,25 +172,25 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// Whether it has no replica of a divided workload.
-    pub fn lacks_replicas(&self) -> bool {
+    pub fn has_any_zero_share(&self) -> bool {
         let shares = self.record.shares();
         shares.is_some_and(|it| it.workloads.values().any(|share| share.count == 0))
     }
 
     /// Whether it has no replica of any divided workload.
-    pub fn is_idle(&self) -> bool {
+    pub fn has_only_zero_shares(&self) -> bool {
         let shares = self.record.shares();
         shares.is_some_and(|it| it.workloads.values().all(|share| share.count == 0))
     }
 
-    pub fn is_moved_by(&self, run: &UpdateRun) -> bool {
+    pub fn is_updated_by(&self, run: &UpdateRun) -> bool {
         self.record.update_run == run.metadata.uid
     }
 
     /// The labels that its overrides see instead of the current ones.
     pub fn pinned_labels(&self) -> Option<&PinnedLabels> {
         let pinned = self.record.cluster_labels.as_ref();
-        pinned.filter(|it| it.are_for(Assignment::of(&self.binding.spec)))
+        pinned.filter(|it| it.is_for_version(Assignment::of(&self.binding.spec)))
     }
 
     /// Whether the given version has failed before it reached the cluster, which still runs the one before it.
@@ -189,7 +200,11 @@ impl<'a> StoredBinding<'a> {
         let has_failed = match runs == Some(&self.binding.spec.resource_snapshot_name) {
             true => refused::is_refused(self.binding),
             false => refused::why(self.binding).is_some(),
-        } || self.binding.status.as_ref().is_some_and(holds_version);
+        } || self
+            .binding
+            .status
+            .as_ref()
+            .is_some_and(is_blocked_by_pre_hook);
         let previous = self.record.previous_version.as_ref();
         has_failed && previous.is_some_and(|it| it.resource_snapshot_name.as_deref() == runs)
     }

@@ -8,17 +8,17 @@ use windlass_api::placement::ApplyStrategy;
 use windlass_status::assignment::Assignment;
 use windlass_status::defaults::EffectiveApply;
 
-use super::context::Context;
+use super::context::PlanContext;
 use super::gates::auto_run_record::RecordedVersion;
 use super::stored::StoredBinding;
-use super::version::Version;
+use super::version::ResolvedVersion;
 use crate::overrides::resolved::{Lists, Resolved};
 use crate::overrides::version::Version as OverrideVersion;
 use crate::owner::parent_of_named;
 
 /// The last version that succeeded.
-pub(super) struct Succeeded<'a> {
-    context: &'a Context<'a>,
+pub(super) struct LastSucceededVersion<'a> {
+    context: &'a PlanContext<'a>,
     pub version: &'a RecordedVersion,
     /// Name of its resource snapshot.
     pub snapshot: String,
@@ -28,36 +28,39 @@ pub(super) struct Succeeded<'a> {
     labels: Resolved,
 }
 
-impl<'a> Succeeded<'a> {
+impl<'a> LastSucceededVersion<'a> {
     /// None if no version has succeeded, or its snapshot is lost.
-    pub fn of(context: &'a Context<'a>) -> Option<Self> {
-        let (picture, version) = (context.picture, context.auto_runs.succeeded()?);
+    pub fn of(context: &'a PlanContext<'a>) -> Option<Self> {
+        let (picture, version) = (context.picture, context.auto_runs.last_succeeded_version()?);
         let is_latest = version == context.latest_version();
         Some(Self {
             context,
             version,
             snapshot: version.snapshot(picture)?,
-            labels: Resolved::default().within(picture.key(), picture.clusters.clone()),
+            labels: Resolved::default()
+                .with_placement_and_clusters(picture.key(), picture.clusters.clone()),
             overrides: (!is_latest).then(|| earlier_overrides(context, version)),
         })
     }
 
     /// Its apply strategy, with the defaults filled in.
-    pub fn apply(&self) -> ApplyStrategy {
+    pub fn apply_strategy(&self) -> ApplyStrategy {
         EffectiveApply::of(self.version.apply.as_ref()).written()
     }
 
     /// The override snapshots for a cluster.
-    pub fn lists(&self, spec: &BindingSpec) -> Lists {
+    pub fn override_snapshots(&self, spec: &BindingSpec) -> Lists {
         match &self.overrides {
             None => self.context.picture.overrides.lists(spec),
-            Some(earlier) => self.labels.lists_of(earlier, &spec.target_cluster),
+            Some(earlier) => self
+                .labels
+                .snapshot_lists_for(earlier, &spec.target_cluster),
         }
     }
 
     /// The version for a cluster.
-    pub fn on(&self, spec: &BindingSpec) -> Version {
-        let lists = self.lists(spec);
+    pub fn version_for_cluster(&self, spec: &BindingSpec) -> ResolvedVersion {
+        let lists = self.override_snapshots(spec);
         let assignment = Assignment::new(
             &self.snapshot,
             lists.as_snapshots(),
@@ -70,28 +73,35 @@ impl<'a> Succeeded<'a> {
     }
 
     /// The clusters that have other content, and that a catch-up run updates.
-    pub fn lagging(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
-        self.behind().filter(|it| !self.has_content(it))
+    pub fn bindings_needing_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+        self.outdated_bindings()
+            .filter(|it| !self.has_same_content(it))
     }
 
     /// The clusters that have this content under the names of other snapshots. They need no run.
-    pub fn misnamed(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
-        self.behind().filter(|it| self.has_content(it))
+    pub fn bindings_needing_snapshot_swap(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+        self.outdated_bindings()
+            .filter(|it| self.has_same_content(it))
     }
 
-    pub fn has_content(&self, stored: &StoredBinding<'_>) -> bool {
+    pub fn has_same_content(&self, stored: &StoredBinding<'_>) -> bool {
         let has = stored.version.as_ref();
-        has.is_some_and(|it| it.has_content_of(&self.on(&stored.binding.spec)))
+        has.is_some_and(|it| it.has_content_of(&self.version_for_cluster(&stored.binding.spec)))
     }
 
     /// The clusters that have another version. A cluster that a later run has updated and left behind is not among
     /// them, because it must not go back unless somebody asks for that.
-    fn behind(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+    fn outdated_bindings(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
         let picture = self.context.picture;
         // Runs skip a cluster that has failed over. It catches up on its way back.
-        let (replaced, name) = (self.context.replaced(), picture.placement.name_any());
-        self.context.selected().filter(move |stored| {
-            if replaced.contains_key(stored.cluster) || self.context.is_absent(stored) {
+        let (replaced, name) = (
+            self.context.replacements_by_cluster(),
+            picture.placement.name_any(),
+        );
+        self.context.selected_bindings().filter(move |stored| {
+            if replaced.contains_key(stored.cluster)
+                || self.context.is_down_with_replicas_moved(stored)
+            {
                 return false;
             }
             let spec = &stored.binding.spec;
@@ -105,16 +115,16 @@ impl<'a> Succeeded<'a> {
             index < self.version.index
                 || index == self.version.index
                     && stored.record.update_run.is_none()
-                    && Lists::of(spec) != self.lists(spec)
+                    && Lists::of(spec) != self.override_snapshots(spec)
         })
     }
 }
 
 /// The overrides of an earlier version. If no cluster used a snapshot, it may be gone, and the override's current one
 /// applies. A tenant can edit the record, so it never decides about an administrator's overrides.
-fn earlier_overrides(context: &Context<'_>, version: &RecordedVersion) -> Vec<OverrideVersion> {
+fn earlier_overrides(context: &PlanContext<'_>, version: &RecordedVersion) -> Vec<OverrideVersion> {
     let (current, namespace) = (
-        context.picture.overrides.current(),
+        context.picture.overrides.current_versions(),
         context.picture.key().namespace,
     );
     let is_recorded = |of: &str| namespace.is_empty() || namespace == of;

@@ -19,7 +19,7 @@ use crate::snapshots::LatestSnapshot;
 
 /// The selected clusters that lack the latest snapshot or overrides. `held` names the bindings for which a rolling
 /// update has no room yet.
-pub(super) fn outdated<'a>(
+pub(super) fn outdated_clusters<'a>(
     picture: &'a Picture,
     latest: &LatestSnapshot,
     held: &BTreeSet<String>,
@@ -38,12 +38,16 @@ pub(super) fn outdated<'a>(
 }
 
 /// Summarizes the selected clusters.
-pub(super) fn of(picture: &Picture, latest: &LatestSnapshot, outdated: &HashSet<&str>) -> Summary {
-    of_bindings(picture, latest, selected(&picture.bindings), outdated)
+pub(super) fn summarize_selected_clusters(
+    picture: &Picture,
+    latest: &LatestSnapshot,
+    outdated: &HashSet<&str>,
+) -> Summary {
+    summarize_bindings(picture, latest, selected(&picture.bindings), outdated)
 }
 
 /// What blocks the clusters that a run is updating or rolling back.
-pub(super) fn blocked_in(
+pub(super) fn run_blockers_message(
     picture: &Picture,
     latest: &LatestSnapshot,
     run: &UpdateRun,
@@ -60,7 +64,7 @@ pub(super) fn blocked_in(
         .collect();
     let bindings =
         selected(&picture.bindings).filter(|binding| names.contains(&*binding.spec.target_cluster));
-    of_bindings(picture, latest, bindings, &HashSet::new()).blocked_by_any()
+    summarize_bindings(picture, latest, bindings, &HashSet::new()).blocked_by_any()
 }
 
 pub(super) fn is_in_progress(cluster: &ClusterStatus) -> bool {
@@ -69,7 +73,7 @@ pub(super) fn is_in_progress(cluster: &ClusterStatus) -> bool {
         && runs::find(&cluster.conditions, RunCondition::Succeeded).is_none()
 }
 
-fn of_bindings<'a>(
+fn summarize_bindings<'a>(
     picture: &Picture,
     latest: &LatestSnapshot,
     bindings: impl Iterator<Item = &'a Arc<Binding>>,

@@ -1,5 +1,5 @@
 //! The one type for what a cluster gets. Bindings, update runs and records store versions in several forms, and the
-//! planner reads each of them into a [`Version`].
+//! planner reads each of them into a [`ResolvedVersion`].
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -16,14 +16,14 @@ use windlass_status::digest::Digest;
 use super::bindings::Digests;
 use super::picture::Picture;
 use crate::effect::Effect;
-use crate::overrides::resolved::{Lists, effect_of};
+use crate::overrides::resolved::{Lists, effect_on_cluster};
 use crate::overrides::version::Version as OverrideVersion;
 use crate::record::Labels;
 use crate::snapshots::LatestSnapshot;
 
 /// A version of a placement on one cluster. Equal versions also have the same names; see [`Self::has_content_of`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Version {
+pub(crate) struct ResolvedVersion {
     /// Name of the resource snapshot.
     pub snapshot: String,
     pub overrides: Lists,
@@ -35,7 +35,7 @@ pub(crate) struct Version {
     pub content: Option<Digest>,
 }
 
-impl Version {
+impl ResolvedVersion {
     pub fn assignment(&self) -> Assignment<'_> {
         let mut assignment = Assignment::new(&self.snapshot, self.overrides.as_snapshots(), None);
         assignment.apply = self.apply;
@@ -48,7 +48,7 @@ impl Version {
     }
 
     /// As [`Self::has_content_of`], but a changed label that waits for its rollout makes no difference.
-    pub fn matches(&self, other: &Self) -> bool {
+    pub fn matches_ignoring_labels(&self, other: &Self) -> bool {
         self.has_content_of(other) || self.assignment() == other.assignment()
     }
 
@@ -59,7 +59,7 @@ impl Version {
 }
 
 /// Builds the versions of a placement.
-pub(crate) struct Versions<'a> {
+pub(crate) struct VersionResolver<'a> {
     picture: &'a Picture,
     latest: &'a LatestSnapshot,
     /// Override snapshots that the picture may lack.
@@ -67,7 +67,7 @@ pub(crate) struct Versions<'a> {
     digests: RefCell<Digests>,
 }
 
-impl<'a> Versions<'a> {
+impl<'a> VersionResolver<'a> {
     pub fn new(
         picture: &'a Picture,
         latest: &'a LatestSnapshot,
@@ -82,34 +82,46 @@ impl<'a> Versions<'a> {
     }
 
     /// The version that a binding asks for; none until its first rollout.
-    pub fn of_binding(&self, binding: &Binding) -> Option<Version> {
+    pub fn resolve_binding(&self, binding: &Binding) -> Option<ResolvedVersion> {
         let assignment =
             Some(Assignment::of(&binding.spec)).filter(|it| !it.snapshot.is_empty())?;
         Some(self.with_effect(assignment, self.picture.overrides.effect_of(binding)))
     }
 
-    /// The inverse of [`Version::to_record`].
-    pub fn of_record(&self, cluster: &str, record: &ClusterVersion) -> Option<Version> {
-        Some(self.on(
+    /// The inverse of [`ResolvedVersion::to_record`].
+    pub fn resolve_record(
+        &self,
+        cluster: &str,
+        record: &ClusterVersion,
+    ) -> Option<ResolvedVersion> {
+        Some(self.with_current_labels(
             cluster,
             Assignment::from_record(record, &Default::default())?,
         ))
     }
 
     /// The version that is on the hub now, for the cluster of a binding.
-    pub fn latest(&self, spec: &BindingSpec) -> Version {
+    pub fn latest(&self, spec: &BindingSpec) -> ResolvedVersion {
         self.with_current_settings(&self.latest.name, spec)
     }
 
     /// As [`Self::latest`], with the resources of another snapshot.
-    pub fn with_current_settings(&self, snapshot: &str, spec: &BindingSpec) -> Version {
+    pub fn with_current_settings(&self, snapshot: &str, spec: &BindingSpec) -> ResolvedVersion {
         let lists = self.picture.overrides.lists(spec);
-        let assignment = Assignment::new(snapshot, lists.as_snapshots(), self.picture.apply());
-        self.on(&spec.target_cluster, assignment)
+        let assignment = Assignment::new(
+            snapshot,
+            lists.as_snapshots(),
+            self.picture.apply_strategy(),
+        );
+        self.with_current_labels(&spec.target_cluster, assignment)
     }
 
     /// The version whose overrides see the current labels of a cluster.
-    pub fn on(&self, cluster: &str, assignment: Assignment<'_>) -> Version {
+    pub fn with_current_labels(
+        &self,
+        cluster: &str,
+        assignment: Assignment<'_>,
+    ) -> ResolvedVersion {
         self.with_labels(cluster, assignment, self.picture.overrides.labels(cluster))
     }
 
@@ -118,17 +130,17 @@ impl<'a> Versions<'a> {
         cluster: &str,
         assignment: Assignment<'_>,
         labels: &Labels,
-    ) -> Version {
+    ) -> ResolvedVersion {
         let overrides = &self.picture.overrides;
         let found = assignment.overrides.keys().map(|key| {
             let known = overrides.version(key);
             known.or_else(|missing| self.earlier.get(&missing.key).cloned().ok_or(missing))
         });
         let found = Vec::from_iter(found);
-        let tables = overrides.tables(assignment.snapshot);
+        let tables = overrides.variant_tables(assignment.snapshot);
         let is_plain = found.is_empty() && tables.is_empty();
         let effect = || {
-            effect_of(
+            effect_on_cluster(
                 &self.picture.key(),
                 &found,
                 tables,
@@ -146,14 +158,14 @@ impl<'a> Versions<'a> {
         known.or_else(|| self.earlier.get(key).cloned())
     }
 
-    fn with_effect(&self, assignment: Assignment<'_>, effect: Option<Effect>) -> Version {
+    fn with_effect(&self, assignment: Assignment<'_>, effect: Option<Effect>) -> ResolvedVersion {
         let mut digests = self.digests.borrow_mut();
-        Version {
+        ResolvedVersion {
             snapshot: assignment.snapshot.to_owned(),
             overrides: assignment.overrides.into(),
             apply: assignment.apply,
             effect,
-            content: digests.content(assignment, effect, &self.picture.groups, self.latest),
+            content: digests.content_digest(assignment, effect, &self.picture.groups, self.latest),
         }
     }
 }

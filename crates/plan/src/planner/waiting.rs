@@ -21,7 +21,7 @@ const NAMED: usize = 5;
 const REMOVING: &str = "removing";
 
 /// Why the deletion of a protected placement does not continue.
-fn held(placement: &Placement, bindings: &[Arc<Binding>]) -> String {
+fn deletion_held_message(placement: &Placement, bindings: &[Arc<Binding>]) -> String {
     let clusters = text::count(bindings.len(), "cluster");
     if removal::abandons(placement) {
         return format!(
@@ -48,7 +48,10 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
         observed_generation: placement.metadata.generation,
     };
     if is_protected(placement) {
-        return condition(DELETION_PROTECTED, held(placement, bindings));
+        return condition(
+            DELETION_PROTECTED,
+            deletion_held_message(placement, bindings),
+        );
     }
     let waits: BTreeMap<&str, &str> = bindings
         .iter()
@@ -72,7 +75,10 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
         text::count(waits.len(), "cluster"),
         text::some_of(named, NAMED)
     );
-    let reason = if bindings.iter().all(|binding| is_routine(binding)) {
+    let reason = if bindings
+        .iter()
+        .all(|binding| is_removal_progressing(binding))
+    {
         DELETION_IN_PROGRESS
     } else {
         reasons::WAITING_FOR_CLUSTERS
@@ -81,16 +87,16 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
 }
 
 /// Whether a removal is progressing normally: the deletion of the objects was requested, and nothing blocks it.
-fn is_routine(binding: &Binding) -> bool {
-    removal(binding).is_none_or(|condition| condition.reason == REMOVAL_IN_PROGRESS)
+fn is_removal_progressing(binding: &Binding) -> bool {
+    removal_condition(binding).is_none_or(|condition| condition.reason == REMOVAL_IN_PROGRESS)
 }
 
 /// What the removal of a binding waits for.
 pub fn wait_reason(binding: &Binding) -> Option<&str> {
-    removal(binding).map(|condition| condition.message.as_str())
+    removal_condition(binding).map(|condition| condition.message.as_str())
 }
 
-fn removal(binding: &Binding) -> Option<&Condition> {
+fn removal_condition(binding: &Binding) -> Option<&Condition> {
     let list = binding.status.as_ref()?.conditions.as_deref()?;
     find(list, Stage::WorkSynchronized.as_str()).filter(|condition| condition.status == "False")
 }

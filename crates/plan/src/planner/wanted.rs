@@ -20,14 +20,14 @@ use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
 use windlass_status::runs::{clusters, is_changed, is_going_back};
 
-use super::context::Context;
-use super::gates::auto_run_record::{Intent, RecordedVersion, is_automatic, is_catch_up};
-use super::gates::hold::Change;
+use super::context::PlanContext;
+use super::gates::auto_run_record::{AutoRunIntent, RecordedVersion, is_automatic, is_catch_up};
+use super::gates::hold::RolloutChange;
 use super::gates::is_rollback;
 
 /// What becomes of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum RunDisposition {
     Finishes,
     /// It starts no more clusters, and the run of the new version takes over.
     Replaced,
@@ -36,70 +36,71 @@ pub(super) enum Fate {
 }
 
 /// Whether the version on the hub will get an automatic run that it has not had yet.
-pub(super) fn is_new(context: &Context<'_>) -> bool {
-    context.gates.auto_run().is_some()
+pub(super) fn is_latest_due_for_run(context: &PlanContext<'_>) -> bool {
+    context.gates.auto_run_settings().is_some()
         && context.is_latest_known()
-        && context.selected().next().is_some()
+        && context.selected_bindings().next().is_some()
         && context.auto_runs.started.as_ref() != Some(&context.latest_version().digest)
 }
 
 /// What a run and its placement report while the version on the hub waits for that run.
-pub(super) fn newer_version_message(context: &Context<'_>) -> String {
+pub(super) fn newer_version_message(context: &PlanContext<'_>) -> String {
     format!("A newer version waits: index {}", context.latest.index)
 }
 
 /// Whether the version on the hub has succeeded last, or before that. Its run is then a rollback.
-pub(super) fn is_return(context: &Context<'_>) -> bool {
+pub(super) fn is_revert_to_good_version(context: &PlanContext<'_>) -> bool {
     let record = &context.auto_runs;
-    is_latest(context, record.succeeded()) || is_latest(context, record.preceding.as_ref())
+    is_latest(context, record.last_succeeded_version())
+        || is_latest(context, record.preceding.as_ref())
 }
 
-fn is_latest(context: &Context<'_>, version: Option<&RecordedVersion>) -> bool {
+fn is_latest(context: &PlanContext<'_>, version: Option<&RecordedVersion>) -> bool {
     version.is_some_and(|it| context.is_latest(it))
 }
 
 /// Whether the version on the hub has succeeded while the run of another one was stopped before its first cluster.
-fn is_overtaken(context: &Context<'_>, run: &UpdateRun) -> bool {
+fn is_overtaken(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
     context.is_latest_known()
-        && is_latest(context, context.auto_runs.succeeded())
-        && Intent::of(run)
+        && is_latest(context, context.auto_runs.last_succeeded_version())
+        && AutoRunIntent::of(run)
             .is_some_and(|it| it.catch_up.is_none() && !context.is_latest(&it.version))
         && !clusters(run).any(is_changed)
 }
 
-pub(super) fn fate(context: &Context<'_>, run: &UpdateRun) -> Fate {
-    let (picture, settings) = (context.picture, context.gates.auto_run());
+pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> RunDisposition {
+    let (picture, settings) = (context.picture, context.gates.auto_run_settings());
     let is_ours = is_automatic(run) || run.annotations().contains_key(keys::RETRY_OF);
     let Some(settings) = settings
         .filter(|_| is_ours && !is_going_back(run) && run.spec.state == Some(RunState::Run))
     else {
-        return Fate::Finishes;
+        return RunDisposition::Finishes;
     };
-    if is_catch_up(run) && !context.gates.may(Change::NewTarget) {
-        return Fate::Finishes;
+    if is_catch_up(run) && !context.gates.allows_change(RolloutChange::NewTarget) {
+        return RunDisposition::Finishes;
     }
     let is_replaceable =
         || !clusters(run).any(is_changed) || settings.on_new_version == Some(OnNewVersion::Replace);
     // A change that waits for its snapshot is a new version in a moment. A window must not open for the old one.
-    let is_changing =
-        picture.snapshot_waits && picture.refused.is_none() || picture.overrides.has_pending();
+    let is_changing = picture.snapshot_waits && picture.refused.is_none()
+        || picture.overrides.has_pending_snapshot();
     if is_changing && is_replaceable() {
-        return Fate::Replaced;
+        return RunDisposition::Replaced;
     }
-    if !is_new(context) {
+    if !is_latest_due_for_run(context) {
         return match is_overtaken(context, run) {
-            true => Fate::Withdrawn,
-            false => Fate::Finishes,
+            true => RunDisposition::Withdrawn,
+            false => RunDisposition::Finishes,
         };
     }
-    if is_latest(context, context.auto_runs.succeeded()) {
+    if is_latest(context, context.auto_runs.last_succeeded_version()) {
         return match is_catch_up(run) || is_rollback(run, &picture.bindings) {
-            true => Fate::Finishes,
-            false => Fate::Withdrawn,
+            true => RunDisposition::Finishes,
+            false => RunDisposition::Withdrawn,
         };
     }
-    match is_replaceable() || is_return(context) {
-        true => Fate::Replaced,
-        false => Fate::Finishes,
+    match is_replaceable() || is_revert_to_good_version(context) {
+        true => RunDisposition::Replaced,
+        false => RunDisposition::Finishes,
     }
 }

@@ -11,31 +11,39 @@ use windlass_status::assignment::Assignment;
 use windlass_status::ready::Readiness;
 
 use super::bindings::{BindingPlan, apply_strategy, on};
-use super::cluster::{ClusterPlan, Course, Origin, Role, RunOrigin, Update};
-use super::context::Context;
-use super::draft::Draft;
-use super::gates::hold::{Change, Hold};
+use super::cluster::{
+    ClusterPlan, RoleInPlacement, RunDirection, RunOrigin, VersionOrigin, VersionUpdate,
+};
+use super::context::PlanContext;
+use super::draft::PlanDraft;
+use super::gates::hold::{RolloutChange, RolloutHold};
 use super::protection::is_protected;
 use super::stored::StoredBinding;
 use crate::overrides::copies;
-use crate::record::{Abandon, BindingRecord, Labels, PinnedLabels, RolledBack, WayBack};
+use crate::record::{
+    AbandonMarker, BindingRecord, Labels, LastGoodVersion, PinnedLabels, RollbackMarker,
+};
 use crate::removal::wants_abandon;
 
 /// The bindings to create, replace and delete.
-pub(crate) fn bindings(context: &Context<'_>, draft: &Draft<'_>) -> BindingPlan {
+pub(crate) fn plan_binding_writes(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> BindingPlan {
     let mut plan = BindingPlan::default();
     for cluster in draft.clusters.iter() {
-        if cluster.waits_for.contains(&Hold::Turn) {
+        if cluster.waits_for.contains(&RolloutHold::Turn) {
             plan.held.insert(cluster.binding_name.clone());
         }
         match (cluster.stored, cluster.role) {
             (Some(stored), _) if stored.is_deleting() => {}
-            (Some(stored), Role::Removed) => plan.delete.push(Arc::clone(stored.binding)),
+            (Some(stored), RoleInPlacement::Removed) => {
+                plan.delete.push(Arc::clone(stored.binding))
+            }
             (Some(stored), _) => plan
                 .replace
-                .extend(Next::of(context, cluster).replacing(stored)),
-            (None, Role::Removed) => {}
-            (None, _) => plan.create.push(Next::of(context, cluster).created()),
+                .extend(NextBinding::of(context, cluster).into_updated_binding(stored)),
+            (None, RoleInPlacement::Removed) => {}
+            (None, _) => plan
+                .create
+                .push(NextBinding::of(context, cluster).into_new_binding()),
         }
     }
     plan.wake_at = match draft.continues && !plan.is_empty() {
@@ -46,15 +54,15 @@ pub(crate) fn bindings(context: &Context<'_>, draft: &Draft<'_>) -> BindingPlan 
 }
 
 /// The spec and the record of a binding after a plan.
-struct Next<'a> {
-    context: &'a Context<'a>,
+struct NextBinding<'a> {
+    context: &'a PlanContext<'a>,
     cluster: &'a ClusterPlan<'a>,
     spec: BindingSpec,
     record: BindingRecord,
 }
 
-impl<'a> Next<'a> {
-    fn of(context: &'a Context<'a>, cluster: &'a ClusterPlan<'a>) -> Self {
+impl<'a> NextBinding<'a> {
+    fn of(context: &'a PlanContext<'a>, cluster: &'a ClusterPlan<'a>) -> Self {
         let picture = context.picture;
         let new = || BindingSpec {
             apply_strategy: Some(apply_strategy(picture.strategy())),
@@ -74,11 +82,12 @@ impl<'a> Next<'a> {
             next.spec.cluster_decision = decision.clone();
         }
         if let Some(update) = &cluster.update {
-            next.assign(update);
+            next.assign_version(update);
         }
         let is_decided = cluster.role.is_decided();
         if is_decided {
-            next.record.delete_strategy = wants_abandon(picture.strategy()).then_some(Abandon);
+            next.record.delete_strategy =
+                wants_abandon(picture.strategy()).then_some(AbandonMarker);
         }
         if is_decided && picture.is_external() {
             next.pin_labels();
@@ -90,7 +99,7 @@ impl<'a> Next<'a> {
     }
 
     /// Gives the binding a version, and records where it came from.
-    fn assign(&mut self, update: &Update) {
+    fn assign_version(&mut self, update: &VersionUpdate) {
         let (version, stored) = (&update.version, self.cluster.stored);
         let has_apply = Assignment::of(&self.spec).apply == version.apply;
         let apply = self.spec.apply_strategy.take().filter(|_| has_apply);
@@ -101,7 +110,7 @@ impl<'a> Next<'a> {
         }
         let is_new = !self
             .cluster
-            .had()
+            .version_before_plan()
             .is_some_and(|it| it.has_content_of(version));
         if let Some(last) = stored.and_then(|it| it.last_available.as_ref())
             && is_new
@@ -109,30 +118,33 @@ impl<'a> Next<'a> {
             self.record.last_available = Some(last.to_record());
         }
         if is_new {
-            self.record.rolled_back = self.goes_back(update).then_some(RolledBack);
+            self.record.rolled_back = self.is_rollback(update).then_some(RollbackMarker);
         }
         let is_rolling = !self.context.picture.is_external();
         self.record.overrides_may = version.effect.filter(|_| is_rolling);
         self.record.cluster_labels = None;
         match &update.origin {
-            Origin::RollingUpdate(_) if self.context.gates.is_empty() => {
+            VersionOrigin::RollingUpdate(_) if self.context.gates.is_empty() => {
                 self.record.way_back = None;
             }
             // If only the names of the snapshots change, the cluster keeps the version that it can return to.
-            Origin::RollingUpdate(_) if !is_new => {}
-            Origin::RollingUpdate(change) => self.note_way_back(*change),
-            Origin::Run(run) => self.note_run(run),
-            Origin::Inherited => {
+            VersionOrigin::RollingUpdate(_) if !is_new => {}
+            VersionOrigin::RollingUpdate(change) => self.record_last_good_version(*change),
+            VersionOrigin::Run(run) => self.record_run(run),
+            VersionOrigin::Inherited => {
                 self.record.update_run = None;
-                if is_rolling && self.cluster.had().is_none() && !self.context.gates.is_empty() {
-                    self.note_way_back(Change::Replacement);
+                if is_rolling
+                    && self.cluster.version_before_plan().is_none()
+                    && !self.context.gates.is_empty()
+                {
+                    self.record_last_good_version(RolloutChange::Replacement);
                 }
             }
         }
     }
 
     /// Whether the gates call an update a rollback. A copy that follows another one to an earlier index shares its.
-    fn goes_back(&self, update: &Update) -> bool {
+    fn is_rollback(&self, update: &VersionUpdate) -> bool {
         let index = |snapshot: &str| {
             self.context
                 .picture
@@ -140,20 +152,25 @@ impl<'a> Next<'a> {
                 .by_name(snapshot)
                 .map(|(index, _)| index)
         };
-        match (&update.origin, self.cluster.had()) {
+        match (&update.origin, self.cluster.version_before_plan()) {
             (_, None) => false,
-            (Origin::RollingUpdate(change), _) => *change == Change::Rollback,
-            (Origin::Run(run), _) => run.course != Course::Forward,
-            (Origin::Inherited, Some(had)) => {
+            (VersionOrigin::RollingUpdate(change), _) => *change == RolloutChange::Rollback,
+            (VersionOrigin::Run(run), _) => run.course != RunDirection::Forward,
+            (VersionOrigin::Inherited, Some(had)) => {
                 index(&update.version.snapshot).is_some_and(|it| Some(it) < index(&had.snapshot))
             }
         }
     }
 
     /// The record of the labels that its version sees; none if nothing can depend on them.
-    fn pinned(&self, labels: Labels, before: Option<Labels>) -> Option<PinnedLabels> {
+    fn pinned_labels_record(&self, labels: Labels, before: Option<Labels>) -> Option<PinnedLabels> {
         let version = Assignment::of(&self.spec);
-        match self.context.picture.overrides.tables(version.snapshot) {
+        match self
+            .context
+            .picture
+            .overrides
+            .variant_tables(version.snapshot)
+        {
             [_, ..] if !version.snapshot.is_empty() => {
                 Some(PinnedLabels::for_version(version, labels, before))
             }
@@ -161,32 +178,32 @@ impl<'a> Next<'a> {
         }
     }
 
-    fn note_way_back(&mut self, change: Change) {
+    fn record_last_good_version(&mut self, change: RolloutChange) {
         let is_available = |it: &&StoredBinding<'_>| {
             matches!(
                 it.served.readiness,
                 Readiness::Ready | Readiness::ReadyAt(_)
             )
         };
-        let way_back = match self.cluster.had() {
-            Some(had) if !matches!(change, Change::Revert | Change::Rollback) => {
+        let way_back = match self.cluster.version_before_plan() {
+            Some(had) if !matches!(change, RolloutChange::Revert | RolloutChange::Rollback) => {
                 let available = self.cluster.stored.filter(is_available);
-                available.and(had.content).map(WayBack::To)
+                available.and(had.content).map(LastGoodVersion::To)
             }
             // Without a record, the snapshot before a first version would count as a return.
-            _ => Some(WayBack::Closed),
+            _ => Some(LastGoodVersion::Closed),
         };
         self.record.way_back = way_back.or(self.record.way_back);
     }
 
     /// Records a run, and what its rollback needs.
-    fn note_run(&mut self, run: &RunOrigin) {
+    fn record_run(&mut self, run: &RunOrigin) {
         let Some(stored) = self.cluster.stored else {
             return;
         };
         let pinned = stored.pinned_labels();
         let old = pinned.map(|it| &it.labels);
-        let before = if run.course == Course::Undoing {
+        let before = if run.course == RunDirection::Undoing {
             None
         } else if stored.still_runs_previous() {
             pinned.and_then(|it| it.before.as_ref()).or(old)
@@ -197,7 +214,7 @@ impl<'a> Next<'a> {
             old
         };
         self.record.cluster_labels =
-            self.pinned(self.cluster.labels_in(run).clone(), before.cloned());
+            self.pinned_labels_record(self.cluster.labels_for_run(run).clone(), before.cloned());
         self.record.overrides_may = None;
         self.record.update_run = Some(run.uid.clone());
     }
@@ -209,15 +226,18 @@ impl<'a> Next<'a> {
         // unknown, so the recorded permission keeps it waiting. If the spec has changed instead, another tool has rolled
         // it out.
         let granted = self.record.overrides_may;
-        let is_reported = self.cluster.stored.is_some_and(StoredBinding::is_reported);
+        let is_reported = self
+            .cluster
+            .stored
+            .is_some_and(StoredBinding::is_status_current);
         if granted.is_some() && granted != overrides.effect(&self.spec) && is_reported {
             return;
         }
         self.record.overrides_may = None;
         let (version, pinned) = (Assignment::of(&self.spec), &self.record.cluster_labels);
-        if !pinned.as_ref().is_some_and(|it| it.are_for(version)) {
+        if !pinned.as_ref().is_some_and(|it| it.is_for_version(version)) {
             let labels = overrides.labels(&self.cluster.name).clone();
-            self.record.cluster_labels = self.pinned(labels, None);
+            self.record.cluster_labels = self.pinned_labels_record(labels, None);
         }
     }
 
@@ -231,11 +251,11 @@ impl<'a> Next<'a> {
             let named = picture.overrides.versions(&self.spec).into_iter().flatten();
             let kept =
                 named.filter(|it| is_protected || copies::find(&copied, &it.key()).is_some());
-            self.record.override_copies = copies::of(kept);
+            self.record.override_copies = copies::copy_override_snapshots(kept);
         }
     }
 
-    fn created(self) -> Binding {
+    fn into_new_binding(self) -> Binding {
         let key = self.context.picture.key();
         let mut binding =
             Binding::new(&self.cluster.binding_name, self.spec).within(&key.namespace);
@@ -248,7 +268,7 @@ impl<'a> Next<'a> {
     }
 
     /// None if the stored binding is up to date.
-    fn replacing(self, stored: &StoredBinding<'_>) -> Option<Binding> {
+    fn into_updated_binding(self, stored: &StoredBinding<'_>) -> Option<Binding> {
         let lacks_finalizer = self.cluster.role.is_decided()
             && !finalizers::has(&**stored.binding, labels::WORK_FINALIZER);
         if self.spec == stored.binding.spec && self.record == stored.record && !lacks_finalizer {

@@ -20,7 +20,7 @@ use crate::effect::Effect;
 const NONE: &str = "none";
 
 /// A type that an annotation can store.
-pub trait Value: Sized {
+pub trait AnnotationValue: Sized {
     /// None if the text can't be read, and it is safe to ignore it.
     fn parse(text: &str) -> Option<Self>;
     fn text(&self) -> String;
@@ -28,7 +28,7 @@ pub trait Value: Sized {
 
 macro_rules! stored_as_json {
     ($($type:ty),*) => {$(
-        impl Value for $type {
+        impl AnnotationValue for $type {
             fn parse(text: &str) -> Option<Self> {
                 serde_json::from_str(text).ok()
             }
@@ -43,11 +43,11 @@ stored_as_json!(
     ClusterVersion,
     PinnedLabels,
     Replacement,
-    StageOf,
+    InheritedStage,
     Vec<CopiedOverride>
 );
 
-impl Value for String {
+impl AnnotationValue for String {
     fn parse(text: &str) -> Option<Self> {
         Some(text.to_owned())
     }
@@ -58,7 +58,7 @@ impl Value for String {
 }
 
 /// That something has happened counts even if its time can't be read.
-impl Value for Timestamp {
+impl AnnotationValue for Timestamp {
     fn parse(text: &str) -> Option<Self> {
         Some(text.parse().unwrap_or_default())
     }
@@ -68,7 +68,7 @@ impl Value for Timestamp {
     }
 }
 
-impl Value for MoveReason {
+impl AnnotationValue for MoveReason {
     fn parse(text: &str) -> Option<Self> {
         Self::parse(text)
     }
@@ -78,7 +78,7 @@ impl Value for MoveReason {
     }
 }
 
-impl Value for BindingState {
+impl AnnotationValue for BindingState {
     fn parse(text: &str) -> Option<Self> {
         serde_json::from_value(text.into()).ok()
     }
@@ -88,7 +88,7 @@ impl Value for BindingState {
     }
 }
 
-impl Value for Effect {
+impl AnnotationValue for Effect {
     fn parse(text: &str) -> Option<Self> {
         match text {
             NONE => Some(Self::Nothing),
@@ -106,14 +106,14 @@ impl Value for Effect {
 
 /// The version that a cluster can return to outside a window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum WayBack {
+pub enum LastGoodVersion {
     /// The content of the last version that was available before the current one.
     To(Digest),
     /// The current version is the first one, or is itself a return.
     Closed,
 }
 
-impl Value for WayBack {
+impl AnnotationValue for LastGoodVersion {
     fn parse(text: &str) -> Option<Self> {
         Some(text.parse().map_or(Self::Closed, Self::To))
     }
@@ -128,12 +128,12 @@ impl Value for WayBack {
 
 /// Whether a cluster had taints when it was evicted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Evicted {
+pub enum EvictionTaintState {
     Tainted,
     Untainted,
 }
 
-impl Value for Evicted {
+impl AnnotationValue for EvictionTaintState {
     fn parse(text: &str) -> Option<Self> {
         Some(match text {
             "Untainted" => Self::Untainted,
@@ -152,9 +152,9 @@ impl Value for Evicted {
 
 /// The only delete strategy that needs a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Abandon;
+pub struct AbandonMarker;
 
-impl Value for Abandon {
+impl AnnotationValue for AbandonMarker {
     fn parse(text: &str) -> Option<Self> {
         (text == labels::ABANDON).then_some(Self)
     }
@@ -167,9 +167,9 @@ impl Value for Abandon {
 /// That a rollback has given a binding its version.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RolledBack;
+pub struct RollbackMarker;
 
-impl Value for RolledBack {
+impl AnnotationValue for RollbackMarker {
     fn parse(text: &str) -> Option<Self> {
         (text == "true").then_some(Self)
     }
@@ -180,20 +180,22 @@ impl Value for RolledBack {
 }
 
 /// A binding's shares. Unreadable ones can't be ignored, because the cluster would then run the total.
-pub type Counts = Result<Shares, Unreadable>;
+pub type ParsedShares = Result<Shares, UnreadableShares>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unreadable {
+pub struct UnreadableShares {
     pub text: String,
     pub why: String,
 }
 
-impl Value for Counts {
+impl AnnotationValue for ParsedShares {
     fn parse(text: &str) -> Option<Self> {
-        Some(serde_json::from_str(text).map_err(|error| Unreadable {
-            text: text.to_owned(),
-            why: error.to_string(),
-        }))
+        Some(
+            serde_json::from_str(text).map_err(|error| UnreadableShares {
+                text: text.to_owned(),
+                why: error.to_string(),
+            }),
+        )
     }
 
     fn text(&self) -> String {
@@ -233,18 +235,18 @@ impl PinnedLabels {
         before: Option<Labels>,
     ) -> Self {
         Self {
-            version: Self::name_of(version),
+            version: Self::version_key(version),
             labels,
             before,
         }
     }
 
     #[must_use]
-    pub fn are_for(&self, version: Assignment<'_>) -> bool {
-        self.version == Self::name_of(version)
+    pub fn is_for_version(&self, version: Assignment<'_>) -> bool {
+        self.version == Self::version_key(version)
     }
 
-    fn name_of(version: Assignment<'_>) -> String {
+    fn version_key(version: Assignment<'_>) -> String {
         let overrides = Vec::from_iter(version.overrides.keys().map(|key| key.to_string()));
         let mut text = Digest::of_json(&json!([version.snapshot, overrides])).to_string();
         text.truncate(8);
@@ -255,7 +257,7 @@ impl PinnedLabels {
 /// The cluster whose place in update runs a replacement has taken.
 #[doc(hidden)]
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-pub struct StageOf {
+pub struct InheritedStage {
     pub cluster: String,
     /// Its labels at the failover. They count after it has left the fleet.
     pub labels: Labels,

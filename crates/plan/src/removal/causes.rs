@@ -30,7 +30,7 @@ pub fn cause(mode: RemovalMode, placement: Option<&Placement>, binding: &Binding
 
 /// The [`cause`] that a binding will have once the hub has given it up.
 #[must_use]
-pub fn of_planned_removal(mode: RemovalMode, placement: &Placement, binding: &Binding) -> Cause {
+pub fn planned_removal_cause(mode: RemovalMode, placement: &Placement, binding: &Binding) -> Cause {
     let mut binding = binding.clone();
     give_up(&mut binding);
     cause(mode, Some(placement), &binding)
@@ -38,7 +38,7 @@ pub fn of_planned_removal(mode: RemovalMode, placement: &Placement, binding: &Bi
 
 /// Why a version drops an object from a cluster. `selected` is the object in that version before overrides, if any.
 #[must_use]
-pub const fn of_pruning(selected: Option<&Manifest>) -> Cause {
+pub const fn pruning_cause(selected: Option<&Manifest>) -> Cause {
     match selected {
         Some(_) => Cause::Override,
         None => Cause::Removed,
@@ -48,7 +48,7 @@ pub const fn of_pruning(selected: Option<&Manifest>) -> Cause {
 /// The objects whose deletion on the hub skips the retention of a dropped object: itself and its Namespace. Each counts
 /// only if it [`was_on_hub`].
 #[must_use]
-pub fn origins(id: &ManifestId, cause: Cause, retention: Retention) -> Vec<ManifestId> {
+pub fn hub_source_objects(id: &ManifestId, cause: Cause, retention: Retention) -> Vec<ManifestId> {
     if cause != Cause::Removed || !matches!(retention, Retention::Limited { .. }) {
         return Vec::new();
     }
@@ -93,11 +93,11 @@ pub fn may_replace(old: ObjectVersion<'_>, new: ObjectVersion<'_>) -> bool {
     let sources = old.source.as_ref().zip(new.source.as_ref());
     sources.is_some_and(|(old, new)| old.uid != new.uid)
         && differs_in_content(&old.object, &new.object)
-        && may_be_immutable(id, before, after)
+        && may_change_immutable_field(id, before, after)
 }
 
 /// Whether two versions may differ in an immutable field. Outside of metadata, any field of an unlisted kind may be one.
-fn may_be_immutable(id: &ManifestId, old: &Value, new: &Value) -> bool {
+fn may_change_immutable_field(id: &ManifestId, old: &Value, new: &Value) -> bool {
     let differs = |field: &str| old[field] != new[field];
     match (id.group.as_str(), id.kind.as_str()) {
         ("", "ConfigMap" | "Secret") if old["immutable"] != true => differs("type"),

@@ -16,7 +16,7 @@
 
 use serde_json::{Value, json};
 
-use super::written::{PathSegment, Written};
+use super::written::{ObjectPathSegment, Written};
 
 /// Fields of a Pod's spec that plugins set if the author has not.
 const OF_A_POD: [&str; 8] = [
@@ -32,12 +32,14 @@ const OF_A_POD: [&str; 8] = [
 const ACCOUNT: [&str; 2] = ["serviceAccountName", "serviceAccount"];
 const TOKEN_VOLUME: &str = "kube-api-access-";
 
-pub(super) fn concerns(live: &Value) -> bool {
-    live["kind"] == "Ingress" || live["kind"] == "Pod" || with_account(live).is_some()
+pub(super) fn may_have_admission_values(live: &Value) -> bool {
+    live["kind"] == "Ingress"
+        || live["kind"] == "Pod"
+        || template_with_service_account(live).is_some()
 }
 
 /// The Pod template of a built-in workload, if it names an account.
-fn with_account(live: &Value) -> Option<&'static str> {
+fn template_with_service_account(live: &Value) -> Option<&'static str> {
     let is_built_in = ["apps/v1", "batch/v1"]
         .iter()
         .any(|it| live["apiVersion"] == *it);
@@ -55,14 +57,15 @@ fn with_account(live: &Value) -> Option<&'static str> {
 }
 
 /// Removes these values from the `placed` form of a `live` object.
-pub(super) fn forget(written: &Written, live: &Value, placed: &mut Value) {
+pub(super) fn strip_admission_values(written: &Written, live: &Value, placed: &mut Value) {
     // Without managed fields, nothing tells an author's value from a plugin's.
     if !written.has_author() {
         return;
     }
     let is_added = |parent: &str, field: &str| {
         let names = parent.split('/').skip(1).chain([field]);
-        let step = |name| str::parse(name).map_or(PathSegment::Field(name), PathSegment::Item);
+        let step =
+            |name| str::parse(name).map_or(ObjectPathSegment::Field(name), ObjectPathSegment::Item);
         let path = Vec::from_iter(names.map(step));
         !match ACCOUNT.contains(&field) {
             true => written.is_still_set(live, &path),
@@ -76,8 +79,8 @@ pub(super) fn forget(written: &Written, live: &Value, placed: &mut Value) {
             fields.remove(field);
         }
     };
-    if let Some(spec) =
-        with_account(live).filter(|spec| ACCOUNT.iter().all(|it| is_added(spec, it)))
+    if let Some(spec) = template_with_service_account(live)
+        .filter(|spec| ACCOUNT.iter().all(|it| is_added(spec, it)))
     {
         ACCOUNT.iter().for_each(|it| drop_added(spec, it));
     }
@@ -88,7 +91,7 @@ pub(super) fn forget(written: &Written, live: &Value, placed: &mut Value) {
             drop_added("/metadata/annotations", "kubernetes.io/limit-ranger");
             drop_added("/metadata/labels", "topology.kubernetes.io/zone");
             drop_added("/metadata/labels", "topology.kubernetes.io/region");
-            for amounts in containers(live)
+            for amounts in container_pointers(live)
                 .flat_map(|it| ["limits", "requests"].map(|end| format!("{it}/resources/{end}")))
             {
                 let names = live
@@ -98,13 +101,13 @@ pub(super) fn forget(written: &Written, live: &Value, placed: &mut Value) {
                     .flatten();
                 names.for_each(|(name, _)| drop_added(&amounts, name));
             }
-            forget_in_lists(live, placed);
+            strip_admission_list_items(live, placed);
         }
         _ => {}
     }
 }
 
-fn containers(pod: &Value) -> impl Iterator<Item = String> {
+fn container_pointers(pod: &Value) -> impl Iterator<Item = String> {
     ["containers", "initContainers"]
         .into_iter()
         .flat_map(|list| {
@@ -114,7 +117,7 @@ fn containers(pod: &Value) -> impl Iterator<Item = String> {
 }
 
 /// The plugins' items are known by their form, because an author may own the list that they are in.
-fn forget_in_lists(live: &Value, placed: &mut Value) {
+fn strip_admission_list_items(live: &Value, placed: &mut Value) {
     let is_token = |it: &Value| {
         it["name"]
             .as_str()
@@ -133,5 +136,5 @@ fn forget_in_lists(live: &Value, placed: &mut Value) {
     };
     remove("/spec/volumes", &is_token);
     remove("/spec/tolerations", &is_default_toleration);
-    containers(live).for_each(|it| remove(&format!("{it}/volumeMounts"), &is_token));
+    container_pointers(live).for_each(|it| remove(&format!("{it}/volumeMounts"), &is_token));
 }

@@ -21,20 +21,20 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use super::left_out::{LeftOut, Reason};
 use super::rules::asks_for_token;
 use super::sanitise::{ANNOTATIONS, METADATA, RESTORED, sanitise};
-use super::written::{Evidence, PathSegment, Written};
+use super::written::{AuthorshipEvidence, ObjectPathSegment, Written};
 
 /// The keys that a cluster fills into a service account token's Secret.
 const OF_A_TOKEN: [&str; 4] = ["token", "ca.crt", "namespace", "service-ca.crt"];
 
 /// A field that the rules have removed.
-struct Removed<'a> {
-    path: Vec<PathSegment<'a>>,
+struct RemovedField<'a> {
+    path: Vec<ObjectPathSegment<'a>>,
     value: &'a Value,
 }
 
 /// What happens to a removed field if an author wrote it.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Fate {
+enum RemovedFieldAction {
     Placed,
     /// The field is placed only if the author clearly chose its value.
     Address,
@@ -44,28 +44,34 @@ enum Fate {
 /// Puts the fields that an author wrote back into the `placed` form of a `live` object. Returns those that stay on
 /// the hub although a person wrote them.
 pub fn restore(written: &Written, live: &Value, placed: &mut Value) -> Vec<(String, Reason)> {
-    let addresses = [PathSegment::Field("spec"), PathSegment::Field("clusterIPs")];
+    let addresses = [
+        ObjectPathSegment::Field("spec"),
+        ObjectPathSegment::Field("clusterIPs"),
+    ];
     let mut left_out = Vec::new();
-    for (field, fate) in removed(live, placed) {
-        let evidence = written.evidence(live, &field.path);
+    for (field, fate) in removed_fields(live, placed) {
+        let evidence = written.authorship_evidence(live, &field.path);
         match fate {
-            _ if evidence == Evidence::None => {}
+            _ if evidence == AuthorshipEvidence::None => {}
             // Nobody applies an empty list of addresses.
-            Fate::Address
-                if evidence == Evidence::Applied
-                    && written.evidence(live, &addresses) == Evidence::None =>
+            RemovedFieldAction::Address
+                if evidence == AuthorshipEvidence::Applied
+                    && written.authorship_evidence(live, &addresses)
+                        == AuthorshipEvidence::None =>
             {
-                left_out.push((field.name(), Reason::UnclearAddress));
+                left_out.push((field.display_path(), Reason::UnclearAddress));
             }
-            Fate::Placed if written.is_carried_over(live, &field.path) => {
-                left_out.push((field.name(), Reason::UnclearPort));
+            RemovedFieldAction::Placed if written.is_carried_over_node_port(live, &field.path) => {
+                left_out.push((field.display_path(), Reason::UnclearPort));
             }
-            Fate::Placed | Fate::Address => field.put_into(placed),
+            RemovedFieldAction::Placed | RemovedFieldAction::Address => field.restore_into(placed),
             // Operators also write finalizers and certificates, so report only those that a person wrote.
-            Fate::Reported(reason) if written.is_by_hand(live, &field.path) => {
-                left_out.push((field.name(), reason));
+            RemovedFieldAction::Reported(reason)
+                if written.is_set_by_user_tool(live, &field.path) =>
+            {
+                left_out.push((field.display_path(), reason));
             }
-            Fate::Reported(_) => {}
+            RemovedFieldAction::Reported(_) => {}
         }
     }
     left_out
@@ -73,12 +79,12 @@ pub fn restore(written: &Written, live: &Value, placed: &mut Value) -> Vec<(Stri
 
 /// Turns an object in an envelope into the form in which it is placed.
 pub fn enveloped(object: &mut Value) {
-    let written = may_pin(object).then(|| object.clone());
+    let written = may_have_restorable_fields(object).then(|| object.clone());
     sanitise(object);
     let Some(written) = written else { return };
-    for (field, fate) in removed(&written, object) {
-        if !matches!(fate, Fate::Reported(_)) {
-            field.put_into(object);
+    for (field, fate) in removed_fields(&written, object) {
+        if !matches!(fate, RemovedFieldAction::Reported(_)) {
+            field.restore_into(object);
         }
     }
 }
@@ -87,15 +93,15 @@ pub fn enveloped(object: &mut Value) {
 #[must_use]
 pub fn left_out_of_envelope(envelope: &Manifest) -> Vec<LeftOut> {
     let mut left_out = Vec::new();
-    for written in contents(envelope) {
+    for written in envelope_manifests(envelope) {
         let mut placed = written.clone();
         enveloped(&mut placed);
-        for (field, fate) in removed(written, &placed) {
-            if let Fate::Reported(reason) = fate {
+        for (field, fate) in removed_fields(written, &placed) {
+            if let RemovedFieldAction::Reported(reason) = fate {
                 left_out.push(LeftOut {
                     reason,
                     id: id_of(written),
-                    field: Some(field.name()),
+                    field: Some(field.display_path()),
                 });
             }
         }
@@ -104,14 +110,17 @@ pub fn left_out_of_envelope(envelope: &Manifest) -> Vec<LeftOut> {
 }
 
 /// The objects of an envelope from which earlier rules removed a field that is placed today.
-pub(super) fn pinning(envelope: &Manifest) -> impl Iterator<Item = ManifestId> {
+pub(super) fn objects_with_restored_fields(
+    envelope: &Manifest,
+) -> impl Iterator<Item = ManifestId> {
     let pins = |written: &&Value| {
         let (mut earlier, mut today) = ((*written).clone(), (*written).clone());
         sanitise(&mut earlier);
         enveloped(&mut today);
         earlier != today
     };
-    let candidates = contents(envelope).filter(|written| may_pin(written));
+    let candidates =
+        envelope_manifests(envelope).filter(|written| may_have_restorable_fields(written));
     candidates.filter(pins).map(id_of)
 }
 
@@ -127,7 +136,8 @@ pub fn is_hand_written(written: &Written, placed: &Value) -> bool {
         Some("ServiceAccount") => written.has_author() && has_content(placed),
         _ => {
             ["subsets", "addressType", "endpoints"].iter().any(|field| {
-                written.evidence(placed, &[PathSegment::Field(field)]) != Evidence::None
+                written.authorship_evidence(placed, &[ObjectPathSegment::Field(field)])
+                    != AuthorshipEvidence::None
             }) && !targets
                 .any(|target| matches!(target["targetRef"]["kind"].as_str(), Some("Pod" | "Node")))
         }
@@ -145,7 +155,7 @@ pub(super) fn has_content(object: &Value) -> bool {
     values.any(|value| !is_empty(value))
 }
 
-fn contents(envelope: &Manifest) -> impl Iterator<Item = &Value> {
+fn envelope_manifests(envelope: &Manifest) -> impl Iterator<Item = &Value> {
     let data = envelope.object["data"].as_object();
     let data = data.filter(|_| envelope.id.group == PLACEMENT_GROUP);
     data.into_iter().flat_map(|data| data.values())
@@ -163,7 +173,7 @@ fn is_core(object: &Value, kind: &str) -> bool {
     object["apiVersion"] == "v1" && object["kind"] == kind
 }
 
-fn may_pin(object: &Value) -> bool {
+fn may_have_restorable_fields(object: &Value) -> bool {
     is_core(object, "Service") || asks_for_token(object)
 }
 
@@ -180,38 +190,41 @@ fn is_empty(value: &Value) -> bool {
 }
 
 /// The fields of `written` that `placed` lacks and that are worth restoring or reporting.
-fn removed<'a>(written: &'a Value, placed: &Value) -> Vec<(Removed<'a>, Fate)> {
+fn removed_fields<'a>(
+    written: &'a Value,
+    placed: &Value,
+) -> Vec<(RemovedField<'a>, RemovedFieldAction)> {
     let mut found = Vec::new();
-    compare(written, placed, &mut Vec::new(), &mut found);
-    let with_fate = |field: Removed<'a>| field.fate(written).map(|fate| (field, fate));
+    collect_removed_fields(written, placed, &mut Vec::new(), &mut found);
+    let with_fate = |field: RemovedField<'a>| field.action(written).map(|fate| (field, fate));
     found.into_iter().filter_map(with_fate).collect()
 }
 
-fn compare<'a>(
+fn collect_removed_fields<'a>(
     written: &'a Value,
     placed: &Value,
-    path: &mut Vec<PathSegment<'a>>,
-    found: &mut Vec<Removed<'a>>,
+    path: &mut Vec<ObjectPathSegment<'a>>,
+    found: &mut Vec<RemovedField<'a>>,
 ) {
     let mut descend = |step, written, placed| {
         path.push(step);
-        if !is_record(path) {
-            compare(written, placed, path, found);
+        if !is_bookkeeping_field(path) {
+            collect_removed_fields(written, placed, path, found);
         }
         path.pop();
     };
     match (written, placed) {
         (Value::Object(fields), _) => {
             for (name, value) in fields {
-                descend(PathSegment::Field(name), value, &placed[name]);
+                descend(ObjectPathSegment::Field(name), value, &placed[name]);
             }
         }
         (Value::Array(written), Value::Array(placed)) => {
             for (at, (written, placed)) in written.iter().zip(placed).enumerate() {
-                descend(PathSegment::Item(at), written, placed);
+                descend(ObjectPathSegment::Item(at), written, placed);
             }
         }
-        (value, Value::Null) if !is_empty(value) => found.push(Removed {
+        (value, Value::Null) if !is_empty(value) => found.push(RemovedField {
             path: path.clone(),
             value,
         }),
@@ -220,8 +233,8 @@ fn compare<'a>(
 }
 
 /// Whether a field is bookkeeping that a server or a tool adds to an object.
-fn is_record(path: &[PathSegment<'_>]) -> bool {
-    use PathSegment::Field;
+fn is_bookkeeping_field(path: &[ObjectPathSegment<'_>]) -> bool {
+    use ObjectPathSegment::Field;
     match *path {
         [Field("status")] | [.., Field("metadata"), Field("creationTimestamp")] => true,
         [Field("metadata"), Field(name)] => name != "ownerReferences" && METADATA.contains(&name),
@@ -231,10 +244,10 @@ fn is_record(path: &[PathSegment<'_>]) -> bool {
     }
 }
 
-impl Removed<'_> {
+impl RemovedField<'_> {
     /// What happens to the removed field; none if each cluster fills in the same value, so nothing is lost.
-    fn fate(&self, object: &Value) -> Option<Fate> {
-        use PathSegment::{Field, Item};
+    fn action(&self, object: &Value) -> Option<RemovedFieldAction> {
+        use ObjectPathSegment::{Field, Item};
         let is_service = is_core(object, "Service");
         let is_claim = is_core(object, "PersistentVolumeClaim");
         let is_built_in = |finalizer: &Value| {
@@ -246,44 +259,48 @@ impl Removed<'_> {
             | [Field("spec"), Field("healthCheckNodePort" | "ipFamilies")]
                 if is_service =>
             {
-                Fate::Placed
+                RemovedFieldAction::Placed
             }
-            [Field("spec"), Field("clusterIP" | "clusterIPs")] if is_service => Fate::Address,
-            [Field("spec"), Field("volumeName")] if is_claim => Fate::Placed,
+            [Field("spec"), Field("clusterIP" | "clusterIPs")] if is_service => {
+                RemovedFieldAction::Address
+            }
+            [Field("spec"), Field("volumeName")] if is_claim => RemovedFieldAction::Placed,
             // `Written::keep` removes the storage class only if no author chose it.
             [Field("spec"), Field("storageClassName")] if is_claim => return None,
             [Field("data"), Field(key)] if asks_for_token(object) && !OF_A_TOKEN.contains(&key) => {
-                Fate::Placed
+                RemovedFieldAction::Placed
             }
             [_, Field("finalizers")] if items(self.value).all(is_built_in) => return None,
-            [Field("metadata"), Field("finalizers")] => Fate::Reported(Reason::Finalizers),
-            _ => Fate::Reported(Reason::OneCluster),
+            [Field("metadata"), Field("finalizers")] => {
+                RemovedFieldAction::Reported(Reason::Finalizers)
+            }
+            _ => RemovedFieldAction::Reported(Reason::OneCluster),
         })
     }
 
     /// The path as messages show it.
-    fn name(&self) -> String {
+    fn display_path(&self) -> String {
         let mut name = String::new();
         for step in &self.path {
             // Writing to a string does not fail.
             let _ = match step {
-                PathSegment::Field(field) => write!(name, ".{field}"),
-                PathSegment::Item(at) => write!(name, "[{at}]"),
+                ObjectPathSegment::Field(field) => write!(name, ".{field}"),
+                ObjectPathSegment::Item(at) => write!(name, "[{at}]"),
             };
         }
         name.trim_start_matches('.').to_owned()
     }
 
-    fn put_into(&self, object: &mut Value) {
+    fn restore_into(&self, object: &mut Value) {
         let place = self
             .path
             .iter()
             .try_fold(object, |parent, step| match step {
-                PathSegment::Item(at) => parent.get_mut(at),
-                PathSegment::Field(name) if parent.is_null() || parent.is_object() => {
+                ObjectPathSegment::Item(at) => parent.get_mut(at),
+                ObjectPathSegment::Field(name) if parent.is_null() || parent.is_object() => {
                     Some(&mut parent[*name])
                 }
-                PathSegment::Field(_) => None,
+                ObjectPathSegment::Field(_) => None,
             });
         if let Some(place) = place {
             place.clone_from(self.value);

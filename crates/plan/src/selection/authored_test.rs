@@ -9,7 +9,7 @@ use super::left_out::{LeftOut, Reason};
 use super::rules::ApiFilter;
 use super::written::Written;
 use super::{authored, sanitise};
-use crate::render::open_by;
+use crate::render::open_envelopes_for_edition;
 
 const PORT: &str = r#"k:{"port":80,"protocol":"TCP"}"#;
 const CONTROLLER: &str = "kube-controller-manager";
@@ -284,7 +284,7 @@ fn earlier_selection_rules_omit_fields_that_an_author_set() {
             Edition::Third,
             Edition::Latest,
         ];
-        let lacks = editions.map(|edition| former.is_lacking_in(edition));
+        let lacks = editions.map(|edition| former.is_incomplete_in(edition));
         assert_eq!(lacks, [first_lacks, true, true, false], "{field}");
     }
 }
@@ -348,7 +348,7 @@ fn enveloped_objects_keep_explicit_values_only_under_the_latest_rules() {
         (Edition::Third, token(), "data", Value::Null),
     ] {
         let objects = vec![envelope(&json!({"a": written}))];
-        let opened = open_by(edition, objects, &[], &ApiFilter::default());
+        let opened = open_envelopes_for_edition(edition, objects, &[], &ApiFilter::default());
         assert_eq!(
             opened.manifests[0].object[field], expected,
             "{edition:?} {written}"
@@ -394,7 +394,11 @@ fn envelope_accepts_hand_written_service_accounts_and_endpoint_slices() {
             is_placed,
             "{written}"
         );
-        assert!(filter.refuses_in(Edition::Third, &written).is_some());
+        assert!(
+            filter
+                .why_refused_in_envelope(Edition::Third, &written)
+                .is_some()
+        );
     }
 }
 
@@ -410,7 +414,8 @@ fn last_envelope_key_wins_for_duplicate_objects() {
         (Edition::First, ["d", "b", "c", "a"]),
         (Edition::Third, ["a", "b", "c", "d"]),
     ] {
-        let opened = open_by(edition, objects.clone(), &[], &ApiFilter::default());
+        let opened =
+            open_envelopes_for_edition(edition, objects.clone(), &[], &ApiFilter::default());
         let manifests = || opened.manifests.iter();
         let found: Vec<_> = manifests()
             .map(|m| m.object["data"]["key"].as_str().unwrap())

@@ -28,23 +28,23 @@ use super::error::SelectError;
 pub const NAME: &str = "windlass-envelope-authors";
 /// Key of the ConfigMap: the privileges that the policy checks, separated by commas.
 pub const CHECKED: &str = "checked";
-/// Key of the ConfigMap: [`Record::code`].
+/// Key of the ConfigMap: [`AuthorCheckRecord::code`].
 pub const CODE: &str = "code";
-/// Key of the ConfigMap: the envelopes that existed before, as [`entry`] writes them.
+/// Key of the ConfigMap: the envelopes that existed before, as [`record_entry`] writes them.
 pub const EARLIER: &str = "earlier";
 
 /// What the hub knows about the authors of envelopes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Authors {
+pub enum AuthorCheckState {
     /// The hub is finding out whether the policy is in force.
     Unknown,
     #[default]
     Unchecked,
-    Checked(Arc<Record>),
+    Checked(Arc<AuthorCheckRecord>),
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub struct Record {
+pub struct AuthorCheckRecord {
     checked: String,
     /// Nobody could know this code before the policy was in force.
     code: String,
@@ -52,7 +52,7 @@ pub struct Record {
     earlier: BTreeMap<String, i64>,
 }
 
-impl Authors {
+impl AuthorCheckState {
     /// Reads the data of the ConfigMap.
     #[must_use]
     pub fn of(data: &Value) -> Self {
@@ -63,7 +63,7 @@ impl Authors {
                 let last = earlier.entry(uid.to_owned()).or_insert(0);
                 *last = generation.parse::<i64>().ok()?.max(*last);
             }
-            Some(Record {
+            Some(AuthorCheckRecord {
                 checked: data[CHECKED].as_str()?.to_owned(),
                 code: data[CODE].as_str().filter(|it| !it.is_empty())?.to_owned(),
                 earlier,
@@ -75,7 +75,7 @@ impl Authors {
 
 /// An envelope's entry in the record.
 #[must_use]
-pub fn entry(uid: &str, generation: Option<i64>) -> String {
+pub fn record_entry(uid: &str, generation: Option<i64>) -> String {
     format!(
         "{}:{}",
         Source::new(uid, None).uid,
@@ -95,7 +95,7 @@ pub fn privilege_for(object: &Value) -> Option<Privilege> {
 
 /// Whether it matters who wrote a selected object.
 #[must_use]
-pub fn matters(manifest: &Manifest) -> bool {
+pub fn needs_author_check(manifest: &Manifest) -> bool {
     manifest.id.namespace.is_some()
         && envelopes(std::iter::once(&manifest.object)) > 0
         && !is_vouched(&manifest.object)
@@ -111,13 +111,13 @@ pub fn is_checked(envelope: &Value) -> bool {
 ///
 /// # Errors
 /// That is not known yet.
-pub fn mark(
+pub fn mark_checked_envelopes(
     selected: &mut [Arc<Manifest>],
     stored: &[Arc<Manifest>],
-    authors: &Authors,
+    authors: &AuthorCheckState,
 ) -> Result<Vec<String>, SelectError> {
     let mut notes = Vec::new();
-    for envelope in selected.iter_mut().filter(|it| matters(it)) {
+    for envelope in selected.iter_mut().filter(|it| needs_author_check(it)) {
         let was_checked = stored.iter().any(|it| {
             it.id == envelope.id
                 && is_checked(&it.object)
@@ -125,16 +125,16 @@ pub fn mark(
         });
         match authors {
             _ if was_checked => {}
-            Authors::Unknown => {
+            AuthorCheckState::Unknown => {
                 return Err(SelectError::Pending(
                     "the check of envelopes' authors".to_owned(),
                 ));
             }
-            Authors::Unchecked => continue,
-            Authors::Checked(record) if !record.is_about(envelope) => continue,
-            Authors::Checked(record) if record.covers(envelope) => {}
-            Authors::Checked(record) => {
-                notes.push(record.advice(envelope));
+            AuthorCheckState::Unchecked => continue,
+            AuthorCheckState::Checked(record) if !record.applies_to(envelope) => continue,
+            AuthorCheckState::Checked(record) if record.is_checked_or_confirmed(envelope) => {}
+            AuthorCheckState::Checked(record) => {
+                notes.push(record.confirmation_advice(envelope));
                 continue;
             }
         }
@@ -145,9 +145,9 @@ pub fn mark(
     Ok(notes)
 }
 
-impl Record {
+impl AuthorCheckRecord {
     /// The policy doesn't check what the hub's flags allow everybody.
-    fn is_about(&self, envelope: &Manifest) -> bool {
+    fn applies_to(&self, envelope: &Manifest) -> bool {
         let mut needed = contents(&envelope.object).filter_map(privilege_for);
         needed.any(|it| {
             self.checked
@@ -156,7 +156,7 @@ impl Record {
         })
     }
 
-    fn covers(&self, envelope: &Manifest) -> bool {
+    fn is_checked_or_confirmed(&self, envelope: &Manifest) -> bool {
         let is_newer = |it: &Source| {
             self.earlier
                 .get(&it.uid)
@@ -166,7 +166,7 @@ impl Record {
             || annotation(&envelope.object, CONFIRMED) == Some(&self.code)
     }
 
-    fn advice(&self, envelope: &Manifest) -> String {
+    fn confirmation_advice(&self, envelope: &Manifest) -> String {
         let id = &envelope.id;
         format!(
             "{id} is older than the check of its author's rights. If its Roles and quotas are right, an \

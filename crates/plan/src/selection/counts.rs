@@ -16,7 +16,7 @@ const REPLICAS: &str = "/spec/replicas";
 
 /// Whether an object on the hub has one replica only because nobody has set a count.
 #[must_use]
-pub fn is_default(live: &DynamicObject) -> bool {
+pub fn has_defaulted_replicas(live: &DynamicObject) -> bool {
     let Some(entries) = live
         .metadata
         .managed_fields

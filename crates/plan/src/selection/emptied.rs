@@ -19,11 +19,11 @@ use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
-use super::held::{DELETE_HELD, Judge, Sighting, some_of};
+use super::held::{DELETE_HELD, Judge, Sighting, format_first_names};
 
 /// Whether what a placement no longer selects still exists on the hub.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Remains {
+pub enum DeselectedObjectsOnHub {
     /// No object counts, so the empty selection is rolled out.
     Nothing,
     /// An object exists.
@@ -34,36 +34,36 @@ pub enum Remains {
 
 /// Applies the module's table to the objects of the latest snapshot.
 #[must_use]
-pub fn remains(judge: &Judge<'_>) -> Remains {
+pub fn deselected_objects_on_hub(judge: &Judge<'_>) -> DeselectedObjectsOnHub {
     let mut unknown = BTreeSet::new();
-    for (id, sighting) in judge.deselected() {
+    for (id, sighting) in judge.deselected_objects() {
         let namespace = judge.namespace_of(id);
         match (sighting, namespace) {
             (Sighting::Gone, _) | (_, Some((_, Sighting::Gone))) => {}
             (Sighting::Unwatched, _) => drop(unknown.insert(id.clone())),
             (_, Some((namespace, Sighting::Unwatched))) => drop(unknown.insert(namespace)),
-            (Sighting::Present(_), _) => return Remains::Something,
+            (Sighting::Present(_), _) => return DeselectedObjectsOnHub::Something,
         }
     }
     if unknown.is_empty() {
-        Remains::Nothing
+        DeselectedObjectsOnHub::Nothing
     } else {
-        Remains::Unknown(unknown)
+        DeselectedObjectsOnHub::Unknown(unknown)
     }
 }
 
 /// The selectors of a placement that find nothing, and the snapshot that they would replace.
-pub struct Edit<'a> {
+pub struct EmptySelectionEdit<'a> {
     /// The placement, with these selectors.
     pub placement: &'a Placement,
     /// Name of the latest snapshot.
     pub snapshot: &'a str,
 }
 
-impl Edit<'_> {
+impl EmptySelectionEdit<'_> {
     /// The code is valid for these selectors and this snapshot only, so an annotation that is left behind confirms no
     /// other edit. It lacks the generation, so that `windlass plan` can show it before the edit.
-    fn code(&self) -> String {
+    fn confirmation_code(&self) -> String {
         let selectors = &self.placement.spec.resource_selectors;
         let basis = json!([self.placement.uid(), self.snapshot, selectors]);
         let mut code = Digest::of_json(&basis).to_string();
@@ -74,7 +74,7 @@ impl Edit<'_> {
     /// Whether somebody has confirmed the edit.
     #[must_use]
     pub fn is_confirmed(&self) -> bool {
-        self.placement.annotations().get(DELETE_HELD) == Some(&self.code())
+        self.placement.annotations().get(DELETE_HELD) == Some(&self.confirmation_code())
     }
 
     /// The message while the edit is held. `idle` says why each selector finds nothing.
@@ -87,7 +87,7 @@ impl Edit<'_> {
     ) -> String {
         let why = match idle {
             [] => String::new(),
-            _ => format!(": {}", some_of(idle.iter())),
+            _ => format!(": {}", format_first_names(idle.iter())),
         };
         let unprotect = match protection {
             Protection::Off => String::new(),
@@ -97,8 +97,8 @@ impl Edit<'_> {
             "no object on the hub is selected any more{why}. This edit is held, and the clusters keep their version \
              of {}. Correct the selectors, or the labels on the hub. Or, to delete these objects on the clusters, \
              with all their data once its retention ends, {unprotect}annotate the placement with {DELETE_HELD}={}",
-            some_of(stored.iter().map(|manifest| &manifest.id)),
-            self.code()
+            format_first_names(stored.iter().map(|manifest| &manifest.id)),
+            self.confirmation_code()
         )
     }
 }
@@ -137,19 +137,23 @@ mod tests {
         Sighting::Present(Arc::new(serde_json::from_value(meta).unwrap()))
     }
 
-    fn judged(placement: &Placement, stored: &[Arc<Manifest>], seen: &[Sighting; 2]) -> Remains {
+    fn judged(
+        placement: &Placement,
+        stored: &[Arc<Manifest>],
+        seen: &[Sighting; 2],
+    ) -> DeselectedObjectsOnHub {
         let terms = matcher::read(&placement.spec.resource_selectors).unwrap();
         let look = |id: &ManifestId| seen[usize::from(id.kind != "Namespace")].clone();
         let (key, filter) = (ObjectKey::of(placement), ApiFilter::default());
-        remains(&Judge::new((&key, &terms), &filter, stored, &look))
+        deselected_objects_on_hub(&Judge::new((&key, &terms), &filter, stored, &look))
     }
 
     #[test]
     fn only_deselected_objects_that_may_exist_hold_an_edit() {
-        use Remains::{Nothing, Something};
+        use DeselectedObjectsOnHub::{Nothing, Something};
         use Sighting::{Gone, Unwatched};
         let all = [object("Namespace", None), object("Secret", Some("shop"))];
-        let unknown = |at: usize| Remains::Unknown([all[at].id.clone()].into());
+        let unknown = |at: usize| DeselectedObjectsOnHub::Unknown([all[at].id.clone()].into());
         let there = || present("shop");
         // Columns: the placement's namespace, its selector, what the watches show of Namespace and Secret, the result.
         #[rustfmt::skip]
@@ -184,16 +188,22 @@ mod tests {
         let typo = placement("", &named("Namespace", "shopp"));
         let seen = [Sighting::Gone, present("shop")];
         let rendered = envelope(json!({ADDON_VOUCHED: "d"}));
-        assert_eq!(judged(&typo, &rendered, &seen), Remains::Nothing);
+        assert_eq!(
+            judged(&typo, &rendered, &seen),
+            DeselectedObjectsOnHub::Nothing
+        );
         let written = envelope(json!({}));
-        assert_eq!(judged(&typo, &written, &seen), Remains::Something);
+        assert_eq!(
+            judged(&typo, &written, &seen),
+            DeselectedObjectsOnHub::Something
+        );
     }
 
     #[test]
     fn a_code_confirms_only_its_selectors_and_its_snapshot() {
         let edited = |name: &str| placement("", &named("Namespace", name));
         let (placement, snapshot) = (&edited("shopp"), "p-0");
-        let edit = Edit {
+        let edit = EmptySelectionEdit {
             placement,
             snapshot,
         };
@@ -208,7 +218,7 @@ mod tests {
             let placement = &mut edited(name);
             let annotation = (DELETE_HELD.to_owned(), code.to_owned());
             placement.annotations_mut().extend([annotation]);
-            let edit = Edit {
+            let edit = EmptySelectionEdit {
                 placement,
                 snapshot,
             };

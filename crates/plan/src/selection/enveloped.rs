@@ -17,11 +17,15 @@ impl ApiFilter {
     /// Why a manifest in an envelope is not placed.
     #[must_use]
     pub fn refuses_enveloped(&self, manifest: &Value) -> Option<String> {
-        self.refuses_in(Edition::Latest, manifest)
+        self.why_refused_in_envelope(Edition::Latest, manifest)
     }
 
     /// Why a manifest in an envelope of a snapshot is not placed.
-    pub(crate) fn refuses_in(&self, edition: Edition, manifest: &Value) -> Option<String> {
+    pub(crate) fn why_refused_in_envelope(
+        &self,
+        edition: Edition,
+        manifest: &Value,
+    ) -> Option<String> {
         let id = ObjectId::of(manifest);
         let kind = GroupVersionKind::gvk(id.group, id.version, id.kind);
         if id.group.is_empty() && id.kind == "Namespace" && self.is_reserved(id.name) {

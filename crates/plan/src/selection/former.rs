@@ -21,7 +21,7 @@ pub const RULES: &str = "5";
 /// values of the hub's admission.
 #[doc(hidden)]
 #[must_use]
-pub fn is_by_current_rules(master: Option<&SnapshotMeta>) -> bool {
+pub fn is_made_by_current_rules(master: Option<&SnapshotMeta>) -> bool {
     master.and_then(|it| crate::snapshots::annotation(it, labels::SELECTION_RULES)) == Some(RULES)
 }
 
@@ -70,7 +70,7 @@ pub struct Former {
 
 impl Former {
     /// The forms of an object that all rules store alike.
-    const fn alike(digest: Digest) -> Self {
+    const fn same_in_all_editions(digest: Digest) -> Self {
         Self {
             first: digest,
             second: digest,
@@ -87,7 +87,7 @@ impl Former {
         Self {
             since: Edition::Latest,
             lacking_from: Edition::First,
-            ..Self::alike(manifest.digest)
+            ..Self::same_in_all_editions(manifest.digest)
         }
     }
 
@@ -108,7 +108,7 @@ impl Former {
     }
 
     /// Whether a snapshot of this edition lacks a part of the object that an author wrote.
-    pub(super) fn is_lacking_in(&self, edition: Edition) -> bool {
+    pub(super) fn is_incomplete_in(&self, edition: Edition) -> bool {
         (self.lacking_from..Edition::Latest).contains(&edition)
     }
 }
@@ -136,7 +136,7 @@ pub fn keep(written: &Written, mut object: Value) -> (Manifest, Option<Former>) 
             true => Edition::Second,
             false => Edition::First,
         },
-        ..Former::alike(manifest.digest)
+        ..Former::same_in_all_editions(manifest.digest)
     };
     (manifest, Some(former))
 }
@@ -163,7 +163,7 @@ pub fn forms(written: &Written, live: &Value, sanitised: Value) -> Forms {
     let mut manifest = if object == third.object {
         third
     } else {
-        let forms = former.get_or_insert(Former::alike(third.digest));
+        let forms = former.get_or_insert(Former::same_in_all_editions(third.digest));
         authored::restore(written, live, &mut first);
         forms.lacking_from = match Digest::of_json(&first) == forms.first {
             true => Edition::Second,
@@ -171,12 +171,12 @@ pub fn forms(written: &Written, live: &Value, sanitised: Value) -> Forms {
         };
         Manifest::of_snapshot(object)
     };
-    if admitted::concerns(live) {
+    if admitted::may_have_admission_values(live) {
         let mut object = manifest.object.clone();
-        admitted::forget(written, live, &mut object);
+        admitted::strip_admission_values(written, live, &mut object);
         if object != manifest.object {
             former
-                .get_or_insert(Former::alike(manifest.digest))
+                .get_or_insert(Former::same_in_all_editions(manifest.digest))
                 .admitted = Some(manifest.digest);
             manifest = Manifest::of_snapshot(object);
         }

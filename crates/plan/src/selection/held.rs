@@ -139,7 +139,7 @@ impl<'a> Judge<'a> {
     pub fn verdict(&self, missing: &Manifest) -> Verdict {
         let id = &missing.id;
         let sighting = (self.look)(id);
-        if is_vouched(&missing.object) || !self.selects(id, &labels_now(missing, &sighting)) {
+        if is_vouched(&missing.object) || !self.selects(id, &current_labels(missing, &sighting)) {
             return Verdict::Goes;
         }
         let kind = id.gvk();
@@ -160,14 +160,14 @@ impl<'a> Judge<'a> {
     }
 
     /// The objects of the latest snapshot that the selectors no longer match, without those that an Addon rendered.
-    pub(super) fn deselected(&self) -> impl Iterator<Item = (&ManifestId, Sighting)> {
+    pub(super) fn deselected_objects(&self) -> impl Iterator<Item = (&ManifestId, Sighting)> {
         let written = self
             .stored
             .iter()
             .filter(|it| !is_vouched(&it.object) || app_of(&it.object).is_some());
         written.filter_map(|manifest| {
             let sighting = (self.look)(&manifest.id);
-            let is_selected = self.selects(&manifest.id, &labels_now(manifest, &sighting));
+            let is_selected = self.selects(&manifest.id, &current_labels(manifest, &sighting));
             (!is_selected).then_some((&manifest.id, sighting))
         })
     }
@@ -221,7 +221,7 @@ impl<'a> Judge<'a> {
 }
 
 /// The labels of an object on the hub, or else in the snapshot.
-fn labels_now(stored: &Manifest, sighting: &Sighting) -> BTreeMap<String, String> {
+fn current_labels(stored: &Manifest, sighting: &Sighting) -> BTreeMap<String, String> {
     match sighting {
         Sighting::Present(meta) => meta.labels().clone(),
         Sighting::Gone | Sighting::Unwatched => labels_of(stored),
@@ -313,7 +313,7 @@ pub fn message(
         format!(
             "{}. To delete them on the clusters, with all their data, annotate the placement with \
              {DELETE_HELD}={code}",
-            listed(held)
+            held_objects_message(held)
         )
     })
 }
@@ -344,19 +344,19 @@ pub fn message_while_stuck(
     (!held.is_empty()).then(|| {
         format!(
             "{}. If you take them out of the selectors, they are deleted on the clusters, with all their data",
-            listed(&held)
+            held_objects_message(&held)
         )
     })
 }
 
-fn listed(held: &[(ManifestId, Why)]) -> String {
+fn held_objects_message(held: &[(ManifestId, Why)]) -> String {
     let mut by_reason: BTreeMap<Why, Vec<&ManifestId>> = BTreeMap::new();
     for (id, why) in held {
         by_reason.entry(*why).or_default().push(id);
     }
     let groups = by_reason.into_iter();
     let groups: Vec<String> = groups
-        .map(|(why, ids)| format!("{} ({})", some_of(ids.into_iter()), why.text()))
+        .map(|(why, ids)| format!("{} ({})", format_first_names(ids.into_iter()), why.text()))
         .collect();
     format!(
         "kept on the clusters in their last version: {}",
@@ -365,6 +365,6 @@ fn listed(held: &[(ManifestId, Why)]) -> String {
 }
 
 /// The first few names, and the number of the others.
-pub(crate) fn some_of(all: impl ExactSizeIterator<Item = impl ToString>) -> String {
+pub(crate) fn format_first_names(all: impl ExactSizeIterator<Item = impl ToString>) -> String {
     text::some_of(all, NAMED)
 }

@@ -27,12 +27,12 @@ use super::rules::ApiFilter;
 
 /// The envelopes of one version of an app.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct List {
+pub struct AppEnvelopeList {
     pub app: String,
     pub digests: BTreeSet<String>,
 }
 
-impl List {
+impl AppEnvelopeList {
     /// The list in a selector, if it has one.
     #[must_use]
     pub fn of(term: &ResourceSelectorTerm) -> Option<Self> {
@@ -61,7 +61,7 @@ impl List {
     }
 
     /// The listed envelopes among some objects, with their digests.
-    pub fn among<'a>(
+    pub fn find_envelopes<'a>(
         &'a self,
         objects: &'a [Arc<Manifest>],
     ) -> impl Iterator<Item = (String, &'a Arc<Manifest>)> {
@@ -117,12 +117,12 @@ pub fn settle(
         app_of(&it.object).is_some() && it.object["metadata"]["labels"][keys::CONTENT].is_string()
     });
     let mut seen = BTreeSet::new();
-    for list in selectors.iter().filter_map(List::of) {
-        for (digest, envelope) in list.among(&written) {
-            refuse_reserved(envelope, &list.app, filter)?;
+    for list in selectors.iter().filter_map(AppEnvelopeList::of) {
+        for (digest, envelope) in list.find_envelopes(&written) {
+            reject_reserved_namespaces(envelope, &list.app, filter)?;
             settled.extend(
                 seen.insert(digest)
-                    .then(|| Arc::new(placed(envelope, &list.app))),
+                    .then(|| Arc::new(normalize_envelope(envelope, &list.app))),
             );
         }
     }
@@ -138,14 +138,18 @@ pub fn namespace_of<'a>(id: &ObjectId<'a>) -> Option<&'a str> {
 
 /// Whether an object is a Namespace that an app may bring along even if its name is reserved, such as `kube-flannel`.
 #[must_use]
-pub fn is_own_namespace(id: &ObjectId<'_>) -> bool {
+pub fn is_allowed_app_namespace(id: &ObjectId<'_>) -> bool {
     let of_kubernetes = ["default", "kube-system", "kube-public", "kube-node-lease"];
     (id.group, id.kind) == ("", "Namespace")
         && !of_kubernetes.contains(&id.name)
         && !is_hub_namespace(id.name)
 }
 
-fn refuse_reserved(envelope: &Manifest, app: &str, filter: &ApiFilter) -> Result<(), SelectError> {
+fn reject_reserved_namespaces(
+    envelope: &Manifest,
+    app: &str,
+    filter: &ApiFilter,
+) -> Result<(), SelectError> {
     let allowed = annotation(&envelope.object, keys::RESERVED_NAMESPACES).unwrap_or_default();
     for id in contents(&envelope.object).map(ObjectId::of) {
         let is_refused = |it: &&str| {
@@ -162,7 +166,7 @@ fn refuse_reserved(envelope: &Manifest, app: &str, filter: &ApiFilter) -> Result
 }
 
 /// The envelope without the metadata that tools add, so that only its content makes new versions.
-fn placed(envelope: &Manifest, app: &str) -> Manifest {
+fn normalize_envelope(envelope: &Manifest, app: &str) -> Manifest {
     let mut object = envelope.object.clone();
     object["metadata"] = json!({"name": envelope.id.name, "labels": {keys::APP: app}});
     match &envelope.id.namespace {
@@ -175,28 +179,36 @@ fn placed(envelope: &Manifest, app: &str) -> Manifest {
 
 /// Whether the settled envelopes lack one that a selector lists.
 #[must_use]
-pub fn is_incomplete(selectors: &[ResourceSelectorTerm], settled: &[Arc<Manifest>]) -> bool {
-    selectors.iter().filter_map(List::of).any(|list| {
-        let own = settled
-            .iter()
-            .filter(|it| app_of(&it.object) == Some(&list.app));
-        own.count() < list.digests.len()
-    })
+pub fn lacks_listed_envelope(
+    selectors: &[ResourceSelectorTerm],
+    settled: &[Arc<Manifest>],
+) -> bool {
+    selectors
+        .iter()
+        .filter_map(AppEnvelopeList::of)
+        .any(|list| {
+            let own = settled
+                .iter()
+                .filter(|it| app_of(&it.object) == Some(&list.app));
+            own.count() < list.digests.len()
+        })
 }
 
 /// Adds the `stored` copies of the listed envelopes that the hub no longer has. Returns a note about them.
 ///
 /// # Errors
 /// A listed envelope has not been written yet.
-pub fn complete(
+pub fn add_missing_envelopes(
     selectors: &[ResourceSelectorTerm],
     settled: &mut Vec<Arc<Manifest>>,
     stored: &[Arc<Manifest>],
 ) -> Result<Vec<String>, SelectError> {
     let mut notes = Vec::new();
-    for list in selectors.iter().filter_map(List::of) {
-        let found = BTreeSet::from_iter(list.among(settled).map(|it| it.0));
-        let copies = list.among(stored).filter(|it| !found.contains(&it.0));
+    for list in selectors.iter().filter_map(AppEnvelopeList::of) {
+        let found = BTreeSet::from_iter(list.find_envelopes(settled).map(|it| it.0));
+        let copies = list
+            .find_envelopes(stored)
+            .filter(|it| !found.contains(&it.0));
         let copies = Vec::from_iter(copies.map(|it| Arc::clone(it.1)));
         let (app, all) = (&list.app, list.digests.len());
         let again =

@@ -39,45 +39,45 @@ pub const CERTIFICATE: &str = added::CERTIFICATE;
 /// Whether an object may contain cluster-specific data from cert-manager, OpenShift or Rancher.
 pub fn has_any(object: &Value, written: &Written) -> bool {
     let asks = ASK_FOR_CA.iter().any(|name| has_annotation(object, name));
-    asks || !written.by_others.is_empty() || (is_namespace(object) && is_of_rancher(object))
+    asks || !written.by_others.is_empty() || (is_namespace(object) && has_rancher_metadata(object))
 }
 
 /// Removes the cluster-specific data of cert-manager, OpenShift and Rancher.
 pub fn forget(object: &mut Value, written: &Written) {
     if ASK_FOR_CA.iter().any(|name| has_annotation(object, name)) {
-        forget_ca(object);
+        strip_injected_ca(object);
     }
     if let Some(map) = object.as_object_mut() {
         take_off(map, &written.by_others);
     }
     if is_namespace(object) {
         for field in ["labels", "annotations"] {
-            forget_rancher(object, field);
+            strip_rancher_metadata(object, field);
         }
     }
 }
 
-fn forget_rancher(object: &mut Value, field: &str) {
+fn strip_rancher_metadata(object: &mut Value, field: &str) {
     let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) else {
         return;
     };
     if let Some(names) = metadata.get_mut(field).and_then(Value::as_object_mut) {
-        names.retain(|name, _| !is_ranchers(name));
+        names.retain(|name, _| !is_rancher_key(name));
         if names.is_empty() {
             metadata.remove(field);
         }
     }
 }
 
-fn is_ranchers(name: &str) -> bool {
+fn is_rancher_key(name: &str) -> bool {
     RANCHER.iter().any(|start| name.starts_with(start))
 }
 
-fn is_of_rancher(object: &Value) -> bool {
+fn has_rancher_metadata(object: &Value) -> bool {
     ["/metadata/labels", "/metadata/annotations"]
         .iter()
         .filter_map(|field| object.pointer(field)?.as_object())
-        .any(|names| names.keys().any(|name| is_ranchers(name)))
+        .any(|names| names.keys().any(|name| is_rancher_key(name)))
 }
 
 fn has_annotation(object: &Value, name: &str) -> bool {
@@ -85,7 +85,7 @@ fn has_annotation(object: &Value, name: &str) -> bool {
     annotations.is_some_and(|annotations| annotations.get(name).is_some())
 }
 
-fn forget_ca(object: &mut Value) {
+fn strip_injected_ca(object: &mut Value) {
     let of_config = has_annotation(object, OPENSHIFT_CA).then_some(("/data", "service-ca.crt"));
     let bundles = ["/spec", "/spec/conversion/webhook/clientConfig"];
     let places = bundles.map(|parent| (parent, "caBundle"));

@@ -66,11 +66,11 @@ pub fn read(selectors: &[ResourceSelectorTerm]) -> Result<Vec<Term>, String> {
     selectors
         .iter()
         .enumerate()
-        .map(|(index, selector)| read_one(index, selector))
+        .map(|(index, selector)| parse_selector_term(index, selector))
         .collect()
 }
 
-fn read_one(index: usize, selector: &ResourceSelectorTerm) -> Result<Term, String> {
+fn parse_selector_term(index: usize, selector: &ResourceSelectorTerm) -> Result<Term, String> {
     let name = selector.name.as_ref().filter(|name| !name.is_empty());
     let choice = match (name, &selector.label_selector) {
         (Some(_), Some(_)) => {

@@ -14,7 +14,7 @@ use super::renders::Listing;
 pub const VERSION: &str = "9000000000000000000";
 
 #[derive(Clone, Debug, Default)]
-pub struct Proposed {
+pub struct ProposedObjects {
     /// The objects as the API server would store them, with [`VERSION`].
     pub objects: Vec<DynamicObject>,
     /// The lists of the Addons that were rendered, each with the name of its placement.
@@ -25,14 +25,14 @@ pub struct Proposed {
     pub compares: bool,
 }
 
-impl Proposed {
+impl ProposedObjects {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.objects.is_empty()
     }
 
     /// The objects of a kind, in any version.
-    pub fn of_kind<'a>(
+    pub fn objects_of_kind<'a>(
         &'a self,
         group: &'a str,
         kind: &'a str,
@@ -52,7 +52,7 @@ impl Proposed {
     /// Whether an object on the hub counts as deleted.
     #[must_use]
     pub fn deletes(&self, id: &ManifestId) -> bool {
-        let mut same_kind = self.of_kind(&id.group, &id.kind);
+        let mut same_kind = self.objects_of_kind(&id.group, &id.kind);
         self.prunes_kind(&id.kind)
             && !same_kind.any(|it| it.name_any() == id.name && it.namespace() == id.namespace)
     }

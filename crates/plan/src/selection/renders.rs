@@ -63,17 +63,17 @@ impl Listing {
 /// Finds the Addons that use a placement, and their lists.
 #[derive(Clone)]
 pub struct Renders {
-    listings: Arc<Listings>,
+    listings: Arc<RenderListingLookup>,
     /// The caller has no right to read Addons.
     hidden: bool,
 }
 
-type Listings = dyn Fn(&ObjectKey) -> Vec<Listing> + Send + Sync;
+type RenderListingLookup = dyn Fn(&ObjectKey) -> Vec<Listing> + Send + Sync;
 
 impl Renders {
     /// Uses `listings` to look up the Addons of a placement.
     #[must_use]
-    pub fn new(listings: Arc<Listings>) -> Self {
+    pub fn new(listings: Arc<RenderListingLookup>) -> Self {
         Self {
             listings,
             hidden: false,
@@ -201,7 +201,11 @@ pub fn settle(
         match listed {
             Some(listed) if content(&manifest.object).is(&listed.digest) => {
                 whole.insert((&listing.addon, listed));
-                settled.push(Arc::new(vouched(&manifest, addon, &identity(list))));
+                settled.push(Arc::new(normalize_rendered_envelope(
+                    &manifest,
+                    addon,
+                    &identity(list),
+                )));
             }
             // An envelope with different content is not counted below, so the render is incomplete.
             Some(_) => {}
@@ -268,7 +272,7 @@ fn is_owned(manifest: &Manifest) -> bool {
 
 /// The envelope with only the rendered content: labels and annotations that somebody adds, or that change with each
 /// render, make no new version.
-fn vouched(manifest: &Manifest, addon: &str, identity: &Digest) -> Manifest {
+fn normalize_rendered_envelope(manifest: &Manifest, addon: &str, identity: &Digest) -> Manifest {
     let mut object = manifest.object.clone();
     object["metadata"] = json!({
         "name": manifest.id.name,

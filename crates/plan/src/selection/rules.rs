@@ -9,7 +9,7 @@ use windlass_api::names::is_reserved_namespace;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class};
 use windlass_render::Confinement;
 
-use super::proposed::Proposed;
+use super::proposed::ProposedObjects;
 use super::renders::Renders;
 
 /// Why the flags that list kinds are not valid.
@@ -30,13 +30,13 @@ pub enum FilterError {
 
 /// One entry of a list of APIs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Api {
+enum ApiPattern {
     Group(String),
     Version(String, String),
     Kind(GroupVersionKind),
 }
 
-impl Api {
+impl ApiPattern {
     fn covers(&self, kind: &GroupVersionKind) -> bool {
         match self {
             Self::Group(group) => *group == kind.group,
@@ -52,28 +52,28 @@ impl Api {
 }
 
 #[derive(Clone, Debug)]
-enum Kinds {
+enum AllowedKinds {
     /// All APIs except the listed ones and the default exclusions.
-    AllBut(Vec<Api>),
+    AllBut(Vec<ApiPattern>),
     /// Only the listed APIs. The default exclusions do not apply.
-    Only(Vec<Api>),
+    Only(Vec<ApiPattern>),
 }
 
 /// Which kinds, objects and namespaces can be placed. By default only the built-in exclusions apply.
 #[derive(Clone, Debug)]
 pub struct ApiFilter {
-    kinds: Kinds,
+    kinds: AllowedKinds,
     reserved: BTreeSet<String>,
     pub(super) hub_runs_workloads: bool,
     confinement: Confinement,
     renders: Renders,
-    proposed: Arc<Proposed>,
+    proposed: Arc<ProposedObjects>,
 }
 
 impl Default for ApiFilter {
     fn default() -> Self {
         Self {
-            kinds: Kinds::AllBut(Vec::new()),
+            kinds: AllowedKinds::AllBut(Vec::new()),
             reserved: BTreeSet::new(),
             hub_runs_workloads: false,
             confinement: Confinement::default(),
@@ -93,8 +93,8 @@ impl ApiFilter {
         let (skipped, allowed) = (parse(skipped)?, parse(allowed)?);
         let kinds = match (skipped.is_empty(), allowed.is_empty()) {
             (false, false) => return Err(FilterError::Both),
-            (true, false) => Kinds::Only(allowed),
-            (_, true) => Kinds::AllBut(skipped),
+            (true, false) => AllowedKinds::Only(allowed),
+            (_, true) => AllowedKinds::AllBut(skipped),
         };
         Ok(Self {
             kinds,
@@ -151,28 +151,29 @@ impl ApiFilter {
     /// Makes previews treat some objects as applied.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_proposed(mut self, proposed: Proposed) -> Self {
+    pub fn with_proposed(mut self, proposed: ProposedObjects) -> Self {
         self.proposed = Arc::new(proposed);
         self
     }
 
     #[doc(hidden)]
     #[must_use]
-    pub fn proposed(&self) -> &Proposed {
+    pub fn proposed(&self) -> &ProposedObjects {
         &self.proposed
     }
 
     /// Whether objects of a kind can be placed.
     #[must_use]
     pub fn allows(&self, kind: &GroupVersionKind) -> bool {
-        if is_hub_control(&kind.group, &kind.kind) {
+        if is_hub_control_kind(&kind.group, &kind.kind) {
             return false;
         }
         match &self.kinds {
-            Kinds::AllBut(skipped) => {
-                !is_denied(&kind.group, &kind.kind) && !skipped.iter().any(|api| api.covers(kind))
+            AllowedKinds::AllBut(skipped) => {
+                !is_excluded_by_default(&kind.group, &kind.kind)
+                    && !skipped.iter().any(|api| api.covers(kind))
             }
-            Kinds::Only(allowed) => allowed.iter().any(|api| api.covers(kind)),
+            AllowedKinds::Only(allowed) => allowed.iter().any(|api| api.covers(kind)),
         }
     }
 
@@ -181,8 +182,8 @@ impl ApiFilter {
     #[must_use]
     pub fn is_left_out(&self, kind: &GroupVersionKind) -> bool {
         match &self.kinds {
-            Kinds::AllBut(skipped) => skipped.iter().any(|api| api.covers(kind)),
-            Kinds::Only(allowed) => !allowed.iter().any(|api| api.covers(kind)),
+            AllowedKinds::AllBut(skipped) => skipped.iter().any(|api| api.covers(kind)),
+            AllowedKinds::Only(allowed) => !allowed.iter().any(|api| api.covers(kind)),
         }
     }
 
@@ -210,7 +211,7 @@ pub fn is_endpoints(kind: &GroupVersionKind) -> bool {
 
 /// Objects that control the hub are never placed, whatever the flags say: on a member they would have no meaning, and
 /// a placement that places itself would never end.
-fn is_hub_control(group: &str, kind: &str) -> bool {
+fn is_hub_control_kind(group: &str, kind: &str) -> bool {
     match group {
         CLUSTER_GROUP | class::GROUP => true,
         PLACEMENT_GROUP => !matches!(kind, "ClusterResourceEnvelope" | "ResourceEnvelope"),
@@ -219,7 +220,7 @@ fn is_hub_control(group: &str, kind: &str) -> bool {
 }
 
 /// Whether a kind is excluded by default, so that only an allow list can include it.
-fn is_denied(group: &str, kind: &str) -> bool {
+fn is_excluded_by_default(group: &str, kind: &str) -> bool {
     match group {
         "events.k8s.io" | "coordination.k8s.io" | "metrics.k8s.io" => true,
         "networking.fleet.azure.com" => {
@@ -234,7 +235,7 @@ fn is_denied(group: &str, kind: &str) -> bool {
     }
 }
 
-fn parse(list: &str) -> Result<Vec<Api>, FilterError> {
+fn parse(list: &str) -> Result<Vec<ApiPattern>, FilterError> {
     let mut apis = Vec::new();
     for entry in list
         .split(';')
@@ -249,9 +250,11 @@ fn parse(list: &str) -> Result<Vec<Api>, FilterError> {
             [version] if is_version(version) => {
                 return Err(FilterError::BareVersion(version.to_owned()));
             }
-            [group] => apis.push(Api::Group(group.to_owned())),
+            [group] => apis.push(ApiPattern::Group(group.to_owned())),
             ["v1", kinds] => apis.extend(parse_kinds(entry, "", "v1", kinds)?),
-            [group, version] => apis.push(Api::Version(group.to_owned(), version.to_owned())),
+            [group, version] => {
+                apis.push(ApiPattern::Version(group.to_owned(), version.to_owned()))
+            }
             [group, version, kinds] => apis.extend(parse_kinds(entry, group, version, kinds)?),
             _ => return Err(FilterError::Malformed(entry.to_owned())),
         }
@@ -264,12 +267,14 @@ fn parse_kinds(
     group: &str,
     version: &str,
     kinds: &str,
-) -> Result<Vec<Api>, FilterError> {
+) -> Result<Vec<ApiPattern>, FilterError> {
     kinds
         .split(',')
         .map(|kind| match kind.trim() {
             "" => Err(FilterError::Malformed(entry.to_owned())),
-            kind => Ok(Api::Kind(GroupVersionKind::gvk(group, version, kind))),
+            kind => Ok(ApiPattern::Kind(GroupVersionKind::gvk(
+                group, version, kind,
+            ))),
         })
         .collect()
 }

@@ -66,8 +66,8 @@ pub fn selected(object: &mut Value) {
         map.get("kind").and_then(Value::as_str),
     );
     match kind {
-        (Some("v1"), Some("Service")) => service(map),
-        (Some("batch/v1"), Some("Job")) => job(map),
+        (Some("v1"), Some("Service")) => sanitise_service(map),
+        (Some("batch/v1"), Some("Job")) => sanitise_job(map),
         _ => {}
     }
 }
@@ -85,7 +85,7 @@ fn remove_keys(parent: &mut Map<String, Value>, field: &str, keys: &[&str]) {
     }
 }
 
-fn service(map: &mut Map<String, Value>) {
+fn sanitise_service(map: &mut Map<String, Value>) {
     let Some(spec) = map.get_mut("spec").and_then(Value::as_object_mut) else {
         return;
     };
@@ -106,7 +106,7 @@ fn service(map: &mut Map<String, Value>) {
     }
 }
 
-fn job(map: &mut Map<String, Value>) {
+fn sanitise_job(map: &mut Map<String, Value>) {
     let Some(spec) = map.get_mut("spec").and_then(Value::as_object_mut) else {
         return;
     };

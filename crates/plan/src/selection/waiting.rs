@@ -13,7 +13,7 @@ pub fn objects(selection: &Selection, edition: Edition) -> impl Iterator<Item = 
     let manifests = selection.manifests.iter().map(|manifest| &**manifest);
     manifests.filter(move |manifest| {
         let former = selection.former.get(&manifest.id);
-        former.is_some_and(|former| former.is_lacking_in(edition))
+        former.is_some_and(|former| former.is_incomplete_in(edition))
     })
 }
 
@@ -25,7 +25,7 @@ pub fn left_out(selection: &Selection, edition: Edition) -> Vec<LeftOut> {
     }
     let selected = objects(selection, edition).map(|manifest| manifest.id.clone());
     let manifests = selection.manifests.iter();
-    let enveloped = manifests.flat_map(|manifest| authored::pinning(manifest));
+    let enveloped = manifests.flat_map(|manifest| authored::objects_with_restored_fields(manifest));
     let ids = selected.chain(enveloped);
     ids.map(|id| LeftOut::object(id, Reason::EarlierRules))
         .collect()

@@ -51,14 +51,14 @@ pub(super) const CLIENT_SIDE: [&str; 2] = ["kubectl-client-side-apply", "argocd-
 
 /// One element of the path to a field.
 #[derive(Clone, Copy)]
-pub(super) enum PathSegment<'a> {
+pub(super) enum ObjectPathSegment<'a> {
     Field(&'a str),
     Item(usize),
 }
 
 /// Evidence that an author wrote a field. Values that the API server allocates have no manager.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Evidence {
+pub(super) enum AuthorshipEvidence {
     None,
     /// An author has applied the field, but perhaps with an empty value that the server has replaced.
     Applied,
@@ -158,50 +158,68 @@ impl Written {
     }
 
     /// The evidence that an author wrote a field of an object, if there is any.
-    pub(super) fn evidence(&self, object: &Value, path: &[PathSegment<'_>]) -> Evidence {
-        if self.is_recorded(object, path) || owns(&self.sent, object, path) {
-            Evidence::Sent
-        } else if owns(&self.authors_applied, object, path) {
-            Evidence::Applied
+    pub(super) fn authorship_evidence(
+        &self,
+        object: &Value,
+        path: &[ObjectPathSegment<'_>],
+    ) -> AuthorshipEvidence {
+        if self.matches_last_applied(object, path) || contains_field(&self.sent, object, path) {
+            AuthorshipEvidence::Sent
+        } else if contains_field(&self.authors_applied, object, path) {
+            AuthorshipEvidence::Applied
         } else {
-            Evidence::None
+            AuthorshipEvidence::None
         }
     }
 
     /// Whether any request has set a field, as opposed to admission.
-    pub(super) fn is_authored(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
-        self.is_recorded(object, path)
-            || owns(&self.applied, object, path)
-            || owns(&self.updated, object, path)
+    pub(super) fn is_authored(&self, object: &Value, path: &[ObjectPathSegment<'_>]) -> bool {
+        self.matches_last_applied(object, path)
+            || contains_field(&self.applied, object, path)
+            || contains_field(&self.updated, object, path)
     }
 
     /// Whether an author still sets a field. A client-side apply goes on owning one that the server has restored.
-    pub(super) fn is_still_set(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
+    pub(super) fn is_still_set(&self, object: &Value, path: &[ObjectPathSegment<'_>]) -> bool {
         match self.last_applied {
-            Some(_) => self.is_recorded(object, path) || owns(&self.unrecorded, object, path),
+            Some(_) => {
+                self.matches_last_applied(object, path)
+                    || contains_field(&self.unrecorded, object, path)
+            }
             None => self.is_authored(object, path),
         }
     }
 
     /// Whether a field comes from a tool that people use, and not from some operator.
-    pub(super) fn is_by_hand(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
-        self.is_recorded(object, path) || owns(&self.by_tools, object, path)
+    pub(super) fn is_set_by_user_tool(
+        &self,
+        object: &Value,
+        path: &[ObjectPathSegment<'_>],
+    ) -> bool {
+        self.matches_last_applied(object, path) || contains_field(&self.by_tools, object, path)
     }
 
     /// Whether a node port may only belong to an editor because that changed the port's number or protocol. These
     /// identify the port, so the editor then owns all its fields.
-    pub(super) fn is_carried_over(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
-        let [port @ .., PathSegment::Field("nodePort")] = path else {
+    pub(super) fn is_carried_over_node_port(
+        &self,
+        object: &Value,
+        path: &[ObjectPathSegment<'_>],
+    ) -> bool {
+        let [port @ .., ObjectPathSegment::Field("nodePort")] = path else {
             return false;
         };
-        let number = [port, &[PathSegment::Field("port")]].concat();
-        owns(&self.edited, object, &number) && !self.is_recorded(object, path)
+        let number = [port, &[ObjectPathSegment::Field("port")]].concat();
+        contains_field(&self.edited, object, &number) && !self.matches_last_applied(object, path)
     }
 
     /// Whether `kubectl apply` has recorded the value that a field has now.
-    fn is_recorded(&self, object: &Value, path: &[PathSegment<'_>]) -> bool {
-        let recorded = self.last_applied.as_ref().and_then(|last| at(last, path));
-        recorded.is_some() && recorded == at(object, path)
+    fn matches_last_applied(&self, object: &Value, path: &[ObjectPathSegment<'_>]) -> bool {
+        let recorded = self
+            .last_applied
+            .as_ref()
+            .and_then(|last| value_at_path(last, path));
+        recorded.is_some() && recorded == value_at_path(object, path)
     }
 
     /// Removes the fields that no person wrote from an object.
@@ -215,11 +233,11 @@ impl Written {
         let is_core = map.get("apiVersion").and_then(Value::as_str) == Some("v1");
         let is = |kind: &str| is_core && map.get("kind").and_then(Value::as_str) == Some(kind);
         let (is_claim, is_service) = (is("PersistentVolumeClaim"), is("Service"));
-        let left: &[&str] = if is_claim && self.chose("storageClassName") == Some(false) {
+        let left: &[&str] = if is_claim && self.is_user_chosen("storageClassName") == Some(false) {
             &["volumeName", "storageClassName"]
         } else if is_claim {
             &["volumeName"]
-        } else if is_service && self.chose("ipFamilies") == Some(false) {
+        } else if is_service && self.is_user_chosen("ipFamilies") == Some(false) {
             &["ipFamilies"]
         } else {
             &[]
@@ -230,14 +248,14 @@ impl Written {
         if let Some(metadata) = map.get_mut("metadata").and_then(Value::as_object_mut) {
             metadata.remove("finalizers");
             if is_claim {
-                forget_volume(metadata);
+                strip_volume_annotations(metadata);
             }
         }
     }
 
     /// Whether people have chosen the value of a field of the spec. None if that is unknown: after `kubectl create`,
     /// managed fields attribute some of the server's defaults to kubectl. IP families are not among these.
-    fn chose(&self, field: &str) -> Option<bool> {
+    fn is_user_chosen(&self, field: &str) -> Option<bool> {
         let has = |fields: &Fields| {
             let spec = fields.get("f:spec");
             spec.is_some_and(|spec| spec.get(format!("f:{field}")).is_some())
@@ -251,25 +269,25 @@ impl Written {
     }
 }
 
-fn at<'a>(object: &'a Value, path: &[PathSegment<'_>]) -> Option<&'a Value> {
+fn value_at_path<'a>(object: &'a Value, path: &[ObjectPathSegment<'_>]) -> Option<&'a Value> {
     path.iter().try_fold(object, |parent, step| match step {
-        PathSegment::Field(name) => parent.get(name),
-        PathSegment::Item(at) => parent.get(at),
+        ObjectPathSegment::Field(name) => parent.get(name),
+        ObjectPathSegment::Item(at) => parent.get(at),
     })
 }
 
 /// Whether a set contains a field of an object.
-fn owns(fields: &Fields, object: &Value, path: &[PathSegment<'_>]) -> bool {
+fn contains_field(fields: &Fields, object: &Value, path: &[ObjectPathSegment<'_>]) -> bool {
     let Some((step, rest)) = path.split_first() else {
         return true;
     };
-    let Some(value) = at(object, &[*step]) else {
+    let Some(value) = value_at_path(object, &[*step]) else {
         return false;
     };
     let is_it = |element: &str| lookup(element, object).is_some_and(|it| std::ptr::eq(it, value));
     let below = fields.iter().find(|(element, _)| is_it(element));
     let below = below.and_then(|(_, below)| below.as_object());
-    below.is_some_and(|below| owns(below, value, rest))
+    below.is_some_and(|below| contains_field(below, value, rest))
 }
 
 /// Whether a controller created an object for an owner whose UID `is_one` accepts.
@@ -279,7 +297,7 @@ pub fn is_created_for(owners: &[OwnerReference], is_one: impl Fn(&str) -> bool) 
         .any(|owner| owner.controller == Some(true) && is_one(&owner.uid))
 }
 
-fn forget_volume(metadata: &mut Map<String, Value>) {
+fn strip_volume_annotations(metadata: &mut Map<String, Value>) {
     if let Some(annotations) = metadata
         .get_mut("annotations")
         .and_then(Value::as_object_mut)

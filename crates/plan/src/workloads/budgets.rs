@@ -10,12 +10,12 @@ use windlass_scheduler::selector::Selector;
 
 /// The value of `minAvailable`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Least {
+pub(crate) enum MinAvailable {
     Pods(u64),
     Percent(u64),
 }
 
-impl fmt::Display for Least {
+impl fmt::Display for MinAvailable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Pods(pods) => write!(f, "{pods}"),
@@ -26,31 +26,34 @@ impl fmt::Display for Least {
 
 /// A placed budget that covers only the Pods of one workload.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Budget {
+pub(crate) struct WorkloadDisruptionBudget {
     pub name: String,
-    pub least: Least,
+    pub least: MinAvailable,
 }
 
-impl Budget {
+impl WorkloadDisruptionBudget {
     /// Whether it allows no disruption of so many replicas. Kubernetes rounds a percentage up.
-    pub fn blocks(&self, replicas: u32) -> bool {
+    pub fn blocks_all_disruptions(&self, replicas: u32) -> bool {
         let replicas = u64::from(replicas);
         let needed = match self.least {
-            Least::Pods(pods) => pods,
-            Least::Percent(percent) => percent.saturating_mul(replicas).div_ceil(100),
+            MinAvailable::Pods(pods) => pods,
+            MinAvailable::Percent(percent) => percent.saturating_mul(replicas).div_ceil(100),
         };
         (1..=needed).contains(&replicas)
     }
 }
 
-fn covers(selector: &Selector<'_>, workload: &Manifest) -> bool {
+fn selects_workload_pods(selector: &Selector<'_>, workload: &Manifest) -> bool {
     let labels = workload.object["spec"]["template"]["metadata"]["labels"].clone();
     serde_json::from_value::<BTreeMap<String, String>>(labels).is_ok_and(|it| selector.matches(&it))
 }
 
 /// The budget of a workload. A cluster refuses every eviction of a Pod that has several, so the first one stands for
 /// all.
-pub(super) fn of(manifests: &[Arc<Manifest>], workload: &Manifest) -> Option<Budget> {
+pub(super) fn find_disruption_budget(
+    manifests: &[Arc<Manifest>],
+    workload: &Manifest,
+) -> Option<WorkloadDisruptionBudget> {
     let near = || {
         manifests
             .iter()
@@ -61,15 +64,19 @@ pub(super) fn of(manifests: &[Arc<Manifest>], workload: &Manifest) -> Option<Bud
     budgets.find_map(|budget| {
         let spec = &budget.object["spec"];
         let least = match spec["minAvailable"].as_str() {
-            Some(text) => Least::Percent(text.strip_suffix('%')?.parse().ok()?),
-            None => Least::Pods(spec["minAvailable"].as_u64()?),
+            Some(text) => MinAvailable::Percent(text.strip_suffix('%')?.parse().ok()?),
+            None => MinAvailable::Pods(spec["minAvailable"].as_u64()?),
         };
         let selector: LabelSelector = serde_json::from_value(spec.get("selector")?.clone()).ok()?;
         let selector = Selector::new(&selector).ok()?;
-        let covered = near().filter(|it| covers(&selector, it)).map(|it| &it.id);
-        covered.eq([&workload.id]).then(|| Budget {
-            name: budget.id.name.clone(),
-            least,
-        })
+        let covered = near()
+            .filter(|it| selects_workload_pods(&selector, it))
+            .map(|it| &it.id);
+        covered
+            .eq([&workload.id])
+            .then(|| WorkloadDisruptionBudget {
+                name: budget.id.name.clone(),
+                least,
+            })
     })
 }

@@ -179,7 +179,12 @@ fn budget_of_its_own_pods_blocks_shares_up_to_a_size() {
     ] {
         let budget = object("policy/v1 PodDisruptionBudget", "false", spec.clone());
         let found = workloads(&[web.clone(), budget], &json!([]));
-        let blocks = |share: &u32| found.divided[0].budget.iter().any(|it| it.blocks(*share));
+        let blocks = |share: &u32| {
+            found.divided[0]
+                .budget
+                .iter()
+                .any(|it| it.blocks_all_disruptions(*share))
+        };
         assert_eq!((0..20).rfind(blocks), expected, "{spec}");
     }
 }

@@ -35,25 +35,25 @@ pub use crate::legacy::SIGNATURE;
 /// Whether the agent that wrote an `agentStatus` can read packs; none before its first report.
 #[doc(hidden)]
 #[must_use]
-pub fn reads_packs(agents: Option<&[AgentStatus]>) -> Option<bool> {
-    has_ability(agents, condition_types::READS_PACKS)
+pub fn supports_packs(agents: Option<&[AgentStatus]>) -> Option<bool> {
+    has_capability(agents, condition_types::READS_PACKS)
 }
 
 /// Whether the agent that wrote an `agentStatus` runs hooks; none before its first report.
 #[doc(hidden)]
 #[must_use]
-pub fn runs_hooks(agents: Option<&[AgentStatus]>) -> Option<bool> {
-    has_ability(agents, condition_types::RUNS_HOOKS)
+pub fn supports_hooks(agents: Option<&[AgentStatus]>) -> Option<bool> {
+    has_capability(agents, condition_types::RUNS_HOOKS)
 }
 
 /// An earlier release leaves the condition in place after a downgrade, but it overwrites the reason of `Healthy`.
-fn has_ability(agents: Option<&[AgentStatus]>, ability: &str) -> Option<bool> {
+fn has_capability(agents: Option<&[AgentStatus]>, ability: &str) -> Option<bool> {
     let agent = agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
     let conditions = agent.conditions.as_deref()?;
-    Some(has_our_reason(conditions) && is_true(conditions, ability))
+    Some(has_windlass_agent_reason(conditions) && is_true(conditions, ability))
 }
 
-fn has_our_reason(conditions: &[Condition]) -> bool {
+fn has_windlass_agent_reason(conditions: &[Condition]) -> bool {
     find(conditions, condition_types::HEALTHY).is_some_and(|it| {
         [
             reasons::WINDLASS_AGENT_HEALTHY,
@@ -82,7 +82,7 @@ impl AgentKind {
         let conditions = agent.conditions.as_deref()?;
         let joined = find(conditions, condition_types::JOINED)?;
         Some(
-            match has_our_reason(conditions) || legacy::is_signed(joined) {
+            match has_windlass_agent_reason(conditions) || legacy::is_from_windlass_agent(joined) {
                 true => Self::Windlass,
                 false => Self::KubeFleet,
             },
@@ -105,7 +105,7 @@ pub enum DeliveryKind {
 impl DeliveryKind {
     /// What a MemberCluster says; none until its agent has reported.
     #[must_use]
-    pub fn reported(cluster: &MemberCluster) -> Option<Self> {
+    pub fn reported_by(cluster: &MemberCluster) -> Option<Self> {
         // In push mode, the hub itself writes the agent's status.
         if is_push(cluster) {
             return Some(Self::Push);
@@ -117,7 +117,7 @@ impl DeliveryKind {
         })
     }
 
-    /// As [`Self::reported`]. A restored MemberCluster may have no report, and then the agent's account decides.
+    /// As [`Self::reported_by`]. A restored MemberCluster may have no report, and then the agent's account decides.
     #[must_use]
     pub fn of(cluster: &MemberCluster) -> Self {
         // Users put accounts for KubeFleet's agent there, too, but only the commands record a UID.
@@ -126,12 +126,12 @@ impl DeliveryKind {
             Some(AGENTS_NAMESPACE) if is_identified => Self::WindlassAgent,
             _ => Self::KubeFleetAgent,
         };
-        Self::reported(cluster).unwrap_or(by_account)
+        Self::reported_by(cluster).unwrap_or(by_account)
     }
 }
 
 /// Replaces each series of equal values with its length and the value.
-fn pack<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Vec<(usize, T)> {
+fn run_length_encode<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Vec<(usize, T)> {
     let mut series: Vec<(usize, T)> = Vec::new();
     for value in values {
         match series.last_mut() {
@@ -142,8 +142,8 @@ fn pack<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Vec<(usize, T)> {
     series
 }
 
-/// Reverses [`pack`]; none unless the series have exactly `total` values.
-fn unpack<T>(series: &[(usize, T)], total: usize) -> Option<impl Iterator<Item = &T>> {
+/// Reverses [`run_length_encode`]; none unless the series have exactly `total` values.
+fn run_length_decode<T>(series: &[(usize, T)], total: usize) -> Option<impl Iterator<Item = &T>> {
     let mut lengths = series.iter().map(|(length, _)| *length);
     let values = series
         .iter()
@@ -176,9 +176,9 @@ mod tests {
             .map(|it| condition(it, reason));
             let report = json!([{"type": MEMBER_AGENT, "conditions": conditions}]);
             let agents: Vec<AgentStatus> = serde_json::from_value(report).unwrap();
-            assert_eq!(runs_hooks(Some(&agents)), Some(is_able), "{reason}");
-            assert_eq!(reads_packs(Some(&agents)), Some(is_able), "{reason}");
+            assert_eq!(supports_hooks(Some(&agents)), Some(is_able), "{reason}");
+            assert_eq!(supports_packs(Some(&agents)), Some(is_able), "{reason}");
         }
-        assert_eq!(runs_hooks(None), None);
+        assert_eq!(supports_hooks(None), None);
     }
 }

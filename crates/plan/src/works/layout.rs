@@ -21,7 +21,7 @@ pub fn layout(manifests: &[Arc<Manifest>]) -> (Vec<Group>, Vec<Place>) {
     };
     let mut groups = vec![empty(0, None)];
     let mut place = |manifest: &Arc<Manifest>| {
-        if let Some(refused) = refused(manifest) {
+        if let Some(refused) = place_if_undeliverable(manifest) {
             return refused;
         }
         let envelope = manifest.envelope.as_deref();
@@ -38,7 +38,7 @@ pub fn layout(manifests: &[Arc<Manifest>]) -> (Vec<Group>, Vec<Place>) {
 }
 
 /// The place of a manifest that can't be delivered.
-fn refused(manifest: &Manifest) -> Option<Place> {
+fn place_if_undeliverable(manifest: &Manifest) -> Option<Place> {
     let problem = manifest.problem.clone()?;
     let refused = (
         manifest.id.clone(),

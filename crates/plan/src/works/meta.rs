@@ -20,7 +20,7 @@ use super::agent::report::AgentReport;
 
 /// A Work without its spec, as the hub caches it.
 #[derive(Deserialize, Clone, Debug, Default, PartialEq)]
-#[serde(from = "Stored")]
+#[serde(from = "RawWork")]
 pub struct WorkMeta {
     /// Standard metadata.
     pub metadata: ObjectMeta,
@@ -29,34 +29,34 @@ pub struct WorkMeta {
     /// The hub's own labels and annotations that are in [`READ`], after [`trim`] has moved them here.
     ours: Box<[(&'static str, Box<str>)]>,
     /// Set for the head of a placement on a cluster with the Windlass agent.
-    head: Option<Box<Head>>,
+    head: Option<Box<AgentExchange>>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-struct Head {
+struct AgentExchange {
     order: Option<OrderId>,
     report: Option<Box<str>>,
 }
 
 /// A Work as the API server sends it.
 #[derive(Deserialize)]
-struct Stored {
+struct RawWork {
     #[serde(default)]
     metadata: ObjectMeta,
     #[serde(default)]
-    status: Option<StoredStatus>,
+    status: Option<RawWorkStatus>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct StoredStatus {
+struct RawWorkStatus {
     conditions: Vec<Condition>,
     manifest_conditions: Option<Vec<ManifestCondition>>,
     report: Option<Box<str>>,
 }
 
-impl From<Stored> for WorkMeta {
-    fn from(mut work: Stored) -> Self {
+impl From<RawWork> for WorkMeta {
+    fn from(mut work: RawWork) -> Self {
         let report = work.status.as_mut().and_then(|status| status.report.take());
         let status = work.status.map(|status| WorkStatus {
             conditions: status.conditions,
@@ -100,7 +100,8 @@ impl WorkMeta {
             metadata,
             status,
             ours: Box::default(),
-            head: (order.is_some() || report.is_some()).then(|| Box::new(Head { order, report })),
+            head: (order.is_some() || report.is_some())
+                .then(|| Box::new(AgentExchange { order, report })),
         }
     }
 
@@ -189,7 +190,7 @@ impl From<Work> for WorkMeta {
 
 /// Removes the data that the hub never reads. In a healthy fleet, that is almost everything that agents report.
 pub fn trim(work: &mut WorkMeta) {
-    trim_marks(work);
+    trim_labels_and_annotations(work);
     let Some(status) = &mut work.status else {
         return;
     };
@@ -201,7 +202,7 @@ pub fn trim(work: &mut WorkMeta) {
     status.manifest_conditions.take_if(|list| list.is_empty());
 }
 
-fn trim_marks(work: &mut WorkMeta) {
+fn trim_labels_and_annotations(work: &mut WorkMeta) {
     let marks = |key: &&'static str| Some((*key, Box::from(work.mark(key)?)));
     work.ours = READ.iter().filter_map(marks).collect();
     for map in [&mut work.metadata.labels, &mut work.metadata.annotations] {
@@ -267,7 +268,7 @@ pub fn is_untouched(work: &WorkMeta) -> bool {
 }
 
 /// Converts an agent's object identifier to a manifest ID that ignores the API version.
-pub(crate) fn named(id: &WorkResourceIdentifier) -> ManifestId {
+pub(crate) fn to_manifest_id(id: &WorkResourceIdentifier) -> ManifestId {
     let text = |field: &Option<String>| field.clone().unwrap_or_default();
     ManifestId {
         group: text(&id.group),

@@ -12,7 +12,7 @@ pub fn name_of(placement: &ObjectKey) -> String {
 /// What determines the name of a placement's Works. `exists` reports whether a placement exists.
 #[must_use]
 pub fn parent(placement: ObjectKey, exists: impl Fn(&ObjectKey) -> bool) -> Parent {
-    let rival = rival(&placement).map(|rival| match exists(&rival) {
+    let rival = conflicting_placement(&placement).map(|rival| match exists(&rival) {
         true => Rival::Present,
         false => Rival::Possible,
     });
@@ -20,7 +20,7 @@ pub fn parent(placement: ObjectKey, exists: impl Fn(&ObjectKey) -> bool) -> Pare
 }
 
 /// The placement of the other scope whose Works would have the same names.
-fn rival(placement: &ObjectKey) -> Option<ObjectKey> {
+fn conflicting_placement(placement: &ObjectKey) -> Option<ObjectKey> {
     if placement.namespace.is_empty() {
         // Names of namespaces contain no dot.
         let (namespace, name) = placement.name.split_once('.')?;
@@ -38,7 +38,7 @@ pub fn placements_of(work: &str) -> Vec<ObjectKey> {
         return Vec::new();
     };
     let cluster = ObjectKey::cluster(base);
-    [rival(&cluster), Some(cluster)]
+    [conflicting_placement(&cluster), Some(cluster)]
         .into_iter()
         .flatten()
         .collect()
@@ -81,7 +81,11 @@ mod tests {
             (cluster("a.b.web"), Some(namespaced("a", "b.web"))),
             (namespaced("a", "web"), Some(cluster("a.web"))),
         ] {
-            assert_eq!(crate::works::names::rival(&placement), rival, "{placement}");
+            assert_eq!(
+                crate::works::names::conflicting_placement(&placement),
+                rival,
+                "{placement}"
+            );
             let there = parent(placement.clone(), |key| Some(key) == rival.as_ref());
             assert_eq!(there.rival, rival.as_ref().map(|_| Rival::Present));
             let alone = parent(placement, |_| false);

@@ -175,12 +175,14 @@ pub fn plan(
     let mut plan = Plan::default();
     let mut wanted = BTreeSet::new();
     for (at, group) in desired.groups.iter().enumerate() {
-        let name = name_of(desired, group, existing, &find);
+        let name = choose_work_name(desired, group, existing, &find);
         let digest = digest_of(group, desired);
         let act = match existing.iter().find(|work| work.name_any() == name) {
             None => Act::Create,
             Some(live) if live.metadata.deletion_timestamp.is_some() => Act::Wait,
-            Some(live) if is_current(live, digest) && is_of(live, desired) => Act::Keep,
+            Some(live) if is_current(live, digest) && belongs_to_binding(live, desired) => {
+                Act::Keep
+            }
             Some(live) => Act::Replace(Arc::clone(live)),
         };
         wanted.insert(name.clone());
@@ -205,12 +207,13 @@ pub fn plan(
     plan
 }
 
-fn is_of(work: &WorkMeta, desired: &DesiredWorks) -> bool {
-    work.mark(labels::PARENT_BINDING) == Some(&desired.binding) && !is_earlier(work, desired)
+fn belongs_to_binding(work: &WorkMeta, desired: &DesiredWorks) -> bool {
+    work.mark(labels::PARENT_BINDING) == Some(&desired.binding)
+        && !is_from_earlier_placement(work, desired)
 }
 
 /// Whether a Work was written for an earlier placement of this name.
-fn is_earlier(work: &WorkMeta, desired: &DesiredWorks) -> bool {
+fn is_from_earlier_placement(work: &WorkMeta, desired: &DesiredWorks) -> bool {
     match work.mark(labels::PLACEMENT_UID) {
         Some(uid) => uid != desired.placement_uid,
         // Both times come from the hub's clock.
@@ -224,14 +227,14 @@ fn earlier_works(desired: &DesiredWorks, existing: &[Arc<WorkMeta>]) -> BTreeSet
     let stays = |work: &&Arc<WorkMeta>| work.metadata.deletion_timestamp.is_none();
     existing
         .iter()
-        .filter(|work| stays(work) && is_earlier(work, desired))
-        .map(|work| content_of(work))
+        .filter(|work| stays(work) && is_from_earlier_placement(work, desired))
+        .map(|work| work_content_hash(work))
         .filter(|content| !accepted.split(',').any(|accepted| accepted == content))
         .collect()
 }
 
 /// A short hash of a Work's name and content. It is equal on clusters with the same Works.
-fn content_of(work: &WorkMeta) -> String {
+fn work_content_hash(work: &WorkMeta) -> String {
     let written = work
         .mark(labels::WRITTEN)
         .and_then(|text| text.split_once('/'));
@@ -243,7 +246,7 @@ fn content_of(work: &WorkMeta) -> String {
 }
 
 /// A Work keeps its name: under another name, all its objects would be recreated.
-fn name_of(
+fn choose_work_name(
     desired: &DesiredWorks,
     group: &Group,
     existing: &[Arc<WorkMeta>],
@@ -311,13 +314,13 @@ fn digest_of(group: &Group, desired: &DesiredWorks) -> Digest {
 /// The Work of an item in the form that is sent. This copies the manifests, so build only one at a time.
 #[must_use]
 pub fn build(desired: &DesiredWorks, item: &Item) -> Work {
-    build_with(desired, item, packs::pack)
+    build_work_with_packer(desired, item, packs::pack)
 }
 
 /// As [`build`]. `pack` returns what [`packs::pack`] does.
 #[doc(hidden)]
 #[must_use]
-pub fn build_with(
+pub fn build_work_with_packer(
     desired: &DesiredWorks,
     item: &Item,
     pack: impl FnOnce(&[Arc<Manifest>]) -> serde_json::Value,
@@ -410,7 +413,7 @@ fn labels_of(desired: &DesiredWorks, group: &Group) -> BTreeMap<String, String> 
 }
 
 /// The value of [`labels::WORK_OBJECTS`].
-pub(super) fn objects_of(group: &Group) -> String {
+pub(super) fn work_objects_annotation(group: &Group) -> String {
     let ids = group.manifests.iter().map(|manifest| &manifest.id);
     let ids: Vec<_> = ids
         .map(|id| (&id.group, &id.kind, &id.namespace, &id.name))
@@ -446,7 +449,7 @@ fn annotations_of(
             desired.overrides_hash.clone(),
         ),
         (labels::WRITTEN, written),
-        (labels::WORK_OBJECTS, objects_of(group)),
+        (labels::WORK_OBJECTS, work_objects_annotation(group)),
         (labels::WORK_IN_NAMESPACES, Vec::from_iter(within).join(",")),
         (labels::WORK_NAMESPACES, namespaces.join(",")),
         (labels::PLACEMENT_UID, desired.placement_uid.clone()),

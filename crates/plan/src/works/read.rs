@@ -35,7 +35,7 @@ use super::meta::WorkMeta;
 use super::plan::envelope_of;
 use crate::identifier::id_of;
 use crate::lists;
-use crate::lists::{LIMIT, Lists, Omitted};
+use crate::lists::{LIMIT, Lists, OmittedCounts};
 
 /// Reasons with which agents report that they can't track availability.
 const UNTRACKED: [&str; 2] = [
@@ -63,7 +63,7 @@ impl Seen<'_> {
             .filter(|condition| condition.observed_generation == live.metadata.generation)
     }
 
-    fn manifests(&self) -> impl Iterator<Item = &ManifestCondition> {
+    fn manifest_conditions(&self) -> impl Iterator<Item = &ManifestCondition> {
         self.live
             .filter(|_| self.is_current)
             .and_then(|live| live.status.as_ref()?.manifest_conditions.as_deref())
@@ -108,49 +108,52 @@ pub fn read(seen: &[Seen<'_>], report_diff: bool) -> Reading {
         read_applied(seen)
     };
     // The lists are cut only here, so that the result does not depend on the order of the Works.
-    reading.fit(Omitted::default());
+    reading.truncate_lists(OmittedCounts::default());
     reading
 }
 
 fn read_applied(seen: &[Seen<'_>]) -> Reading {
     let mut reading = Reading::default();
-    let states = states(seen, Stage::Applied);
+    let states = work_states(seen, Stage::Applied);
     reading.is_complete = !states.contains(&WorkState::Missing);
-    let (status, reason, message) =
-        if let Some(message) = worst(seen, &states, WorkState::Bad, "not applied") {
-            reading.failed = failed(seen, &[Stage::Applied, Stage::Available]);
-            reading.drifted = drifted(seen);
-            reading.diffed = diffed(seen);
-            let message = detail(&reading.failed, message, "applied");
-            (Status::False, Reason::NotAllWorkHaveBeenApplied, message)
-        } else if let Some(message) = worst(seen, &states, WorkState::Missing, UNREPORTED) {
-            (Status::False, Reason::ApplyInProgress, message)
-        } else {
-            reading.drifted = drifted(seen);
-            let message = format!(
-                "{}{} applied",
-                text::agree(seen.len(), "", "All "),
-                text::count_are(seen.len(), "Work")
-            );
-            (Status::True, Reason::AllWorkHaveBeenApplied, message)
-        };
+    let (status, reason, message) = if let Some(message) =
+        describe_works_in_state(seen, &states, WorkState::Bad, "not applied")
+    {
+        reading.failed = failed_resources(seen, &[Stage::Applied, Stage::Available]);
+        reading.drifted = drifted_resources(seen);
+        reading.diffed = diffed_resources(seen);
+        let message = first_failure_message(&reading.failed, message, "applied");
+        (Status::False, Reason::NotAllWorkHaveBeenApplied, message)
+    } else if let Some(message) =
+        describe_works_in_state(seen, &states, WorkState::Missing, UNREPORTED)
+    {
+        (Status::False, Reason::ApplyInProgress, message)
+    } else {
+        reading.drifted = drifted_resources(seen);
+        let message = format!(
+            "{}{} applied",
+            text::agree(seen.len(), "", "All "),
+            text::count_are(seen.len(), "Work")
+        );
+        (Status::True, Reason::AllWorkHaveBeenApplied, message)
+    };
     reading.add_condition(Stage::Applied, status, reason, message);
     if status == Status::True {
-        let (status, reason, message) = available(seen, &mut reading);
+        let (status, reason, message) = read_availability(seen, &mut reading);
         reading.add_condition(Stage::Available, status, reason, message);
     }
     reading
 }
 
-fn available(seen: &[Seen<'_>], reading: &mut Reading) -> (Status, Reason, String) {
-    let states = states(seen, Stage::Available);
-    if let Some(message) = worst(seen, &states, WorkState::Bad, "not available") {
-        reading.failed = failed(seen, &[Stage::Available]);
-        let message = detail(&reading.failed, message, "available");
+fn read_availability(seen: &[Seen<'_>], reading: &mut Reading) -> (Status, Reason, String) {
+    let states = work_states(seen, Stage::Available);
+    if let Some(message) = describe_works_in_state(seen, &states, WorkState::Bad, "not available") {
+        reading.failed = failed_resources(seen, &[Stage::Available]);
+        let message = first_failure_message(&reading.failed, message, "available");
         return (Status::False, Reason::NotAllWorkAreAvailable, message);
     }
     let text = "applied, but their availability is not reported yet";
-    if let Some(message) = worst(seen, &states, WorkState::Missing, text) {
+    if let Some(message) = describe_works_in_state(seen, &states, WorkState::Missing, text) {
         reading.is_complete = false;
         return (Status::False, Reason::NotAllWorkAreAvailable, message);
     }
@@ -175,23 +178,26 @@ fn available(seen: &[Seen<'_>], reading: &mut Reading) -> (Status, Reason, Strin
 }
 
 fn read_diffs(seen: &[Seen<'_>]) -> Reading {
-    let states = states(seen, Stage::DiffReported);
+    let states = work_states(seen, Stage::DiffReported);
     let mut reading = Reading {
         is_complete: !states.contains(&WorkState::Missing),
         ..Reading::default()
     };
-    let (status, reason, message) =
-        if let Some(message) = worst(seen, &states, WorkState::Bad, "not completely compared") {
-            let failed = failed(seen, &[Stage::DiffReported]);
-            let message = detail(&failed, message, "compared");
-            (Status::False, Reason::NotAllWorkHaveDiffReported, message)
-        } else if let Some(message) = worst(seen, &states, WorkState::Missing, UNREPORTED) {
-            (Status::False, Reason::DiffReportInProgress, message)
-        } else {
-            reading.diffed = diffed(seen);
-            let message = diffs_message(reading.diffed.len());
-            (Status::True, Reason::AllWorkHaveDiffReported, message)
-        };
+    let (status, reason, message) = if let Some(message) =
+        describe_works_in_state(seen, &states, WorkState::Bad, "not completely compared")
+    {
+        let failed = failed_resources(seen, &[Stage::DiffReported]);
+        let message = first_failure_message(&failed, message, "compared");
+        (Status::False, Reason::NotAllWorkHaveDiffReported, message)
+    } else if let Some(message) =
+        describe_works_in_state(seen, &states, WorkState::Missing, UNREPORTED)
+    {
+        (Status::False, Reason::DiffReportInProgress, message)
+    } else {
+        reading.diffed = diffed_resources(seen);
+        let message = diffs_message(reading.diffed.len());
+        (Status::True, Reason::AllWorkHaveDiffReported, message)
+    };
     reading.add_condition(Stage::DiffReported, status, reason, message);
     reading
 }
@@ -206,7 +212,7 @@ pub(crate) fn diffs_message(objects: usize) -> String {
 }
 
 /// An agent's differences without the values of Secrets. The hub does not rely on the agent for that.
-fn redacted(
+fn redact_secret_values(
     id: &ResourceIdentifier,
     details: Option<&Vec<PatchDetail>>,
 ) -> Option<Vec<PatchDetail>> {
@@ -219,13 +225,16 @@ fn redacted(
 
 impl Reading {
     /// Limits the lists. The last condition says how much is omitted, including what was `omitted` before.
-    pub(crate) fn fit(&mut self, omitted: Omitted) {
+    pub(crate) fn truncate_lists(&mut self, omitted: OmittedCounts) {
         let lists = Lists {
             failed: &mut self.failed,
             drifted: &mut self.drifted,
             diffed: &mut self.diffed,
         };
-        if let (Some(text), Some(last)) = (lists.fit_after(omitted), self.conditions.last_mut()) {
+        if let (Some(text), Some(last)) = (
+            lists.fit_after_truncation(omitted),
+            self.conditions.last_mut(),
+        ) {
             last.3 = lists::and(&last.3, &text);
         }
     }
@@ -250,7 +259,7 @@ impl Reading {
         self.failed
             .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
         self.failed.truncate(LIMIT);
-        let message = detail(&self.failed, String::new(), what);
+        let message = first_failure_message(&self.failed, String::new(), what);
         self.conditions = vec![(stage, Status::False, reason, message)];
     }
 
@@ -290,10 +299,10 @@ impl Reading {
     }
 }
 
-fn states(seen: &[Seen<'_>], stage: Stage) -> Vec<WorkState> {
+fn work_states(seen: &[Seen<'_>], stage: Stage) -> Vec<WorkState> {
     let state = |work: &Seen<'_>| match work.condition(stage).map(status) {
         Some(Status::True) => WorkState::Good,
-        Some(Status::False) if stage == Stage::Applied && prepares(work) => WorkState::Missing,
+        Some(Status::False) if stage == Stage::Applied && is_preparing(work) => WorkState::Missing,
         Some(Status::False) => WorkState::Bad,
         Some(Status::Unknown) | None => WorkState::Missing,
     };
@@ -301,9 +310,9 @@ fn states(seen: &[Seen<'_>], stage: Stage) -> Vec<WorkState> {
 }
 
 /// Whether a Work is not applied only because the agent has not started on it.
-fn prepares(work: &Seen<'_>) -> bool {
+fn is_preparing(work: &Seen<'_>) -> bool {
     let mut any = false;
-    for manifest in work.manifests() {
+    for manifest in work.manifest_conditions() {
         if let Some(applied) = find(&manifest.conditions, Stage::Applied.as_str())
             && status(applied) == Status::False
         {
@@ -317,7 +326,12 @@ fn prepares(work: &Seen<'_>) -> bool {
 }
 
 /// The number of Works in that state, and the first of them with its agent's message.
-fn worst(seen: &[Seen<'_>], states: &[WorkState], state: WorkState, what: &str) -> Option<String> {
+fn describe_works_in_state(
+    seen: &[Seen<'_>],
+    states: &[WorkState],
+    state: WorkState,
+    what: &str,
+) -> Option<String> {
     let mut of = seen.iter().zip(states).filter(|(_, s)| **s == state);
     let (first, _) = of.next()?;
     let number = 1 + of.count();
@@ -329,7 +343,7 @@ fn worst(seen: &[Seen<'_>], states: &[WorkState], state: WorkState, what: &str) 
 }
 
 /// The message about the first failed object, because it says more than that of its Work.
-fn detail(failed: &[FailedResourcePlacement], works: String, what: &str) -> String {
+fn first_failure_message(failed: &[FailedResourcePlacement], works: String, what: &str) -> String {
     let Some(first) = failed.first() else {
         return works;
     };
@@ -345,8 +359,8 @@ fn detail(failed: &[FailedResourcePlacement], works: String, what: &str) -> Stri
     )
 }
 
-fn failed(seen: &[Seen<'_>], stages: &[Stage]) -> Vec<FailedResourcePlacement> {
-    collect(seen, |identifier, manifest| {
+fn failed_resources(seen: &[Seen<'_>], stages: &[Stage]) -> Vec<FailedResourcePlacement> {
+    collect_sorted_by_object(seen, |identifier, manifest| {
         let condition = stages.iter().find_map(|stage| {
             find(&manifest.conditions, stage.as_str()).filter(|c| status(c) == Status::False)
         })?;
@@ -364,11 +378,11 @@ fn failed(seen: &[Seen<'_>], stages: &[Stage]) -> Vec<FailedResourcePlacement> {
     })
 }
 
-fn drifted(seen: &[Seen<'_>]) -> Vec<DriftedResourcePlacement> {
-    collect(seen, |identifier, manifest| {
+fn drifted_resources(seen: &[Seen<'_>]) -> Vec<DriftedResourcePlacement> {
+    collect_sorted_by_object(seen, |identifier, manifest| {
         let details = manifest.drift_details.as_ref()?;
         Some(DriftedResourcePlacement {
-            observed_drifts: redacted(&identifier, details.observed_drifts.as_ref()),
+            observed_drifts: redact_secret_values(&identifier, details.observed_drifts.as_ref()),
             identifier,
             observation_time: details.observation_time.clone(),
             target_cluster_observed_generation: details.observed_in_member_cluster_generation,
@@ -377,11 +391,11 @@ fn drifted(seen: &[Seen<'_>]) -> Vec<DriftedResourcePlacement> {
     })
 }
 
-fn diffed(seen: &[Seen<'_>]) -> Vec<DiffedResourcePlacement> {
-    collect(seen, |identifier, manifest| {
+fn diffed_resources(seen: &[Seen<'_>]) -> Vec<DiffedResourcePlacement> {
+    collect_sorted_by_object(seen, |identifier, manifest| {
         let details = manifest.diff_details.as_ref()?;
         Some(DiffedResourcePlacement {
-            observed_diffs: redacted(&identifier, details.observed_diffs.as_ref()),
+            observed_diffs: redact_secret_values(&identifier, details.observed_diffs.as_ref()),
             identifier,
             observation_time: details.observation_time.clone(),
             target_cluster_observed_generation: details.observed_in_member_cluster_generation,
@@ -391,14 +405,14 @@ fn diffed(seen: &[Seen<'_>]) -> Vec<DiffedResourcePlacement> {
 }
 
 /// Applies `make` to the objects, and sorts the results by object.
-fn collect<T>(
+fn collect_sorted_by_object<T>(
     seen: &[Seen<'_>],
     make: impl Fn(ResourceIdentifier, &ManifestCondition) -> Option<T>,
 ) -> Vec<T> {
     let mut found: Vec<(ResourceIdentifier, T)> = Vec::new();
     for work in seen {
         let envelope = work.envelope();
-        for manifest in work.manifests() {
+        for manifest in work.manifest_conditions() {
             let identifier = identifier(&manifest.identifier, envelope.clone());
             if let Some(made) = make(identifier.clone(), manifest) {
                 found.push((identifier, made));

@@ -26,8 +26,8 @@ use windlass_render::volumes::is_volume;
 use windlass_status::conditions::find;
 
 use super::agent::DeliveryKind;
-use super::meta::{WorkMeta, named, parent_of};
-use super::plan::{Act, DesiredWorks, Group, Plan, envelope_of, objects_of};
+use super::meta::{WorkMeta, parent_of, to_manifest_id};
+use super::plan::{Act, DesiredWorks, Group, Plan, envelope_of, work_objects_annotation};
 
 /// More parts than a snapshot can have.
 const MAX_PARTS: usize = 10_000;
@@ -66,7 +66,10 @@ impl Carried {
 #[must_use]
 pub fn losing(desired: &DesiredWorks, plan: &Plan) -> Vec<Arc<WorkMeta>> {
     let changed = plan.items.iter().filter_map(|item| match &item.act {
-        Act::Replace(live) => Some((live, objects_of(desired.groups.get(item.group)?))),
+        Act::Replace(live) => Some((
+            live,
+            work_objects_annotation(desired.groups.get(item.group)?),
+        )),
         Act::Keep | Act::Create | Act::Wait => None,
     });
     let changed =
@@ -116,7 +119,7 @@ pub fn with(
         for id in manifests.iter().map(|manifest| manifest.id.any_version()) {
             match homes.get(&id).map(Vec::as_slice) {
                 Some([home]) if Some(*home) != own => {
-                    kept.extend(take(&mut next.groups[*home], &id));
+                    kept.extend(take_manifest(&mut next.groups[*home], &id));
                 }
                 Some(_) => {}
                 None => kept.extend(staying.remove(&id).cloned()),
@@ -126,7 +129,7 @@ pub fn with(
             continue;
         }
         let at = own.unwrap_or_else(|| {
-            next.groups.push(group_of(desired, work));
+            next.groups.push(empty_group_for(desired, work));
             next.groups.len() - 1
         });
         let group = &mut next.groups[at].manifests;
@@ -155,7 +158,7 @@ pub fn with(
     next
 }
 
-fn take(group: &mut Group, id: &ManifestId) -> Option<Arc<Manifest>> {
+fn take_manifest(group: &mut Group, id: &ManifestId) -> Option<Arc<Manifest>> {
     let at = group
         .manifests
         .iter()
@@ -164,7 +167,7 @@ fn take(group: &mut Group, id: &ManifestId) -> Option<Arc<Manifest>> {
 }
 
 /// An empty group that gets the name of a Work.
-fn group_of(desired: &DesiredWorks, work: &WorkMeta) -> Group {
+fn empty_group_for(desired: &DesiredWorks, work: &WorkMeta) -> Group {
     let (placement, name, envelope) = (&desired.placement, work.name_any(), envelope_of(work));
     let base = names::work_base(&placement.namespace, &placement.name);
     let is_its = |part: &usize| {
@@ -208,8 +211,8 @@ pub fn rollout(works: Option<&[Arc<WorkMeta>]>, dropped: &[Arc<Manifest>]) -> Ro
                 .any(|manifest| manifest.id.any_version() == *id)
         };
         let (refused, unavailable) = (
-            failing(work, Stage::Applied),
-            failing(work, Stage::Available),
+            failing_objects(work, Stage::Applied),
+            failing_objects(work, Stage::Available),
         );
         let is_applied =
             applied.status == "True" || !refused.is_empty() && refused.iter().all(is_dropped);
@@ -232,19 +235,21 @@ pub fn rollout(works: Option<&[Arc<WorkMeta>]>, dropped: &[Arc<Manifest>]) -> Ro
     })
 }
 
-fn reports(work: &WorkMeta) -> impl Iterator<Item = &ManifestCondition> {
+fn reported_manifests(work: &WorkMeta) -> impl Iterator<Item = &ManifestCondition> {
     work.status
         .iter()
         .flat_map(|status| status.manifest_conditions.iter().flatten())
 }
 
 /// The objects of a Work whose condition of a type is not True, in any version.
-fn failing(work: &WorkMeta, stage: Stage) -> Vec<ManifestId> {
+fn failing_objects(work: &WorkMeta, stage: Stage) -> Vec<ManifestId> {
     let fails = |report: &&ManifestCondition| {
         find(&report.conditions, stage.as_str()).is_some_and(|found| found.status != "True")
     };
-    let failed = reports(work).filter(fails);
-    failed.map(|report| named(&report.identifier)).collect()
+    let failed = reported_manifests(work).filter(fails);
+    failed
+        .map(|report| to_manifest_id(&report.identifier))
+        .collect()
 }
 
 /// The contents of a Namespace or CRD, as far as manifests show them. The hub can't see other objects on a cluster with
@@ -300,7 +305,7 @@ pub fn contains(container: &Manifest, id: &ManifestId) -> bool {
 /// are the objects that go at the same time.
 #[doc(hidden)]
 #[must_use]
-pub fn volumes(manifest: &Manifest, others: &[Arc<Manifest>]) -> Volumes {
+pub fn volumes_deleted_with(manifest: &Manifest, others: &[Arc<Manifest>]) -> Volumes {
     let has_claims = |it: &Manifest| {
         is_volume(&it.id) || it.id.kind == "StatefulSet" && holds_data(&it.id, &it.object)
     };
@@ -317,7 +322,7 @@ pub fn volumes(manifest: &Manifest, others: &[Arc<Manifest>]) -> Volumes {
 pub fn holders(works: &DesiredWorks) -> Vec<Holder> {
     let mut all = Vec::new();
     for manifest in works.groups.iter().flat_map(|group| &group.manifests) {
-        let volumes = volumes(manifest, &[]);
+        let volumes = volumes_deleted_with(manifest, &[]);
         if volumes != Volumes::None {
             let id = manifest.id.clone();
             all.push(Holder { id, volumes });
@@ -330,7 +335,7 @@ pub fn holders(works: &DesiredWorks) -> Vec<Holder> {
 /// Whether a dropped workload may hold what a desired one needs. An agent does not report why a workload fails.
 #[doc(hidden)]
 #[must_use]
-pub fn may_be_in_the_way(old: &Manifest, desired: &[Arc<Manifest>]) -> bool {
+pub fn may_block_desired_workload(old: &Manifest, desired: &[Arc<Manifest>]) -> bool {
     let version: Vec<_> = desired.iter().map(|it| (&it.id, &it.object)).collect();
     let workloads = version.iter().filter(|(id, _)| is_workload(id));
     let mut pairs =
@@ -341,13 +346,13 @@ pub fn may_be_in_the_way(old: &Manifest, desired: &[Arc<Manifest>]) -> bool {
 /// Adds the annotation that keeps a manifest, because the reason why it stays may be gone by the next reconcile.
 #[must_use]
 pub fn marked(manifest: &Manifest) -> Arc<Manifest> {
-    annotated(manifest, labels::KEEP, Some("true"))
+    with_annotation(manifest, labels::KEEP, Some("true"))
 }
 
 /// Sets or removes an annotation of a manifest.
 #[doc(hidden)]
 #[must_use]
-pub fn annotated(manifest: &Manifest, key: &str, value: Option<&str>) -> Arc<Manifest> {
+pub fn with_annotation(manifest: &Manifest, key: &str, value: Option<&str>) -> Arc<Manifest> {
     let mut object = manifest.object.clone();
     if let Some(metadata) = object["metadata"].as_object_mut() {
         let annotations = metadata.entry("annotations").or_insert(json!(null));
@@ -425,5 +430,5 @@ fn has_namespace(work: &WorkMeta, name: &str, if_unrecorded: impl FnOnce() -> bo
     listed.map_or_else(if_unrecorded, |listed| {
         listed.split(',').any(|listed| listed == name)
     }) && work.metadata.deletion_timestamp.is_none()
-        && !reports(work).any(is_refused)
+        && !reported_manifests(work).any(is_refused)
 }

@@ -42,7 +42,7 @@ pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Man
 /// # Errors
 /// See [`adapted`].
 #[doc(hidden)]
-pub fn keep_generated(
+pub fn preserve_generated_values(
     manifests: &[Arc<Manifest>],
     works: &[Work],
 ) -> Result<Vec<Arc<Manifest>>, String> {

@@ -6,7 +6,7 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, Time};
 use windlass_plan::identifier::{id_of, identifier_of};
-use windlass_plan::planner::retention::retained;
+use windlass_plan::planner::retention::retained_objects;
 use windlass_status::conditions::find;
 
 use crate::table::{cells, line, truncated};
@@ -38,7 +38,7 @@ pub fn condition(placement: &Placement) -> Option<&Condition> {
 
 /// The retained objects according to a placement's bindings. The next deadline comes first.
 pub fn rows<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Vec<Row> {
-    let all = retained(bindings).into_iter().map(|one| Row {
+    let all = retained_objects(bindings).into_iter().map(|one| Row {
         id: identifier_of(&one.object.id),
         cluster: one.cluster,
         since: Time(one.object.since),

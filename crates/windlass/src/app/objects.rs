@@ -16,7 +16,7 @@ use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, text
 use windlass_client::Failure;
 use windlass_cluster::files::located::{self, DocumentPosition, LocatedManifest};
 use windlass_hub::ApiFilter;
-use windlass_plan::selection::listed::{is_own_namespace, namespace_of};
+use windlass_plan::selection::listed::{is_allowed_app_namespace, namespace_of};
 use windlass_render::fields::annotation;
 use windlass_render::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
 use windlass_views::table::line;
@@ -199,7 +199,7 @@ impl App {
             .collect();
         let namespace = |name: &&str| json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
         let mut missing = Vec::from_iter(used.difference(&placed).map(namespace));
-        missing.retain(|it| is_own_namespace(&ObjectId::of(it)));
+        missing.retain(|it| is_allowed_app_namespace(&ObjectId::of(it)));
         if rules.flags.create_namespace {
             self.objects.extend(missing);
         } else if !missing.is_empty() {
@@ -378,7 +378,7 @@ impl Rules<'_> {
         if let Some(why) = self
             .filter
             .refuses_enveloped(object)
-            .filter(|_| !is_own_namespace(&id) || !self.filter.is_reserved(id.name))
+            .filter(|_| !is_allowed_app_namespace(&id) || !self.filter.is_reserved(id.name))
         {
             return Some(format!("{why}; remove it from the files"));
         }

@@ -9,7 +9,7 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels};
 use windlass_client::Failure;
 use windlass_client::plan::proposal::simulate_admission;
-use windlass_plan::selection::listed::{List, digest, namespace_of};
+use windlass_plan::selection::listed::{AppEnvelopeList, digest, namespace_of};
 use windlass_render::{ObjectId, contents};
 use windlass_views::naming::placement_text;
 
@@ -20,16 +20,16 @@ pub struct Version {
     /// The namespace and name of the placement.
     pub key: ObjectKey,
     pub envelopes: Vec<Value>,
-    list: List,
+    list: AppEnvelopeList,
 }
 
 /// The list of an app's placement; none if `windlass place` has not written it.
-pub fn list_of(placement: &Placement) -> Option<List> {
+pub fn list_of(placement: &Placement) -> Option<AppEnvelopeList> {
     let mut lists = placement
         .spec
         .resource_selectors
         .iter()
-        .filter_map(List::of);
+        .filter_map(AppEnvelopeList::of);
     lists.find(|it| it.app == placement.name_any())
 }
 
@@ -38,7 +38,7 @@ impl Version {
         let mut version = Self {
             key: key.clone(),
             envelopes: Vec::new(),
-            list: List {
+            list: AppEnvelopeList {
                 app: key.name.clone(),
                 digests: Default::default(),
             },
@@ -113,7 +113,7 @@ impl Version {
                 .spec
                 .resource_selectors
                 .iter()
-                .filter(|it| own.is_some() && List::of(it) != own);
+                .filter(|it| own.is_some() && AppEnvelopeList::of(it) != own);
             selectors.extend(added.map(|it| json!(it)));
         }
         manifest["spec"]["resourceSelectors"] = json!(selectors);

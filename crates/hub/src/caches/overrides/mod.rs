@@ -36,7 +36,7 @@ use windlass_cluster::cache::OnChange;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Unreadable};
 pub use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::{named_by, parent_of_named};
-use windlass_plan::selection::proposed::{Proposed, VERSION};
+use windlass_plan::selection::proposed::{ProposedObjects, VERSION};
 
 use self::interest::{OverrideSubscriptions, subject_index_options};
 use self::newest::CurrentOverrideSnapshot;
@@ -165,14 +165,14 @@ impl Overrides {
     }
 
     /// Adds the overrides that a preview treats as applied, with their snapshots. The watches must have ended.
-    pub(crate) fn put_proposed(&self, proposed: &Proposed) {
+    pub(crate) fn put_proposed(&self, proposed: &ProposedObjects) {
         self.put_proposed_of_kind::<ClusterResourceOverride>(proposed);
         self.put_proposed_of_kind::<ResourceOverride>(proposed);
     }
 
-    fn put_proposed_of_kind<K: CachedOverrideKind>(&self, proposed: &Proposed) {
+    fn put_proposed_of_kind<K: CachedOverrideKind>(&self, proposed: &ProposedObjects) {
         let (overrides, snapshots) = K::caches(self);
-        for object in proposed.of_kind(&K::group(&()), &K::kind(&())) {
+        for object in proposed.objects_of_kind(&K::group(&()), &K::kind(&())) {
             let Ok(one) = serde_json::to_value(object).and_then(serde_json::from_value::<K>) else {
                 continue;
             };

@@ -1,4 +1,4 @@
-//! Collects the facts that decide how long an object with data stays ([`windlass_plan::removal::retention`]).
+//! Collects the facts that decide how long an object with data stays ([`windlass_plan::removal::data_retention`]).
 
 use kube::Api;
 use kube::ResourceExt;
@@ -19,7 +19,7 @@ impl HubReferenceLookup {
     pub(super) fn retention(&self, cause: Cause) -> Retention {
         let placement = self.delivery.world.placements.get(&self.placement);
         let length = self.delivery.retention;
-        removal::retention(cause, placement.as_deref(), &self.binding, length)
+        removal::data_retention(cause, placement.as_deref(), &self.binding, length)
     }
 
     /// Records whether a person has deleted the very object that a version drops, or its Namespace.
@@ -28,7 +28,7 @@ impl HubReferenceLookup {
         id: &ManifestId,
         assessment: &mut Assessment,
     ) -> Result<(), ApiError> {
-        for id in &causes::origins(id, assessment.cause, assessment.retention) {
+        for id in &causes::hub_source_objects(id, assessment.cause, assessment.retention) {
             if self.is_deleted_on_hub(id).await? {
                 assessment.is_deleted_on_hub = true;
                 break;

@@ -15,7 +15,7 @@ use windlass_plan::content::Content;
 use windlass_plan::identifier::id_of;
 use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::permission::{self, Effect};
-use windlass_plan::planner::Goal;
+use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::bindings::apply_strategy;
 use windlass_plan::removal::causes::{self, ObjectVersion};
 use windlass_plan::removal::{self, Fate};
@@ -176,7 +176,7 @@ impl RolloutEndState {
     pub fn of(live: &HubState) -> Option<Self> {
         let is_deleted = live.picture.placement.metadata.deletion_timestamp.is_some();
         let selection = live.selection.as_ref().ok().filter(|_| !is_deleted)?;
-        let goal = Goal::of(&live.picture);
+        let goal = DesiredPlacement::of(&live.picture);
         let content = variants::snapshot_content(live, &goal.latest, selection);
         let records = crate::preview::division::current_replica_counts(&live.picture.bindings);
         let targets = variants::render_per_cluster(live, &goal.schedule, &content, &records)
@@ -205,7 +205,7 @@ fn change_on_cluster<'a>(
     let placement = &*live.picture.placement;
     let fate = removal::fate(member, Some(placement), binding);
     let leaves = |mode| {
-        PlacementChangeOnCluster::Removal(causes::of_planned_removal(mode, placement, binding))
+        PlacementChangeOnCluster::Removal(causes::planned_removal_cause(mode, placement, binding))
     };
     if member.metadata.deletion_timestamp.is_some() {
         let is_purged = fate == Fate::Removed(RemovalMode::Purge);
@@ -373,7 +373,7 @@ impl<'a> DropClassifier<'a> {
         let selected = found.get(&id).copied();
         let is_dropped = selected.is_none() || !self.target.contains_key(&id);
         self.removal
-            .or_else(|| is_dropped.then_some(causes::of_pruning(selected)))
+            .or_else(|| is_dropped.then_some(causes::pruning_cause(selected)))
     }
 
     /// Whether the next version may replace an object. `stored` is its earlier version before overrides, and `had` is

@@ -16,7 +16,7 @@ use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_plan::render;
-use windlass_plan::selection::proposed::Proposed;
+use windlass_plan::selection::proposed::ProposedObjects;
 use windlass_render::manifest::ManifestId;
 
 use super::super::HubState;
@@ -251,7 +251,7 @@ async fn list_placements(
         }
     }
     // The files say nothing about the objects of other placements.
-    let filter = live.filter.clone().with_proposed(Proposed {
+    let filter = live.filter.clone().with_proposed(ProposedObjects {
         prunes: false,
         ..live.filter.proposed().clone()
     });

@@ -63,7 +63,7 @@ impl ClusterDataState {
             .map(|it| it.until.duration_since(it.since).unsigned_abs());
         let length = begun.or(self.record.retention_seconds.map(Duration::from_secs));
         let length = length.unwrap_or(DEFAULT_RETENTION);
-        removal::retention(cause, Some(&self.placement), &self.binding, length)
+        removal::data_retention(cause, Some(&self.placement), &self.binding, length)
     }
 
     /// The objects on the hub whose deletion would keep a retention from beginning. `versions` are the placement's, the
@@ -77,7 +77,7 @@ impl ClusterDataState {
         if self.record.volumes_of(id) != Volumes::Bound || self.find_retained(id).is_some() {
             return Vec::new();
         }
-        let mut origins = causes::origins(id, cause, self.retention(id, cause));
+        let mut origins = causes::hub_source_objects(id, cause, self.retention(id, cause));
         origins.retain(|origin| {
             let mut all = versions.iter().flat_map(|it| it.manifests.iter());
             let last = all.find(|it| versionless_id(&it.id) == versionless_id(origin));

@@ -12,9 +12,9 @@ use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::resolve;
 use windlass_plan::planner::gates::Gates;
-use windlass_plan::planner::gates::lag::Lag;
+use windlass_plan::planner::gates::lag::RolloutLag;
 use windlass_plan::planner::readiness::SNAPSHOT_REJECTED;
-use windlass_plan::planner::{self, Goal, Input};
+use windlass_plan::planner::{self, DesiredPlacement, PlannerInput};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::rules::ApiFilter;
 
@@ -68,7 +68,11 @@ fn filter_for(dependency: &ObjectKey, filter: &ApiFilter, proposed: &Proposed) -
 }
 
 /// Fails with [`ApiError::Rejected`] if the user can't read something that the result depends on.
-async fn lag_of(client: &Client, proposal: Proposal, proposed: &Proposed) -> Result<Lag, ApiError> {
+async fn lag_of(
+    client: &Client,
+    proposal: Proposal,
+    proposed: &Proposed,
+) -> Result<RolloutLag, ApiError> {
     let visible = tenant::read(client, proposal).await?;
     let mut live = visible.state;
     if let Some(why) = visible.refusal.filter(|_| tenant::may_be_overridden(&live)) {
@@ -98,7 +102,7 @@ async fn lag_of(client: &Client, proposal: Proposal, proposed: &Proposed) -> Res
     live.picture.snapshot_waits = live.picture.refused.is_some();
     live.picture.status_waits = true;
     let gates = Gates::from_source(&live.picture, &state);
-    let plan = planner::plan(Input::new(&live.picture, &gates));
+    let plan = planner::plan(PlannerInput::new(&live.picture, &gates));
     Ok(plan.gates.lag.unwrap_or_default())
 }
 
@@ -115,6 +119,6 @@ const fn concerns_other_placements(item: &GateInputKey) -> bool {
 /// Why the hub can't store the latest version. A preview sends no snapshot, so only the status tells.
 fn snapshot_rejection_reason(live: &HubState) -> Option<String> {
     let reported = Readiness::reported(&live.picture.placement)?;
-    (reported.reason == SNAPSHOT_REJECTED && Goal::of(&live.picture).is_new)
+    (reported.reason == SNAPSHOT_REJECTED && DesiredPlacement::of(&live.picture).is_new)
         .then_some(reported.message)
 }

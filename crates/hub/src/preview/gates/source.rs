@@ -11,7 +11,7 @@ use windlass_gates::{Class, Problem};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
-use windlass_plan::planner::gates::lag::Lag;
+use windlass_plan::planner::gates::lag::RolloutLag;
 use windlass_plan::planner::gates::{GateSource, PreviousPlan};
 use windlass_plan::planner::picture::Picture;
 use windlass_plan::workloads::Workloads;
@@ -84,7 +84,7 @@ impl GateSource for GateState {
         self.last_valid_classes.get(name).cloned()
     }
 
-    fn lag(&self, dependency: &ObjectKey) -> Arc<Lag> {
+    fn lag(&self, dependency: &ObjectKey) -> Arc<RolloutLag> {
         self.lags.get(dependency).cloned().unwrap_or_default()
     }
 

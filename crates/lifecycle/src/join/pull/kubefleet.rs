@@ -149,7 +149,7 @@ pub(super) fn print_stop_instructions(request: &AgentInstallRequest<'_>) {
 }
 
 fn has_kubefleet_agent(cluster: &MemberCluster) -> bool {
-    DeliveryKind::reported(cluster) == Some(DeliveryKind::KubeFleetAgent)
+    DeliveryKind::reported_by(cluster) == Some(DeliveryKind::KubeFleetAgent)
 }
 
 fn deployment_resource() -> ApiResource {

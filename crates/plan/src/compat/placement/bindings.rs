@@ -5,11 +5,11 @@ use windlass_api::snapshot::ClusterDecision;
 pub use crate::planner::bindings::{
     BindingPlan, Digests, apply_strategy, behind, digest_of, of_leaving, staying,
 };
-use crate::planner::context::Context;
-use crate::planner::draft::Draft;
+use crate::planner::context::PlanContext;
+use crate::planner::draft::PlanDraft;
 use crate::planner::gates::Gates;
 use crate::planner::picture::Picture;
-use crate::planner::{Input, holds, rolling, scheduling, writes};
+use crate::planner::{PlannerInput, holds, rolling, scheduling, writes};
 use crate::snapshots::LatestSnapshot;
 
 /// The former name of [`Desired`].
@@ -31,11 +31,11 @@ pub struct Desired<'a> {
 pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {
     let picture = &*super::selected(picture);
     let gates = Gates::default();
-    let input = Input::new(picture, &gates);
-    let context = &Context::new(&input, desired.latest, desired.policy_snapshot);
-    let mut draft = Draft::of(context);
-    scheduling::follow_schedule(context, desired.selected, &mut draft.clusters);
-    holds::note(context, &mut draft);
-    rolling::update(context, &mut draft);
-    writes::bindings(context, &draft)
+    let input = PlannerInput::new(picture, &gates);
+    let context = &PlanContext::new(&input, desired.latest, desired.policy_snapshot);
+    let mut draft = PlanDraft::of(context);
+    scheduling::set_roles_from_schedule(context, desired.selected, &mut draft.clusters);
+    holds::add_cluster_holds(context, &mut draft);
+    rolling::advance_rolling_update(context, &mut draft);
+    writes::plan_binding_writes(context, &draft)
 }

@@ -8,7 +8,7 @@ pub use crate::planner::output::{Missing, PlacementPlan};
 use crate::planner::picture::Picture;
 pub use crate::planner::scheduling::{ineligible, select as schedule_on};
 pub use crate::planner::summary_after as summary;
-use crate::planner::{self, Input};
+use crate::planner::{self, PlannerInput};
 
 /// Plans all writes for a placement.
 #[must_use]
@@ -29,14 +29,14 @@ pub fn plan_gated(
     others: Option<&OtherClusters>,
     gates: &Gates,
 ) -> (PlacementPlan, GatePlan) {
-    let plan = planner::plan(Input::new(picture, gates).with_others(others));
+    let plan = planner::plan(PlannerInput::new(picture, gates).with_other_clusters(others));
     (plan.placement, plan.gates)
 }
 
 /// The readiness after the writes of a plan. Unlike the status, it exists in every status form.
 #[must_use]
 pub fn readiness(picture: &Picture, plan: &PlacementPlan) -> Readiness {
-    planner::readiness_after(picture, plan, &GatePlan::default())
+    planner::readiness_after_writes(picture, plan, &GatePlan::default())
 }
 
 /// Plans only snapshots, clusters and bindings.

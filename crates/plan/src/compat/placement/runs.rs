@@ -8,25 +8,25 @@ use windlass_api::scoped::{ApprovalRequest, Binding, UpdateRun, UpdateStrategy};
 use windlass_rollout::run::{Init, RunBinding, RunPlan};
 
 use crate::overrides::resolved::{Lists, Resolved};
-use crate::planner::Input;
+use crate::planner::PlannerInput;
 use crate::planner::bindings::BindingPlan;
 pub use crate::planner::bindings::on;
-use crate::planner::cluster::Clusters;
-use crate::planner::context::Context;
+use crate::planner::cluster::ClusterPlans;
+use crate::planner::context::PlanContext;
 use crate::planner::gates::Gates;
 pub use crate::planner::output::{RunStep, RunsPlan, sooner};
 pub use crate::planner::runs::{
     RunFacts, ended, first_unmet_condition, grace, hold, is_initialized_by, members, named_index,
     request, unfit, unfulfilled, unknown_strategy, unresolved, wants_latest, with_labels,
 };
-use crate::planner::runs::{RunPlanner, run_binding, steps};
+use crate::planner::runs::{RunPlanner, plan_run_steps, to_run_binding};
 use crate::record::{OVERRIDES_MAY, UPDATE_RUN};
 
 /// Calls `what` with the context of a placement that has no gates.
-fn in_context<'a, T>(facts: &RunFacts<'a>, what: impl FnOnce(&Context<'a>) -> T) -> T {
+fn in_context<'a, T>(facts: &RunFacts<'a>, what: impl FnOnce(&PlanContext<'a>) -> T) -> T {
     static NONE: std::sync::LazyLock<Gates> = std::sync::LazyLock::new(Gates::default);
-    let input = Input::new(facts.picture, &NONE);
-    what(&Context::with_picture(
+    let input = PlannerInput::new(facts.picture, &NONE);
+    what(&PlanContext::with_observed_state(
         &input,
         facts.picture,
         facts.latest,
@@ -38,7 +38,7 @@ fn in_context<'a, T>(facts: &RunFacts<'a>, what: impl FnOnce(&Context<'a>) -> T)
 #[must_use]
 pub fn plan(facts: &RunFacts<'_>) -> RunsPlan {
     in_context(facts, |context| {
-        steps(&RunPlanner::new(context, facts), &Clusters::of(context))
+        plan_run_steps(&RunPlanner::new(context, facts), &ClusterPlans::of(context))
     })
 }
 
@@ -49,7 +49,7 @@ pub fn bindings_for_runs<'a>(facts: &RunFacts<'a>) -> Vec<RunBinding<'a>> {
         context
             .stored
             .iter()
-            .map(|it| run_binding(context, it))
+            .map(|it| to_run_binding(context, it))
             .collect()
     })
 }
@@ -87,7 +87,7 @@ impl<'a> Views<'a> {
     ) -> RunPlan {
         in_context(self.0, |context| {
             RunPlanner::new(context, self.0).advance(
-                &Clusters::of(context),
+                &ClusterPlans::of(context),
                 run,
                 requests,
                 superseded_by,

@@ -13,7 +13,7 @@ use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
 use crate::overrides::version::Version;
 use crate::planner::forecast::{self, Settled};
-use crate::planner::gates::lag::Lag;
+use crate::planner::gates::lag::RolloutLag;
 use crate::planner::gates::{GateSource, Gates, PreviousPlan};
 use crate::planner::picture::Picture;
 use crate::workloads::Workloads;
@@ -96,19 +96,19 @@ impl Gates {
 /// The gates for a preview. The picture must have the whole fleet.
 #[must_use]
 pub fn gates(picture: &Picture, source: &dyn Source) -> Gates {
-    Gates::from_source(picture, &ReleasedSource(source))
+    Gates::from_source(picture, &GateSourceAdapter(source))
 }
 
 /// Takes the steps that come before the next step of an update run. The selection must be known.
 #[must_use]
 pub fn settle(picture: Picture, source: &dyn Source) -> Settled {
-    forecast::settle(picture, &ReleasedSource(source))
+    forecast::settle(picture, &GateSourceAdapter(source))
 }
 
 /// A [`Source`] as the source of a preview.
-struct ReleasedSource<'a>(&'a dyn Source);
+struct GateSourceAdapter<'a>(&'a dyn Source);
 
-impl Placements for ReleasedSource<'_> {
+impl Placements for GateSourceAdapter<'_> {
     fn placement(&self, key: &ObjectKey) -> Option<Arc<Placement>> {
         self.0.placement(key)
     }
@@ -118,7 +118,7 @@ impl Placements for ReleasedSource<'_> {
     }
 }
 
-impl GateSource for ReleasedSource<'_> {
+impl GateSource for GateSourceAdapter<'_> {
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem> {
         self.0.class(name)
     }
@@ -159,7 +159,7 @@ impl GateSource for ReleasedSource<'_> {
         None
     }
 
-    fn lag(&self, _: &ObjectKey) -> Arc<Lag> {
+    fn lag(&self, _: &ObjectKey) -> Arc<RolloutLag> {
         Arc::default()
     }
 

@@ -64,7 +64,7 @@ impl Resolved {
         bindings: &[Arc<Binding>],
     ) {
         let Some(version) = self.known.get(snapshot).cloned() else {
-            self.hold_clusters(parent, bindings);
+            self.hold_clusters_using_override(parent, bindings);
             self.remarks.push(format!(
                 "override {parent} was deleted with its snapshot, so its clusters stay as they are until you create \
                  it again"
@@ -81,14 +81,14 @@ impl Resolved {
 
     /// Postpones changes to the clusters that still use a deleted override.
     pub fn defer(&mut self, parent: &ObjectKey, bindings: &[Arc<Binding>]) {
-        self.hold_clusters(parent, bindings);
+        self.hold_clusters_using_override(parent, bindings);
         self.remarks.push(format!(
             "override {parent} was deleted; its clusters wait for a few seconds, in case its objects or the placement \
              are deleted, too"
         ));
     }
 
-    fn hold_clusters(&mut self, parent: &ObjectKey, bindings: &[Arc<Binding>]) {
+    fn hold_clusters_using_override(&mut self, parent: &ObjectKey, bindings: &[Arc<Binding>]) {
         let names_it = |binding: &&Arc<Binding>| {
             let named = named_by(&binding.spec);
             named

@@ -11,7 +11,11 @@ use crate::record::Labels;
 
 impl Resolved {
     /// Sets the placement and the clusters, which are unset if no override applies at present.
-    pub(crate) fn within(self, placement: ObjectKey, clusters: Vec<Arc<MemberCluster>>) -> Self {
+    pub(crate) fn with_placement_and_clusters(
+        self,
+        placement: ObjectKey,
+        clusters: Vec<Arc<MemberCluster>>,
+    ) -> Self {
         let base = Self::new(placement, Vec::new(), [], clusters, Vec::new());
         Self {
             placement: base.placement,
@@ -22,7 +26,7 @@ impl Resolved {
     }
 
     /// Gives a cluster earlier overrides, and the labels that they saw if those are known.
-    pub(crate) fn restore(
+    pub(crate) fn restore_cluster_overrides(
         &mut self,
         cluster: &str,
         lists: Lists,
@@ -32,7 +36,7 @@ impl Resolved {
         for key in lists.keys() {
             match self.known.get(&key).cloned().or_else(|| find(&key)) {
                 Some(version) => drop(self.known.insert(key, version)),
-                None => self.lose(format!(
+                None => self.set_restore_error(format!(
                     "cluster {cluster} can't go back, because override snapshot {key} no longer exists"
                 )),
             }
@@ -41,12 +45,12 @@ impl Resolved {
     }
 
     /// Records why the earlier overrides can't be restored.
-    pub(crate) fn lose(&mut self, why: String) {
+    pub(crate) fn set_restore_error(&mut self, why: String) {
         self.lost.get_or_insert(why);
     }
 
     /// Why the earlier overrides can't be restored, if they can't.
-    pub(crate) fn lost(&self) -> Option<&str> {
+    pub(crate) fn restore_error(&self) -> Option<&str> {
         self.lost.as_deref()
     }
 }

@@ -16,13 +16,13 @@ use super::Resolved;
 use crate::snapshots::{Groups, annotation};
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tables {
+pub(super) struct SnapshotVariantTables {
     stored: BTreeMap<String, Vec<Table>>,
     /// Those of the selection, whose snapshot may not exist yet.
     selected: Vec<Table>,
 }
 
-impl Tables {
+impl SnapshotVariantTables {
     fn all(&self) -> impl Iterator<Item = &Table> {
         self.stored.values().flatten().chain(&self.selected)
     }
@@ -66,15 +66,15 @@ impl Resolved {
             (master.name_any(), tables.unwrap_or_default())
         });
         Self {
-            tables: Tables {
+            tables: SnapshotVariantTables {
                 stored: stored.collect_map(),
                 selected,
             },
-            ..self.within(placement.clone(), clusters.to_vec())
+            ..self.with_placement_and_clusters(placement.clone(), clusters.to_vec())
         }
     }
 
-    pub(crate) fn tables(&self, snapshot: &str) -> &[Table] {
+    pub(crate) fn variant_tables(&self, snapshot: &str) -> &[Table] {
         self.tables
             .stored
             .get(snapshot)

@@ -18,9 +18,9 @@ use windlass_status::conditions::time;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::runs::{self, clusters, has_succeeded, index_used};
 
-use crate::planner::context::Context;
+use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::{
-    AutoRunRecord, Intent, RecordedVersion, Success, is_automatic, is_catch_up,
+    AutoRunIntent, AutoRunRecord, LastSuccessRecord, RecordedVersion, is_automatic, is_catch_up,
 };
 use crate::planner::gates::is_rollback;
 use crate::planner::output::RunsPlan;
@@ -32,16 +32,16 @@ use crate::removal::selected;
 const KEPT: usize = 10;
 
 /// The runs of a placement after the steps of a plan.
-pub(super) struct Progress<'a> {
-    context: &'a Context<'a>,
+pub(super) struct AutoRunProgress<'a> {
+    context: &'a PlanContext<'a>,
     /// The version that is on the hub now.
     latest: &'a RecordedVersion,
     /// In the order in which they ended. Those that have not come last.
     runs: Vec<Arc<UpdateRun>>,
 }
 
-impl<'a> Progress<'a> {
-    pub fn of(context: &'a Context<'a>, steps: &RunsPlan) -> Self {
+impl<'a> AutoRunProgress<'a> {
+    pub fn of(context: &'a PlanContext<'a>, steps: &RunsPlan) -> Self {
         let picture = context.picture;
         let mut runs: Vec<_> = picture.runs.iter().map(|it| Arc::clone(&it.run)).collect();
         for step in &steps.steps {
@@ -75,7 +75,7 @@ impl<'a> Progress<'a> {
     }
 
     /// The run that controls the placement, or is about to.
-    pub fn active(&self) -> Option<&UpdateRun> {
+    pub fn active_run(&self) -> Option<&UpdateRun> {
         let open: Vec<&UpdateRun> = self.runs.iter().map(|run| &**run).collect();
         let is_coming = |run: &&UpdateRun| {
             !is_initialized(run) && !is_over(run) && run.spec.state == Some(RunState::Run)
@@ -84,12 +84,12 @@ impl<'a> Progress<'a> {
             .copied()
             .find(is_coming)
             .or_else(|| holder(&open))
-            .or_else(|| self.stopped_early())
+            .or_else(|| self.run_stopped_before_start())
     }
 
     /// The last automatic run, if a user has stopped it before its first cluster, and has not created a run since. No
     /// other run would take over from it.
-    fn stopped_early(&self) -> Option<&UpdateRun> {
+    fn run_stopped_before_start(&self) -> Option<&UpdateRun> {
         let mut runs = self.runs.iter().map(|run| &**run);
         // A tool that replaces the placement drops the record.
         let last = match &self.context.auto_runs.run {
@@ -107,9 +107,9 @@ impl<'a> Progress<'a> {
     }
 
     /// The record, with everything that has happened since it was written.
-    pub fn updated(&self) -> AutoRunRecord {
+    pub fn updated_record(&self) -> AutoRunRecord {
         let mut record = self.context.auto_runs.clone();
-        self.note_successes(&mut record);
+        self.record_successes(&mut record);
         let bindings = &self.context.picture.bindings;
         if let Some(success) = &mut record.success {
             // After a restore or a revert, the same version has another index.
@@ -118,12 +118,12 @@ impl<'a> Progress<'a> {
                 version.clone_from(self.latest);
             }
             let is_rejected = |run: &UpdateRun| {
-                let is_target = Intent::of(run).is_some_and(|it| {
+                let is_target = AutoRunIntent::of(run).is_some_and(|it| {
                     Some(&it.version.digest) == success.version.as_ref().map(|it| &it.digest)
                 });
                 is_rollback(run, bindings) && !is_target
             };
-            if self.active().is_some_and(is_rejected) {
+            if self.active_run().is_some_and(is_rejected) {
                 success.version = None;
             }
         }
@@ -131,25 +131,27 @@ impl<'a> Progress<'a> {
         let mut own = self.runs.iter().filter(|it| it.metadata.uid == record.run);
         let withdrawn = own
             .find(|it| is_withdrawn(it))
-            .and_then(|it| Intent::of(it));
+            .and_then(|it| AutoRunIntent::of(it));
         let digest = withdrawn.map(|it| it.version.digest);
         if digest.is_some()
             && digest == record.started
-            && digest.as_ref() != record.succeeded().map(|it| &it.digest)
+            && digest.as_ref() != record.last_succeeded_version().map(|it| &it.digest)
         {
             record.started = None;
         }
         if record.started.as_ref() != Some(&self.latest.digest) {
-            self.note_start(&mut record);
+            self.record_started_version(&mut record);
         }
         record
     }
 
     /// Records the runs that have succeeded since the last known one. If there has never been one, the version that
     /// all clusters share counts.
-    fn note_successes(&self, record: &mut AutoRunRecord) {
-        if self.last_success().is_none() && *record == AutoRunRecord::default() {
-            record.success = self.shared_version().map(|it| self.success(None, it));
+    fn record_successes(&self, record: &mut AutoRunRecord) {
+        if self.last_successful_run().is_none() && *record == AutoRunRecord::default() {
+            record.success = self
+                .shared_version()
+                .map(|it| self.new_success_record(None, it));
         }
         let all = self
             .runs
@@ -177,7 +179,7 @@ impl<'a> Progress<'a> {
             } else if digest(&before) != digest(&version) {
                 record.preceding = before;
             }
-            record.success = Some(Success {
+            record.success = Some(LastSuccessRecord {
                 run: run.metadata.name.clone(),
                 time: time(end),
                 version,
@@ -186,7 +188,7 @@ impl<'a> Progress<'a> {
     }
 
     /// Records the latest version if it needs no run: it has had one, or it runs already.
-    fn note_start(&self, record: &mut AutoRunRecord) {
+    fn record_started_version(&self, record: &mut AutoRunRecord) {
         let runs = || self.runs.iter().enumerate();
         let tried = runs().rfind(|(_, run)| self.is_for_latest(run) && !is_withdrawn(run));
         let is_undone = |at: usize| {
@@ -196,15 +198,17 @@ impl<'a> Progress<'a> {
                         && index_used(later).is_some_and(|it| it < self.latest.index)
             })
         };
-        let has_returned = || record.succeeded() == Some(self.latest) && !self.has_failed_content();
+        let has_returned =
+            || record.last_succeeded_version() == Some(self.latest) && !self.has_failed_content();
         if tried.is_some_and(|(at, run)| !has_succeeded(run) || is_undone(at)) {
             record.started = Some(self.latest.digest.clone());
-        } else if self.active().is_none()
-            && (has_returned() || self.runs_everywhere() && self.is_trusted(record))
+        } else if self.active_run().is_none()
+            && (has_returned()
+                || self.is_latest_on_all_clusters() && self.can_count_as_success(record))
         {
             record.started = Some(self.latest.digest.clone());
             let run = record.success.take().and_then(|known| known.run);
-            record.success = Some(self.success(run, self.latest.clone()));
+            record.success = Some(self.new_success_record(run, self.latest.clone()));
         }
     }
 
@@ -212,13 +216,15 @@ impl<'a> Progress<'a> {
     fn has_failed_content(&self) -> bool {
         let good = self.runs.iter().filter(|run| has_succeeded(run));
         let good = Vec::from_iter(good.map(|run| &run.metadata.uid));
-        let mut others = self.bound().filter(|it| !self.context.has_latest(it));
+        let mut others = self
+            .bindings_with_version()
+            .filter(|it| !self.context.has_latest_content(it));
         others.any(|it| !good.contains(&&it.record.update_run))
     }
 
     /// Whether what the clusters run may count as a success. After a failed attempt it may be that attempt's version.
-    fn is_trusted(&self, record: &AutoRunRecord) -> bool {
-        let succeeded = record.succeeded().map(|it| &it.digest);
+    fn can_count_as_success(&self, record: &AutoRunRecord) -> bool {
+        let succeeded = record.last_succeeded_version().map(|it| &it.digest);
         let has_failed = |run: &Arc<UpdateRun>| {
             index_used(run) == Some(self.latest.index) && is_over(run) && !has_succeeded(run)
         };
@@ -226,53 +232,66 @@ impl<'a> Progress<'a> {
             || match &record.started {
                 Some(started) => succeeded == Some(started),
                 None => {
-                    self.bound().count() == self.context.selected().count()
-                        || !self.runs.iter().any(has_failed) && !self.is_half_done()
+                    self.bindings_with_version().count() == self.context.selected_bindings().count()
+                        || !self.runs.iter().any(has_failed) && !self.is_partly_rolled_out()
                 }
             }
     }
 
-    fn success(&self, run: Option<String>, version: RecordedVersion) -> Success {
-        Success {
+    fn new_success_record(
+        &self,
+        run: Option<String>,
+        version: RecordedVersion,
+    ) -> LastSuccessRecord {
+        LastSuccessRecord {
             run,
             time: time(self.context.picture.now),
             version: Some(version),
         }
     }
 
-    fn last_success(&self) -> Option<&Arc<UpdateRun>> {
+    fn last_successful_run(&self) -> Option<&Arc<UpdateRun>> {
         let mut runs = self.runs.iter();
         runs.rfind(|run| has_succeeded(run) && !is_catch_up(run))
     }
 
     /// The selected bindings that have a version.
-    pub fn bound(&self) -> impl Iterator<Item = &StoredBinding<'a>> {
-        self.context.selected().filter(|it| it.version.is_some())
+    pub fn bindings_with_version(&self) -> impl Iterator<Item = &StoredBinding<'a>> {
+        self.context
+            .selected_bindings()
+            .filter(|it| it.version.is_some())
     }
 
     /// Whether a run has reached some clusters, while others have no version. The run may have been deleted since.
-    fn is_half_done(&self) -> bool {
-        self.bound().any(|it| it.record.update_run.is_some())
-            && self.context.selected().any(|it| it.version.is_none())
+    fn is_partly_rolled_out(&self) -> bool {
+        self.bindings_with_version()
+            .any(|it| it.record.update_run.is_some())
+            && self
+                .context
+                .selected_bindings()
+                .any(|it| it.version.is_none())
     }
 
-    fn runs_everywhere(&self) -> bool {
-        self.bound().next().is_some() && self.bound().all(|it| self.context.has_latest(it))
+    fn is_latest_on_all_clusters(&self) -> bool {
+        self.bindings_with_version().next().is_some()
+            && self
+                .bindings_with_version()
+                .all(|it| self.context.has_latest_content(it))
     }
 
     /// The version of all clusters, unless a run that did not succeed has brought it.
     fn shared_version(&self) -> Option<RecordedVersion> {
         let picture = self.context.picture;
-        let first = &self.bound().next()?.binding.spec;
+        let first = &self.bindings_with_version().next()?.binding.spec;
         let name = &first.resource_snapshot_name;
         let index = master_snapshot_index(&picture.key().name, name)?;
-        let is_shared = !self.is_half_done()
+        let is_shared = !self.is_partly_rolled_out()
             && self
-                .bound()
+                .bindings_with_version()
                 .all(|it| it.binding.spec.resource_snapshot_name == *name)
             && self.runs.iter().all(|run| index_used(run) != Some(index));
         let clusters = self
-            .bound()
+            .bindings_with_version()
             .map(|it| (it.cluster, (&it.binding.spec).into()));
         RecordedVersion::earlier(picture, index, first.apply_strategy.as_ref(), clusters)
             .filter(|_| is_shared)
@@ -283,7 +302,7 @@ impl<'a> Progress<'a> {
             return Some(self.latest.clone());
         }
         let index = index_used(run)?;
-        let intended = Intent::of(run).map(|intent| intent.version);
+        let intended = AutoRunIntent::of(run).map(|intent| intent.version);
         intended.filter(|it| it.index == index).or_else(|| {
             let apply = run.status.as_ref()?.applied_strategy.as_ref();
             let clusters = clusters(run).map(|it| (&*it.cluster_name, it.into()));
@@ -298,7 +317,7 @@ impl<'a> Progress<'a> {
             .status
             .as_ref()
             .and_then(|it| it.applied_strategy.as_ref());
-        let apply = picture.apply();
+        let apply = picture.apply_strategy();
         if index_used(run) != Some(self.latest.index)
             || is_catch_up(run)
             || run.spec.state.unwrap_or_default() == RunState::Initialize
@@ -318,7 +337,7 @@ impl<'a> Progress<'a> {
 
     /// What `windlass run retry` needs for the latest version: its automatic run if that has failed last, because
     /// `windlass run show` has its details, or else the placement.
-    pub fn to_retry(&self) -> ObjectKey {
+    pub fn retry_target(&self) -> ObjectKey {
         let last = self.runs.iter().rfind(|run| is_over(run));
         let failed = last.filter(|run| {
             is_automatic(run)
@@ -331,7 +350,7 @@ impl<'a> Progress<'a> {
     }
 
     /// Why the last attempt has not left its version on the clusters. This is the first part of the run's message.
-    pub fn last_outcome(&self) -> String {
+    pub fn last_attempt_message(&self) -> String {
         let last = self.runs.iter().rfind(|run| is_over(run));
         // The record names no run if a tool has replaced the placement.
         let recorded = self.context.auto_runs.run.as_ref();
@@ -360,8 +379,8 @@ impl<'a> Progress<'a> {
     }
 
     /// The oldest automatic runs beyond the limit. The last success stays, because it keeps its override snapshots.
-    pub fn expired(&self) -> Vec<Arc<UpdateRun>> {
-        let success = self.last_success().map(|run| &run.metadata.uid);
+    pub fn expired_runs(&self) -> Vec<Arc<UpdateRun>> {
+        let success = self.last_successful_run().map(|run| &run.metadata.uid);
         let ended = self
             .runs
             .iter()

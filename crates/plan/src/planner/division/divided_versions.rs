@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
 use windlass_render::manifest::ManifestId;
 
-use super::parties::{Party, recorded};
+use super::parties::{DivisionParticipant, recorded_divided_workloads};
 use crate::content::Content;
-use crate::planner::context::Context;
+use crate::planner::context::PlanContext;
 use crate::planner::picture::Picture;
 use crate::shares::key_of;
 use crate::workloads::{Scale, Workload, Workloads};
@@ -28,13 +28,17 @@ pub struct DividedVersions<'a> {
 }
 
 impl<'a> DividedVersions<'a> {
-    pub fn new(context: &Context<'a>, divided: &'a [Workload], parties: &'a [Party<'a>]) -> Self {
+    pub fn new(
+        context: &PlanContext<'a>,
+        divided: &'a [Workload],
+        parties: &'a [DivisionParticipant<'a>],
+    ) -> Self {
         let picture = context.picture;
         Self {
             picture,
             current: (!picture.snapshot_waits).then_some(&context.latest.name),
             divided,
-            recorded: recorded(parties),
+            recorded: recorded_divided_workloads(parties),
             read: BTreeMap::new(),
             missing: None,
         }
@@ -42,7 +46,7 @@ impl<'a> DividedVersions<'a> {
 
     /// Whether a binding's version divides a workload. If that is unknown, a new version does, so that it never starts
     /// with the total.
-    pub fn divides(&mut self, party: &Party<'a>, workload: &str) -> bool {
+    pub fn divides_workload(&mut self, party: &DivisionParticipant<'a>, workload: &str) -> bool {
         let Some(snapshot) = party.snapshot() else {
             return false;
         };
@@ -55,7 +59,7 @@ impl<'a> DividedVersions<'a> {
         if self.recorded.contains(&(snapshot, workload)) {
             return true;
         }
-        let found = self.read(snapshot);
+        let found = self.snapshot_workloads(snapshot);
         found.map_or(party.changes_version(), |all| {
             all.unknown.contains(workload) || all.divided.iter().any(|it| it.key == workload)
         })
@@ -63,9 +67,9 @@ impl<'a> DividedVersions<'a> {
 
     /// The divided Deployments of a binding's version, unless that is the current one. The path of a custom resource's
     /// count would need its CRD.
-    pub fn earlier_deployments(&mut self, party: &Party<'a>) -> Vec<Workload> {
+    pub fn earlier_deployments(&mut self, party: &DivisionParticipant<'a>) -> Vec<Workload> {
         let snapshot = party.snapshot().filter(|it| Some(*it) != self.current);
-        let found = snapshot.and_then(|snapshot| self.read(snapshot));
+        let found = snapshot.and_then(|snapshot| self.snapshot_workloads(snapshot));
         let all = found.into_iter().flat_map(|all| &all.divided);
         all.filter(|it| it.key.starts_with("Deployment.apps/"))
             .cloned()
@@ -73,31 +77,35 @@ impl<'a> DividedVersions<'a> {
     }
 
     /// Whether a binding's version may divide a workload for which it has no count.
-    pub fn lacks_count(&mut self, party: &Party<'a>) -> bool {
-        let has_count = |key: &String| party.count(key).is_some();
+    pub fn lacks_count(&mut self, party: &DivisionParticipant<'a>) -> bool {
+        let has_count = |key: &String| party.stored_replica_count(key).is_some();
         party
             .snapshot()
-            .and_then(|it| self.read(it))
+            .and_then(|it| self.snapshot_workloads(it))
             .is_none_or(|all| {
                 let mut keys = all.divided.iter().map(|it| &it.key).chain(&all.unknown);
                 !keys.all(has_count)
             })
     }
 
-    fn read(&mut self, snapshot: &'a str) -> Option<&Workloads> {
+    fn snapshot_workloads(&mut self, snapshot: &'a str) -> Option<&Workloads> {
         let found = self.read.entry(snapshot).or_insert_with(|| {
             let content = self.picture.contents.get(snapshot);
             if content.is_none() {
                 self.missing = Some(snapshot.to_owned());
             }
-            Some(divided_in(self.picture, content?.as_deref()?, self.divided))
+            Some(divided_workloads_in(
+                self.picture,
+                content?.as_deref()?,
+                self.divided,
+            ))
         });
         found.as_ref()
     }
 }
 
 /// The workloads that a snapshot divides, or may divide. Its own autoscalers and ignored fields count.
-fn divided_in(picture: &Picture, content: &Content, current: &[Workload]) -> Workloads {
+fn divided_workloads_in(picture: &Picture, content: &Content, current: &[Workload]) -> Workloads {
     let scale = |id: &ManifestId| {
         let known = current.iter().find(|it| it.key == key_of(id));
         Scale::At(known.map_or(DEFAULT_PATH, |it| &it.path).to_owned())

@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 
 use windlass_api::division::DEFAULT_PATH;
 
-use super::counts::Role;
+use super::counts::DivisionRole;
 use super::divided_versions::DividedVersions;
-use super::parties::Party;
+use super::parties::DivisionParticipant;
 use crate::workloads::{Workload, Workloads};
 
 /// The former workloads. The total of each is the first of these that exists: the remembered one, the sum of the
 /// stored counts, and the count in the snapshot that a cluster returns to.
 pub fn of<'a>(
     all: &Workloads,
-    parties: &'a [Party<'a>],
+    parties: &'a [DivisionParticipant<'a>],
     versions: &mut DividedVersions<'a>,
 ) -> Vec<Workload> {
     let is_former =
@@ -38,7 +38,7 @@ pub fn of<'a>(
                 )
             });
             *remembered = share.total.max(*remembered);
-            if party.role != Role::FailedOver {
+            if party.role != DivisionRole::FailedOver {
                 workload.total = workload.total.saturating_add(share.count);
             }
         }
@@ -59,6 +59,10 @@ pub fn of<'a>(
         ..workload
     });
     found
-        .filter(|it| parties.iter().any(|party| versions.divides(party, &it.key)))
+        .filter(|it| {
+            parties
+                .iter()
+                .any(|party| versions.divides_workload(party, &it.key))
+        })
         .collect()
 }

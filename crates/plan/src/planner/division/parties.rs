@@ -12,26 +12,26 @@ use windlass_render::{Cluster, ObjectId};
 use windlass_scheduler::division::{Quota, Rules};
 use windlass_status::ready::Readiness;
 
-use super::counts::{Count, Role, Supply};
-use crate::binding_status::replicas::Observed;
+use super::counts::{DivisionRole, ReplicaAvailability, ReplicaCount};
+use crate::binding_status::replicas::WorkloadReplicaStatus;
 use crate::overrides::resolved::{Lists, placement_key};
-use crate::planner::cluster::{ClusterPlan, Clusters};
-use crate::planner::context::Context;
+use crate::planner::cluster::{ClusterPlan, ClusterPlans};
+use crate::planner::context::PlanContext;
 use crate::planner::picture::Picture;
-use crate::planner::stored::Served;
+use crate::planner::stored::ServingState;
 
 /// A cluster whose binding exists after the plan's writes, and is not being deleted.
-pub struct Party<'a> {
+pub struct DivisionParticipant<'a> {
     plan: &'a ClusterPlan<'a>,
     /// Its stored shares.
     pub stored: Option<&'a Shares>,
-    pub role: Role,
+    pub role: DivisionRole,
     pub quota: Option<Quota>,
     /// What it serves, if the others may rely on its report.
-    served: Option<Served<'a>>,
+    served: Option<ServingState<'a>>,
 }
 
-impl<'a> Party<'a> {
+impl<'a> DivisionParticipant<'a> {
     pub fn cluster(&self) -> &'a str {
         &self.plan.name
     }
@@ -42,55 +42,65 @@ impl<'a> Party<'a> {
 
     /// Name of its resource snapshot after the plan.
     pub fn snapshot(&self) -> Option<&'a str> {
-        Some(&self.plan.given()?.snapshot)
+        Some(&self.plan.version_after_plan()?.snapshot)
     }
 
     /// Whether the plan gives it another resource snapshot.
     pub fn changes_version(&self) -> bool {
-        self.plan.had().map(|it| &*it.snapshot) != self.snapshot()
+        self.plan.version_before_plan().map(|it| &*it.snapshot) != self.snapshot()
     }
 
     pub fn reports_diff(&self) -> bool {
-        self.plan.given().is_some_and(|it| it.apply.reports_diff())
+        self.plan
+            .version_after_plan()
+            .is_some_and(|it| it.apply.reports_diff())
     }
 
     /// Its stored count of a workload.
-    pub fn count(&self, workload: &str) -> Option<Count> {
+    pub fn stored_replica_count(&self, workload: &str) -> Option<ReplicaCount> {
         let share = self.stored?.workloads.get(workload)?;
-        Some(Count {
+        Some(ReplicaCount {
             all: share.count,
-            settled: self.served.unwrap_or(Served::UNKNOWN).replicas(share),
+            settled: self
+                .served
+                .unwrap_or(ServingState::UNKNOWN)
+                .reliable_replicas(share),
         })
     }
 
     /// The last report about a workload.
-    pub fn observed(&self, workload: &str) -> Option<Observed> {
-        self.plan.stored?.observed(workload)
+    pub fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
+        self.plan.stored?.reported_replicas(workload)
     }
 
     /// How many of its replicas were available at the last report; none if that is unknown.
-    pub fn available(&self, context: &Context<'_>, workload: &str) -> Option<u32> {
+    pub fn available_replicas(&self, context: &PlanContext<'_>, workload: &str) -> Option<u32> {
         let stored = self
             .plan
             .stored
             .filter(|_| context.is_healthy(self.cluster()));
-        stored?.available(context.picture, workload)
+        stored?.available_replicas(context.picture, workload)
     }
 
     /// What its cluster says about a workload. The report of one that is unhealthy or silent counts only for `earlier`.
-    pub fn supply(&self, context: &Context<'_>, workload: &str) -> Supply {
+    pub fn replica_availability(
+        &self,
+        context: &PlanContext<'_>,
+        workload: &str,
+    ) -> ReplicaAvailability {
         let (observed, count) = (
-            self.observed(workload).unwrap_or_default(),
-            self.count(workload),
+            self.reported_replicas(workload).unwrap_or_default(),
+            self.stored_replica_count(workload),
         );
         let (running, all) = (observed.running, count.map_or(0, |it| it.all));
-        let stays = !matches!(self.role, Role::Outgoing { .. });
-        let mut supply = Supply {
+        let stays = !matches!(self.role, DivisionRole::Outgoing { .. });
+        let mut supply = ReplicaAvailability {
             earlier: (running.rival == Some(ReplicaConflict::Earlier) && stays)
                 .then_some(running.replicas),
             // With failover, that decides when the others take over.
-            room: (context.failover().is_none() && self.has_no_nodes(context)).then_some(0),
-            ..Supply::default()
+            room: (context.failover_settings().is_none() && self.has_no_nodes(context))
+                .then_some(0),
+            ..ReplicaAvailability::default()
         };
         let Some(stored) = self
             .plan
@@ -100,31 +110,35 @@ impl<'a> Party<'a> {
             return supply;
         };
         let is_late = self
-            .deadline(context)
+            .availability_deadline(context)
             .is_some_and(|at| at <= context.picture.now);
         supply.room = match running.rival {
             Some(ReplicaConflict::Autoscaler) => Some(running.replicas),
-            _ => running
-                .available
-                .filter(|_| observed.is_short() && (observed.is_unschedulable || is_late)),
+            _ => running.available.filter(|_| {
+                observed.has_unavailable_replicas() && (observed.is_unschedulable || is_late)
+            }),
         };
-        if !context.picture.is_unknown(self.cluster()) && self.role != Role::FailedOver {
+        if !context.picture.is_unknown(self.cluster()) && self.role != DivisionRole::FailedOver {
             let is_ready = stored.served.readiness == Readiness::Ready;
-            supply.least = observed.serving().unwrap_or(if is_ready { all } else { 0 });
+            supply.least = observed
+                .serving_replicas()
+                .unwrap_or(if is_ready { all } else { 0 });
             supply.most = running.available.filter(|_| running.replicas == all);
         }
         supply
     }
 
-    fn has_no_nodes(&self, context: &Context<'_>) -> bool {
+    fn has_no_nodes(&self, context: &PlanContext<'_>) -> bool {
         let unhealthy = context.member(self.cluster()).and_then(unhealthy_state);
         unhealthy.is_some_and(|it| it.cause == Cause::NoNodes)
     }
 
     /// When the replicas that are not available count as lost. Only a class with `failover` has such a time.
-    pub fn deadline(&self, context: &Context<'_>) -> Option<Timestamp> {
+    pub fn availability_deadline(&self, context: &PlanContext<'_>) -> Option<Timestamp> {
         let since = self.plan.stored?.reported.as_ref()?.short_since?;
-        since.checked_add(context.failover()?.timeout()).ok()
+        since
+            .checked_add(context.failover_settings()?.timeout())
+            .ok()
     }
 
     /// When its replicas count as available, if that can't be tracked.
@@ -137,17 +151,17 @@ impl<'a> Party<'a> {
 
     pub fn has_overrides(&self) -> bool {
         self.plan
-            .given()
+            .version_after_plan()
             .is_some_and(|it| it.overrides != Lists::default())
     }
 
     /// Whether an override keeps an object off its cluster.
-    pub fn leaves_out(&self, picture: &Picture, id: &ObjectId<'_>) -> bool {
+    pub fn is_excluded_by_override(&self, picture: &Picture, id: &ObjectId<'_>) -> bool {
         let (key, name, overrides) = (picture.key(), self.cluster(), &picture.overrides);
         let labels = self.plan.pinned_labels().unwrap_or(overrides.labels(name));
         let keys = self
             .plan
-            .given()
+            .version_after_plan()
             .into_iter()
             .flat_map(|it| it.overrides.keys());
         keys.filter_map(|key| overrides.version(key).ok())
@@ -160,81 +174,93 @@ impl<'a> Party<'a> {
 
 /// The parties of a plan, in the order of its clusters.
 pub fn of<'a>(
-    context: &Context<'_>,
-    clusters: &'a Clusters<'a>,
+    context: &PlanContext<'_>,
+    clusters: &'a ClusterPlans<'a>,
     rules: Option<&Rules<'_>>,
-) -> Vec<Party<'a>> {
+) -> Vec<DivisionParticipant<'a>> {
     let party = |plan: &'a ClusterPlan<'a>| {
         // A cluster that can't be read has unknown labels, so it keeps its count, too.
         let is_ill =
             context.picture.unreachable.contains(&plan.name) || !context.is_healthy(&plan.name);
-        let (role, member) = (role(plan, is_ill), context.member(&plan.name));
+        let (role, member) = (division_role(plan, is_ill), context.member(&plan.name));
         let trusted = plan
             .stored
             .filter(|it| it.record.failed_over.is_none() && !it.reports_diff());
-        Party {
+        DivisionParticipant {
             plan,
             stored: plan.record.shares(),
             role,
             quota: member
                 .and(rules)
                 .and_then(|it| it.quota(context.labels(&plan.name))),
-            served: trusted.filter(|_| role == Role::Active).map(|it| it.served),
+            served: trusted
+                .filter(|_| role == DivisionRole::Active)
+                .map(|it| it.served),
         }
     };
-    let mut parties: Vec<_> = clusters.iter().filter(|it| it.stays()).map(party).collect();
+    let mut parties: Vec<_> = clusters
+        .iter()
+        .filter(|it| it.has_binding_after_plan())
+        .map(party)
+        .collect();
     if let Some(request) = &context.rebalance {
-        drain_sources(context, request, &mut parties);
+        drain_rebalance_sources(context, request, &mut parties);
     }
     parties
 }
 
 /// A rebalance moves replicas straight to its new copy. Otherwise all clusters would first shrink to make room for one
 /// more, and then grow again.
-fn drain_sources(context: &Context<'_>, request: &Rebalance, parties: &mut [Party<'_>]) {
-    let is_new_copy = |party: &&Party<'_>| {
-        party.role == Role::Active
+fn drain_rebalance_sources(
+    context: &PlanContext<'_>,
+    request: &Rebalance,
+    parties: &mut [DivisionParticipant<'_>],
+) {
+    let is_new_copy = |party: &&DivisionParticipant<'_>| {
+        party.role == DivisionRole::Active
             && party.snapshot().is_some()
             && party.plan.record.replaces.is_some()
     };
     let copies: HashSet<&str> = parties
         .iter()
         .filter(is_new_copy)
-        .map(Party::cluster)
+        .map(DivisionParticipant::cluster)
         .collect();
     let started = request.moves.iter().filter(|it| copies.contains(&*it.to));
     // A copy that a dependent needs keeps its share.
     let started = started.filter(|it| !context.gates.dependents.contains_key(&it.from));
     let sources: HashSet<&str> = started.map(|route| &*route.from).collect();
     for party in parties {
-        let is_ill = party.role == Role::Ill;
-        if sources.contains(party.cluster()) && (is_ill || party.role == Role::Active) {
-            party.role = Role::Outgoing { is_ill };
+        let is_ill = party.role == DivisionRole::Ill;
+        if sources.contains(party.cluster()) && (is_ill || party.role == DivisionRole::Active) {
+            party.role = DivisionRole::Outgoing { is_ill };
         }
     }
 }
 
-fn role(plan: &ClusterPlan<'_>, is_ill: bool) -> Role {
+fn division_role(plan: &ClusterPlan<'_>, is_ill: bool) -> DivisionRole {
     let record = &plan.record;
     // An eviction counts once it is stored, because only then does a PickN placement get its replacement.
     let is_evicting =
         record.evicting.is_some() && plan.stored.is_some_and(|it| it.record.evicting.is_some());
     if plan.state() == BindingState::Unscheduled || record.moves_to.is_some() || is_evicting {
-        Role::Outgoing { is_ill }
+        DivisionRole::Outgoing { is_ill }
     } else if record.failed_over.is_some() {
-        Role::FailedOver
+        DivisionRole::FailedOver
     } else if is_ill {
-        Role::Ill
+        DivisionRole::Ill
     } else {
-        Role::Active
+        DivisionRole::Active
     }
 }
 
 /// The workloads that a snapshot is known to divide, because a binding with that snapshot has a count for them.
-pub fn recorded<'a>(parties: &[Party<'a>]) -> BTreeSet<(&'a str, &'a str)> {
+pub fn recorded_divided_workloads<'a>(
+    parties: &[DivisionParticipant<'a>],
+) -> BTreeSet<(&'a str, &'a str)> {
     let mut known = BTreeSet::new();
     for party in parties {
-        if let Some((had, stored)) = party.plan.had().zip(party.stored) {
+        if let Some((had, stored)) = party.plan.version_before_plan().zip(party.stored) {
             known.extend(
                 stored
                     .workloads

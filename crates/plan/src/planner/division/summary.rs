@@ -6,16 +6,16 @@ use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::text;
 use windlass_render::replicas::ReplicaConflict;
 
-use super::counts::{Leftover, Role, Seat};
+use super::counts::{ClusterAllocation, DivisionRole, UnassignedReplicas};
 use crate::planner::gates::division_report::Reason;
-use crate::planner::replicas::shown;
+use crate::planner::replicas::format_workload_key;
 use crate::workloads::Workload;
 
 /// Maximum number of clusters, and of workloads, that a message names.
 const NAMED: usize = 5;
 
 /// The state of one workload.
-pub struct Finding {
+pub struct WorkloadDivisionStatus {
     reason: Reason,
     message: String,
     /// The replicas that no cluster can run, with the workload's name.
@@ -25,7 +25,7 @@ pub struct Finding {
 /// What a step of the division has found.
 #[derive(Default)]
 pub struct Facts<'a> {
-    pub leftover: Leftover,
+    pub leftover: UnassignedReplicas,
     /// Selected clusters that take no part until they have a version.
     pub newcomers: Vec<&'a str>,
     /// The available replicas of each seat; empty if nothing runs by design.
@@ -33,7 +33,7 @@ pub struct Facts<'a> {
     pub rivals: Vec<(ReplicaConflict, &'a str)>,
 }
 
-impl Finding {
+impl WorkloadDivisionStatus {
     pub fn new(reason: Reason, message: String) -> Self {
         Self {
             reason,
@@ -43,11 +43,11 @@ impl Finding {
     }
 
     /// The counts of a workload that has no rules. The `outgoing` clusters can't give theirs away.
-    pub fn frozen(workload: &Workload, sum: u64, outgoing: &[&str]) -> Self {
+    pub fn for_frozen_counts(workload: &Workload, sum: u64, outgoing: &[&str]) -> Self {
         let message = format!(
             "{} keeps its {}, for a total of {}, because the placement has no class with spec.replicas; name one, or \
              remove the annotation {DIVIDE_REPLICAS} to run the total on each cluster",
-            shown(&workload.key),
+            format_workload_key(&workload.key),
             text::count(sum, "replica"),
             workload.total
         );
@@ -70,8 +70,11 @@ impl Finding {
         finding
     }
 
-    pub fn of(workload: &Workload, seats: &[Seat<'_>], facts: &Facts<'_>) -> Self {
-        let (placed, name) = (Group::of(seats, Seat::all), shown(&workload.key));
+    pub fn of(workload: &Workload, seats: &[ClusterAllocation<'_>], facts: &Facts<'_>) -> Self {
+        let (placed, name) = (
+            ReplicaTally::of(seats, ClusterAllocation::total_replicas),
+            format_workload_key(&workload.key),
+        );
         let (total, on) = (
             workload.total,
             text::count(placed.clusters.len(), "cluster"),
@@ -116,7 +119,7 @@ impl Finding {
             );
         }
         finding.add_moves(seats);
-        finding.add_leftover(seats, facts);
+        finding.add_unassigned_replicas(seats, facts);
         finding.add_conflicts(workload, seats, facts);
         finding.missing = (facts.leftover.missing > 0).then_some((name, facts.leftover.missing));
         finding
@@ -127,16 +130,16 @@ impl Finding {
         self.message.extend([", ", part]);
     }
 
-    fn add_moves(&mut self, seats: &[Seat<'_>]) {
-        let kept = Group::of(seats, |it| {
+    fn add_moves(&mut self, seats: &[ClusterAllocation<'_>]) {
+        let kept = ReplicaTally::of(seats, |it| {
             if is_down(it) {
-                it.all().saturating_sub(it.target)
+                it.total_replicas().saturating_sub(it.target)
             } else {
                 0
             }
         });
-        let reserved = Group::of(seats, |it| {
-            if it.role == Role::Reserved {
+        let reserved = ReplicaTally::of(seats, |it| {
+            if it.role == DivisionRole::Reserved {
                 it.target
             } else {
                 0
@@ -150,12 +153,12 @@ impl Finding {
             ),
             (reserved, Reason::Divided, "will start with the rollout"),
             (
-                Group::of(seats, Seat::shortfall),
+                ReplicaTally::of(seats, ClusterAllocation::shortfall),
                 Reason::Unavailable,
                 "can't run there",
             ),
             (
-                Group::of(seats, Seat::excess),
+                ReplicaTally::of(seats, ClusterAllocation::excess_replicas),
                 Reason::Moving,
                 "will stop when other clusters have taken over",
             ),
@@ -164,20 +167,22 @@ impl Finding {
                 self.add(reason, &format!("{group} {state}"));
             }
         }
-        let awaited = Group::of(seats, |seat| seat.is_awaited().into());
+        let awaited = ReplicaTally::of(seats, |seat| seat.is_awaited().into());
         if awaited.replicas > 0 {
             self.add(
                 Reason::Moving,
-                &format!("waiting for {} to be available", awaited.names()),
+                &format!("waiting for {} to be available", awaited.cluster_names()),
             );
         }
     }
 
-    fn add_leftover(&mut self, seats: &[Seat<'_>], facts: &Facts<'_>) {
-        let Leftover { no_room, missing } = facts.leftover;
+    fn add_unassigned_replicas(&mut self, seats: &[ClusterAllocation<'_>], facts: &Facts<'_>) {
+        let UnassignedReplicas { no_room, missing } = facts.leftover;
         if no_room > 0 {
-            let (reason, advice) =
-                remedy(&Group::of(seats, |it| is_down(it).into()), &facts.newcomers);
+            let (reason, advice) = capacity_advice(
+                &ReplicaTally::of(seats, |it| is_down(it).into()),
+                &facts.newcomers,
+            );
             self.add(
                 reason,
                 &format!("no selected cluster has room for {no_room}: {advice}"),
@@ -189,7 +194,12 @@ impl Finding {
         }
     }
 
-    fn add_conflicts(&mut self, workload: &Workload, seats: &[Seat<'_>], facts: &Facts<'_>) {
+    fn add_conflicts(
+        &mut self,
+        workload: &Workload,
+        seats: &[ClusterAllocation<'_>],
+        facts: &Facts<'_>,
+    ) {
         let with = |rival| {
             let mut names = facts
                 .rivals
@@ -215,15 +225,15 @@ impl Finding {
             self.add(Reason::CountConflict, &part);
         }
         if let Some(budget) = &workload.budget {
-            let small = Group::of(seats, |it| {
-                (it.role == Role::Active && budget.blocks(it.target)).into()
+            let small = ReplicaTally::of(seats, |it| {
+                (it.role == DivisionRole::Active && budget.blocks_all_disruptions(it.target)).into()
             });
             let part = format!(
                 "but PodDisruptionBudget {} needs {} on each cluster, so no node can be drained on {}: use \
                  maxUnavailable instead",
                 budget.name,
                 budget.least,
-                small.names()
+                small.cluster_names()
             );
             if small.replicas > 0 {
                 self.add(Reason::BudgetTooStrict, &part);
@@ -232,19 +242,19 @@ impl Finding {
     }
 }
 
-const fn is_down(seat: &Seat<'_>) -> bool {
-    matches!(seat.role, Role::Ill | Role::FailedOver)
+const fn is_down(seat: &ClusterAllocation<'_>) -> bool {
+    matches!(seat.role, DivisionRole::Ill | DivisionRole::FailedOver)
 }
 
 /// How replicas without room get some.
-fn remedy(down: &Group<'_>, newcomers: &[&str]) -> (Reason, String) {
+fn capacity_advice(down: &ReplicaTally<'_>, newcomers: &[&str]) -> (Reason, String) {
     let advice = "select more clusters, raise max or add a rule in the class, or scale down";
     if !newcomers.is_empty() {
         let names = text::some_of(newcomers, NAMED);
         let message = format!("waiting for the rollout to reach {names}");
         (Reason::WaitingForClusters, message)
     } else if down.replicas > 0 {
-        let message = format!("wait for {} to recover, or {advice}", down.names());
+        let message = format!("wait for {} to recover, or {advice}", down.cluster_names());
         (Reason::WaitingForClusters, message)
     } else {
         (Reason::NoRoom, advice.to_owned())
@@ -252,13 +262,16 @@ fn remedy(down: &Group<'_>, newcomers: &[&str]) -> (Reason, String) {
 }
 
 /// The clusters that have replicas of some kind.
-struct Group<'a> {
+struct ReplicaTally<'a> {
     clusters: BTreeSet<&'a str>,
     replicas: u64,
 }
 
-impl<'a> Group<'a> {
-    fn of(seats: &[Seat<'a>], replicas: impl Fn(&Seat<'a>) -> u32) -> Self {
+impl<'a> ReplicaTally<'a> {
+    fn of(
+        seats: &[ClusterAllocation<'a>],
+        replicas: impl Fn(&ClusterAllocation<'a>) -> u32,
+    ) -> Self {
         let mut group = Self {
             clusters: BTreeSet::new(),
             replicas: 0,
@@ -270,19 +283,19 @@ impl<'a> Group<'a> {
         group
     }
 
-    fn names(&self) -> String {
+    fn cluster_names(&self) -> String {
         text::some_of(&self.clusters, NAMED)
     }
 }
 
-impl std::fmt::Display for Group<'_> {
+impl std::fmt::Display for ReplicaTally<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} on {}", self.replicas, self.names())
+        write!(f, "{} on {}", self.replicas, self.cluster_names())
     }
 }
 
 /// The reason and the message for all workloads, with the most urgent first; none without workloads.
-pub fn of(findings: &[Finding]) -> Option<(Reason, String)> {
+pub fn of(findings: &[WorkloadDivisionStatus]) -> Option<(Reason, String)> {
     let sorted: BTreeSet<_> = findings.iter().map(|it| (it.reason, &it.message)).collect();
     let named = sorted.iter().take(NAMED);
     let mut parts: Vec<String> = named.map(|(_, message)| (*message).clone()).collect();

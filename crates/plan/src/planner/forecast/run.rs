@@ -9,7 +9,7 @@ use windlass_gates::Class;
 use windlass_scheduler::Schedule;
 use windlass_status::duration;
 
-use crate::planner::context::Context;
+use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::is_rollback;
 use crate::planner::runs::{RunFacts, RunPlanner};
@@ -77,7 +77,11 @@ pub struct Check {
 
 impl Run {
     /// Initializes a run that a plan creates.
-    pub(super) fn of(run: &UpdateRun, context: &Context<'_>, schedule: &Schedule) -> Option<Self> {
+    pub(super) fn of(
+        run: &UpdateRun,
+        context: &PlanContext<'_>,
+        schedule: &Schedule,
+    ) -> Option<Self> {
         let (picture, class) = (context.picture, context.gates.class()?);
         let facts = RunFacts::decided(picture, schedule, context.policy_snapshot, context.latest);
         let strategy = context.gates.strategy.as_deref();
@@ -100,7 +104,7 @@ impl Run {
             removes: status
                 .deletion_stage_status
                 .iter()
-                .flat_map(clusters)
+                .flat_map(stage_cluster_names)
                 .collect(),
         })
     }
@@ -133,7 +137,7 @@ impl Stage {
         });
         Self {
             name: config.name.clone(),
-            clusters: clusters(status),
+            clusters: stage_cluster_names(status),
             max_concurrency: config
                 .max_concurrency
                 .clone()
@@ -146,7 +150,7 @@ impl Stage {
     }
 }
 
-fn clusters(stage: &StageStatus) -> Vec<String> {
+fn stage_cluster_names(stage: &StageStatus) -> Vec<String> {
     let clusters = stage.clusters.iter();
     clusters.map(|it| it.cluster_name.clone()).collect()
 }

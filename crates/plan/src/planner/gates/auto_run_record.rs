@@ -1,6 +1,6 @@
 //! The record of a placement's automatic runs (docs/reference/records.md#automatic-runs).
 //!
-//! A run is created first, then added to the record, and only then initialized. Its name and its [`Intent`] follow
+//! A run is created first, then added to the record, and only then initialized. Its name and its [`AutoRunIntent`] follow
 //! from the previous run. So a crash creates no second run, and a run that is deleted later doesn't start again.
 
 use std::collections::BTreeSet;
@@ -42,7 +42,7 @@ pub struct AutoRunRecord {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub catch_up: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub success: Option<Success>,
+    pub success: Option<LastSuccessRecord>,
     /// The version that succeeded before the last one. None after a rollback, because a person has rejected that one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preceding: Option<RecordedVersion>,
@@ -50,7 +50,7 @@ pub struct AutoRunRecord {
 
 /// The last success.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
-pub struct Success {
+pub struct LastSuccessRecord {
     /// Name of the last run that succeeded, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run: Option<String>,
@@ -80,7 +80,7 @@ pub struct RecordedVersion {
 /// Why the hub has created a run.
 #[derive(Serialize, Deserialize, Clone, Debug)]
 #[serde(rename_all = "camelCase")]
-pub struct Intent {
+pub struct AutoRunIntent {
     /// UID of the previous automatic run, or else of the placement.
     pub after: String,
     pub version: RecordedVersion,
@@ -94,11 +94,11 @@ pub struct Intent {
 
 /// Whether a run that is not initialized may start.
 #[derive(Debug)]
-pub enum Admission {
+pub enum RunAdmission {
     /// A user has created it, or the record names it.
     Admitted,
     /// It is the next automatic run, and must be recorded first.
-    Next(Intent),
+    Next(AutoRunIntent),
     /// It is a copy of an automatic run, or another one has replaced it.
     Stray,
 }
@@ -111,27 +111,27 @@ impl AutoRunRecord {
             .unwrap_or_default()
     }
 
-    pub fn succeeded(&self) -> Option<&RecordedVersion> {
+    pub fn last_succeeded_version(&self) -> Option<&RecordedVersion> {
         self.success.as_ref()?.version.as_ref()
     }
 
-    /// [`Intent::after`] of the next run.
+    /// [`AutoRunIntent::after`] of the next run.
     pub fn last_uid(&self, picture: &Picture) -> String {
         self.run.clone().unwrap_or_else(|| picture.uid())
     }
 
-    pub fn admission(&self, picture: &Picture, run: &UpdateRun) -> Admission {
+    pub fn admission(&self, picture: &Picture, run: &UpdateRun) -> RunAdmission {
         if !is_automatic(run) || self.run.is_some() && self.run == run.metadata.uid {
-            return Admission::Admitted;
+            return RunAdmission::Admitted;
         }
-        match Intent::of(run) {
-            Some(intent) if intent.after == self.last_uid(picture) => Admission::Next(intent),
-            _ => Admission::Stray,
+        match AutoRunIntent::of(run) {
+            Some(intent) if intent.after == self.last_uid(picture) => RunAdmission::Next(intent),
+            _ => RunAdmission::Stray,
         }
     }
 
     /// The record with the next automatic run.
-    pub fn with_run(&self, run: &UpdateRun, intent: Intent) -> Self {
+    pub fn with_run(&self, run: &UpdateRun, intent: AutoRunIntent) -> Self {
         let mut next = self.clone();
         next.run = run.uid();
         if intent.catch_up.is_none() {
@@ -145,9 +145,10 @@ impl AutoRunRecord {
 impl RecordedVersion {
     /// The version that is on the hub now.
     pub fn latest(picture: &Picture, latest: &LatestSnapshot) -> Self {
-        let current = picture.overrides.current();
-        let content = |version: &Version| json!([version.parent().to_string(), version.content()]);
-        let apply = picture.apply();
+        let current = picture.overrides.current_versions();
+        let content =
+            |version: &Version| json!([version.parent().to_string(), version.spec_json()]);
+        let apply = picture.apply_strategy();
         let all = json!([
             picture.key().to_string(),
             latest.hash,
@@ -157,9 +158,9 @@ impl RecordedVersion {
         Self {
             digest: digest(&all),
             index: latest.index,
-            hash: short(&latest.hash),
+            hash: short_hash(&latest.hash),
             overrides: current.iter().map(|it| it.key().to_string()).collect(),
-            apply: unless_default(apply),
+            apply: non_default_apply_strategy(apply),
         }
     }
 
@@ -183,15 +184,15 @@ impl RecordedVersion {
             .collect();
         let others = picture
             .overrides
-            .current()
+            .current_versions()
             .iter()
             .filter(|it| !known.contains(&it.parent()));
         overrides.extend(others.map(Version::key));
         Some(Self {
-            apply: unless_default(apply),
+            apply: non_default_apply_strategy(apply),
             digest: String::new(),
             index,
-            hash: short(picture.groups.hashes().get(&index)?),
+            hash: short_hash(picture.groups.hashes().get(&index)?),
             overrides: overrides.iter().map(ToString::to_string).collect(),
         })
     }
@@ -199,7 +200,8 @@ impl RecordedVersion {
     /// Name of the version's resource snapshot, if that exists.
     pub fn snapshot(&self, picture: &Picture) -> Option<String> {
         let (_, group) = picture.groups.iter().find(|(at, _)| **at == self.index)?;
-        let is_it = group.is_complete() && group.hash().map(short).as_ref() == Some(&self.hash);
+        let is_it =
+            group.is_complete() && group.hash().map(short_hash).as_ref() == Some(&self.hash);
         group.name().filter(|_| is_it)
     }
 
@@ -214,7 +216,7 @@ impl RecordedVersion {
         find: &dyn Fn(&ObjectKey) -> Option<Version>,
     ) -> bool {
         let contents = |of: &Self| {
-            let content = |key| find(&key).map(|it| (it.parent(), it.content().to_string()));
+            let content = |key| find(&key).map(|it| (it.parent(), it.spec_json().to_string()));
             of.override_keys()
                 .map(content)
                 .collect::<Option<BTreeSet<_>>>()
@@ -236,7 +238,7 @@ pub fn key_of(text: &str) -> ObjectKey {
     }
 }
 
-impl Intent {
+impl AutoRunIntent {
     pub fn of(run: &UpdateRun) -> Option<Self> {
         serde_json::from_str(run.annotations().get(keys::AUTO_RUN_INTENT)?).ok()
     }
@@ -252,7 +254,7 @@ impl Intent {
     }
 }
 
-fn unless_default(apply: Option<&ApplyStrategy>) -> Option<ApplyStrategy> {
+fn non_default_apply_strategy(apply: Option<&ApplyStrategy>) -> Option<ApplyStrategy> {
     let apply = EffectiveApply::of(apply);
     (apply != EffectiveApply::of(None)).then(|| apply.to_strategy())
 }
@@ -266,9 +268,9 @@ pub fn is_catch_up(run: &UpdateRun) -> bool {
 }
 
 pub fn digest(value: &serde_json::Value) -> String {
-    short(&Digest::of_json(value).to_string())
+    short_hash(&Digest::of_json(value).to_string())
 }
 
-fn short(hash: &str) -> String {
+fn short_hash(hash: &str) -> String {
     windlass_api::text::start(hash, 16).to_owned()
 }

@@ -64,7 +64,7 @@ impl Decided {
     }
 
     /// Completes a sentence that ends with "is": `paused by alice (reason)`.
-    pub fn pause(&self) -> String {
+    pub fn pause_description(&self) -> String {
         let reason = self
             .get(keys::PAUSE_REASON)
             .map(|it| it.replace(char::is_control, " "))
@@ -82,13 +82,13 @@ impl Decided {
     }
 
     /// Whether the version with this digest passes a gate.
-    pub fn skips(&self, gate: SkippableGate, digest: &str) -> bool {
+    pub fn skips_gate(&self, gate: SkippableGate, digest: &str) -> bool {
         self.get(gate.skip_annotation()) == Some(digest)
     }
 }
 
 /// The name of the snapshot that a rollback names, if that exists.
-pub fn snapshot_of(picture: &Picture, target: &RollbackTarget) -> Option<String> {
+pub fn rollback_snapshot_name(picture: &Picture, target: &RollbackTarget) -> Option<String> {
     let groups = picture
         .groups
         .iter()

@@ -153,7 +153,7 @@ impl DivisionReport {
 }
 
 /// Why its replicas keep a placement from being ready, according to the condition in its status.
-pub fn objection(status: &PlacementStatus) -> Option<Readiness> {
+pub fn readiness_blocker(status: &PlacementStatus) -> Option<Readiness> {
     let condition = find(status.conditions.as_deref()?, REPLICAS_DIVIDED)?;
     let (_, reason, _, state) = REASONS.iter().find(|row| row.1 == condition.reason)?;
     Some(Readiness::new((*state)?, reason, &condition.message))

@@ -12,7 +12,7 @@ use super::Gates;
 
 /// A change on a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Change {
+pub enum RolloutChange {
     /// The version on the hub becomes its target, as for all other clusters: an automatic run is created for that
     /// version, or the rolling update heads for it. See [`Gates::may`].
     NewTarget,
@@ -36,7 +36,7 @@ pub enum Change {
 
 /// Something that holds changes back.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Hold {
+pub enum RolloutHold {
     /// The class can't be used.
     ClassProblem,
     /// The dependencies can't be resolved.
@@ -50,7 +50,7 @@ pub enum Hold {
     /// A dependency is not ready on the cluster. The text completes a sentence that ends with "waits".
     Dependency(String),
     /// The cluster lacks the latest version of a dependency.
-    Upgrade(Upgrade),
+    Upgrade(DependencyUpgrade),
     /// The version is so new that a change of a dependency may still follow, or a fix may have preceded a resume.
     Settling,
     /// An override that would change the cluster has no snapshot yet. New content must not come with its old version.
@@ -78,13 +78,13 @@ pub enum HoldScope {
 
 /// The upgrade of a dependency that a cluster waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Upgrade {
+pub struct DependencyUpgrade {
     pub dependency: String,
     pub has_failed: bool,
 }
 
-impl Upgrade {
-    fn awaited(&self) -> String {
+impl DependencyUpgrade {
+    fn wait_message(&self) -> String {
         let failed = if self.has_failed {
             ", whose newer version has failed,"
         } else {
@@ -94,9 +94,9 @@ impl Upgrade {
     }
 }
 
-impl Hold {
-    pub const fn stops(&self, change: Change) -> bool {
-        use Change::{
+impl RolloutHold {
+    pub const fn blocks_change(&self, change: RolloutChange) -> bool {
+        use RolloutChange::{
             CatchUp, Follow, NewTarget, Removal, Replacement, Rollback, Settings, Update,
         };
         let is_forward = matches!(change, Update | CatchUp | Follow);
@@ -115,7 +115,7 @@ impl Hold {
     }
 
     /// The gate that a user can skip to end the hold.
-    pub const fn gate(&self) -> Option<SkippableGate> {
+    pub const fn skippable_gate(&self) -> Option<SkippableGate> {
         match self {
             Self::Window(_) | Self::TimeZone(_) => Some(SkippableGate::Windows),
             Self::DependencyProblem | Self::Dependency(_) | Self::Upgrade(_) | Self::Settling => {
@@ -132,11 +132,12 @@ impl Hold {
     }
 
     pub fn is_window(&self) -> bool {
-        self.gate() == Some(SkippableGate::Windows)
+        self.skippable_gate() == Some(SkippableGate::Windows)
     }
 
     pub fn is_skipped(&self, skipped: &[SkippableGate]) -> bool {
-        self.gate().is_some_and(|gate| skipped.contains(&gate))
+        self.skippable_gate()
+            .is_some_and(|gate| skipped.contains(&gate))
     }
 
     pub const fn scope(&self) -> HoldScope {
@@ -158,7 +159,7 @@ impl Hold {
 
     /// What an update run reports while it waits for this hold on a cluster; none if runs don't wait for it.
     #[allow(clippy::match_same_arms, reason = "the reasons differ")]
-    pub fn wait(&self, gates: &Gates, cluster: &str) -> Option<Wait> {
+    pub fn to_run_wait(&self, gates: &Gates, cluster: &str) -> Option<Wait> {
         let stuck = |problem: Option<&Problem>| {
             let why = problem.map_or("its gates are unknown", |it| &it.message);
             Wait::stuck(format!("because {why}"))
@@ -168,12 +169,12 @@ impl Hold {
             Self::DependencyProblem => stuck(gates.dependency_problem()),
             Self::Paused => Wait::expected(format!(
                 "because the placement is {}",
-                gates.decided.pause()
+                gates.decided.pause_description()
             )),
             Self::Window(closed) => Wait::on_cluster(&format!("{},", closed.awaited()), cluster),
             Self::TimeZone(what) => Wait::on_cluster(&format!("for {what}"), cluster),
             Self::Dependency(what) => Wait::on_cluster(what, cluster),
-            Self::Upgrade(upgrade) => Wait::on_cluster(&upgrade.awaited(), cluster),
+            Self::Upgrade(upgrade) => Wait::on_cluster(&upgrade.wait_message(), cluster),
             Self::FirstTry => Wait::expected(format!(
                 "for the new copy on cluster {cluster} to become available"
             )),
@@ -187,7 +188,7 @@ impl Hold {
 
 /// The gates that clusters wait for.
 #[derive(Clone, Debug, Default)]
-pub struct Held {
+pub struct BlockingGates {
     pub by_problem: bool,
     pub by_pause: bool,
     /// The closed windows that open first.
@@ -200,38 +201,38 @@ pub struct Held {
     pub by_failed_dependency: bool,
 }
 
-impl Held {
-    pub fn add(&mut self, cluster: &str, hold: &Hold) {
+impl BlockingGates {
+    pub fn add(&mut self, cluster: &str, hold: &RolloutHold) {
         match hold {
-            Hold::ClassProblem | Hold::DependencyProblem => self.by_problem = true,
-            Hold::Paused => self.by_pause = true,
-            Hold::Window(closed) => {
+            RolloutHold::ClassProblem | RolloutHold::DependencyProblem => self.by_problem = true,
+            RolloutHold::Paused => self.by_pause = true,
+            RolloutHold::Window(closed) => {
                 let all = self.by_window.into_iter().chain([*closed]);
                 self.by_window = all.min_by_key(|it| it.opens_at.unwrap_or(Timestamp::MAX));
             }
-            Hold::TimeZone(what) => {
+            RolloutHold::TimeZone(what) => {
                 let sentence = || {
                     format!("Cluster {cluster} waits for its {what}, because a window uses that")
                 };
                 self.by_time_zone.get_or_insert_with(sentence);
             }
-            Hold::Dependency(what) => {
+            RolloutHold::Dependency(what) => {
                 self.by_dependency
                     .entry(cluster.to_owned())
                     .or_insert_with(|| what.clone());
             }
-            Hold::Upgrade(upgrade) => {
+            RolloutHold::Upgrade(upgrade) => {
                 self.by_dependency
                     .entry(cluster.to_owned())
-                    .or_insert_with(|| upgrade.awaited());
+                    .or_insert_with(|| upgrade.wait_message());
                 self.by_failed_dependency |= upgrade.has_failed;
             }
-            Hold::Settling
-            | Hold::Overrides
-            | Hold::Move
-            | Hold::FirstTry
-            | Hold::Turn
-            | Hold::Count => {}
+            RolloutHold::Settling
+            | RolloutHold::Overrides
+            | RolloutHold::Move
+            | RolloutHold::FirstTry
+            | RolloutHold::Turn
+            | RolloutHold::Count => {}
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 /// Where a placement has an earlier version than the one on the hub, or has not passed its checks. By default, nowhere.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Lag {
+pub struct RolloutLag {
     /// The latest version is not known yet, so every cluster may lack it.
     pub(crate) is_unknown: bool,
     pub(crate) clusters: BTreeSet<String>,
@@ -12,7 +12,7 @@ pub struct Lag {
     pub(crate) has_failed: bool,
 }
 
-impl Lag {
+impl RolloutLag {
     /// The value until the placement has had a plan.
     #[must_use]
     pub fn unknown() -> Self {

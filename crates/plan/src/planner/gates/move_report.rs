@@ -21,11 +21,11 @@ pub struct MoveReport {
 
 impl MoveReport {
     /// Adds a sentence to a condition.
-    pub fn note(&mut self, condition: MoveCondition, state: MoveState, sentence: String) {
+    pub fn add_message(&mut self, condition: MoveCondition, state: MoveState, sentence: String) {
         self.notes.push((condition, state, sentence));
     }
 
-    pub fn has(&self, condition: MoveCondition) -> bool {
+    pub fn has_condition(&self, condition: MoveCondition) -> bool {
         self.notes.iter().any(|(of, ..)| *of == condition)
     }
 
@@ -51,7 +51,7 @@ impl MoveReport {
         Some(NewCondition {
             type_: condition.as_str(),
             status: match urgency(state) {
-                Urgency::NoService | Urgency::ExtraCopy => Status::False,
+                MoveUrgency::NoService | MoveUrgency::ExtraCopy => Status::False,
                 _ if is_down => Status::False,
                 _ => Status::True,
             },
@@ -64,7 +64,7 @@ impl MoveReport {
 
 /// The most urgent is first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Urgency {
+enum MoveUrgency {
     NoService,
     ExtraCopy,
     Moving,
@@ -73,13 +73,13 @@ enum Urgency {
     Idle,
 }
 
-const fn urgency(state: MoveState) -> Urgency {
+const fn urgency(state: MoveState) -> MoveUrgency {
     match state {
-        MoveState::NotNeeded => Urgency::Idle,
-        MoveState::FailedOver => Urgency::Moved,
-        MoveState::Waiting => Urgency::Waiting,
-        MoveState::Moving => Urgency::Moving,
-        MoveState::RemovalBlocked => Urgency::ExtraCopy,
-        _ => Urgency::NoService,
+        MoveState::NotNeeded => MoveUrgency::Idle,
+        MoveState::FailedOver => MoveUrgency::Moved,
+        MoveState::Waiting => MoveUrgency::Waiting,
+        MoveState::Moving => MoveUrgency::Moving,
+        MoveState::RemovalBlocked => MoveUrgency::ExtraCopy,
+        _ => MoveUrgency::NoService,
     }
 }

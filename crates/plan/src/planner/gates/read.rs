@@ -36,7 +36,7 @@ impl Gates {
     pub fn from_source(picture: &Picture, source: &dyn GateSource) -> Self {
         let (placement, key) = (&*picture.placement, picture.key());
         let (decided, has_dependents) = (Decided::of(picture), source.has_dependents());
-        let dependencies = dependencies(picture, source);
+        let dependencies = read_dependencies(picture, source);
         let admitted = |class: Arc<Class>| class.admits(&key).map(|()| class);
         let class = class_of(placement).map(|name| source.class(name).and_then(admitted));
         let is_invalid = matches!(&class, Some(Err(it)) if it.reason == GateReason::ClassInvalid);
@@ -50,14 +50,16 @@ impl Gates {
         let record = auto_run
             .filter(|_| picture.is_external())
             .map(|_| AutoRunRecord::of(placement));
-        let succeeded = record.iter().filter_map(AutoRunRecord::succeeded);
+        let succeeded = record
+            .iter()
+            .filter_map(AutoRunRecord::last_succeeded_version);
         let succeeded_overrides =
-            existing(succeeded.flat_map(RecordedVersion::override_keys), source);
-        let mut earlier = overrides_to_return_to(picture, &decided, record.as_ref());
+            existing_override_snapshots(succeeded.flat_map(RecordedVersion::override_keys), source);
+        let mut earlier = rollback_override_keys(picture, &decided, record.as_ref());
         if has_failover {
-            earlier.extend(overrides_to_fail_over_with(picture));
+            earlier.extend(failover_override_keys(picture));
         }
-        let mut earlier_overrides = existing(earlier, source);
+        let mut earlier_overrides = existing_override_snapshots(earlier, source);
         earlier_overrides.extend(succeeded_overrides.clone());
         let checked = picture.runs.iter().filter(|_| class.is_some());
         let evictions = source.open_evictions(picture);
@@ -69,7 +71,7 @@ impl Gates {
         let mut gates = Self {
             is_external: class.is_some() && picture.is_external(),
             checks: checked.flat_map(|open| source.checks(&open.run)).collect(),
-            strategy: auto_run.and_then(|it| strategy(it, &key, source)),
+            strategy: auto_run.and_then(|it| find_update_strategy(it, &key, source)),
             dependents: dependents_by_cluster(picture, source),
             runs: if needs_runs {
                 source.runs(&key)
@@ -102,7 +104,7 @@ impl Gates {
     }
 }
 
-fn dependencies(
+fn read_dependencies(
     picture: &Picture,
     source: &dyn GateSource,
 ) -> Option<Result<Vec<Dependency>, Problem>> {
@@ -111,7 +113,7 @@ fn dependencies(
     Some(resolve(&picture.placement, source).map(|all| all.iter().map(read).collect()))
 }
 
-fn strategy(
+fn find_update_strategy(
     auto_run: &AutoRun,
     placement: &ObjectKey,
     source: &dyn GateSource,
@@ -128,7 +130,7 @@ fn is_moving(picture: &Picture) -> bool {
 }
 
 /// The override snapshots that a rollback, the open runs and the record's preceding version name.
-fn overrides_to_return_to(
+fn rollback_override_keys(
     picture: &Picture,
     decided: &Decided,
     record: Option<&AutoRunRecord>,
@@ -147,7 +149,7 @@ fn overrides_to_return_to(
 }
 
 /// The override snapshots of the earlier versions that a replacement may get.
-fn overrides_to_fail_over_with(picture: &Picture) -> BTreeSet<ObjectKey> {
+fn failover_override_keys(picture: &Picture) -> BTreeSet<ObjectKey> {
     let mut keys = BTreeSet::new();
     if slots::is_pick_n(picture) {
         let versions = |it: &Arc<Binding>| [LAST_AVAILABLE.get(it), PREVIOUS_VERSION.get(it)];
@@ -159,7 +161,7 @@ fn overrides_to_fail_over_with(picture: &Picture) -> BTreeSet<ObjectKey> {
 }
 
 /// The override snapshots with these keys, as far as they exist.
-fn existing(
+fn existing_override_snapshots(
     keys: impl IntoIterator<Item = ObjectKey>,
     source: &dyn GateSource,
 ) -> BTreeMap<ObjectKey, Version> {
@@ -195,7 +197,7 @@ fn dependents_by_cluster(
     // This reads all placements, so it waits for the end of an outage. No move removes an unreachable copy.
     let answers = |it: &&&Arc<Binding>| !picture.unreachable.contains(&it.spec.target_cluster);
     let may_remove = picture.placement.annotations().contains_key(REBALANCE)
-        || slots::shared(picture)
+        || slots::multi_copy_groups(picture)
             .values()
             .any(|it| it.iter().filter(answers).count() > 1);
     if !may_remove {

@@ -14,7 +14,7 @@ use windlass_status::conditions::{NewCondition, remove, set};
 
 use super::Gates;
 use super::division_report::DivisionReport;
-use super::hold::Held;
+use super::hold::BlockingGates;
 use super::move_report::MoveReport;
 use crate::planner::picture::Picture;
 
@@ -27,13 +27,13 @@ const USE_EXTERNAL: &str = "to use all of it, set spec.strategy.type to External
 
 /// The state of one gate.
 #[derive(Clone, Debug)]
-pub struct Note {
+pub struct GateNote {
     is_true: bool,
     pub reason: GateReason,
     pub message: String,
 }
 
-impl Note {
+impl GateNote {
     pub fn new(reason: GateReason, message: &str) -> Self {
         use GateReason::{ClassValid, DependenciesMet, RunInProgress, UpToDate};
         Self {
@@ -48,7 +48,7 @@ impl Note {
     }
 
     /// Whether the placement needs a user's action. A missing object may come with the same apply.
-    pub const fn state(&self) -> State {
+    pub const fn readiness_state(&self) -> State {
         match self.reason {
             GateReason::ClassInvalid
             | GateReason::ClassNotAllowed
@@ -65,12 +65,12 @@ impl Note {
 /// The state of a placement's gates. A gate without a note has no condition.
 #[derive(Debug, Default)]
 pub struct Report {
-    pub class: Option<Note>,
-    pub auto_run: Option<Note>,
+    pub class: Option<GateNote>,
+    pub auto_run: Option<GateNote>,
     /// The part of the class that can't apply.
-    unused: Option<Note>,
+    unused: Option<GateNote>,
     /// The pause, while it lasts.
-    pause: Option<Note>,
+    pause: Option<GateNote>,
     /// Who has ended the last pause.
     resumed: Option<String>,
     /// The condition Paused stays as it is, because the end of the pause has not taken effect.
@@ -81,13 +81,13 @@ pub struct Report {
     pub newer: Option<String>,
     /// The active run is a rollback, which no pause holds.
     pub is_going_back: bool,
-    window: Option<Note>,
-    dependencies: Option<Note>,
+    window: Option<GateNote>,
+    dependencies: Option<GateNote>,
     /// Conditions that stay as they are, because the plan could not decide them.
     pub kept: Vec<GateCondition>,
     /// What the run waits for while its checks measure.
-    pub measuring: Option<Note>,
-    pub held: Held,
+    pub measuring: Option<GateNote>,
+    pub held: BlockingGates,
     pub division: DivisionReport,
     pub moves: MoveReport,
     /// The selectors find nothing, and that edit is held.
@@ -98,26 +98,29 @@ pub struct Report {
 
 impl Report {
     /// Adds the notes about the class, a pause, the windows and the dependencies.
-    pub fn add(&mut self, picture: &Picture, gates: &Gates, held: Held) {
+    pub fn add_gate_notes(&mut self, picture: &Picture, gates: &Gates, held: BlockingGates) {
         self.class = gates.class.as_ref().map(|class| match class {
-            Ok(class) => Note::new(GateReason::ClassValid, &applies(class, picture)),
-            Err(problem) => Note::of_problem(problem),
+            Ok(class) => GateNote::new(
+                GateReason::ClassValid,
+                &class_applies_message(class, picture),
+            ),
+            Err(problem) => GateNote::of_problem(problem),
         });
         self.unused = gates.class().and_then(|class| {
-            let (name, unused) = (class.name(), unused(class, picture)?);
+            let (name, unused) = (class.name(), unused_class_settings(class, picture)?);
             let message = format!(
                 "PlacementClass {name} can't apply {unused} to a rolling update; {USE_EXTERNAL}"
             );
-            Some(Note::new(GateReason::StrategyNotExternal, &message))
+            Some(GateNote::new(GateReason::StrategyNotExternal, &message))
         });
         let decided = &gates.decided;
         if decided.is_paused() {
             let message = format!(
                 "The placement is {}; to continue: windlass resume {}",
-                decided.pause(),
+                decided.pause_description(),
                 picture.key()
             );
-            self.pause = Some(Note::new(GateReason::Paused, &message));
+            self.pause = Some(GateNote::new(GateReason::Paused, &message));
         } else if decided.get(keys::PAUSE).is_some() {
             self.resumed = Some(format!(
                 "The placement was resumed{}",
@@ -128,10 +131,10 @@ impl Report {
             .by_window
             .map(|it| format!("The rollout waits {}", it.awaited()));
         let closed = held.by_time_zone.clone().or(closed);
-        self.window = closed.map(|message| Note::new(GateReason::WindowClosed, &message));
+        self.window = closed.map(|message| GateNote::new(GateReason::WindowClosed, &message));
         self.dependencies = gates.dependencies.as_ref().map(|all| match all {
-            Ok(_) => waiting(picture, &held),
-            Err(problem) => Note::of_problem(problem),
+            Ok(_) => dependencies_note(picture, &held),
+            Err(problem) => GateNote::of_problem(problem),
         });
         if picture.unselected.is_some() && !gates.is_empty() {
             self.kept = vec![GateCondition::WindowOpen, GateCondition::AutoRun];
@@ -139,19 +142,19 @@ impl Report {
         self.held = held;
     }
 
-    pub const fn pause(&self) -> Option<&Note> {
+    pub const fn pause_note(&self) -> Option<&GateNote> {
         self.pause.as_ref()
     }
 
     /// Whether the placement names a class or dependencies, or is paused.
-    pub const fn has_any(&self) -> bool {
+    pub const fn has_any_gate(&self) -> bool {
         self.class.is_some() || self.dependencies.is_some() || self.pause.is_some()
     }
 
     /// The gate that the rollout waits for. `is_idle`: under strategy External, no run is updating a cluster.
-    pub fn blocker(&self, is_idle: bool) -> Option<&Note> {
+    pub fn rollout_blocker(&self, is_idle: bool) -> Option<&GateNote> {
         let per_cluster = [GateReason::DependencyNotReady, GateReason::DependencyFailed];
-        let is_problem = |note: &&Note| !note.is_true && !per_cluster.contains(&note.reason);
+        let is_problem = |note: &&GateNote| !note.is_true && !per_cluster.contains(&note.reason);
         let problems = self.class.iter().chain(&self.dependencies);
         let problems = problems
             .filter(is_problem)
@@ -171,7 +174,7 @@ impl Report {
     }
 
     /// Why a version that all clusters have is not accepted: its checks still measure, or its run did not succeed.
-    pub fn objection(&self) -> Option<&Note> {
+    pub fn readiness_blocker(&self) -> Option<&GateNote> {
         let failed = self.auto_run.as_ref();
         let failed = failed.filter(|note| note.reason == GateReason::VersionNotRolledOut);
         self.measuring.as_ref().or(failed)
@@ -264,7 +267,7 @@ impl Report {
 }
 
 /// The parts of a class that need strategy External, if the placement has another one.
-fn unused(class: &Class, picture: &Picture) -> Option<&'static str> {
+fn unused_class_settings(class: &Class, picture: &Picture) -> Option<&'static str> {
     let spec = Some(class.spec()).filter(|_| !picture.is_external())?;
     match (spec.auto_run.is_some(), spec.checks.is_empty()) {
         (true, false) => Some("its autoRun and checks"),
@@ -278,9 +281,9 @@ fn unused(class: &Class, picture: &Picture) -> Option<&'static str> {
     }
 }
 
-fn applies(class: &Class, picture: &Picture) -> String {
+fn class_applies_message(class: &Class, picture: &Picture) -> String {
     let name = class.name();
-    match unused(class, picture) {
+    match unused_class_settings(class, picture) {
         None => format!("PlacementClass {name} applies"),
         Some(unused) => {
             format!("PlacementClass {name} applies, except for {unused}; {USE_EXTERNAL}")
@@ -288,10 +291,10 @@ fn applies(class: &Class, picture: &Picture) -> String {
     }
 }
 
-fn waiting(picture: &Picture, held: &Held) -> Note {
+fn dependencies_note(picture: &Picture, held: &BlockingGates) -> GateNote {
     let count = held.by_dependency.len();
     if count == 0 {
-        return Note::new(
+        return GateNote::new(
             GateReason::DependenciesMet,
             "No cluster waits for a dependency",
         );
@@ -308,11 +311,11 @@ fn waiting(picture: &Picture, held: &Held) -> Note {
     }
     let message = format!("Cluster {}", parts.join("; "));
     if !held.by_failed_dependency {
-        return Note::new(GateReason::DependencyNotReady, &message);
+        return GateNote::new(GateReason::DependencyNotReady, &message);
     }
     let message = format!(
         "{message}. Fix or revert the dependency, or run windlass run skip {} --dependencies",
         picture.key()
     );
-    Note::new(GateReason::DependencyFailed, &message)
+    GateNote::new(GateReason::DependencyFailed, &message)
 }

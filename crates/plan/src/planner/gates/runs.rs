@@ -15,7 +15,7 @@ use windlass_gates::Class;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used};
 
-use super::auto_run_record::{Intent, digest, is_automatic};
+use super::auto_run_record::{AutoRunIntent, digest, is_automatic};
 use crate::removal::selected;
 
 /// Whether a run only takes clusters back, so that no gate applies to it. An automatic run does if it returns to a
@@ -24,7 +24,7 @@ use crate::removal::selected;
 #[must_use]
 pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     if is_automatic(run) {
-        return Intent::of(run).is_some_and(|intent| intent.is_return);
+        return AutoRunIntent::of(run).is_some_and(|intent| intent.is_return);
     }
     let Some(index) = index_used(run).filter(|_| !run.annotations().contains_key(keys::RETRY_OF))
     else {
@@ -60,7 +60,11 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
 }
 
 /// Why a class can't gate the runs of a strategy.
-pub fn unknown_stage(class: &Class, name: &str, strategy: &UpdateStrategySpec) -> Option<String> {
+pub fn unknown_stage_error(
+    class: &Class,
+    name: &str,
+    strategy: &UpdateStrategySpec,
+) -> Option<String> {
     let is_unknown = |stage: &&String| strategy.stages.iter().all(|it| it.name != **stage);
     let of_check = class.checks().iter().find_map(|check| {
         let stage = check.stages().iter().find(is_unknown)?;

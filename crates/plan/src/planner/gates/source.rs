@@ -10,7 +10,7 @@ use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
 
 use super::Due;
-use super::lag::Lag;
+use super::lag::RolloutLag;
 use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
 use crate::overrides::version::Version;
@@ -41,10 +41,10 @@ pub trait GateSource: Placements {
     /// The last valid form of a class that is invalid now.
     fn last_valid_class(&self, name: &str) -> Option<Arc<Class>>;
     /// Where a dependency lacks its latest version.
-    fn lag(&self, dependency: &ObjectKey) -> Arc<Lag>;
+    fn lag(&self, dependency: &ObjectKey) -> Arc<RolloutLag>;
     /// The placements that depend directly on this one.
     fn dependents(&self) -> Vec<ObjectKey>;
-    /// Whether another placement needs the [`Lag`] of this one.
+    /// Whether another placement needs the [`RolloutLag`] of this one.
     fn has_dependents(&self) -> bool;
     /// The fleet's brake on failovers.
     fn brake(&self, picture: &Picture) -> Brake;

@@ -10,7 +10,7 @@ use windlass_gates::windows::{ApplicableWindows, Closed, ClusterStageAndLabels, 
 use windlass_scheduler::selector::Selector;
 
 use super::Gates;
-use super::hold::Hold;
+use super::hold::RolloutHold;
 use crate::planner::picture::Picture;
 use crate::record::Labels;
 
@@ -59,36 +59,41 @@ impl<'a> WindowStates<'a> {
     }
 
     /// What holds a cluster if its windows allow no update now.
-    pub fn hold(&self, cluster: &str, labels: &Labels) -> Option<Hold> {
+    pub fn hold_for_cluster(&self, cluster: &str, labels: &Labels) -> Option<RolloutHold> {
         let windows = self.windows?;
         let by_labels = || Some(self.stages.iter().find(|(_, it)| it.matches(labels))?.0);
         let stage = by_labels().or_else(|| self.in_runs.get(cluster).copied());
         if stage.is_some() || windows.stages().next().is_none() {
-            return self.hold_in(windows, stage, labels);
+            return self.hold_for_stage(windows, stage, labels);
         }
         // The cluster may belong to any stage, so the windows of each must be open.
         let mut named = windows.stages();
-        named.find_map(|stage| self.hold_in(windows, Some(stage), labels))
+        named.find_map(|stage| self.hold_for_stage(windows, Some(stage), labels))
     }
 
-    fn hold_in(&self, windows: &Windows, stage: Option<&str>, labels: &Labels) -> Option<Hold> {
+    fn hold_for_stage(
+        &self,
+        windows: &Windows,
+        stage: Option<&str>,
+        labels: &Labels,
+    ) -> Option<RolloutHold> {
         match windows.applicable_to(ClusterStageAndLabels { stage, labels }) {
-            Err(what) => Some(Hold::TimeZone(what)),
+            Err(what) => Some(RolloutHold::TimeZone(what)),
             Ok(applying) => {
                 let mut known = self.known.borrow_mut();
                 let state = known
                     .entry(applying)
                     .or_insert_with_key(|it| windows.closed_state_for(it, self.now));
-                state.map(Hold::Window)
+                state.map(RolloutHold::Window)
             }
         }
     }
 
     /// The state of the windows, if they are closed, and none of them depends on the cluster.
-    pub fn common(&self) -> Option<Closed> {
+    pub fn common_closed_window(&self) -> Option<Closed> {
         self.windows.filter(|it| it.are_same_for_all_clusters())?;
-        match self.hold("", &Labels::new())? {
-            Hold::Window(closed) => Some(closed),
+        match self.hold_for_cluster("", &Labels::new())? {
+            RolloutHold::Window(closed) => Some(closed),
             _ => None,
         }
     }

@@ -10,30 +10,33 @@ use windlass_api::text;
 use windlass_scheduler::division::{Quota, Rules};
 use windlass_scheduler::{ClusterView, Schedule, tolerates};
 
-use super::Moves;
-use super::slot::{Slot, SlotCopy};
-use super::working::version_for;
+use super::MoveDecisions;
+use super::slot::{ClusterCopy, ScheduledCopy};
+use super::working::version_for_new_copy;
 use crate::move_plan::{Phase, Step};
-use crate::planner::cluster::{ClusterPlan, Origin};
-use crate::planner::context::Context;
-use crate::planner::gates::hold::Hold;
+use crate::planner::cluster::{ClusterPlan, VersionOrigin};
+use crate::planner::context::PlanContext;
+use crate::planner::gates::hold::RolloutHold;
 use crate::planner::replicas;
-use crate::planner::scheduling::{clusters, exclude, holding, schedule_with};
-use crate::record::StageOf;
+use crate::planner::scheduling::{
+    cluster_views, existing_binding_for, mark_unschedulable, schedule_with_policy,
+};
+use crate::record::InheritedStage;
 
 /// Maximum number of rejected clusters that a message names.
 pub(super) const NAMED: usize = 3;
 
 /// What a new copy needs, whatever the policy says.
-pub(super) struct Needs<'a> {
-    context: &'a Context<'a>,
+pub(super) struct NewCopyRequirements<'a> {
+    context: &'a PlanContext<'a>,
     /// The rules for divided replicas, unless the clusters get equal shares.
     rules: Option<Rules<'a>>,
 }
 
-impl<'a> Needs<'a> {
-    pub fn of(context: &'a Context<'a>) -> Self {
-        let divides = replicas::workloads(context.gates).is_some_and(|it| !it.divided.is_empty());
+impl<'a> NewCopyRequirements<'a> {
+    pub fn of(context: &'a PlanContext<'a>) -> Self {
+        let divides =
+            replicas::workloads_to_divide(context.gates).is_some_and(|it| !it.divided.is_empty());
         let spec = context
             .gates
             .class()
@@ -41,7 +44,7 @@ impl<'a> Needs<'a> {
         let rules = spec.filter(|_| divides).and_then(|it| Rules::new(it).ok());
         let applies = |rules: &Rules<'_>| {
             context
-                .selected()
+                .selected_bindings()
                 .any(|it| rules.quota(context.labels(it.cluster)).is_some())
         };
         Self {
@@ -51,7 +54,7 @@ impl<'a> Needs<'a> {
     }
 
     /// The most replicas of a divided workload that a cluster may get.
-    fn room(&self, cluster: &str) -> u32 {
+    fn replica_capacity(&self, cluster: &str) -> u32 {
         let quota = |rules: &Rules<'_>| {
             rules
                 .quota(self.context.labels(cluster))
@@ -64,7 +67,7 @@ impl<'a> Needs<'a> {
     }
 
     /// Why a cluster can't get a new copy.
-    pub fn obstacle(&self, cluster: &str) -> Option<String> {
+    pub fn why_ineligible(&self, cluster: &str) -> Option<String> {
         if self
             .context
             .member(cluster)
@@ -74,16 +77,16 @@ impl<'a> Needs<'a> {
             return Some("it is not healthy".to_owned());
         } else if self.context.member(cluster).is_some_and(are_nodes_down) {
             return Some("none of its nodes is ready".to_owned());
-        } else if self.room(cluster) == 0 {
+        } else if self.replica_capacity(cluster) == 0 {
             return Some("the rules of the class give it no replicas".to_owned());
         }
-        let dependency = self.context.gates.dependency(cluster)?;
+        let dependency = self.context.gates.dependency_wait_message(cluster)?;
         Some(format!("it waits {dependency}"))
     }
 }
 
 /// Whether a copy's cluster takes no new placements, for example because somebody has cordoned it during its outage.
-pub(super) fn is_tainted(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> bool {
+pub(super) fn is_tainted(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool {
     let tolerations = context
         .picture
         .policy()
@@ -98,7 +101,7 @@ pub(super) fn is_tainted(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> bool
 }
 
 /// The clusters that the policy would add to those that stay.
-pub(super) struct Candidates {
+pub(super) struct CandidateClusters {
     pub found: Vec<ClusterDecision>,
     /// Why there are no more.
     pub why_not: String,
@@ -106,45 +109,51 @@ pub(super) struct Candidates {
 
 /// Asks the scheduler for `count` more clusters. `staying` counts for the topology spread. Clusters that may run
 /// `replicas` come before those that may run only some of them.
-pub(super) fn candidates(
-    context: &Context<'_>,
+pub(super) fn find_candidate_clusters(
+    context: &PlanContext<'_>,
     schedule: &Schedule,
     staying: &BTreeSet<&str>,
     count: usize,
     replicas: u32,
-) -> Candidates {
-    let needs = Needs::of(context);
-    let roomy = with_room(&needs, schedule, staying, count, replicas);
+) -> CandidateClusters {
+    let needs = NewCopyRequirements::of(context);
+    let roomy = candidates_with_capacity(&needs, schedule, staying, count, replicas);
     match roomy.found.len() < count && needs.rules.is_some() {
-        true => with_room(&needs, schedule, staying, count, 0),
+        true => candidates_with_capacity(&needs, schedule, staying, count, 0),
         false => roomy,
     }
 }
 
-fn with_room(
-    needs: &Needs<'_>,
+fn candidates_with_capacity(
+    needs: &NewCopyRequirements<'_>,
     schedule: &Schedule,
     staying: &BTreeSet<&str>,
     count: usize,
     replicas: u32,
-) -> Candidates {
+) -> CandidateClusters {
     let picture = needs.context.picture;
     let bound = picture.bindings.iter().map(|it| &*it.spec.target_cluster);
     let selected = schedule.selected.iter().map(|it| &*it.cluster_name);
     let taken: BTreeSet<&str> = bound.chain(selected).collect();
-    let mut views: Vec<ClusterView<'_>> = clusters(picture).collect();
+    let mut views: Vec<ClusterView<'_>> = cluster_views(picture).collect();
     let mut obstacles = BTreeMap::new();
     for view in &mut views {
-        let obstacle = needs.obstacle(view.name);
-        if taken.contains(view.name) || obstacle.is_some() || needs.room(view.name) < replicas {
-            exclude(view);
+        let obstacle = needs.why_ineligible(view.name);
+        if taken.contains(view.name)
+            || obstacle.is_some()
+            || needs.replica_capacity(view.name) < replicas
+        {
+            mark_unschedulable(view);
         }
         obstacles.extend(obstacle.map(|why| (view.name, why)));
     }
     let mut policy = picture.policy().cloned().unwrap_or_default();
     policy.number_of_clusters = i32::try_from(staying.len() + count).ok();
-    let existing: Vec<_> = staying.iter().map(|it| holding(it, true)).collect();
-    let mut result = schedule_with(picture, Some(&policy), &views, &existing);
+    let existing: Vec<_> = staying
+        .iter()
+        .map(|it| existing_binding_for(it, true))
+        .collect();
+    let mut result = schedule_with_policy(picture, Some(&policy), &views, &existing);
     let is_new = |decision: &ClusterDecision| !taken.contains(&*decision.cluster_name);
     result.selected.retain(is_new);
     result.unselected.retain(is_new);
@@ -152,7 +161,7 @@ fn with_room(
         let why = obstacles.get(&*it.cluster_name).unwrap_or(&it.reason);
         format!("{} ({why})", it.cluster_name)
     };
-    Candidates {
+    CandidateClusters {
         why_not: match result.unselected.is_empty() {
             true => "the fleet has no cluster without the placement; add one".to_owned(),
             false => text::some_of(result.unselected.iter().map(why), NAMED),
@@ -162,7 +171,7 @@ fn with_room(
 }
 
 /// A new copy for a slot.
-pub(super) struct Addition {
+pub(super) struct NewCopy {
     /// The position of the copy whose version it gets.
     pub source: usize,
     pub decision: ClusterDecision,
@@ -172,12 +181,12 @@ pub(super) struct Addition {
 }
 
 /// Selects the cluster of a new copy. It gets its version at once, so neither `maxSurge` nor a gate limits it.
-pub(super) fn add(
-    context: &Context<'_>,
-    slot: &mut Slot<'_, '_>,
-    addition: Addition,
+pub(super) fn add_new_copy(
+    context: &PlanContext<'_>,
+    slot: &mut ScheduledCopy<'_, '_>,
+    addition: NewCopy,
     schedule: &mut Schedule,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) {
     let new = ClusterPlan::new(context, addition.decision.clone());
     let Some((mut new, source)) = new.zip(slot.copies.get(addition.source)) else {
@@ -187,9 +196,9 @@ pub(super) fn add(
         "Adding a copy on cluster {}, because {}",
         new.name, addition.cause
     );
-    moves.take(Step {
+    moves.add_step(Step {
         binding: new.binding_name.clone(),
-        ..source.step(
+        ..source.new_move_step(
             Phase::Started,
             addition.record.reason,
             Some(&new.name),
@@ -204,16 +213,16 @@ pub(super) fn add(
             .record
             .stage_of
             .clone()
-            .unwrap_or(StageOf { cluster, labels });
+            .unwrap_or(InheritedStage { cluster, labels });
         new.record.stage_of =
             Some(home).filter(|it| it.cluster != new.name && context.picture.is_external());
     }
     new.record.replacement = Some(addition.record);
     new.record.tried_since = Some(context.picture.now);
-    if let Some(version) = version_for(context, source.stored, reason, &new.name) {
-        new.give(version, Origin::Inherited);
+    if let Some(version) = version_for_new_copy(context, source.stored, reason, &new.name) {
+        new.assign_version(version, VersionOrigin::Inherited);
     }
-    new.holds.push(Hold::Move);
+    new.holds.push(RolloutHold::Move);
     schedule.unselected.retain(|it| it.cluster_name != new.name);
     schedule.selected.push(addition.decision);
     let selected = &mut schedule.selected;

@@ -9,39 +9,45 @@ use jiff::Timestamp;
 use windlass_api::moves::{MoveReason, Replacement};
 use windlass_status::duration;
 
-use super::Moves;
-use super::slot::{SlotCopy, plus};
+use super::MoveDecisions;
+use super::slot::{ClusterCopy, saturating_add_duration};
 use crate::binding_status::replicas::is_unschedulable;
-use crate::planner::context::Context;
+use crate::planner::context::PlanContext;
 
 /// The most copies of a slot. An app that can run nowhere must not spread over the fleet, and no move removes a copy
 /// with volumes.
-pub(super) const fn most_copies(record: &Replacement) -> usize {
+pub(super) const fn max_copies(record: &Replacement) -> usize {
     if record.has_volumes { 3 } else { 10 }
 }
 
 /// When a new copy must be available; none without failover settings.
-pub(super) fn deadline(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Option<Timestamp> {
-    Some(plus(
+pub(super) fn availability_deadline(
+    context: &PlanContext<'_>,
+    copy: &ClusterCopy<'_, '_>,
+) -> Option<Timestamp> {
+    Some(saturating_add_duration(
         copy.record.tried_since?,
-        context.failover()?.timeout(),
+        context.failover_settings()?.timeout(),
     ))
 }
 
 /// Why a replacement on a cluster that answers does not work, as the end of a sentence about that cluster. The copy
 /// of a rebalance or an eviction may take its time, unless another one of its slot is lost.
-pub(super) fn failure(
-    context: &Context<'_>,
+pub(super) fn replacement_failure_message(
+    context: &PlanContext<'_>,
     lost: &BTreeSet<&str>,
-    copy: &SlotCopy<'_, '_>,
-    moves: &mut Moves,
+    copy: &ClusterCopy<'_, '_>,
+    moves: &mut MoveDecisions,
 ) -> Option<String> {
-    let is_needed =
-        copy.reason() == Some(MoveReason::Failover) || !lost.is_empty() || copy.is_failed_over();
-    let is_trying =
-        copy.is_arriving() && is_needed && copy.has_version() && copy.record.tried_since.is_some();
+    let is_needed = copy.move_reason() == Some(MoveReason::Failover)
+        || !lost.is_empty()
+        || copy.is_failed_over();
+    let is_trying = copy.is_pending_replacement()
+        && is_needed
+        && copy.has_version()
+        && copy.record.tried_since.is_some();
     let settings = context
-        .failover()
+        .failover_settings()
         .filter(|_| is_trying && copy.can_be_tried() && !copy.is_evicting())?;
     if !copy.is_healthy() {
         return Some("has no ready node".to_owned());
@@ -51,10 +57,10 @@ pub(super) fn failure(
         return Some("has not become available".to_owned());
     }
     // A copy whose objects can't be tracked only waits for a period.
-    let at =
-        deadline(context, copy).filter(|_| !copy.stored.has_been_available(context.picture))?;
+    let at = availability_deadline(context, copy)
+        .filter(|_| !copy.stored.has_been_available(context.picture))?;
     if at > context.picture.now {
-        moves.wake(at);
+        moves.requeue_at(at);
         return None;
     }
     // After a restart, the stored status may be outdated.

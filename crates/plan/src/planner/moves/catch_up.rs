@@ -1,11 +1,11 @@
 //! Keeps a copy that has failed over at the version of the one that does its work.
 
-use super::slot::{SlotCopy, open_run};
+use super::slot::{ClusterCopy, active_run_name};
 use super::working::has_failed;
-use crate::planner::cluster::Origin;
-use crate::planner::context::Context;
-use crate::planner::gates::hold::Change;
-use crate::planner::stand_in::{follows, has_latest, version_for};
+use crate::planner::cluster::VersionOrigin;
+use crate::planner::context::PlanContext;
+use crate::planner::gates::hold::RolloutChange;
+use crate::planner::stand_in::{has_latest_version, has_version_of_source, inherited_version};
 
 /// Returns whether `copy` asks for the version of `keeper`. A rolling update brings it there. Update runs skip it, so
 /// it takes that version here, also while its cluster is unhealthy: it may have to serve as soon as it is back.
@@ -14,16 +14,17 @@ use crate::planner::stand_in::{follows, has_latest, version_for};
 /// |---|---|
 /// | older, as after a rollback | at once |
 /// | otherwise | when it is available and has not failed its run, no run is under way, and the gates are open |
-pub(super) fn catch_up(
-    context: &Context<'_>,
-    keeper: &SlotCopy<'_, '_>,
-    copy: &mut SlotCopy<'_, '_>,
+pub(super) fn catch_up_with_active_copy(
+    context: &PlanContext<'_>,
+    keeper: &ClusterCopy<'_, '_>,
+    copy: &mut ClusterCopy<'_, '_>,
 ) -> bool {
     if !context.picture.is_external() {
-        return follows(context, copy.stored, keeper.stored) || has_latest(context, copy.stored);
+        return has_version_of_source(context, copy.stored, keeper.stored)
+            || has_latest_version(context, copy.stored);
     }
-    let has = copy.had();
-    let version = version_for(context, keeper.stored, copy.name, has);
+    let has = copy.version_before_plan();
+    let version = inherited_version(context, keeper.stored, copy.name, has);
     let Some(version) =
         version.filter(|it| has.is_none_or(|has| has.assignment() != it.assignment()))
     else {
@@ -32,18 +33,18 @@ pub(super) fn catch_up(
     let index = |name: &str| context.picture.groups.by_name(name).map(|(index, _)| index);
     let is_older = index(&version.snapshot) < has.and_then(|it| index(&it.snapshot));
     let is_proven = keeper.is_available()
-        && open_run(context).is_none()
+        && active_run_name(context).is_none()
         && !keeper
-            .had()
+            .version_before_plan()
             .is_some_and(|it| has_failed(context, keeper.name, it));
     let change = if is_older {
-        Change::Revert
+        RolloutChange::Revert
     } else {
-        Change::Follow
+        RolloutChange::Follow
     };
     let has_content = has.is_some_and(|it| it.has_content_of(&version));
-    if (is_older || is_proven) && copy.may(change) {
-        copy.give(version, Origin::Inherited);
+    if (is_older || is_proven) && copy.request_change(change) {
+        copy.assign_version(version, VersionOrigin::Inherited);
     }
     has_content
 }

@@ -10,19 +10,19 @@ use windlass_gates::Failover;
 use windlass_scheduler::Schedule;
 use windlass_status::duration;
 
-use super::additions::{Addition, NAMED, add, candidates};
-use super::attempts::{failure, most_copies};
-use super::slot::{Slot, SlotCopy};
-use super::timers::{Loss, braked, loss};
-use super::volumes::{UNREAD, volumes};
-use super::{Moves, sharing};
+use super::additions::{NAMED, NewCopy, add_new_copy, find_candidate_clusters};
+use super::attempts::{max_copies, replacement_failure_message};
+use super::slot::{ClusterCopy, ScheduledCopy};
+use super::timers::{FailoverTiming, failover_limit_message, failover_timing};
+use super::volumes::{UNREAD, detect_volumes};
+use super::{MoveDecisions, sharing};
 use crate::move_plan::Phase;
-use crate::planner::context::Context;
+use crate::planner::context::PlanContext;
 use crate::planner::replicas;
 use crate::planner::slots::is_pick_n;
 
 /// A slot in which no copy can do the work.
-pub(super) struct Need {
+pub(super) struct ReplacementRequest {
     slot: usize,
     /// The copy that did it last.
     source: usize,
@@ -32,26 +32,28 @@ pub(super) struct Need {
 }
 
 /// Marks the lost copies of a slot whose work another copy can do. Otherwise returns what the slot needs.
-pub(super) fn find_loss(
-    context: &Context<'_>,
+pub(super) fn handle_lost_copies(
+    context: &PlanContext<'_>,
     at: usize,
-    slot: &mut Slot<'_, '_>,
-    moves: &mut Moves,
-) -> Option<Need> {
+    slot: &mut ScheduledCopy<'_, '_>,
+    moves: &mut MoveDecisions,
+) -> Option<ReplacementRequest> {
     let mut lost = BTreeSet::new();
-    if let Some(settings) = context.failover() {
+    if let Some(settings) = context.failover_settings() {
         for copy in slot.copies.iter().filter(|copy| !copy.can_be_tried()) {
             if is_lost(context, settings, copy, moves) {
                 lost.insert(copy.name);
             }
         }
     }
-    let failed = slot
-        .copies
-        .iter()
-        .filter_map(|it| Some((it.name.to_owned(), failure(context, &lost, it, moves)?)));
+    let failed = slot.copies.iter().filter_map(|it| {
+        Some((
+            it.name.to_owned(),
+            replacement_failure_message(context, &lost, it, moves)?,
+        ))
+    });
     let failed = BTreeMap::from_iter(failed);
-    if hand_over(context, slot, &lost, &failed, moves) {
+    if fail_over_to_existing_copy(context, slot, &lost, &failed, moves) {
         return None;
     }
     let copies = slot.copies.iter().enumerate();
@@ -72,27 +74,31 @@ pub(super) fn find_loss(
         let known: Option<Vec<bool>> = slot
             .copies
             .iter()
-            .map(|it| volumes(context, it, moves))
+            .map(|it| detect_volumes(context, it, moves))
             .collect();
         let Some(known) = known else {
-            moves.note_failover(
+            moves.report_failover(
                 MoveState::Waiting,
-                format!("{}, but {UNREAD}", unhealthy(copy)),
+                format!("{}, but {UNREAD}", unhealthy_cluster_message(copy)),
             );
             return None;
         };
         record.has_volumes = known.contains(&true);
     }
-    if record.has_volumes && !context.failover().is_some_and(Failover::allows_volumes) {
+    if record.has_volumes
+        && !context
+            .failover_settings()
+            .is_some_and(Failover::allows_volumes)
+    {
         let sentence = format!(
             "{}, but the app has persistent volumes, and their data can't move. To start it elsewhere without the \
              data, set spec.failover.allowVolumes in its PlacementClass",
-            unhealthy(copy)
+            unhealthy_cluster_message(copy)
         );
-        moves.note_failover(MoveState::HasVolumes, sentence);
+        moves.report_failover(MoveState::HasVolumes, sentence);
         return None;
     }
-    Some(Need {
+    Some(ReplacementRequest {
         slot: at,
         source,
         record,
@@ -102,15 +108,15 @@ pub(super) fn find_loss(
 
 /// Marks the copies that are lost or have failed, if another copy of their slot can do the work. Returns whether one
 /// can.
-fn hand_over(
-    context: &Context<'_>,
-    slot: &mut Slot<'_, '_>,
+fn fail_over_to_existing_copy(
+    context: &PlanContext<'_>,
+    slot: &mut ScheduledCopy<'_, '_>,
     lost: &BTreeSet<&str>,
     failed: &BTreeMap<String, String>,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) -> bool {
     let is_out = |name: &str| lost.contains(name) || failed.contains_key(name);
-    let can_serve = |copy: &&SlotCopy<'_, '_>| {
+    let can_serve = |copy: &&ClusterCopy<'_, '_>| {
         let is_away = copy.is_failed_over() || copy.record.moves_to.is_some();
         !copy.is_evicting() && !is_out(copy.name) && (copy.is_healthy() || !is_away)
     };
@@ -120,15 +126,23 @@ fn hand_over(
         return false;
     };
     // The addition of a new copy has already been reported.
-    let (other, is_arriving) = (other.name, other.is_arriving());
+    let (other, is_arriving) = (other.name, other.is_pending_replacement());
     // The way back cancels a replacement whose home has recovered.
     let is_marked = |name: &str| lost.contains(name) || is_arriving && failed.contains_key(name);
     for copy in slot.copies.iter_mut().filter(|it| is_marked(it.name)) {
         let is_news = copy.record.is_in_service() && !is_arriving;
         copy.record.failed_over.get_or_insert(context.picture.now);
         if is_news {
-            let message = format!("Cluster {other} takes over, because {}", cause(copy));
-            moves.take(copy.step(Phase::Started, MoveReason::Failover, Some(other), message));
+            let message = format!(
+                "Cluster {other} takes over, because {}",
+                failover_cause_message(copy)
+            );
+            moves.add_step(copy.new_move_step(
+                Phase::Started,
+                MoveReason::Failover,
+                Some(other),
+                message,
+            ));
         }
     }
     true
@@ -136,16 +150,16 @@ fn hand_over(
 
 /// Whether an unhealthy copy's time is up. If not, reports what it waits for.
 fn is_lost(
-    context: &Context<'_>,
+    context: &PlanContext<'_>,
     settings: &Failover,
-    copy: &SlotCopy<'_, '_>,
-    moves: &mut Moves,
+    copy: &ClusterCopy<'_, '_>,
+    moves: &mut MoveDecisions,
 ) -> bool {
-    let unhealthy = unhealthy(copy);
+    let unhealthy = unhealthy_cluster_message(copy);
     if !is_pick_n(context.picture) && !copy.is_divided() {
         // A new binding gets its counts in this plan.
-        if replicas::workloads(context.gates).is_some_and(|it| !it.divided.is_empty()) {
-            moves.note_failover(
+        if replicas::workloads_to_divide(context.gates).is_some_and(|it| !it.divided.is_empty()) {
+            moves.report_failover(
                 MoveState::Waiting,
                 format!("{unhealthy}, and has no share of the replicas"),
             );
@@ -153,35 +167,35 @@ fn is_lost(
         }
         let sentence =
             format!("{unhealthy}, but only PickN placements and divided replicas fail over");
-        moves.note_failover(MoveState::NotApplicable, sentence);
+        moves.report_failover(MoveState::NotApplicable, sentence);
         return false;
     }
     if !copy.is_failed_over() {
         moves.plan.unhealthy.insert(copy.name.to_owned());
     }
-    let (state, sentence) = match loss(context, settings, copy) {
-        Loss::Now => return true,
-        Loss::Braked => (MoveState::FleetUnhealthy, braked(context)),
-        Loss::At(at) => {
-            moves.wake(at);
+    let (state, sentence) = match failover_timing(context, settings, copy) {
+        FailoverTiming::Now => return true,
+        FailoverTiming::Braked => (MoveState::FleetUnhealthy, failover_limit_message(context)),
+        FailoverTiming::At(at) => {
+            moves.requeue_at(at);
             (
                 MoveState::Waiting,
                 format!("{unhealthy}; it fails over at {at:.0}"),
             )
         }
-        Loss::Unconfirmed => {
+        FailoverTiming::Unconfirmed => {
             let sentence =
                 format!("{unhealthy}; the hub has restarted, and waits to see that itself");
             (MoveState::Waiting, sentence)
         }
-        Loss::LockedOut => {
+        FailoverTiming::LockedOut => {
             let sentence = format!(
                 "{unhealthy}, but it does not fail over while its credentials are invalid; see its condition \
                  CredentialsValid"
             );
             (MoveState::Waiting, sentence)
         }
-        Loss::Queued => {
+        FailoverTiming::Queued => {
             let after = duration::show(settings.after());
             let sentence = format!(
                 "{unhealthy}; it waits for the fleet's rate limit, and fails over {after} later"
@@ -189,11 +203,11 @@ fn is_lost(
             (MoveState::Waiting, sentence)
         }
     };
-    moves.note_failover(state, sentence);
+    moves.report_failover(state, sentence);
     false
 }
 
-fn unhealthy(copy: &SlotCopy<'_, '_>) -> String {
+fn unhealthy_cluster_message(copy: &ClusterCopy<'_, '_>) -> String {
     let (name, since) = (
         copy.name,
         copy.unhealthy.map(|it| it.since).unwrap_or_default(),
@@ -206,11 +220,11 @@ fn unhealthy(copy: &SlotCopy<'_, '_>) -> String {
     }
 }
 
-pub(super) fn not_available_yet(replacement: &str, lost: &str) -> String {
+pub(super) fn replacement_pending_message(replacement: &str, lost: &str) -> String {
     format!("Cluster {replacement} replaces {lost}, and is not available yet")
 }
 
-fn cause(copy: &SlotCopy<'_, '_>) -> String {
+fn failover_cause_message(copy: &ClusterCopy<'_, '_>) -> String {
     match copy.is_evicting() {
         true => format!("an eviction removes the copy on cluster {}", copy.name),
         false if copy.is_healthy() => "the lost cluster has left the fleet".to_owned(),
@@ -219,19 +233,19 @@ fn cause(copy: &SlotCopy<'_, '_>) -> String {
 }
 
 /// Adds a replacement to each slot that needs one. Without a replacement, other clusters take over divided replicas.
-pub(super) fn replace(
-    context: &Context<'_>,
-    slots: &mut [Slot<'_, '_>],
-    needs: Vec<Need>,
+pub(super) fn add_replacements(
+    context: &PlanContext<'_>,
+    slots: &mut [ScheduledCopy<'_, '_>],
+    needs: Vec<ReplacementRequest>,
     schedule: &mut Schedule,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) {
     if needs.is_empty() {
         return;
     }
-    let staying = staying(schedule, slots, &needs);
+    let staying = remaining_active_clusters(schedule, slots, &needs);
     let has_others = staying.iter().any(|name| context.is_healthy(name));
-    let share = |need: &Need| {
+    let share = |need: &ReplacementRequest| {
         let shares = slots
             .get(need.slot)?
             .copies
@@ -242,14 +256,14 @@ pub(super) fn replace(
     };
     let replicas = needs.iter().filter_map(share).max().unwrap_or_default();
     let candidates = is_pick_n(context.picture)
-        .then(|| candidates(context, schedule, &staying, needs.len(), replicas));
+        .then(|| find_candidate_clusters(context, schedule, &staying, needs.len(), replicas));
     let (found, why_not) = candidates.map(|it| (it.found, it.why_not)).unzip();
     let mut found = found.into_iter().flatten();
     for need in needs {
         let Some(slot) = slots.get_mut(need.slot) else {
             continue;
         };
-        let most = most_copies(&need.record);
+        let most = max_copies(&need.record);
         let is_spent = slot.copies.len() >= most && !need.failed.is_empty();
         match (!is_spent).then(|| found.next()).flatten() {
             Some(decision) => add_replacement(context, slot, need, decision, schedule, moves),
@@ -260,7 +274,7 @@ pub(super) fn replace(
                 let why_not = why_not
                     .as_deref()
                     .map(|it| if is_spent { &spent } else { it });
-                do_without(context, slot, &need, has_others, why_not, moves);
+                fail_over_without_replacement(context, slot, &need, has_others, why_not, moves);
             }
             None => {}
         }
@@ -268,18 +282,18 @@ pub(super) fn replace(
 }
 
 fn add_replacement(
-    context: &Context<'_>,
-    slot: &mut Slot<'_, '_>,
-    need: Need,
+    context: &PlanContext<'_>,
+    slot: &mut ScheduledCopy<'_, '_>,
+    need: ReplacementRequest,
     decision: ClusterDecision,
     schedule: &mut Schedule,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) {
     let Some(source) = slot.copies.get(need.source) else {
         return;
     };
     let (is_failover, lost) = (need.record.reason == MoveReason::Failover, source.name);
-    let mut cause = cause(source);
+    let mut cause = failover_cause_message(source);
     for copy in slot.copies.iter().filter(|it| !it.is_failed_over()) {
         cause.extend(
             need.failed
@@ -288,18 +302,18 @@ fn add_replacement(
         );
     }
     if is_failover {
-        moves.note_failover(
+        moves.report_failover(
             MoveState::Moving,
-            not_available_yet(&decision.cluster_name, lost),
+            replacement_pending_message(&decision.cluster_name, lost),
         );
     }
-    let addition = Addition {
+    let addition = NewCopy {
         source: need.source,
         decision,
         record: need.record,
         cause,
     };
-    add(context, slot, addition, schedule, moves);
+    add_new_copy(context, slot, addition, schedule, moves);
     let is_out = |name: &str| is_failover && (name == lost || need.failed.contains_key(name));
     for copy in slot.copies.iter_mut().filter(|it| is_out(it.name)) {
         copy.record.failed_over.get_or_insert(context.picture.now);
@@ -307,10 +321,10 @@ fn add_replacement(
 }
 
 /// The selected clusters that go on doing the work, one for each slot.
-fn staying<'a>(
+fn remaining_active_clusters<'a>(
     schedule: &'a Schedule,
-    slots: &[Slot<'_, '_>],
-    needs: &[Need],
+    slots: &[ScheduledCopy<'_, '_>],
+    needs: &[ReplacementRequest],
 ) -> BTreeSet<&'a str> {
     let selected = schedule.selected.iter();
     let mut staying: BTreeSet<&str> = selected.map(|it| &*it.cluster_name).collect();
@@ -329,13 +343,13 @@ fn staying<'a>(
 }
 
 /// Reports a lost copy without a replacement that works. The other clusters take over its replicas, if there are any.
-fn do_without(
-    context: &Context<'_>,
-    slot: &mut Slot<'_, '_>,
-    need: &Need,
+fn fail_over_without_replacement(
+    context: &PlanContext<'_>,
+    slot: &mut ScheduledCopy<'_, '_>,
+    need: &ReplacementRequest,
     has_others: bool,
     why_not: Option<&str>,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) {
     let Some(copy) = slot.copies.get_mut(need.source) else {
         return;
@@ -354,13 +368,13 @@ fn do_without(
         None => (!is_shared).then(|| "no healthy cluster can take over its replicas".to_owned()),
     };
     if let Some(but) = but {
-        moves.note_failover(
+        moves.report_failover(
             MoveState::NoCandidate,
-            format!("{}, but {but}", unhealthy(copy)),
+            format!("{}, but {but}", unhealthy_cluster_message(copy)),
         );
     }
     if is_shared && !copy.is_failed_over() {
-        sharing::start(copy, MoveReason::Failover, moves);
+        sharing::start_replica_move(copy, MoveReason::Failover, moves);
         copy.record.failed_over = Some(context.picture.now);
     }
 }

@@ -8,13 +8,15 @@ use windlass_api::snapshot::ClusterDecision;
 use windlass_rollout::resolve;
 use windlass_scheduler::{ClusterView, Schedule};
 
-use super::Moves;
-use super::additions::{Addition, Needs, add};
-use super::slot::{Slot, open_run};
-use super::volumes::{UNREAD, has_volumes, volumes};
-use crate::planner::context::Context;
-use crate::planner::protection::would_hold;
-use crate::planner::scheduling::{clusters, exclude, holding, schedule_with};
+use super::MoveDecisions;
+use super::additions::{NewCopy, NewCopyRequirements, add_new_copy};
+use super::slot::{ScheduledCopy, active_run_name};
+use super::volumes::{UNREAD, detect_volumes, may_have_volumes};
+use crate::planner::context::PlanContext;
+use crate::planner::protection::is_kept_if_deselected;
+use crate::planner::scheduling::{
+    cluster_views, existing_binding_for, mark_unschedulable, schedule_with_policy,
+};
 use crate::planner::slots::is_pick_n;
 
 pub(super) const ONLY_PICK_N: &str = "only a PickN placement can be rebalanced, because the others already have all clusters that their policy chooses";
@@ -23,29 +25,29 @@ const VOLUMES: &str = "the app has persistent volumes, and their data can't move
 
 /// Pairs the slots that the policy would not choose now with the clusters that it would choose instead. On a tie, the
 /// placement stays where it is.
-pub(super) fn propose(
-    context: &Context<'_>,
-    slots: &[Slot<'_, '_>],
+pub(super) fn propose_moves(
+    context: &PlanContext<'_>,
+    slots: &[ScheduledCopy<'_, '_>],
     allow_volumes: bool,
 ) -> Result<Vec<Route>, String> {
     let picture = context.picture;
     let copies = || slots.iter().flat_map(|slot| &slot.copies);
     let bound: BTreeSet<&str> = copies().map(|copy| copy.name).collect();
-    let mut views: Vec<ClusterView<'_>> = clusters(picture).collect();
-    let needs = Needs::of(context);
+    let mut views: Vec<ClusterView<'_>> = cluster_views(picture).collect();
+    let needs = NewCopyRequirements::of(context);
     for view in &mut views {
         if !context.is_healthy(view.name)
-            || !bound.contains(view.name) && needs.obstacle(view.name).is_some()
+            || !bound.contains(view.name) && needs.why_ineligible(view.name).is_some()
         {
-            exclude(view);
+            mark_unschedulable(view);
         }
     }
     let existing: Vec<_> = bound
         .iter()
         .filter(|it| context.is_healthy(it))
-        .map(|it| holding(it, false))
+        .map(|it| existing_binding_for(it, false))
         .collect();
-    let chosen = schedule_with(picture, picture.policy(), &views, &existing).selected;
+    let chosen = schedule_with_policy(picture, picture.policy(), &views, &existing).selected;
     let chosen: BTreeSet<&str> = chosen.iter().map(|it| &*it.cluster_name).collect();
     let misplaced = slots
         .iter()
@@ -56,11 +58,11 @@ pub(super) fn propose(
             .min_by_key(|it| !it.record.is_in_service())
     });
     let pairs: Vec<_> = from.zip(chosen.difference(&bound)).collect();
-    let moves = &mut Moves::default();
+    let moves = &mut MoveDecisions::default();
     if !allow_volumes
         && pairs
             .iter()
-            .any(|(from, _)| has_volumes(context, from, moves))
+            .any(|(from, _)| may_have_volumes(context, from, moves))
     {
         return Err(VOLUMES.to_owned());
     }
@@ -72,17 +74,17 @@ pub(super) fn propose(
 
 /// Starts the requested moves, as many at a time as `maxSurge` allows, but at least one. Ends a request whose moves
 /// are over.
-pub(super) fn start(
-    context: &Context<'_>,
-    slots: &mut [Slot<'_, '_>],
+pub(super) fn start_requested_moves(
+    context: &PlanContext<'_>,
+    slots: &mut [ScheduledCopy<'_, '_>],
     schedule: &mut Schedule,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) {
     let Some(request) = &context.rebalance else {
         return;
     };
     if !is_pick_n(context.picture) {
-        return blocked(moves, MoveState::NotApplicable, ONLY_PICK_N);
+        return report_blocked(moves, MoveState::NotApplicable, ONLY_PICK_N);
     }
     let (mut under_way, mut is_waiting, mut open) = (0, false, Vec::new());
     for route in &request.moves {
@@ -93,15 +95,19 @@ pub(super) fn start(
         };
         match slot.find(&route.to) {
             // An unhealthy cluster may never return, so the request does not wait for its removal.
-            Some(to) if to.is_failed_over() || !from.is_healthy() && !to.is_arriving() => {}
-            Some(to) if to.reason() != Some(MoveReason::Rebalance) => {}
-            // Copies with volumes and protected copies stay, and must not keep the other moves from starting.
-            Some(to) if to.has_recorded_volumes() && !to.is_arriving() => {}
             Some(to)
-                if !to.is_arriving()
-                    && would_hold(&context.picture.placement, from.stored.binding) => {}
+                if to.is_failed_over() || !from.is_healthy() && !to.is_pending_replacement() => {}
+            Some(to) if to.move_reason() != Some(MoveReason::Rebalance) => {}
+            // Copies with volumes and protected copies stay, and must not keep the other moves from starting.
+            Some(to) if to.has_recorded_volumes() && !to.is_pending_replacement() => {}
+            Some(to)
+                if !to.is_pending_replacement()
+                    && is_kept_if_deselected(&context.picture.placement, from.stored.binding) => {}
             // It ends by itself when the dependent has left.
-            Some(to) if !to.is_arriving() && context.gates.dependents.contains_key(from.name) => {
+            Some(to)
+                if !to.is_pending_replacement()
+                    && context.gates.dependents.contains_key(from.name) =>
+            {
                 is_waiting = true;
             }
             Some(_) => under_way += 1,
@@ -115,17 +121,17 @@ pub(super) fn start(
         .and_then(|it| it.rolling_update.as_ref());
     let limit = resolve(
         rolling.and_then(|it| it.max_surge.as_ref()),
-        wanted(context),
+        desired_cluster_count(context),
     )
     .max(1);
     for (route, at) in open {
         let slot = &mut slots[at];
         // The new copy would be outside the run, and its rollback.
-        if let Some(run) = open_run(context) {
+        if let Some(run) = active_run_name(context) {
             let sentence = format!("The rebalance waits until update run {run} ends");
             moves
                 .report
-                .note(MoveCondition::Rebalance, MoveState::Waiting, sentence);
+                .add_message(MoveCondition::Rebalance, MoveState::Waiting, sentence);
         } else if under_way >= limit || slot.added.is_some() {
             let sentence = format!(
                 "The move from cluster {} to {} waits for its turn",
@@ -133,14 +139,14 @@ pub(super) fn start(
             );
             moves
                 .report
-                .note(MoveCondition::Rebalance, MoveState::Waiting, sentence);
-        } else if begin(context, route, slot, schedule, moves) {
+                .add_message(MoveCondition::Rebalance, MoveState::Waiting, sentence);
+        } else if try_start_move(context, route, slot, schedule, moves) {
             under_way += 1;
         }
     }
 }
 
-fn wanted(context: &Context<'_>) -> usize {
+fn desired_cluster_count(context: &PlanContext<'_>) -> usize {
     let number = context
         .picture
         .policy()
@@ -149,30 +155,30 @@ fn wanted(context: &Context<'_>) -> usize {
 }
 
 /// Adds the new copy of a move. Returns whether that is possible.
-fn begin(
-    context: &Context<'_>,
+fn try_start_move(
+    context: &PlanContext<'_>,
     route: &Route,
-    slot: &mut Slot<'_, '_>,
+    slot: &mut ScheduledCopy<'_, '_>,
     schedule: &mut Schedule,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) -> bool {
     let (to, mut copies) = (&route.to, slot.copies.iter().enumerate());
     let Some((source, from)) = copies.find(|(_, it)| it.name == route.from) else {
         return false;
     };
-    let decision = match accepts(context, schedule, to) {
+    let decision = match validate_target_cluster(context, schedule, to) {
         Ok(decision) => decision,
         Err(why) => {
             let why = format!(
                 "cluster {to} can't take the placement: {why}. Request another rebalance, or remove the annotation {REBALANCE}"
             );
-            blocked(moves, MoveState::NoCandidate, &why);
+            report_blocked(moves, MoveState::NoCandidate, &why);
             return false;
         }
     };
     let mut record = Replacement::new(MoveReason::Rebalance);
-    let Some(has_volumes) = volumes(context, from, moves) else {
-        blocked(moves, MoveState::Waiting, UNREAD);
+    let Some(has_volumes) = detect_volumes(context, from, moves) else {
+        report_blocked(moves, MoveState::Waiting, UNREAD);
         return false;
     };
     record.has_volumes = has_volumes;
@@ -182,7 +188,7 @@ fn begin(
             .as_ref()
             .is_some_and(|it| it.allow_volumes)
     {
-        blocked(moves, MoveState::HasVolumes, VOLUMES);
+        report_blocked(moves, MoveState::HasVolumes, VOLUMES);
         return false;
     }
     let sentence = format!(
@@ -191,25 +197,27 @@ fn begin(
     );
     moves
         .report
-        .note(MoveCondition::Rebalance, MoveState::Moving, sentence);
-    let addition = Addition {
+        .add_message(MoveCondition::Rebalance, MoveState::Moving, sentence);
+    let addition = NewCopy {
         source,
         decision,
         record,
         cause: format!("a rebalance moves the placement there from {}", from.name),
     };
-    add(context, slot, addition, schedule, moves);
+    add_new_copy(context, slot, addition, schedule, moves);
     true
 }
 
 /// Checks a requested cluster against the policy's filters, because anybody who can edit the placement can name one.
-fn accepts(
-    context: &Context<'_>,
+fn validate_target_cluster(
+    context: &PlanContext<'_>,
     schedule: &Schedule,
     cluster: &str,
 ) -> Result<ClusterDecision, String> {
     let picture = context.picture;
-    let view: Vec<_> = clusters(picture).filter(|it| it.name == cluster).collect();
+    let view: Vec<_> = cluster_views(picture)
+        .filter(|it| it.name == cluster)
+        .collect();
     let is_taken = schedule
         .selected
         .iter()
@@ -222,12 +230,12 @@ fn accepts(
         return Err("it is not in the fleet".to_owned());
     } else if is_taken {
         return Err("it already has a binding".to_owned());
-    } else if let Some(why) = Needs::of(context).obstacle(cluster) {
+    } else if let Some(why) = NewCopyRequirements::of(context).why_ineligible(cluster) {
         return Err(why);
     }
     let mut all = picture.policy().cloned().unwrap_or_default();
     all.placement_type = Some(PlacementType::PickAll);
-    let mut result = schedule_with(picture, Some(&all), &view, &[]);
+    let mut result = schedule_with_policy(picture, Some(&all), &view, &[]);
     let why = result.unselected.pop().map(|it| it.reason);
     let mut decision = result.selected.pop().ok_or(why.unwrap_or_default())?;
     let scored = schedule
@@ -240,7 +248,9 @@ fn accepts(
     Ok(decision)
 }
 
-pub(super) fn blocked(moves: &mut Moves, state: MoveState, why: &str) {
+pub(super) fn report_blocked(moves: &mut MoveDecisions, state: MoveState, why: &str) {
     let sentence = format!("The rebalance can't continue: {why}");
-    moves.report.note(MoveCondition::Rebalance, state, sentence);
+    moves
+        .report
+        .add_message(MoveCondition::Rebalance, state, sentence);
 }

@@ -12,25 +12,25 @@ use windlass_rollout::{
 };
 use windlass_scheduler::Schedule;
 
-use super::Moves;
-use super::slot::{Slot, SlotCopy, open_run, plus};
-use super::timers::{Recovery, braked, recovery};
+use super::MoveDecisions;
+use super::slot::{ClusterCopy, ScheduledCopy, active_run_name, saturating_add_duration};
+use super::timers::{ClusterRecoveryState, cluster_recovery_state, failover_limit_message};
 use super::working::has_failed;
 use crate::move_plan::{Phase, Step};
-use crate::planner::cluster::Role;
-use crate::planner::context::Context;
-use crate::planner::gates::hold::{Change, Hold};
-use crate::planner::stand_in::{follows, has_latest};
+use crate::planner::cluster::RoleInPlacement;
+use crate::planner::context::PlanContext;
+use crate::planner::gates::hold::{RolloutChange, RolloutHold};
+use crate::planner::stand_in::{has_latest_version, has_version_of_source};
 
 /// The cluster that stays must have answered within this time. Its health alone may be minutes old.
 const RECENT: SignedDuration = SignedDuration::from_secs(10);
 
 /// Deletes the marked copies, or reports what they wait for.
-pub(super) fn remove(
-    context: &Context<'_>,
-    slots: &mut [Slot<'_, '_>],
+pub(super) fn remove_marked_copies(
+    context: &PlanContext<'_>,
+    slots: &mut [ScheduledCopy<'_, '_>],
     schedule: &mut Schedule,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) {
     let copies = slots.iter().flat_map(|slot| &slot.copies);
     let mut uncounted: HashSet<&str> = copies
@@ -48,115 +48,119 @@ pub(super) fn remove(
                 continue;
             };
             let (from, to) = (copy.name, keeper.name);
-            let wait = wait(context, copy, keeper, moves).map(|it| (MoveState::Moving, it));
+            let wait =
+                why_removal_waits(context, copy, keeper, moves).map(|it| (MoveState::Moving, it));
             let budget = || {
                 Some((
                     MoveState::RemovalBlocked,
-                    budget(context, copy, &uncounted)?,
+                    disruption_budget_blocker(context, copy, &uncounted)?,
                 ))
             };
             if let Some((state, what)) = wait.or_else(budget) {
                 let sentence = format!(
                     "The copy on cluster {to} stays, and the one on {from} is removed {what}"
                 );
-                moves.report.note(condition, state, sentence);
+                moves.report.add_message(condition, state, sentence);
                 is_blocked |= state == MoveState::RemovalBlocked;
                 continue;
             }
-            copy.role = Role::Removed;
-            keeper.holds.push(Hold::Move);
+            copy.role = RoleInPlacement::Removed;
+            keeper.holds.push(RolloutHold::Move);
             uncounted.insert(from);
             schedule.selected.retain(|it| it.cluster_name != from);
-            moves.take(last_step(copy, keeper));
+            moves.add_step(final_move_step(copy, keeper));
         }
     }
     // Objects that can't be tracked count for the budget after a period, and no event says so.
     for stored in context.stored.iter().filter(|_| is_blocked) {
         if let windlass_status::ready::Readiness::ReadyAt(at) = stored.served.readiness {
-            moves.wake(at);
+            moves.requeue_at(at);
         }
     }
 }
 
-fn last_step(copy: &SlotCopy<'_, '_>, keeper: &SlotCopy<'_, '_>) -> Step {
+fn final_move_step(copy: &ClusterCopy<'_, '_>, keeper: &ClusterCopy<'_, '_>) -> Step {
     let (from, to) = (copy.name, keeper.name);
-    let Some(cancelled) = copy.reason().filter(|_| copy.is_arriving()) else {
+    let Some(cancelled) = copy.move_reason().filter(|_| copy.is_pending_replacement()) else {
         let message = format!("The copy on cluster {from} is removed, and the one on {to} stays");
-        return copy.step(Phase::Finished, reason(keeper), Some(to), message);
+        return copy.new_move_step(Phase::Finished, move_reason(keeper), Some(to), message);
     };
-    if copy.is_given_up() {
+    if copy.is_abandoned_replacement() {
         let message =
             format!("The copy on cluster {from} is removed, because it has never become available");
-        return copy.step(Phase::Cancelled, cancelled, Some(to), message);
+        return copy.new_move_step(Phase::Cancelled, cancelled, Some(to), message);
     }
     let message = format!(
         "The move from cluster {to} to {from} is cancelled, because it is no longer needed"
     );
     Step {
         binding: copy.binding_name.clone(),
-        ..keeper.step(Phase::Cancelled, cancelled, Some(from), message)
+        ..keeper.new_move_step(Phase::Cancelled, cancelled, Some(from), message)
     }
 }
 
-fn reason(keeper: &SlotCopy<'_, '_>) -> MoveReason {
-    match keeper.reason() {
+fn move_reason(keeper: &ClusterCopy<'_, '_>) -> MoveReason {
+    match keeper.move_reason() {
         Some(MoveReason::Rebalance) => MoveReason::Rebalance,
         _ => MoveReason::Return,
     }
 }
 
 /// What a removal waits for, as the end of a sentence.
-fn wait(
-    context: &Context<'_>,
-    copy: &mut SlotCopy<'_, '_>,
-    keeper: &SlotCopy<'_, '_>,
-    moves: &mut Moves,
+fn why_removal_waits(
+    context: &PlanContext<'_>,
+    copy: &mut ClusterCopy<'_, '_>,
+    keeper: &ClusterCopy<'_, '_>,
+    moves: &mut MoveDecisions,
 ) -> Option<String> {
     let (picture, to) = (context.picture, keeper.name);
     // The stored mark tells the next hub that a move has unscheduled the binding.
     if copy.stored.record.moves_to.is_none() {
         return Some("in a moment".to_owned());
-    } else if copy.role == Role::Evicting {
+    } else if copy.role == RoleInPlacement::Evicting {
         return Some("when its eviction has ended".to_owned());
     } else if !copy.has_version() {
         return None;
     } else if !copy.can_be_tried() || picture.is_unknown(copy.name) {
         return Some("when that cluster is healthy again".to_owned());
-    } else if let Some(run) = open_run(context).filter(|_| !copy.is_arriving()) {
+    } else if let Some(run) = active_run_name(context).filter(|_| !copy.is_pending_replacement()) {
         return Some(format!("when update run {run} ends"));
-    } else if !keeper.is_available() || context.keeps_replicas(copy.stored) {
+    } else if !keeper.is_available() || context.are_replicas_still_needed(copy.stored) {
         return Some(format!("when the app is available on {to}"));
     }
-    if !copy.is_arriving() {
+    if !copy.is_pending_replacement() {
         // Update runs skip a copy that has failed over, so its version is not the one to keep.
         // Nor is one that has failed its run.
         let has_failed = || {
-            copy.had()
+            copy.version_before_plan()
                 .is_some_and(|it| has_failed(context, copy.name, it))
         };
         let is_skipped = picture.is_external() && (copy.is_failed_over() || has_failed());
         if !(is_skipped
-            || follows(context, keeper.stored, copy.stored)
-            || has_latest(context, keeper.stored))
+            || has_version_of_source(context, keeper.stored, copy.stored)
+            || has_latest_version(context, keeper.stored))
         {
             return Some(format!("when {to} has the same version"));
-        } else if !copy.may(Change::Removal) {
+        } else if !copy.request_change(RolloutChange::Removal) {
             return Some("when the placement's gates allow it".to_owned());
         }
-        match recovery(context, keeper) {
-            _ if reason(keeper) != MoveReason::Return => {}
-            Recovery::Braked => {
-                return Some(format!("when the brake is released. {}", braked(context)));
+        match cluster_recovery_state(context, keeper) {
+            _ if move_reason(keeper) != MoveReason::Return => {}
+            ClusterRecoveryState::Braked => {
+                return Some(format!(
+                    "when the brake is released. {}",
+                    failover_limit_message(context)
+                ));
             }
-            Recovery::At(at) if keeper.reason().is_none() => {
-                moves.wake(at);
+            ClusterRecoveryState::At(at) if keeper.move_reason().is_none() => {
+                moves.requeue_at(at);
                 return Some(format!("at {at:.0}, if {to} stays healthy"));
             }
             _ => {}
         }
     }
     let contact = picture.heartbeats.get(to);
-    let is_recent = contact.is_some_and(|at| plus(*at, RECENT) >= picture.now);
+    let is_recent = contact.is_some_and(|at| saturating_add_duration(*at, RECENT) >= picture.now);
     if !is_recent && !context.gates.skips_delay {
         moves.plan.awaits_contact.insert(to.to_owned());
         return Some(format!("after the next heartbeat of {to}"));
@@ -166,9 +170,9 @@ fn wait(
 
 /// Why the disruption budget keeps a copy. It decides as for an eviction, but without the copies that have been
 /// replaced and are unhealthy. A copy that has never been available costs nothing.
-fn budget(
-    context: &Context<'_>,
-    copy: &SlotCopy<'_, '_>,
+fn disruption_budget_blocker(
+    context: &PlanContext<'_>,
+    copy: &ClusterCopy<'_, '_>,
     uncounted: &HashSet<&str>,
 ) -> Option<String> {
     let picture = context.picture;
@@ -176,7 +180,7 @@ fn budget(
         .evictions
         .budget
         .as_ref()
-        .filter(|_| !copy.is_arriving())?;
+        .filter(|_| !copy.is_pending_replacement())?;
     let counted = context
         .stored
         .iter()

@@ -4,24 +4,24 @@ use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::moves::{MoveCondition, MoveState};
 
-use crate::planner::context::Context;
-use crate::planner::draft::Draft;
+use crate::planner::context::PlanContext;
+use crate::planner::draft::PlanDraft;
 use crate::planner::replicas;
 use crate::planner::stored::StoredBinding;
 
 /// Whether the healthy clusters that have not failed over have all divided replicas available.
-pub(super) fn are_replicas_covered(context: &Context<'_>) -> bool {
+pub(super) fn are_replicas_covered(context: &PlanContext<'_>) -> bool {
     let working = context.stored.iter().filter(|it| {
         it.record.failed_over.is_none() && !it.is_deleting() && context.is_healthy(it.cluster)
     });
-    let mut all = replicas::workloads(context.gates)
+    let mut all = replicas::workloads_to_divide(context.gates)
         .into_iter()
         .flat_map(|it| &it.divided);
     all.all(|workload| {
         // A cluster whose version does not divide the workload yet has no part in this.
         let counts = working
             .clone()
-            .filter_map(|it| it.available(context.picture, &workload.key));
+            .filter_map(|it| it.available_replicas(context.picture, &workload.key));
         let has_share = |it: &StoredBinding<'_>| {
             it.record
                 .shares()
@@ -33,20 +33,24 @@ pub(super) fn are_replicas_covered(context: &Context<'_>) -> bool {
 }
 
 /// Reports replicas that no cluster can take over, and an app that no cluster serves.
-pub(in crate::planner) fn verify<'a>(context: &'a Context<'a>, draft: &mut Draft<'a>) {
+pub(in crate::planner) fn verify_failovers<'a>(
+    context: &'a PlanContext<'a>,
+    draft: &mut PlanDraft<'a>,
+) {
     let report = &mut draft.gates.report;
-    if context.failover().is_none() || !report.moves.has(MoveCondition::Failover) {
+    if context.failover_settings().is_none() || !report.moves.has_condition(MoveCondition::Failover)
+    {
         return;
     }
     let mut clusters = draft.clusters.iter();
-    if clusters.any(|it| it.stays() && it.record.failed_over.is_some()) {
+    if clusters.any(|it| it.has_binding_after_plan() && it.record.failed_over.is_some()) {
         for (workload, missing) in &report.division.missing {
             let sentence = format!(
                 "No other cluster can run {missing} of the replicas of {workload}; see the condition {REPLICAS_DIVIDED}"
             );
             report
                 .moves
-                .note(MoveCondition::Failover, MoveState::NoCandidate, sentence);
+                .add_message(MoveCondition::Failover, MoveState::NoCandidate, sentence);
         }
     }
     let answers = |it: &&StoredBinding<'_>| {
@@ -59,8 +63,8 @@ pub(in crate::planner) fn verify<'a>(context: &'a Context<'a>, draft: &mut Draft
         .iter()
         .filter(|it| !it.is_deleting())
         .filter(answers);
-    let divided = replicas::workloads(context.gates).map_or(&[][..], |it| &it.divided);
+    let divided = replicas::workloads_to_divide(context.gates).map_or(&[][..], |it| &it.divided);
     let is_scaled_to_zero = !divided.is_empty() && divided.iter().all(|it| it.total == 0);
     report.moves.serves_nothing =
-        !is_scaled_to_zero && !copies.any(|it| it.serves(context.picture));
+        !is_scaled_to_zero && !copies.any(|it| it.is_serving(context.picture));
 }

@@ -7,20 +7,24 @@ use windlass_api::scoped::UpdateRun;
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, index_used};
 
-use super::Moves;
-use super::slot::{Slot, SlotCopy};
-use super::timers::{Recovery, braked, recovery};
+use super::MoveDecisions;
+use super::slot::{ClusterCopy, ScheduledCopy};
+use super::timers::{ClusterRecoveryState, cluster_recovery_state, failover_limit_message};
 use crate::move_plan::Phase;
-use crate::planner::context::Context;
-use crate::planner::stand_in::{follows, has_latest};
+use crate::planner::context::PlanContext;
+use crate::planner::stand_in::{has_latest_version, has_version_of_source};
 use crate::planner::stored::StoredBinding;
 
 /// Starts to move the replicas of a copy to the other clusters, or back to it.
-pub(super) fn start(copy: &mut SlotCopy<'_, '_>, reason: MoveReason, moves: &mut Moves) {
+pub(super) fn start_replica_move(
+    copy: &mut ClusterCopy<'_, '_>,
+    reason: MoveReason,
+    moves: &mut MoveDecisions,
+) {
     let name = copy.name;
     if let Some(earlier) = copy.record.moving_replicas.replace(reason) {
         let message = format!("The earlier move of the replicas of cluster {name} is cancelled");
-        moves.take(copy.step(Phase::Cancelled, earlier, None, message));
+        moves.add_step(copy.new_move_step(Phase::Cancelled, earlier, None, message));
     }
     let message = match reason {
         MoveReason::Return => {
@@ -28,11 +32,15 @@ pub(super) fn start(copy: &mut SlotCopy<'_, '_>, reason: MoveReason, moves: &mut
         }
         _ => format!("The other clusters take over replicas, because cluster {name} is unhealthy"),
     };
-    moves.take(copy.step(Phase::Started, reason, None, message));
+    moves.add_step(copy.new_move_step(Phase::Started, reason, None, message));
 }
 
 /// Ends the moves of replicas once no cluster waits for additional ones, and those of a failover are available.
-pub(super) fn finish(context: &Context<'_>, slots: &mut [Slot<'_, '_>], moves: &mut Moves) {
+pub(super) fn finish_replica_moves(
+    context: &PlanContext<'_>,
+    slots: &mut [ScheduledCopy<'_, '_>],
+    moves: &mut MoveDecisions,
+) {
     let is_growing = |stored: &StoredBinding<'_>| {
         let shares = stored
             .record
@@ -40,7 +48,7 @@ pub(super) fn finish(context: &Context<'_>, slots: &mut [Slot<'_, '_>], moves: &
             .filter(|_| stored.record.failed_over.is_none());
         shares.is_some_and(|it| it.workloads.values().any(|share| share.from.is_some()))
     };
-    let is_pending = std::cell::LazyCell::new(|| context.selected().any(is_growing));
+    let is_pending = std::cell::LazyCell::new(|| context.selected_bindings().any(is_growing));
     for copy in slots.iter_mut().flat_map(|slot| &mut slot.copies) {
         let (Some(reason), name) = (copy.record.moving_replicas, copy.name) else {
             continue;
@@ -50,9 +58,9 @@ pub(super) fn finish(context: &Context<'_>, slots: &mut [Slot<'_, '_>], moves: &
                 MoveReason::Return => {
                     format!("Cluster {name} takes back its replicas, which are not available yet")
                 }
-                _ => not_covered(name),
+                _ => replicas_pending_message(name),
             };
-            moves.note_failover(MoveState::Moving, sentence);
+            moves.report_failover(MoveState::Moving, sentence);
             continue;
         }
         copy.record.moving_replicas = None;
@@ -62,50 +70,59 @@ pub(super) fn finish(context: &Context<'_>, slots: &mut [Slot<'_, '_>], moves: &
             }
             _ => format!("The other clusters have taken over the replicas of cluster {name}"),
         };
-        moves.take(copy.step(Phase::Finished, reason, None, message));
+        moves.add_step(copy.new_move_step(Phase::Finished, reason, None, message));
     }
 }
 
-fn not_covered(cluster: &str) -> String {
+fn replicas_pending_message(cluster: &str) -> String {
     format!("The replicas that replace those of cluster {cluster} are not available yet")
 }
 
 /// Gives a failed-over copy its share back when its cluster has recovered and caught up, or reports what it waits for.
-pub(super) fn give_back(context: &Context<'_>, copy: &mut SlotCopy<'_, '_>, moves: &mut Moves) {
+pub(super) fn fail_back_replicas(
+    context: &PlanContext<'_>,
+    copy: &mut ClusterCopy<'_, '_>,
+    moves: &mut MoveDecisions,
+) {
     let is_covered = moves.are_replicas_covered(context);
-    let recovery = match recovery(context, copy) {
+    let recovery = match cluster_recovery_state(context, copy) {
         // The others have never taken over.
-        Recovery::At(_) if !is_covered && copy.record.moving_replicas.is_some() => Recovery::Done,
+        ClusterRecoveryState::At(_) if !is_covered && copy.record.moving_replicas.is_some() => {
+            ClusterRecoveryState::Done
+        }
         recovery => recovery,
     };
     let until = match recovery {
-        Recovery::Unhealthy => "it is healthy again".to_owned(),
-        Recovery::Braked => return moves.note_failover(MoveState::FleetUnhealthy, braked(context)),
-        Recovery::At(at) => {
-            moves.wake(at);
+        ClusterRecoveryState::Unhealthy => "it is healthy again".to_owned(),
+        ClusterRecoveryState::Braked => {
+            return moves
+                .report_failover(MoveState::FleetUnhealthy, failover_limit_message(context));
+        }
+        ClusterRecoveryState::At(at) => {
+            moves.requeue_at(at);
             format!("{at:.0}")
         }
-        Recovery::Done if !has_caught_up(context, copy) => {
+        ClusterRecoveryState::Done if !has_caught_up(context, copy) => {
             "a rollout has brought it their version".to_owned()
         }
-        Recovery::Done => {
+        ClusterRecoveryState::Done => {
             copy.record.failed_over = None;
-            return start(copy, MoveReason::Return, moves);
+            return start_replica_move(copy, MoveReason::Return, moves);
         }
     };
     if !is_covered {
-        return moves.note_failover(MoveState::Moving, not_covered(copy.name));
+        return moves.report_failover(MoveState::Moving, replicas_pending_message(copy.name));
     }
     let sentence = format!(
         "The other clusters run the replicas of cluster {} until {until}",
         copy.name
     );
-    moves.note_failover(MoveState::FailedOver, sentence);
+    moves.report_failover(MoveState::FailedOver, sentence);
 }
 
 /// Whether a copy asks for a version that serves elsewhere, or that is being rolled out. Rollouts have passed it over
 /// while it was away.
-fn has_caught_up(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> bool {
+fn has_caught_up(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool {
     let (picture, stored) = (context.picture, copy.stored);
     let is_rolled_out_by = |run: &UpdateRun| {
         let snapshot = master_snapshot(&run.spec.placement_name, index_used(run)?);
@@ -113,15 +130,20 @@ fn has_caught_up(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> bool {
         let apply = run.status.as_ref()?.applied_strategy.as_ref();
         let version = context
             .versions
-            .on(copy.name, Assignment::new(&snapshot, entry.into(), apply));
-        Some(copy.had()?.matches(&version))
+            .with_current_labels(copy.name, Assignment::new(&snapshot, entry.into(), apply));
+        Some(
+            copy.version_before_plan()?
+                .matches_ignoring_labels(&version),
+        )
     };
-    let mut serving = context.selected().filter(|it| it.record.is_in_service());
-    let is_latest = has_latest(context, stored);
+    let mut serving = context
+        .selected_bindings()
+        .filter(|it| it.record.is_in_service());
+    let is_latest = has_latest_version(context, stored);
     // Another cluster's version shows nothing about the overrides that concern only this one.
-    let has_version_of = |other| match has_latest(context, other) {
+    let has_version_of = |other| match has_latest_version(context, other) {
         true => is_latest,
-        false => follows(context, stored, other),
+        false => has_version_of_source(context, stored, other),
     };
     !picture.is_external() && is_latest
         || picture

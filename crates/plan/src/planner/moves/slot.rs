@@ -14,13 +14,13 @@ use windlass_rollout::run::is_initialized;
 use windlass_status::ready::Readiness;
 
 use crate::move_plan::{Phase, Step};
-use crate::planner::cluster::{ClusterPlan, Clusters};
-use crate::planner::context::Context;
+use crate::planner::cluster::{ClusterPlan, ClusterPlans};
+use crate::planner::context::PlanContext;
 use crate::planner::slots;
 use crate::planner::stored::StoredBinding;
 
 /// How a user removes one copy. A ResourcePlacement can't be evicted.
-pub(super) fn how_to_remove(context: &Context<'_>) -> &'static str {
+pub(super) fn copy_removal_advice(context: &PlanContext<'_>) -> &'static str {
     match context.picture.placement.metadata.namespace {
         None => "evict it",
         Some(_) => "exclude its cluster in spec.policy",
@@ -28,7 +28,7 @@ pub(super) fn how_to_remove(context: &Context<'_>) -> &'static str {
 }
 
 /// The update run that is under way. It relies on the copies and their versions.
-pub(super) fn open_run(context: &Context<'_>) -> Option<String> {
+pub(super) fn active_run_name(context: &PlanContext<'_>) -> Option<String> {
     let is_under_way = |run: &UpdateRun| {
         is_initialized(run) && run.spec.state.unwrap_or_default() != RunState::Initialize
     };
@@ -38,7 +38,7 @@ pub(super) fn open_run(context: &Context<'_>) -> Option<String> {
 }
 
 /// The value of a cluster that has a binding and is in the fleet.
-pub(super) struct SlotCopy<'a, 'b> {
+pub(super) struct ClusterCopy<'a, 'b> {
     plan: &'b mut ClusterPlan<'a>,
     pub name: &'a str,
     pub stored: &'a StoredBinding<'a>,
@@ -47,7 +47,7 @@ pub(super) struct SlotCopy<'a, 'b> {
     pub readiness: Readiness,
 }
 
-impl<'a> Deref for SlotCopy<'a, '_> {
+impl<'a> Deref for ClusterCopy<'a, '_> {
     type Target = ClusterPlan<'a>;
 
     fn deref(&self) -> &Self::Target {
@@ -55,14 +55,14 @@ impl<'a> Deref for SlotCopy<'a, '_> {
     }
 }
 
-impl DerefMut for SlotCopy<'_, '_> {
+impl DerefMut for ClusterCopy<'_, '_> {
     fn deref_mut(&mut self) -> &mut Self::Target {
         self.plan
     }
 }
 
-impl<'a, 'b> SlotCopy<'a, 'b> {
-    fn of(context: &Context<'a>, plan: &'b mut ClusterPlan<'a>) -> Option<Self> {
+impl<'a, 'b> ClusterCopy<'a, 'b> {
+    fn of(context: &PlanContext<'a>, plan: &'b mut ClusterPlan<'a>) -> Option<Self> {
         let (stored, member) = (plan.stored?, context.member(&plan.name)?);
         Some(Self {
             plan,
@@ -71,7 +71,7 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
             member,
             unhealthy: unhealthy_state(member),
             readiness: match stored.served.readiness {
-                Readiness::Ready | Readiness::ReadyAt(_) if !stored.is_reported() => {
+                Readiness::Ready | Readiness::ReadyAt(_) if !stored.is_status_current() => {
                     Readiness::InProgress
                 }
                 other => other,
@@ -86,7 +86,9 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
     /// Whether it is healthy, or only lacks nodes for a copy that has never run. That copy may be the very cause.
     pub fn can_be_tried(&self) -> bool {
         self.unhealthy.is_none_or(|it| {
-            it.cause == Cause::NoNodes && self.is_arriving() && self.record.tried_since.is_some()
+            it.cause == Cause::NoNodes
+                && self.is_pending_replacement()
+                && self.record.tried_since.is_some()
         })
     }
 
@@ -112,21 +114,21 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
     }
 
     /// Why the copy was added; none for a home.
-    pub fn reason(&self) -> Option<MoveReason> {
+    pub fn move_reason(&self) -> Option<MoveReason> {
         self.record.replacement.as_ref().map(|it| it.reason)
     }
 
-    pub fn is_arriving(&self) -> bool {
-        self.record.is_arriving()
+    pub fn is_pending_replacement(&self) -> bool {
+        self.record.is_pending_replacement()
     }
 
-    pub fn is_arriving_failover(&self) -> bool {
-        self.is_arriving() && self.reason() == Some(MoveReason::Failover)
+    pub fn is_pending_failover_replacement(&self) -> bool {
+        self.is_pending_replacement() && self.move_reason() == Some(MoveReason::Failover)
     }
 
     /// Whether it is a replacement that has never been available, and has a successor.
-    pub fn is_given_up(&self) -> bool {
-        self.is_arriving() && self.is_failed_over()
+    pub fn is_abandoned_replacement(&self) -> bool {
+        self.is_pending_replacement() && self.is_failed_over()
     }
 
     /// Whether it is a replacement for a copy that had volumes.
@@ -138,7 +140,7 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
     }
 
     /// A step of a move from this copy, which the write of its binding takes.
-    pub fn step(
+    pub fn new_move_step(
         &self,
         phase: Phase,
         reason: MoveReason,
@@ -157,23 +159,23 @@ impl<'a, 'b> SlotCopy<'a, 'b> {
 }
 
 /// The copies that count as one cluster of the placement.
-pub(super) struct Slot<'a, 'b> {
+pub(super) struct ScheduledCopy<'a, 'b> {
     /// The cluster that the replacements name.
     pub home: String,
     /// The home first, if it exists, and then the oldest replacement.
-    pub copies: Vec<SlotCopy<'a, 'b>>,
+    pub copies: Vec<ClusterCopy<'a, 'b>>,
     /// The copy that this plan adds.
     pub added: Option<ClusterPlan<'static>>,
 }
 
-impl<'a, 'b> Slot<'a, 'b> {
+impl<'a, 'b> ScheduledCopy<'a, 'b> {
     /// All slots, without the copies that are no longer selected.
-    pub fn all(context: &Context<'a>, clusters: &'b mut Clusters<'a>) -> Vec<Self> {
-        let own = clusters.split().0.into_iter();
+    pub fn all(context: &PlanContext<'a>, clusters: &'b mut ClusterPlans<'a>) -> Vec<Self> {
+        let own = clusters.partition_duplicates().0.into_iter();
         let own = own.filter(|it| it.role.is_selected() || !it.role.is_decided());
-        let own = own.filter_map(|it| SlotCopy::of(context, it));
+        let own = own.filter_map(|it| ClusterCopy::of(context, it));
         let mut own: HashMap<&str, _> = own.map(|it| (it.name, it)).collect();
-        let all = slots::all(context.picture)
+        let all = slots::scheduled_copies(context.picture)
             .into_iter()
             .map(|(home, bindings)| Self {
                 home,
@@ -186,14 +188,14 @@ impl<'a, 'b> Slot<'a, 'b> {
         all.filter(|slot| !slot.copies.is_empty()).collect()
     }
 
-    pub fn find(&self, cluster: &str) -> Option<&SlotCopy<'a, 'b>> {
+    pub fn find(&self, cluster: &str) -> Option<&ClusterCopy<'a, 'b>> {
         self.copies.iter().find(|copy| copy.name == cluster)
     }
 
     /// The condition that reports the slot's moves.
     pub fn condition(&self) -> MoveCondition {
         let mut copies = self.copies.iter();
-        match copies.any(|it| it.reason() == Some(MoveReason::Rebalance)) {
+        match copies.any(|it| it.move_reason() == Some(MoveReason::Rebalance)) {
             true => MoveCondition::Rebalance,
             false => MoveCondition::Failover,
         }
@@ -201,6 +203,6 @@ impl<'a, 'b> Slot<'a, 'b> {
 }
 
 /// `time + duration`, but at most the latest possible time.
-pub(super) fn plus(time: Timestamp, duration: SignedDuration) -> Timestamp {
+pub(super) fn saturating_add_duration(time: Timestamp, duration: SignedDuration) -> Timestamp {
     time.checked_add(duration).unwrap_or(Timestamp::MAX)
 }

@@ -8,11 +8,11 @@ use windlass_api::registry::reasons;
 use windlass_gates::Failover;
 use windlass_status::conditions::{find, status};
 
-use super::slot::{SlotCopy, plus};
-use crate::planner::context::Context;
+use super::slot::{ClusterCopy, saturating_add_duration};
+use crate::planner::context::PlanContext;
 
 /// Whether an unhealthy cluster fails over.
-pub(super) enum Loss {
+pub(super) enum FailoverTiming {
     Now,
     At(Timestamp),
     /// The cluster waits for its turn in the fleet.
@@ -35,20 +35,24 @@ pub(super) enum Loss {
 /// | has no permission from the current outage, and from since the brake was released | queued |
 /// | has one from an earlier leader, and this one has not seen the failure yet | unconfirmed |
 /// | otherwise | `after` from the permission |
-pub(super) fn loss(context: &Context<'_>, settings: &Failover, copy: &SlotCopy<'_, '_>) -> Loss {
+pub(super) fn failover_timing(
+    context: &PlanContext<'_>,
+    settings: &Failover,
+    copy: &ClusterCopy<'_, '_>,
+) -> FailoverTiming {
     let brake = &context.gates.brake;
     if is_declared_lost(copy.member) {
-        return Loss::Now;
+        return FailoverTiming::Now;
     } else if brake.is_engaged() {
-        return Loss::Braked;
+        return FailoverTiming::Braked;
     } else if copy.is_failed_over() {
-        return Loss::Now;
+        return FailoverTiming::Now;
     }
     let conditions = copy.member.status.as_ref();
     let conditions = conditions.and_then(|status| status.conditions.as_deref());
     let permission = find(conditions.unwrap_or_default(), FAILOVER_ALLOWED);
     if permission.is_some_and(|it| it.reason == reasons::CREDENTIALS_INVALID) {
-        return Loss::LockedOut;
+        return FailoverTiming::LockedOut;
     }
     let allowed = permission
         .filter(|condition| status(condition) == Status::True)
@@ -58,19 +62,19 @@ pub(super) fn loss(context: &Context<'_>, settings: &Failover, copy: &SlotCopy<'
     };
     let earliest = brake.released.max(copy.unhealthy.map(|it| it.since));
     match allowed.filter(|at| !is_before(*at, earliest)) {
-        None => Loss::Queued,
+        None => FailoverTiming::Queued,
         Some(at) if is_before(at, brake.since) && !context.gates.confirmed.contains(copy.name) => {
-            Loss::Unconfirmed
+            FailoverTiming::Unconfirmed
         }
-        Some(since) => match plus(since, settings.after()) {
-            at if at <= context.picture.now => Loss::Now,
-            at => Loss::At(at),
+        Some(since) => match saturating_add_duration(since, settings.after()) {
+            at if at <= context.picture.now => FailoverTiming::Now,
+            at => FailoverTiming::At(at),
         },
     }
 }
 
 /// Whether a cluster has been healthy for long enough.
-pub(super) enum Recovery {
+pub(super) enum ClusterRecoveryState {
     Done,
     At(Timestamp),
     Unhealthy,
@@ -78,24 +82,27 @@ pub(super) enum Recovery {
 }
 
 /// Without failover settings, a healthy cluster has recovered at once.
-pub(super) fn recovery(context: &Context<'_>, copy: &SlotCopy<'_, '_>) -> Recovery {
+pub(super) fn cluster_recovery_state(
+    context: &PlanContext<'_>,
+    copy: &ClusterCopy<'_, '_>,
+) -> ClusterRecoveryState {
     let brake = &context.gates.brake;
     let Some(since) = healthy_since(copy.member) else {
-        return Recovery::Unhealthy;
+        return ClusterRecoveryState::Unhealthy;
     };
-    let Some(settings) = context.failover() else {
-        return Recovery::Done;
+    let Some(settings) = context.failover_settings() else {
+        return ClusterRecoveryState::Done;
     };
     let since = brake.released.map_or(since, |released| released.max(since));
-    match plus(since, settings.return_after()) {
-        _ if brake.is_engaged() => Recovery::Braked,
-        at if at <= context.picture.now => Recovery::Done,
-        at => Recovery::At(at),
+    match saturating_add_duration(since, settings.return_after()) {
+        _ if brake.is_engaged() => ClusterRecoveryState::Braked,
+        at if at <= context.picture.now => ClusterRecoveryState::Done,
+        at => ClusterRecoveryState::At(at),
     }
 }
 
 /// The sentence about an engaged brake.
-pub(super) fn braked(context: &Context<'_>) -> String {
+pub(super) fn failover_limit_message(context: &PlanContext<'_>) -> String {
     let brake = &context.gates.brake;
     format!(
         "{} unhealthy, so the hub may be the one that is cut off, and moves nothing. If a cluster is really lost, set \

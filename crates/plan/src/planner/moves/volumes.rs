@@ -7,9 +7,9 @@ use windlass_api::moves::MoveReason;
 use windlass_render::data::DataRecord;
 use windlass_render::manifest::Manifest;
 
-use super::Moves;
-use super::slot::{Slot, SlotCopy};
-use crate::planner::context::Context;
+use super::MoveDecisions;
+use super::slot::{ClusterCopy, ScheduledCopy};
+use crate::planner::context::PlanContext;
 
 /// Fields that claim or mount a persistent volume, in workloads of any kind.
 const FIELDS: [&str; 3] = [
@@ -18,19 +18,19 @@ const FIELDS: [&str; 3] = [
     "volumeClaimTemplates",
 ];
 
-/// Why a move waits while [`volumes`] doesn't know.
+/// Why a move waits while [`detect_volumes`] doesn't know.
 pub(super) const UNREAD: &str =
     "the hub can't read the resource snapshot, so it doesn't know whether the app has volumes";
 
 /// Whether the cluster of a copy has last reported a claim or a volume of it, such as one that an operator has created.
-pub(super) fn is_reported(copy: &SlotCopy<'_, '_>) -> bool {
+pub(super) fn has_reported_volumes(copy: &ClusterCopy<'_, '_>) -> bool {
     DataRecord::of(copy.stored.binding).has_volumes
 }
 
 /// Records on the replacements of a slot that any of its copies has reported volumes. From then on the move is like one
 /// that began with volumes. An eviction is a person's decision, so its replacement needs no record.
-pub(super) fn remember(slot: &mut Slot<'_, '_>) {
-    if !slot.copies.iter().any(is_reported) {
+pub(super) fn record_reported_volumes(slot: &mut ScheduledCopy<'_, '_>) {
+    if !slot.copies.iter().any(has_reported_volumes) {
         return;
     }
     for copy in &mut slot.copies {
@@ -40,29 +40,29 @@ pub(super) fn remember(slot: &mut Slot<'_, '_>) {
     }
 }
 
-/// As [`volumes`]. Until its content is known, a copy counts as one that has volumes.
-pub(super) fn has_volumes(
-    context: &Context<'_>,
-    copy: &SlotCopy<'_, '_>,
-    moves: &mut Moves,
+/// As [`detect_volumes`]. Until its content is known, a copy counts as one that has volumes.
+pub(super) fn may_have_volumes(
+    context: &PlanContext<'_>,
+    copy: &ClusterCopy<'_, '_>,
+    moves: &mut MoveDecisions,
 ) -> bool {
-    volumes(context, copy, moves).unwrap_or(true)
+    detect_volumes(context, copy, moves).unwrap_or(true)
 }
 
 /// Whether a copy has or had volumes; none if a snapshot has not been read.
-pub(super) fn volumes(
-    context: &Context<'_>,
-    copy: &SlotCopy<'_, '_>,
-    moves: &mut Moves,
+pub(super) fn detect_volumes(
+    context: &PlanContext<'_>,
+    copy: &ClusterCopy<'_, '_>,
+    moves: &mut MoveDecisions,
 ) -> Option<bool> {
     let (picture, spec) = (context.picture, &copy.stored.binding.spec);
     let overrides = picture.overrides.versions(spec);
     let mut found = copy.has_recorded_volumes()
-        || is_reported(copy)
+        || has_reported_volumes(copy)
         || overrides
             .iter()
             .flatten()
-            .any(|it| in_patches(&it.content()));
+            .any(|it| override_may_add_volume(&it.spec_json()));
     for name in copy
         .stored
         .served
@@ -72,9 +72,9 @@ pub(super) fn volumes(
     {
         let group = picture.groups.by_name(name);
         if group.is_none_or(|(_, group)| !group.is_complete()) {
-            found |= in_manifests(&picture.manifests);
+            found |= manifests_have_volumes(&picture.manifests);
         } else if let Some(content) = picture.contents.get(name) {
-            found |= in_manifests(&content.as_ref()?.manifests);
+            found |= manifests_have_volumes(&content.as_ref()?.manifests);
         } else {
             moves.missing = Some(name.to_owned());
             return None;
@@ -83,17 +83,17 @@ pub(super) fn volumes(
     Some(found)
 }
 
-fn in_manifests(manifests: &[Arc<Manifest>]) -> bool {
+fn manifests_have_volumes(manifests: &[Arc<Manifest>]) -> bool {
     manifests.iter().any(|manifest| {
         // A definition only describes such fields.
-        manifest.object["kind"] != "CustomResourceDefinition" && is_in(&manifest.object)
+        manifest.object["kind"] != "CustomResourceDefinition" && contains_volume(&manifest.object)
     })
 }
 
 /// Whether a value is or contains a volume. An ephemeral volume ends with its Pod, so it doesn't count.
-fn is_in(value: &Value) -> bool {
+fn contains_volume(value: &Value) -> bool {
     match value {
-        Value::Array(items) => items.iter().any(is_in),
+        Value::Array(items) => items.iter().any(contains_volume),
         Value::Object(fields) => {
             let kind = fields.get("kind").and_then(Value::as_str);
             let is_volume = matches!(kind, Some("PersistentVolumeClaim" | "PersistentVolume"));
@@ -102,7 +102,7 @@ fn is_in(value: &Value) -> bool {
                     Value::Object(_) if name == "ephemeral" => false,
                     Value::Object(_) if FIELDS.contains(&name.as_str()) => true,
                     Value::Array(items) if FIELDS.contains(&name.as_str()) => !items.is_empty(),
-                    other => is_in(other),
+                    other => contains_volume(other),
                 })
         }
         _ => false,
@@ -110,9 +110,9 @@ fn is_in(value: &Value) -> bool {
 }
 
 /// Whether an override may add a volume. A patch can name the field in its path.
-fn in_patches(spec: &Value) -> bool {
+fn override_may_add_volume(spec: &Value) -> bool {
     let text = spec["policy"].to_string();
-    is_in(spec) || FIELDS.iter().any(|name| text.contains(&format!("/{name}")))
+    contains_volume(spec) || FIELDS.iter().any(|name| text.contains(&format!("/{name}")))
 }
 
 #[cfg(test)]
@@ -152,7 +152,7 @@ mod tests {
                 false,
             ),
         ] {
-            assert_eq!(is_in(&object), expected, "{object}");
+            assert_eq!(contains_volume(&object), expected, "{object}");
         }
     }
 
@@ -171,7 +171,7 @@ mod tests {
         ] {
             let spec =
                 json!({ "policy": { "overrideRules": [{ "jsonPatchOverrides": [patch] }] } });
-            assert_eq!(in_patches(&spec), expected, "{spec}");
+            assert_eq!(override_may_add_volume(&spec), expected, "{spec}");
         }
     }
 }

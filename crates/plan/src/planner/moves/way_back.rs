@@ -18,34 +18,39 @@ use windlass_scheduler::Schedule;
 use windlass_status::ready::Readiness;
 
 use super::additions::is_tainted;
-use super::catch_up::catch_up;
-use super::failover::not_available_yet;
-use super::slot::{Slot, SlotCopy, how_to_remove, open_run};
-use super::timers::{Recovery, braked, recovery};
-use super::volumes::has_volumes;
-use super::{Moves, sharing};
+use super::catch_up::catch_up_with_active_copy;
+use super::failover::replacement_pending_message;
+use super::slot::{ClusterCopy, ScheduledCopy, active_run_name, copy_removal_advice};
+use super::timers::{ClusterRecoveryState, cluster_recovery_state, failover_limit_message};
+use super::volumes::may_have_volumes;
+use super::{MoveDecisions, sharing};
 use crate::move_plan::{Phase, Step};
-use crate::planner::context::Context;
-use crate::planner::gates::hold::Change;
-use crate::planner::protection::would_hold;
+use crate::planner::context::PlanContext;
+use crate::planner::gates::hold::RolloutChange;
+use crate::planner::protection::is_kept_if_deselected;
 
 /// Records which replacements have become available.
-pub(super) fn note_arrivals(context: &Context<'_>, slot: &mut Slot<'_, '_>, moves: &mut Moves) {
+pub(super) fn record_available_replacements(
+    context: &PlanContext<'_>,
+    slot: &mut ScheduledCopy<'_, '_>,
+    moves: &mut MoveDecisions,
+) {
     let lost = slot
         .copies
         .iter()
-        .filter(|it| it.is_failed_over() && !it.is_arriving());
+        .filter(|it| it.is_failed_over() && !it.is_pending_replacement());
     let lost = lost.max_by_key(|it| it.record.failed_over);
     let from = lost.map_or(&*slot.home, |copy| copy.name);
     for copy in &mut slot.copies {
         if let Readiness::ReadyAt(at) = copy.readiness {
-            moves.wake(at);
+            moves.requeue_at(at);
         }
         let has_arrived =
-            copy.is_arriving() && copy.is_available() && copy.record.moves_to.is_none();
+            copy.is_pending_replacement() && copy.is_available() && copy.record.moves_to.is_none();
         // Without replicas, it proves nothing. It may still get those that the others can't run.
-        let is_untested =
-            copy.is_arriving_failover() && copy.stored.lacks_replicas() && copy.stored.is_idle();
+        let is_untested = copy.is_pending_failover_replacement()
+            && copy.stored.has_any_zero_share()
+            && copy.stored.has_only_zero_shares();
         let has_arrived = has_arrived && (!is_untested || moves.are_replicas_covered(context));
         let Some(record) = copy.record.replacement.as_mut().filter(|_| has_arrived) else {
             continue;
@@ -58,9 +63,9 @@ pub(super) fn note_arrivals(context: &Context<'_>, slot: &mut Slot<'_, '_>, move
                 "The copy on cluster {}, which replaces {from}, is available",
                 copy.name
             );
-            moves.take(Step {
+            moves.add_step(Step {
                 from: from.to_owned(),
-                ..copy.step(Phase::Finished, reason, Some(copy.name), message)
+                ..copy.new_move_step(Phase::Finished, reason, Some(copy.name), message)
             });
         }
     }
@@ -68,11 +73,11 @@ pub(super) fn note_arrivals(context: &Context<'_>, slot: &mut Slot<'_, '_>, move
 
 /// Lets a second copy count as a cluster of its own, if the policy asks for more clusters than the scheduler finds.
 /// Only the scheduler can judge a topology spread.
-pub(super) fn fill_vacancy(
-    context: &Context<'_>,
-    slots: &mut [Slot<'_, '_>],
+pub(super) fn promote_extra_copy(
+    context: &PlanContext<'_>,
+    slots: &mut [ScheduledCopy<'_, '_>],
     schedule: &Schedule,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) {
     let policy = context.picture.policy();
     let mut spread = policy
@@ -81,9 +86,10 @@ pub(super) fn fill_vacancy(
     if schedule.fulfilled || spread.next().is_some() {
         return;
     }
-    let works =
-        |it: &SlotCopy<'_, '_>| it.record.is_in_service() && it.is_healthy() && !it.is_arriving();
-    let is_spare = |slot: &&mut Slot<'_, '_>| {
+    let works = |it: &ClusterCopy<'_, '_>| {
+        it.record.is_in_service() && it.is_healthy() && !it.is_pending_replacement()
+    };
+    let is_spare = |slot: &&mut ScheduledCopy<'_, '_>| {
         slot.added.is_none() && slot.copies.len() > 1 && slot.copies.iter().all(works)
     };
     if let Some(mut copy) = slots
@@ -91,59 +97,62 @@ pub(super) fn fill_vacancy(
         .find(is_spare)
         .and_then(|it| it.copies.pop())
     {
-        copy.record.forget_moves();
-        moves.wake(context.picture.now);
+        copy.record.clear_move_state();
+        moves.requeue_at(context.picture.now);
     }
 }
 
 /// Decides the marks of a slot's copies. `has_others`: a healthy cluster outside the slot can run its replicas.
-pub(super) fn settle(
-    context: &Context<'_>,
-    slot: &mut Slot<'_, '_>,
+pub(super) fn reconcile_copies(
+    context: &PlanContext<'_>,
+    slot: &mut ScheduledCopy<'_, '_>,
     has_others: bool,
-    moves: &mut Moves,
+    moves: &mut MoveDecisions,
 ) {
-    clear_lost_targets(slot);
+    clear_stale_move_targets(slot);
     if slot.added.is_none() && slot.copies.iter().all(|it| !it.record.is_in_service()) {
-        restore(context, slot, has_others, moves);
+        reactivate_recovered_copy(context, slot, has_others, moves);
     }
-    let Some(at) = keeper(context, slot) else {
+    let Some(at) = copy_to_keep(context, slot) else {
         return;
     };
     let condition = slot.condition();
     if let [copy] = &slot.copies[..]
-        && copy.is_arriving_failover()
-        && context.failover().is_some()
+        && copy.is_pending_failover_replacement()
+        && context.failover_settings().is_some()
     {
-        moves.note_failover(MoveState::Moving, not_available_yet(copy.name, &slot.home));
+        moves.report_failover(
+            MoveState::Moving,
+            replacement_pending_message(copy.name, &slot.home),
+        );
     }
     for other_at in (0..slot.copies.len()).filter(|other| *other != at) {
         let Ok([keeper, other]) = slot.copies.get_disjoint_mut([at, other_at]) else {
             continue;
         };
-        let mut pair = Pair {
+        let mut pair = CopyPair {
             context,
             keeper,
             other,
             moves,
         };
-        if let Some((state, sentence)) = pair.settle() {
+        if let Some((state, sentence)) = pair.reconcile_other_copy() {
             // A cluster may be lost during a rebalance.
             if condition != MoveCondition::Failover
                 && slot
                     .copies
                     .get(other_at)
-                    .is_some_and(SlotCopy::is_failed_over)
+                    .is_some_and(ClusterCopy::is_failed_over)
             {
-                moves.note_failover(state, sentence.clone());
+                moves.report_failover(state, sentence.clone());
             }
-            moves.report.note(condition, state, sentence);
+            moves.report.add_message(condition, state, sentence);
         }
     }
 }
 
 /// A copy no longer moves to one that is gone, or that no longer does the work.
-fn clear_lost_targets(slot: &mut Slot<'_, '_>) {
+fn clear_stale_move_targets(slot: &mut ScheduledCopy<'_, '_>) {
     let serving = slot.copies.iter().filter(|it| it.record.is_in_service());
     let serving: Vec<&str> = serving.map(|it| it.name).collect();
     for copy in &mut slot.copies {
@@ -155,37 +164,42 @@ fn clear_lost_targets(slot: &mut Slot<'_, '_>) {
 
 /// Puts a recovered copy back into service, in a slot where none is. It waits for `returnAfter` only if other clusters
 /// run its replicas.
-fn restore(context: &Context<'_>, slot: &mut Slot<'_, '_>, has_others: bool, moves: &mut Moves) {
+fn reactivate_recovered_copy(
+    context: &PlanContext<'_>,
+    slot: &mut ScheduledCopy<'_, '_>,
+    has_others: bool,
+    moves: &mut MoveDecisions,
+) {
     let copies = slot.copies.iter_mut().filter(|it| !it.is_evicting());
     let Some(copy) = copies.min_by_key(|it| !it.is_healthy()) else {
         return;
     };
     if has_others && copy.is_divided() {
-        return sharing::give_back(context, copy, moves);
+        return sharing::fail_back_replicas(context, copy, moves);
     }
     if copy.is_healthy() {
         copy.record.failed_over = None;
     }
 }
 
-fn on_return(context: &Context<'_>) -> OnReturn {
+fn failback_policy(context: &PlanContext<'_>) -> OnReturn {
     context
-        .failover()
+        .failover_settings()
         .map_or(OnReturn::Both, Failover::on_return)
 }
 
 /// The copy that stays, among those in service.
-fn keeper(context: &Context<'_>, slot: &Slot<'_, '_>) -> Option<usize> {
+fn copy_to_keep(context: &PlanContext<'_>, slot: &ScheduledCopy<'_, '_>) -> Option<usize> {
     let serving = slot
         .copies
         .iter()
         .enumerate()
         .filter(|(_, it)| it.record.is_in_service());
-    let rank = |(at, copy): &(usize, &SlotCopy<'_, '_>)| {
-        let rank = match copy.reason() {
-            Some(MoveReason::Rebalance) if !copy.is_arriving() => 0,
-            _ if copy.is_arriving() => 4,
-            Some(MoveReason::Failover) if on_return(context) == OnReturn::Stay => 1,
+    let rank = |(at, copy): &(usize, &ClusterCopy<'_, '_>)| {
+        let rank = match copy.move_reason() {
+            Some(MoveReason::Rebalance) if !copy.is_pending_replacement() => 0,
+            _ if copy.is_pending_replacement() => 4,
+            Some(MoveReason::Failover) if failback_policy(context) == OnReturn::Stay => 1,
             None => 2,
             Some(_) => 3,
         };
@@ -196,58 +210,60 @@ fn keeper(context: &Context<'_>, slot: &Slot<'_, '_>) -> Option<usize> {
 }
 
 /// A state for the status, with its sentence.
-type Note = Option<(MoveState, String)>;
+type MoveNote = Option<(MoveState, String)>;
 
 /// The copy that does the work of a slot, and one other copy.
-struct Pair<'a, 'b, 'c> {
-    context: &'c Context<'c>,
-    keeper: &'c mut SlotCopy<'a, 'b>,
-    other: &'c mut SlotCopy<'a, 'b>,
-    moves: &'c mut Moves,
+struct CopyPair<'a, 'b, 'c> {
+    context: &'c PlanContext<'c>,
+    keeper: &'c mut ClusterCopy<'a, 'b>,
+    other: &'c mut ClusterCopy<'a, 'b>,
+    moves: &'c mut MoveDecisions,
 }
 
-impl Pair<'_, '_, '_> {
-    fn settle(&mut self) -> Note {
+impl CopyPair<'_, '_, '_> {
+    fn reconcile_other_copy(&mut self) -> MoveNote {
         let (keeper, other) = (&*self.keeper, &*self.other);
         if other.is_evicting() {
             return None;
         }
         if other.record.moves_to.is_some() {
-            let is_wanted = on_return(self.context) != OnReturn::Both
-                || other.is_arriving()
-                || other.reason() == Some(MoveReason::Eviction)
-                || keeper.reason() == Some(MoveReason::Rebalance);
-            if is_wanted && self.why_kept().is_none() {
+            let is_wanted = failback_policy(self.context) != OnReturn::Both
+                || other.is_pending_replacement()
+                || other.move_reason() == Some(MoveReason::Eviction)
+                || keeper.move_reason() == Some(MoveReason::Rebalance);
+            if is_wanted && self.why_other_is_kept().is_none() {
                 return None;
             }
             self.other.record.moves_to = None;
         }
         match self.other.is_failed_over() {
-            true if self.other.is_given_up() && self.other.can_be_tried() => self.given_up(),
-            true => self.failed_over(),
-            false => self.in_service(),
+            true if self.other.is_abandoned_replacement() && self.other.can_be_tried() => {
+                self.handle_abandoned_replacement()
+            }
+            true => self.handle_failed_over_copy(),
+            false => self.handle_both_in_service(),
         }
     }
 
     /// The other copy is a replacement that has not worked.
-    fn given_up(&mut self) -> Note {
-        if self.keeper.is_arriving() || !self.keeper.is_healthy() {
+    fn handle_abandoned_replacement(&mut self) -> MoveNote {
+        if self.keeper.is_pending_replacement() || !self.keeper.is_healthy() {
             let sentence = format!(
                 "The copy on cluster {} has not become available, and stays until another one has",
                 self.other.name
             );
             return Some((MoveState::Moving, sentence));
         }
-        self.why_kept()
-            .or_else(|| self.retire(MoveReason::Failover))
+        self.why_other_is_kept()
+            .or_else(|| self.mark_other_for_removal(MoveReason::Failover))
     }
 
     /// The other copy has failed over.
-    fn failed_over(&mut self) -> Note {
+    fn handle_failed_over_copy(&mut self) -> MoveNote {
         let (keeper, other) = (self.keeper.name, self.other.name);
         let replaces = format!("Cluster {keeper} replaces {other}");
-        let is_arriving = self.keeper.is_arriving();
-        let has_caught_up = catch_up(self.context, self.keeper, self.other);
+        let is_arriving = self.keeper.is_pending_replacement();
+        let has_caught_up = catch_up_with_active_copy(self.context, self.keeper, self.other);
         if !self.other.is_healthy() {
             return Some(match is_arriving {
                 true if !self.keeper.has_version() && self.context.picture.is_external() => (
@@ -256,7 +272,10 @@ impl Pair<'_, '_, '_> {
                         "{replaces}, but has no version that it may run; roll one out with an update run"
                     ),
                 ),
-                true => (MoveState::Moving, not_available_yet(keeper, other)),
+                true => (
+                    MoveState::Moving,
+                    replacement_pending_message(keeper, other),
+                ),
                 false => (
                     MoveState::FailedOver,
                     format!("{replaces}, which is unhealthy"),
@@ -269,33 +288,38 @@ impl Pair<'_, '_, '_> {
                 format!("{replaces}, which is healthy again, {what}"),
             ))
         };
-        if self.keeper.is_arriving_failover() {
+        if self.keeper.is_pending_failover_replacement() {
             self.other.record.failed_over = None;
             std::mem::swap(self.keeper, self.other);
-            let note = self.in_service();
+            let note = self.handle_both_in_service();
             std::mem::swap(self.keeper, self.other);
             return note;
         }
-        if let Some(run) = open_run(self.context) {
+        if let Some(run) = active_run_name(self.context) {
             return waits(&format!("until update run {run} ends"));
         }
-        let is_home =
-            self.other.reason().is_none() && self.keeper.reason() != Some(MoveReason::Rebalance);
-        let returns = is_home && on_return(self.context) == OnReturn::Return;
+        let is_home = self.other.move_reason().is_none()
+            && self.keeper.move_reason() != Some(MoveReason::Rebalance);
+        let returns = is_home && failback_policy(self.context) == OnReturn::Return;
         let stays = returns
-            || on_return(self.context) == OnReturn::Both
-                && self.keeper.reason() != Some(MoveReason::Rebalance);
-        match recovery(self.context, self.other) {
-            Recovery::Done => {}
-            Recovery::At(at) => {
-                self.moves.wake(at);
+            || failback_policy(self.context) == OnReturn::Both
+                && self.keeper.move_reason() != Some(MoveReason::Rebalance);
+        match cluster_recovery_state(self.context, self.other) {
+            ClusterRecoveryState::Done => {}
+            ClusterRecoveryState::At(at) => {
+                self.moves.requeue_at(at);
                 return waits(&format!("at least until {at:.0}"));
             }
-            Recovery::Braked => return Some((MoveState::FleetUnhealthy, braked(self.context))),
-            Recovery::Unhealthy => return None,
+            ClusterRecoveryState::Braked => {
+                return Some((
+                    MoveState::FleetUnhealthy,
+                    failover_limit_message(self.context),
+                ));
+            }
+            ClusterRecoveryState::Unhealthy => return None,
         }
-        if !stays && self.why_kept().is_none() {
-            return self.retire(MoveReason::Return);
+        if !stays && self.why_other_is_kept().is_none() {
+            return self.mark_other_for_removal(MoveReason::Return);
         }
         if is_tainted(self.context, self.other) {
             return waits("until it has no taint that the placement does not tolerate");
@@ -305,28 +329,32 @@ impl Pair<'_, '_, '_> {
         }
         // The next plan sees two copies in service.
         self.other.record.failed_over = None;
-        self.moves.wake(self.context.picture.now);
+        self.moves.requeue_at(self.context.picture.now);
         waits("but its return has not started yet")
     }
 
     /// Both copies are in service.
-    fn in_service(&mut self) -> Note {
+    fn handle_both_in_service(&mut self) -> MoveNote {
         let (keeper, other) = (self.keeper.name, self.other.name);
-        let reason = match (self.keeper.reason(), self.other.reason()) {
-            (_, Some(MoveReason::Rebalance)) if self.other.is_arriving() && self.is_requested() => {
+        let reason = match (self.keeper.move_reason(), self.other.move_reason()) {
+            (_, Some(MoveReason::Rebalance))
+                if self.other.is_pending_replacement() && self.is_other_rebalance_target() =>
+            {
                 let sentence = format!(
                     "Moving from cluster {keeper} to {other}, whose copy is not available yet"
                 );
                 return Some((MoveState::Moving, sentence));
             }
             (Some(MoveReason::Rebalance), _) => MoveReason::Rebalance,
-            (_, Some(reason)) if self.other.is_arriving() || reason == MoveReason::Eviction => {
+            (_, Some(reason))
+                if self.other.is_pending_replacement() || reason == MoveReason::Eviction =>
+            {
                 reason
             }
-            _ if on_return(self.context) == OnReturn::Both => {
+            _ if failback_policy(self.context) == OnReturn::Both => {
                 let sentence = format!(
                     "The copies on clusters {keeper} and {other} both stay, and count as one; to remove one, {}",
-                    how_to_remove(self.context)
+                    copy_removal_advice(self.context)
                 );
                 return Some((MoveState::FailedOver, sentence));
             }
@@ -336,26 +364,26 @@ impl Pair<'_, '_, '_> {
             let sentence = format!("Cluster {other} keeps its copy while {keeper} is unhealthy");
             return Some((MoveState::Waiting, sentence));
         }
-        match self.why_kept() {
+        match self.why_other_is_kept() {
             Some(note) => Some(note),
-            None => self.retire(reason),
+            None => self.mark_other_for_removal(reason),
         }
     }
 
-    fn is_requested(&self) -> bool {
+    fn is_other_rebalance_target(&self) -> bool {
         let mut routes = self.context.rebalance.iter().flat_map(|it| &it.moves);
         routes.any(|route| route.to == self.other.name)
     }
 
     /// Why no move removes the other copy.
-    fn why_kept(&mut self) -> Note {
+    fn why_other_is_kept(&mut self) -> MoveNote {
         let (context, keeper, other) = (self.context, self.keeper.name, self.other.name);
         if !self.other.has_version() {
             return None;
         }
-        let remove = how_to_remove(context);
+        let remove = copy_removal_advice(context);
         let stay = format!("The copies on clusters {keeper} and {other} both stay");
-        if would_hold(&context.picture.placement, self.other.stored.binding) {
+        if is_kept_if_deselected(&context.picture.placement, self.other.stored.binding) {
             let sentence = format!(
                 "{stay}, because the annotation {DELETION_PROTECTION} is all; to remove one, {remove}"
             );
@@ -368,34 +396,38 @@ impl Pair<'_, '_, '_> {
             return Some((MoveState::RemovalBlocked, sentence));
         }
         let recorded = self.keeper.has_recorded_volumes();
-        (recorded || has_volumes(context, self.other, self.moves)).then(|| {
+        (recorded || may_have_volumes(context, self.other, self.moves)).then(|| {
             let sentence = format!("{stay}, because they have persistent volumes; save the data of one, and then {remove}");
             (MoveState::HasVolumes, sentence)
         })
     }
 
     /// Marks the other copy for removal.
-    fn retire(&mut self, reason: MoveReason) -> Note {
+    fn mark_other_for_removal(&mut self, reason: MoveReason) -> MoveNote {
         let (from, to) = (self.other.name, self.keeper.name);
-        let is_cancelled = self.other.is_arriving();
-        if let Some(run) = open_run(self.context).filter(|_| !is_cancelled) {
+        let is_cancelled = self.other.is_pending_replacement();
+        if let Some(run) = active_run_name(self.context).filter(|_| !is_cancelled) {
             let sentence = format!("Cluster {from} keeps its copy until update run {run} ends");
             return Some((MoveState::Waiting, sentence));
         }
-        if !is_cancelled && !self.other.may(Change::Removal) {
+        if !is_cancelled && !self.other.request_change(RolloutChange::Removal) {
             let sentence = format!(
                 "Cluster {from} keeps its copy until the placement's gates allow a removal"
             );
             return Some((MoveState::Waiting, sentence));
         }
         self.other.record.moves_to = Some(to.to_owned());
-        self.moves.wake(self.context.picture.now);
+        self.moves.requeue_at(self.context.picture.now);
         if reason == MoveReason::Return {
             let message = format!(
                 "Removing the copy on cluster {from}, because only the one on {to} is needed now"
             );
-            self.moves
-                .take(self.other.step(Phase::Started, reason, Some(to), message));
+            self.moves.add_step(self.other.new_move_step(
+                Phase::Started,
+                reason,
+                Some(to),
+                message,
+            ));
         }
         None
     }

@@ -14,28 +14,28 @@ use windlass_api::scoped::UpdateRun;
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, find, has_succeeded, index_used, is, is_going_back};
 
-use crate::planner::context::Context;
-use crate::planner::stand_in::{follows, translate};
+use crate::planner::context::PlanContext;
+use crate::planner::stand_in::{has_version_of_source, translate_version};
 use crate::planner::stored::StoredBinding;
-use crate::planner::succeeded::Succeeded;
-use crate::planner::version::Version;
+use crate::planner::succeeded::LastSucceededVersion;
+use crate::planner::version::ResolvedVersion;
 
 /// The version of a copy for another cluster; none if no version is fit.
-pub(super) fn version_for(
-    context: &Context<'_>,
+pub(super) fn version_for_new_copy(
+    context: &PlanContext<'_>,
     source: &StoredBinding<'_>,
     reason: MoveReason,
     cluster: &str,
-) -> Option<Version> {
+) -> Option<ResolvedVersion> {
     let own = source.version.as_ref()?;
     let proves = |other: &StoredBinding<'_>| {
         other.has_been_available(context.picture)
-            && !other.lacks_replicas()
-            && follows(context, other, source)
+            && !other.has_any_zero_share()
+            && has_version_of_source(context, other, source)
     };
     let is_trusted = reason == MoveReason::Rebalance
         || source.has_been_available(context.picture)
-        || context.selected().any(proves);
+        || context.selected_bindings().any(proves);
     let earlier = earlier_versions(context, source);
     let earlier = earlier.map(|it| with_existing_overrides(context, source.cluster, it, own));
     let mut all = is_trusted
@@ -45,61 +45,70 @@ pub(super) fn version_for(
         .chain([own.clone()]);
     all.find_map(|it| {
         let is_fit = !has_failed(context, source.cluster, &it);
-        is_fit.then(|| translate(context, source.cluster, &it, cluster, None))?
+        is_fit.then(|| translate_version(context, source.cluster, &it, cluster, None))?
     })
 }
 
 /// The versions that a copy could have instead of its own, the latest first.
 fn earlier_versions<'a>(
-    context: &'a Context<'a>,
+    context: &'a PlanContext<'a>,
     source: &'a StoredBinding<'a>,
-) -> impl Iterator<Item = Version> + 'a {
+) -> impl Iterator<Item = ResolvedVersion> + 'a {
     let (versions, cluster, spec) = (&context.versions, source.cluster, &source.binding.spec);
     let available = source.record.last_available.as_ref();
-    let available = available.and_then(|it| versions.of_record(cluster, it));
+    let available = available.and_then(|it| versions.resolve_record(cluster, it));
     // This record omits the apply strategy of the run, which the binding has since.
     let apply = spec.apply_strategy.clone().unwrap_or_default();
     let previous = source.record.previous_version.as_ref();
     let previous = previous.and_then(|it| Assignment::from_record(it, &apply));
-    let previous = previous.map(|it| versions.on(cluster, it));
+    let previous = previous.map(|it| versions.with_current_labels(cluster, it));
     // This reads all runs, so it waits until no other version is fit.
     let succeeded = std::iter::once_with(move || {
-        Succeeded::of(context).map(|it| it.on(spec)).or_else(|| {
-            let runs = context.gates.runs.iter().filter(|run| has_succeeded(run));
-            let own = runs.filter_map(|run| {
-                let entry = clusters(run).find(|it| it.cluster_name == cluster)?;
-                Some((run.creation_timestamp(), context.version_in(run, entry)?))
-            });
-            own.max_by_key(|(at, _)| at.clone()).map(|(_, it)| it)
-        })
+        LastSucceededVersion::of(context)
+            .map(|it| it.version_for_cluster(spec))
+            .or_else(|| {
+                let runs = context.gates.runs.iter().filter(|run| has_succeeded(run));
+                let own = runs.filter_map(|run| {
+                    let entry = clusters(run).find(|it| it.cluster_name == cluster)?;
+                    Some((
+                        run.creation_timestamp(),
+                        context.version_from_run(run, entry)?,
+                    ))
+                });
+                own.max_by_key(|(at, _)| at.clone()).map(|(_, it)| it)
+            })
     });
     [available, previous].into_iter().chain(succeeded).flatten()
 }
 
 /// The snapshots of earlier overrides may have expired. The resources then come with the copy's overrides.
 fn with_existing_overrides(
-    context: &Context<'_>,
+    context: &PlanContext<'_>,
     cluster: &str,
-    earlier: Version,
-    own: &Version,
-) -> Version {
+    earlier: ResolvedVersion,
+    own: &ResolvedVersion,
+) -> ResolvedVersion {
     let exists = |key| context.versions.override_snapshot(&key).is_some();
     if earlier.overrides.keys().into_iter().all(exists) {
         return earlier;
     }
     let mut assignment = earlier.assignment();
     assignment.overrides = own.overrides.as_snapshots();
-    context.versions.on(cluster, assignment)
+    context.versions.with_current_labels(cluster, assignment)
 }
 
 /// Whether a version of a cluster has failed a run, and has succeeded in none.
-pub(super) fn has_failed(context: &Context<'_>, cluster: &str, version: &Version) -> bool {
+pub(super) fn has_failed(
+    context: &PlanContext<'_>,
+    cluster: &str,
+    version: &ResolvedVersion,
+) -> bool {
     let picture = context.picture;
     let hash = |name: &str| picture.groups.by_name(name).and_then(|(_, it)| it.hash());
     let is_about = |run: &&UpdateRun| match clusters(run).find(|it| it.cluster_name == cluster) {
         Some(entry) => context
-            .version_in(run, entry)
-            .is_some_and(|it| it.matches(version)),
+            .version_from_run(run, entry)
+            .is_some_and(|it| it.matches_ignoring_labels(version)),
         None => index_used(run).is_some_and(|it| {
             hash(&master_snapshot(&run.spec.placement_name, it)) == hash(&version.snapshot)
         }),
@@ -113,9 +122,14 @@ pub(super) fn has_failed(context: &Context<'_>, cluster: &str, version: &Version
                 && !is(conditions, RunCondition::Superseded)
     };
     let is_last_success = || {
-        let mut own = context.selected().filter(|it| it.cluster == cluster);
+        let mut own = context
+            .selected_bindings()
+            .filter(|it| it.cluster == cluster);
         own.any(|own| {
-            Succeeded::of(context).is_some_and(|it| it.on(&own.binding.spec).matches(version))
+            LastSucceededVersion::of(context).is_some_and(|it| {
+                it.version_for_cluster(&own.binding.spec)
+                    .matches_ignoring_labels(version)
+            })
         })
     };
     let runs = context.gates.runs.iter().map(|run| &**run).filter(is_about);

@@ -61,7 +61,7 @@ impl<'a> RunFacts<'a> {
             is_settled: true,
             selected: chosen.map(|decision| &*decision.cluster_name).collect(),
             unfulfilled: (!schedule.fulfilled).then_some(schedule.message.as_str()),
-            outdated: outdated(picture),
+            outdated: why_latest_is_unusable(picture),
             may_begin: true,
             policy_index: index.map(|index| index.to_string()).unwrap_or_default(),
             latest,
@@ -86,7 +86,7 @@ impl<'a> RunFacts<'a> {
             selected: chosen.map(|b| b.spec.target_cluster.as_str()).collect(),
             unfulfilled: None,
             outdated: Some(format!("can't determine what the placement selects: {why}")),
-            may_begin: is_final(why),
+            may_begin: needs_user_action(why),
             policy_index: policy_index.to_string(),
             latest,
         })
@@ -100,12 +100,12 @@ impl<'a> RunFacts<'a> {
             Some(text) => text
                 .parse()
                 .ok()
-                .filter(|index| self.indexes().contains(index)),
+                .filter(|index| self.snapshot_indexes().contains(index)),
         }
     }
 
     /// Indexes of the snapshots that exist when the runs are written. The same plan may create the latest one.
-    pub(super) fn indexes(&self) -> Vec<u64> {
+    pub(super) fn snapshot_indexes(&self) -> Vec<u64> {
         let mut known = self.picture.groups.complete();
         if !self.latest.name.is_empty() && !known.contains(&self.latest.index) {
             known.push(self.latest.index);
@@ -115,7 +115,7 @@ impl<'a> RunFacts<'a> {
 }
 
 /// Why no run can start with the latest snapshot.
-fn outdated(picture: &Picture) -> Option<String> {
+fn why_latest_is_unusable(picture: &Picture) -> Option<String> {
     if let Some(why) = &picture.refused {
         Some(format!("the selected resources can't be stored: {why}"))
     } else if picture.snapshot_waits {
@@ -129,7 +129,7 @@ fn outdated(picture: &Picture) -> Option<String> {
 }
 
 /// Whether the selection error needs a user's action. Otherwise the selection will be known soon.
-pub(super) fn is_final(why: &SelectError) -> bool {
+pub(super) fn needs_user_action(why: &SelectError) -> bool {
     !matches!(why, SelectError::Pending(_) | SelectError::Unwritten(_))
 }
 

@@ -11,20 +11,20 @@ use windlass_rollout::run::{RunInput, is_over};
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, has_succeeded, index_used};
 
-use crate::planner::context::Context;
+use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::is_rollback;
-use crate::planner::succeeded::Succeeded;
+use crate::planner::succeeded::LastSucceededVersion;
 
 /// A run, and what is the same for all its clusters.
-struct Attempt<'a> {
+struct RolloutAttempt<'a> {
     uid: Option<&'a String>,
     snapshot: String,
     apply: &'a ApplyStrategy,
     clusters: HashMap<&'a str, &'a ClusterStatus>,
 }
 
-impl<'a> Attempt<'a> {
+impl<'a> RolloutAttempt<'a> {
     fn of(run: &'a UpdateRun) -> Option<Self> {
         Some(Self {
             uid: run.metadata.uid.as_ref(),
@@ -34,11 +34,11 @@ impl<'a> Attempt<'a> {
         })
     }
 
-    fn before(&self, cluster: &str) -> Option<Assignment<'a>> {
+    fn previous_assignment(&self, cluster: &str) -> Option<Assignment<'a>> {
         Assignment::from_record(self.clusters.get(cluster)?.previous.as_ref()?, self.apply)
     }
 
-    fn has_given(&self, cluster: &str, version: &Assignment<'_>) -> bool {
+    fn has_assigned_version(&self, cluster: &str, version: &Assignment<'_>) -> bool {
         let entry = self.clusters.get(cluster);
         entry.is_some_and(|it| {
             Assignment::new(&self.snapshot, (*it).into(), Some(self.apply)) == *version
@@ -47,14 +47,14 @@ impl<'a> Attempt<'a> {
 }
 
 /// Adds the clusters that must go to the last version that succeeded, instead of the one that they had.
-pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, input: &mut RunInput<'a>) {
+pub fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mut RunInput<'a>) {
     let is_new_version =
         |run: &UpdateRun| !is_catch_up(run) && !is_rollback(run, &context.picture.bindings);
     let succeeded = context
         .gates
-        .auto_run()
-        .and_then(|_| Succeeded::of(context));
-    let Some((own, succeeded)) = Attempt::of(run)
+        .auto_run_settings()
+        .and_then(|_| LastSucceededVersion::of(context));
+    let Some((own, succeeded)) = RolloutAttempt::of(run)
         .zip(succeeded)
         .filter(|_| is_new_version(run))
     else {
@@ -66,7 +66,7 @@ pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, input: &mut RunInput<
             && !has_succeeded(other)
             && is_new_version(other)
     });
-    let failed = Vec::from_iter(failed.filter_map(|it| Attempt::of(it)));
+    let failed = Vec::from_iter(failed.filter_map(|it| RolloutAttempt::of(it)));
     let hash = |name: &str| {
         context
             .picture
@@ -74,8 +74,11 @@ pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, input: &mut RunInput<
             .by_name(name)
             .and_then(|(_, it)| it.hash())
     };
-    for stored in context.selected() {
-        let (cluster, good) = (stored.cluster, succeeded.on(&stored.binding.spec));
+    for stored in context.selected_bindings() {
+        let (cluster, good) = (
+            stored.cluster,
+            succeeded.version_for_cluster(&stored.binding.spec),
+        );
         let Some(entry) = own.clusters.get(cluster) else {
             continue;
         };
@@ -86,17 +89,22 @@ pub fn note<'a>(context: &'a Context<'a>, run: &UpdateRun, input: &mut RunInput<
                     .with_labels(cluster, *had, &context.labels_and_values(cluster));
             !version.has_content_of(&good)
                 && (hash(had.snapshot) != hash(&good.snapshot)
-                    || failed.iter().any(|it| it.has_given(cluster, had)))
+                    || failed
+                        .iter()
+                        .any(|it| it.has_assigned_version(cluster, had)))
         };
         let is_left_behind = entry.previous.is_none()
             && failed
                 .iter()
                 .any(|it| it.uid == stored.record.update_run.as_ref())
-            && !succeeded.has_content(stored);
+            && !succeeded.has_same_content(stored);
         let goes_further = entry.previous.is_some()
-            && own.before(cluster).as_ref().is_none_or(is_unverified)
+            && own
+                .previous_assignment(cluster)
+                .as_ref()
+                .is_none_or(is_unverified)
             && !context
-                .version_in(run, entry)
+                .version_from_run(run, entry)
                 .is_some_and(|it| it.has_content_of(&good));
         if is_left_behind || goes_further {
             let cluster = input.cluster_mut(cluster);

@@ -19,22 +19,24 @@ use windlass_gates::windows::Closed;
 use windlass_rollout::run::{RunGates, Wait, available_since, first_change, measured_stages};
 use windlass_status::runs;
 
-use super::measured::{Effect, MeasuredPlacement, Stages, check_object, object_name};
-use crate::planner::cluster::{ClusterPlan, Clusters};
-use crate::planner::context::Context;
-use crate::planner::decisions::skipped_by_run;
+use super::measured::{
+    MeasuredPlacement, MeasuredStages, StageEffect, find_metric_check, metric_check_object_name,
+};
+use crate::planner::cluster::{ClusterPlan, ClusterPlans};
+use crate::planner::context::PlanContext;
+use crate::planner::decisions::gates_skipped_by_run;
 use crate::planner::gates::auto_run_record::is_catch_up;
-use crate::planner::gates::hold::{Change, Hold, HoldScope};
-use crate::planner::gates::report::Note;
-use crate::planner::gates::runs::{is_rollback, unknown_stage};
+use crate::planner::gates::hold::{HoldScope, RolloutChange, RolloutHold};
+use crate::planner::gates::report::GateNote;
+use crate::planner::gates::runs::{is_rollback, unknown_stage_error};
 use crate::planner::output::sooner;
-use crate::planner::wanted::{self, Fate};
+use crate::planner::wanted::{self, RunDisposition};
 
 /// Clusters that have started together finish within moments. One measurement then serves them all.
 const TOGETHER: SignedDuration = SignedDuration::from_secs(5);
 
 /// When the first measurement of a stage is due, if all its clusters have started and only some have finished.
-fn awaits_others(stage: &StageStatus) -> Option<Timestamp> {
+fn early_measurement_time(stage: &StageStatus) -> Option<Timestamp> {
     let has_started = stage.clusters.iter().all(|it| it.conditions.is_some());
     let first = first_change(stage).filter(|_| has_started && available_since(stage).is_none());
     first?.checked_add(TOGETHER).ok()
@@ -42,7 +44,7 @@ fn awaits_others(stage: &StageStatus) -> Option<Timestamp> {
 
 /// An update run to which gates apply.
 pub(super) struct GatedRun<'a> {
-    context: &'a Context<'a>,
+    context: &'a PlanContext<'a>,
     run: &'a UpdateRun,
     /// The gates that a user lets it pass.
     skipped: Vec<SkippableGate>,
@@ -52,64 +54,69 @@ pub(super) struct GatedRun<'a> {
 
 impl<'a> GatedRun<'a> {
     /// None if the run is a rollback.
-    pub fn of(context: &'a Context<'a>, run: &'a UpdateRun) -> Option<Self> {
+    pub fn of(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Option<Self> {
         let applies = !is_rollback(run, &context.picture.bindings);
         applies.then(|| Self {
             context,
             run,
-            skipped: skipped_by_run(context, run),
-            closed: context.windows.common(),
+            skipped: gates_skipped_by_run(context, run),
+            closed: context.windows.common_closed_window(),
         })
     }
 
     /// The change that the run makes on the clusters of its stages.
-    pub fn change(&self) -> Change {
+    pub fn change_kind(&self) -> RolloutChange {
         match is_catch_up(self.run) {
-            true => Change::CatchUp,
-            false => Change::Update,
+            true => RolloutChange::CatchUp,
+            false => RolloutChange::Update,
         }
     }
 
     /// What one cluster waits for before the run makes this change.
-    pub fn wait_of(&self, cluster: &ClusterPlan<'_>, change: Change) -> Option<Wait> {
+    pub fn wait_for_cluster(
+        &self,
+        cluster: &ClusterPlan<'_>,
+        change: RolloutChange,
+    ) -> Option<Wait> {
         // The common wait has the wider holds, but only those that stop updates.
-        self.holds(cluster, change)
-            .filter(|it| it.scope() == HoldScope::Cluster || change == Change::Removal)
+        self.blocking_holds(cluster, change)
+            .filter(|it| it.scope() == HoldScope::Cluster || change == RolloutChange::Removal)
             .filter(|it| !(self.closed.is_some() && it.is_window()))
-            .find_map(|it| it.wait(self.context.gates, &cluster.name))
+            .find_map(|it| it.to_run_wait(self.context.gates, &cluster.name))
     }
 
     /// The holds that stop a change of the run on a cluster.
-    fn holds<'c>(
+    fn blocking_holds<'c>(
         &self,
         cluster: &'c ClusterPlan<'_>,
-        change: Change,
-    ) -> impl Iterator<Item = &'c Hold> {
+        change: RolloutChange,
+    ) -> impl Iterator<Item = &'c RolloutHold> {
         cluster
             .holds
             .iter()
-            .filter(move |it| it.stops(change) && !it.is_skipped(&self.skipped))
+            .filter(move |it| it.blocks_change(change) && !it.is_skipped(&self.skipped))
     }
 
     /// The first thing that all clusters wait for.
-    fn common_wait(&self, status: &UpdateRunStatus, clusters: &Clusters<'_>) -> Option<Wait> {
-        let change = self.change();
+    fn common_wait(&self, status: &UpdateRunStatus, clusters: &ClusterPlans<'_>) -> Option<Wait> {
+        let change = self.change_kind();
         let first = |scope: HoldScope, counts: &dyn Fn(&ClusterPlan<'_>) -> bool| {
             clusters.iter().find_map(|cluster| {
                 let mut holds = self
-                    .holds(cluster, change)
+                    .blocking_holds(cluster, change)
                     .filter(|it| it.scope() == scope && counts(cluster));
-                holds.find_map(|it| it.wait(self.context.gates, &cluster.name))
+                holds.find_map(|it| it.to_run_wait(self.context.gates, &cluster.name))
             })
         };
         let started = LazyCell::new(|| {
             let started = runs::clusters_in(status).filter(|it| it.conditions.is_some());
             started.map(|it| &*it.cluster_name).collect::<HashSet<_>>()
         });
-        let is_ahead = |it: &ClusterPlan<'_>| it.stays() && !started.contains(&*it.name);
+        let is_ahead =
+            |it: &ClusterPlan<'_>| it.has_binding_after_plan() && !started.contains(&*it.name);
         first(HoldScope::Placement, &|_| true)
-            .or_else(|| self.successor())
-            .or_else(|| self.common_window())
+            .or_else(|| self.superseded_wait())
+            .or_else(|| self.common_window_wait())
             .or_else(|| first(HoldScope::Run, &is_ahead))
     }
 
@@ -117,12 +124,13 @@ impl<'a> GatedRun<'a> {
     pub fn gates(
         &self,
         status: &UpdateRunStatus,
-        clusters: &Clusters<'_>,
+        clusters: &ClusterPlans<'_>,
     ) -> (RunGates, Option<Timestamp>) {
         let (context, mut gates) = (self.context, RunGates::default());
         let strategy = &self.run.spec.staged_rollout_strategy_name;
         let unknown = context.gates.class().zip(status.strategy_snapshot.as_ref());
-        let unknown = unknown.and_then(|(class, stages)| unknown_stage(class, strategy, stages));
+        let unknown =
+            unknown.and_then(|(class, stages)| unknown_stage_error(class, strategy, stages));
         let because = |why: &String| Wait::stuck(format!("because {why}"));
         // The checks are unknown, so no stage may end either.
         let broken = context.gates.class_problem().map(|it| &it.message);
@@ -142,14 +150,15 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The wait of a run that a newer version replaces.
-    fn successor(&self) -> Option<Wait> {
-        let is_replaced = wanted::fate(self.context, self.run) == Fate::Replaced;
+    fn superseded_wait(&self) -> Option<Wait> {
+        let is_replaced =
+            wanted::run_disposition(self.context, self.run) == RunDisposition::Replaced;
         is_replaced
             .then(|| Wait::expected("for the run of a newer version to take over".to_owned()))
     }
 
     /// The wait for windows that are the same for all clusters.
-    fn common_window(&self) -> Option<Wait> {
+    fn common_window_wait(&self) -> Option<Wait> {
         let closed = self
             .closed
             .filter(|_| !self.skipped.contains(&SkippableGate::Windows))?;
@@ -158,32 +167,38 @@ impl<'a> GatedRun<'a> {
 
     /// Adds the checks that hold stages. Returns when one of them is stuck.
     fn add_checks(&self, status: &UpdateRunStatus, gates: &mut RunGates) -> Option<Timestamp> {
-        self.checks().next()?;
+        self.class_checks().next()?;
         let (now, measured) = (self.context.picture.now, measured_stages(status));
         let (stages, mut wake_at) = (self.stages(status), None);
         for (at, &(stage, effect)) in stages.all.iter().enumerate() {
             let name = &stage.stage_name;
-            wake_at = sooner(wake_at, awaits_others(stage).filter(|at| *at > now));
-            for check in self.checks_of(&stages, at).filter(|it| !it.is_dry_run()) {
-                let has_stand_in = stages.has_stand_in(check, at);
+            wake_at = sooner(
+                wake_at,
+                early_measurement_time(stage).filter(|at| *at > now),
+            );
+            for check in self
+                .checks_for_stage(&stages, at)
+                .filter(|it| !it.is_dry_run())
+            {
+                let has_stand_in = stages.has_substitute_stage(check, at);
                 // A version that has changed a cluster must not succeed unmeasured because that cluster has left.
                 let is_needed =
                     !check.stages().is_empty() || stage.clusters.iter().any(runs::is_changed);
                 *gates.checked.entry(name.clone()).or_default() |= is_needed && !has_stand_in;
-                if effect == Effect::Gone && has_stand_in {
+                if effect == StageEffect::Gone && has_stand_in {
                     continue;
                 }
                 let available = available_since(stage);
                 let early = StageCoverage::Early(first_change(stage).unwrap_or(now));
                 let early =
-                    Some(early).filter(|_| effect == Effect::Changed && available.is_none());
+                    Some(early).filter(|_| effect == StageEffect::Changed && available.is_none());
                 let complete = StageCoverage::Complete(available.unwrap_or(now));
                 for (coverage, waits) in [
                     (early, &mut gates.early_checks),
                     (Some(complete), &mut gates.checks),
                 ] {
                     let Some((wait, stuck_at)) =
-                        coverage.and_then(|it| self.wait_for(name, check, it))
+                        coverage.and_then(|it| self.wait_for_check(name, check, it))
                     else {
                         continue;
                     };
@@ -197,12 +212,12 @@ impl<'a> GatedRun<'a> {
         wake_at
     }
 
-    fn stages<'s>(&self, status: &'s UpdateRunStatus) -> Stages<'s>
+    fn stages<'s>(&self, status: &'s UpdateRunStatus) -> MeasuredStages<'s>
     where
         'a: 's,
     {
         let context = self.context;
-        let unchanged = LazyCell::new(|| unchanged(context, self.run));
+        let unchanged = LazyCell::new(|| unchanged_clusters(context, self.run));
         let placed = MeasuredPlacement {
             placement: &context.picture.placement,
             bindings: &context.picture.bindings,
@@ -210,10 +225,10 @@ impl<'a> GatedRun<'a> {
             health: &|cluster| context.health(cluster),
             is_unchanged: &|cluster| unchanged.contains(cluster),
         };
-        Stages::of(&placed, self.run, status)
+        MeasuredStages::of(&placed, self.run, status)
     }
 
-    fn checks(&self) -> impl Iterator<Item = &'a Check> + use<'a> {
+    fn class_checks(&self) -> impl Iterator<Item = &'a Check> + use<'a> {
         self.context
             .gates
             .class()
@@ -222,23 +237,28 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The checks that measure the stage at this position.
-    fn checks_of(&self, stages: &Stages<'_>, at: usize) -> impl Iterator<Item = &'a Check> {
-        self.checks().filter(move |check| stages.applies(check, at))
+    fn checks_for_stage(
+        &self,
+        stages: &MeasuredStages<'_>,
+        at: usize,
+    ) -> impl Iterator<Item = &'a Check> {
+        self.class_checks()
+            .filter(move |check| stages.is_measured_by(check, at))
     }
 
-    fn objects(&self) -> impl Iterator<Item = &'a Arc<MetricCheck>> {
+    fn metric_check_objects(&self) -> impl Iterator<Item = &'a Arc<MetricCheck>> {
         let all = self.context.gates.checks.iter();
         all.filter(|object| self.run.metadata.uid.as_ref() == Some(&object.spec.run_uid))
     }
 
-    fn object(&self, stage: &str, check: &Check) -> Option<&'a MetricCheck> {
-        check_object(&self.context.gates.checks, self.run, stage, check)
+    fn find_metric_check(&self, stage: &str, check: &Check) -> Option<&'a MetricCheck> {
+        find_metric_check(&self.context.gates.checks, self.run, stage, check)
     }
 
     /// A recorded failure counts even if the class has changed or disappeared since.
     fn failed_check(&self) -> Option<(String, String)> {
         let failed = self
-            .objects()
+            .metric_check_objects()
             .filter(|it| !it.spec.dry_run)
             .filter_map(|object| {
                 let status = object.status.as_ref();
@@ -251,14 +271,14 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The wait for a check, and from when it is stuck; none if the check releases the stage.
-    fn wait_for(
+    fn wait_for_check(
         &self,
         name: &str,
         check: &Check,
         coverage: StageCoverage,
     ) -> Option<(Wait, Timestamp)> {
         let (now, available) = (self.context.picture.now, coverage.since());
-        let object = self.object(name, check);
+        let object = self.find_metric_check(name, check);
         let (why, mut stuck_at) = match check.gate_state_for_coverage(object, coverage, now) {
             Standing::Released => return None,
             Standing::Waits { why, stuck_at } => (why, stuck_at),
@@ -284,22 +304,22 @@ impl<'a> GatedRun<'a> {
     }
 
     /// The checks that measure now, each with its stage. A dry run holds no stage, so it goes on after the stage's end.
-    fn active<'s>(&self, status: &'s UpdateRunStatus) -> Vec<(&'s str, &'a Check)>
+    fn active_checks<'s>(&self, status: &'s UpdateRunStatus) -> Vec<(&'s str, &'a Check)>
     where
         'a: 's,
     {
-        if self.checks().next().is_none() {
+        if self.class_checks().next().is_none() {
             return Vec::new();
         }
         let (stages, measured) = (self.stages(status), measured_stages(status));
         let mut active = Vec::new();
         for (at, &(stage, effect)) in stages.all.iter().enumerate() {
             let is_measured = measured.iter().any(|it| std::ptr::eq(*it, stage))
-                && awaits_others(stage).is_none_or(|at| at <= self.context.picture.now);
+                && early_measurement_time(stage).is_none_or(|at| at <= self.context.picture.now);
             let has_succeeded =
-                effect != Effect::Gone && runs::is(&stage.conditions, RunCondition::Succeeded);
+                effect != StageEffect::Gone && runs::is(&stage.conditions, RunCondition::Succeeded);
             let checks = self
-                .checks_of(&stages, at)
+                .checks_for_stage(&stages, at)
                 .filter(|it| is_measured || it.is_dry_run() && has_succeeded);
             active.extend(checks.map(|check| (&*stage.stage_name, check)));
         }
@@ -309,29 +329,31 @@ impl<'a> GatedRun<'a> {
     /// The metric checks that the run with this status needs and lacks.
     pub fn missing_checks(&self, status: &UpdateRunStatus) -> Vec<MetricCheck> {
         let missing = self
-            .active(status)
+            .active_checks(status)
             .into_iter()
-            .filter(|(stage, check)| self.object(stage, check).is_none());
+            .filter(|(stage, check)| self.find_metric_check(stage, check).is_none());
         missing
             .map(|(stage, check)| new_check(self.run, stage, check))
             .collect()
     }
 
     /// The clusters whose checks have not passed yet.
-    pub fn unverified<'s>(&self, status: &'s UpdateRunStatus) -> Vec<&'s str>
+    pub fn unverified_clusters<'s>(&self, status: &'s UpdateRunStatus) -> Vec<&'s str>
     where
         'a: 's,
     {
-        if self.checks().next().is_none() {
+        if self.class_checks().next().is_none() {
             return Vec::new();
         }
         let (stages, mut names) = (self.stages(status), Vec::new());
         for (at, &(stage, _)) in stages.all.iter().enumerate() {
             let all =
                 StageCoverage::Complete(available_since(stage).unwrap_or(self.context.picture.now));
-            let mut checks = self.checks_of(&stages, at).filter(|it| !it.is_dry_run());
+            let mut checks = self
+                .checks_for_stage(&stages, at)
+                .filter(|it| !it.is_dry_run());
             if !runs::is(&stage.conditions, RunCondition::Succeeded)
-                && checks.any(|check| self.wait_for(&stage.stage_name, check, all).is_some())
+                && checks.any(|check| self.wait_for_check(&stage.stage_name, check, all).is_some())
             {
                 let changed = stage.clusters.iter().filter(|it| runs::is_changed(it));
                 names.extend(changed.map(|it| &*it.cluster_name));
@@ -341,11 +363,11 @@ impl<'a> GatedRun<'a> {
     }
 
     /// A note about a run whose checks measure, so that it may still fail.
-    pub fn measuring(&self, status: &UpdateRunStatus) -> Option<Note> {
+    pub fn measuring_note(&self, status: &UpdateRunStatus) -> Option<GateNote> {
         // The checks of a class that can't be used are unknown, and hold the run, too.
         let is_checked = self.context.gates.class_problem().is_some()
             || self
-                .active(status)
+                .active_checks(status)
                 .iter()
                 .any(|(_, check)| !check.is_dry_run());
         let progressing =
@@ -355,11 +377,11 @@ impl<'a> GatedRun<'a> {
             self.run.name_any(),
             progressing.message
         );
-        Some(Note::new(GateReason::RunInProgress, &message))
+        Some(GateNote::new(GateReason::RunInProgress, &message))
     }
 
     /// Lets the clusters of its current stage wait for their gates.
-    pub fn note_waits(&self, status: &UpdateRunStatus, clusters: &mut Clusters<'_>) {
+    pub fn mark_waiting_clusters(&self, status: &UpdateRunStatus, clusters: &mut ClusterPlans<'_>) {
         let is_open =
             |it: &&StageStatus| runs::find(&it.conditions, RunCondition::Succeeded).is_none();
         let stage = runs::stages(status).find(is_open);
@@ -367,19 +389,19 @@ impl<'a> GatedRun<'a> {
             return;
         };
         let change = match stage.stage_name == DELETION_STAGE {
-            true => Change::Removal,
-            false => self.change(),
+            true => RolloutChange::Removal,
+            false => self.change_kind(),
         };
         for entry in stage.clusters.iter().filter(|it| it.conditions.is_none()) {
             if let Some(cluster) = clusters.get_mut(&entry.cluster_name) {
-                cluster.may_skipping(change, &self.skipped);
+                cluster.request_change_skipping_gates(change, &self.skipped);
             }
         }
     }
 }
 
 /// The clusters whose bindings have the content that the run gives them.
-fn unchanged<'a>(context: &Context<'a>, run: &UpdateRun) -> HashSet<&'a str> {
+fn unchanged_clusters<'a>(context: &PlanContext<'a>, run: &UpdateRun) -> HashSet<&'a str> {
     let entries: HashMap<&str, _> = runs::clusters(run)
         .map(|it| (&*it.cluster_name, it))
         .collect();
@@ -406,7 +428,8 @@ fn new_check(run: &UpdateRun, stage: &str, check: &Check) -> MetricCheck {
         ..OwnerReference::default()
     };
     let namespace = run.metadata.namespace.as_deref().unwrap_or_default();
-    let mut object = MetricCheck::new(&object_name(run, stage, check), spec).within(namespace);
+    let mut object =
+        MetricCheck::new(&metric_check_object_name(run, stage, check), spec).within(namespace);
     object.labels_mut().extend([
         (labels::TARGET_RUN.to_owned(), run.name_any()),
         (labels::TARGET_STAGE.to_owned(), stage.to_owned()),

@@ -17,31 +17,31 @@ use windlass_status::runs::clusters;
 use super::gates::GatedRun;
 use super::replacements;
 use crate::overrides::pinned;
-use crate::planner::cluster::{ClusterPlan, Clusters};
-use crate::planner::context::Context;
+use crate::planner::cluster::{ClusterPlan, ClusterPlans};
+use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::{is_automatic, is_catch_up};
-use crate::planner::gates::hold::Change;
+use crate::planner::gates::hold::RolloutChange;
 use crate::planner::stored::StoredBinding;
 use crate::planner::summary;
-use crate::planner::wanted::{self, Fate};
+use crate::planner::wanted::{self, RunDisposition};
 use crate::record::Labels;
 
 /// The bindings of `view` are those of the context, in the same order. `gated` is none if the run is a rollback.
-pub(super) fn of<'a>(
-    context: &Context<'a>,
+pub(super) fn build_run_input<'a>(
+    context: &PlanContext<'a>,
     view: &RunView<'a>,
     gated: Option<&GatedRun<'_>>,
-    plans: &Clusters<'a>,
+    plans: &ClusterPlans<'a>,
 ) -> RunInput<'a> {
     let (run, goes_back) = (view.run, gated.is_none());
     // A run that a user has written as a manifest does what it says, as in KubeFleet.
     let is_ours = [keys::REQUESTED_BY, keys::NOW].map(|key| run.annotations().contains_key(key));
-    let of_class = context.gates.auto_run().filter(|_| !goes_back);
+    let of_class = context.gates.auto_run_settings().filter(|_| !goes_back);
     let mut input = RunInput {
-        blocked: summary::blocked_in(context.picture, context.latest, run),
+        blocked: summary::run_blockers_message(context.picture, context.latest, run),
         is_partial: is_catch_up(run),
         is_rollback: goes_back && (is_automatic(run) || is_ours.contains(&true)),
-        abort: abort(context, run),
+        abort: abort_reason(context, run),
         threshold: of_class.and_then(|it| it.failure_threshold.clone()),
         ..RunInput::default()
     };
@@ -53,15 +53,15 @@ pub(super) fn of<'a>(
         gated,
         selected: view.selected,
         entries: entries.map(|it| (&*it.cluster_name, it)).collect(),
-        labels: pinned::of_run(run),
+        labels: pinned::run_pinned_labels(run),
         compares_content,
-        judges_again: judges_again(context, run),
+        judges_again: checks_for_regressions(context, run),
     };
     for (plan, binding) in plans.iter().zip(view.bindings) {
         let name = binding.spec.target_cluster.as_str();
         let mut new = RunCluster::ORDINARY;
         // A cluster has several plans while it has several bindings.
-        reader.add(
+        reader.fill_run_cluster(
             plan,
             binding,
             input.clusters.get_mut(name).unwrap_or(&mut new),
@@ -70,13 +70,13 @@ pub(super) fn of<'a>(
             input.clusters.insert(name, new);
         }
     }
-    replacements::note(context, run, &mut input);
+    replacements::add_replacements_to_input(context, run, &mut input);
     input
 }
 
 /// Reads the plans of clusters for one run.
 struct RunClusterReader<'a> {
-    context: &'a Context<'a>,
+    context: &'a PlanContext<'a>,
     run: &'a UpdateRun,
     gated: Option<&'a GatedRun<'a>>,
     selected: &'a BTreeSet<&'a str>,
@@ -89,27 +89,33 @@ struct RunClusterReader<'a> {
 }
 
 impl RunClusterReader<'_> {
-    fn add(&self, plan: &ClusterPlan<'_>, binding: &RunBinding<'_>, cluster: &mut RunCluster) {
+    fn fill_run_cluster(
+        &self,
+        plan: &ClusterPlan<'_>,
+        binding: &RunBinding<'_>,
+        cluster: &mut RunCluster,
+    ) {
         let (context, Some(stored)) = (self.context, plan.stored) else {
             return;
         };
         self.add_versions(stored, cluster);
-        cluster.lacks_replicas |= stored.lacks_replicas();
-        cluster.is_absent |= context.is_absent(stored);
-        cluster.is_draining |= context.keeps_replicas(stored);
+        cluster.lacks_replicas |= stored.has_any_zero_share();
+        cluster.is_absent |= context.is_down_with_replicas_moved(stored);
+        cluster.is_draining |= context.are_replicas_still_needed(stored);
         if self.judges_again && !stored.is_deleting() {
-            cluster.unavailable = unavailable(context, stored, binding).or(cluster.unavailable);
+            cluster.unavailable =
+                cluster_unavailability(context, stored, binding).or(cluster.unavailable);
         }
         if let Some(gated) = self
             .gated
-            .filter(|_| !plan.holds.is_empty() && plan.stays())
+            .filter(|_| !plan.holds.is_empty() && plan.has_binding_after_plan())
         {
             cluster.update_wait = gated
-                .wait_of(plan, gated.change())
+                .wait_for_cluster(plan, gated.change_kind())
                 .or(cluster.update_wait.take());
             if !self.selected.contains(stored.cluster) {
                 cluster.removal_wait = gated
-                    .wait_of(plan, Change::Removal)
+                    .wait_for_cluster(plan, RolloutChange::Removal)
                     .or(cluster.removal_wait.take());
             }
         }
@@ -121,8 +127,8 @@ impl RunClusterReader<'_> {
         let entry = || self.entries.get(name).copied();
         let effect = stored.version.as_ref().and_then(|it| it.effect);
         let changes =
-            |labels: &Labels| effect != overrides.effect_with(&stored.binding.spec, labels);
-        if stored.is_moved_by(self.run) {
+            |labels: &Labels| effect != overrides.effect_with_labels(&stored.binding.spec, labels);
+        if stored.is_updated_by(self.run) {
             let before = stored.pinned_labels().and_then(|it| it.before.as_ref());
             cluster.is_relabelled_back |= before.is_some_and(changes);
             if let Some(ran) = &stored.record.previous_version
@@ -139,16 +145,16 @@ impl RunClusterReader<'_> {
     }
 }
 
-fn abort(context: &Context<'_>, run: &UpdateRun) -> Option<Abort> {
+fn abort_reason(context: &PlanContext<'_>, run: &UpdateRun) -> Option<Abort> {
     if let Some(user) = run.annotations().get(keys::ABORT_BY) {
         return Some(Abort {
             reason: reasons::ABORTED_BY_USER,
             message: format!("the run was aborted{}", by_user_suffix(Some(user))),
         });
     }
-    (wanted::fate(context, run) == Fate::Withdrawn).then(|| Abort {
+    (wanted::run_disposition(context, run) == RunDisposition::Withdrawn).then(|| Abort {
         reason: reasons::VERSION_WITHDRAWN,
-        message: match wanted::is_new(context) {
+        message: match wanted::is_latest_due_for_run(context) {
             true => "the version was reverted on the hub".to_owned(),
             false => "the hub has another version, which has succeeded".to_owned(),
         },
@@ -156,7 +162,7 @@ fn abort(context: &Context<'_>, run: &UpdateRun) -> Option<Abort> {
 }
 
 /// Whether a run keeps judging its finished clusters. A plain run doesn't, as in KubeFleet.
-fn judges_again(context: &Context<'_>, run: &UpdateRun) -> bool {
+fn checks_for_regressions(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
     let strategy = run.status.iter().flat_map(|it| &it.strategy_snapshot);
     let mut stages = strategy.flat_map(|it| &it.stages);
     is_automatic(run)
@@ -167,8 +173,8 @@ fn judges_again(context: &Context<'_>, run: &UpdateRun) -> bool {
 
 /// None if a cluster is available. An unreachable one is if its last report doesn't deny it, and so is one that has only
 /// drifted.
-fn unavailable(
-    context: &Context<'_>,
+fn cluster_unavailability(
+    context: &PlanContext<'_>,
     stored: &StoredBinding<'_>,
     binding: &RunBinding<'_>,
 ) -> Option<Unavailable> {

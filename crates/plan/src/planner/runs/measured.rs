@@ -2,7 +2,7 @@
 //! it also measures the first stage that does. That covers a stage that is empty, unchanged or failed over, and one
 //! that has ended without a verdict while its clusters were away.
 //!
-//! The planner and the actor that measures both ask [`Stages::applies`]. If they disagreed, a run would wait forever.
+//! The planner and the actor that measures both ask [`MeasuredStages::is_measured_by`]. If they disagreed, a run would wait forever.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -35,18 +35,18 @@ pub struct MeasuredPlacement<'a, 'f> {
 
 impl MeasuredPlacement<'_, '_> {
     /// Whether a copy has failed over, and its cluster is still away.
-    fn is_away(&self, binding: &Binding) -> bool {
+    fn is_failed_over_and_down(&self, binding: &Binding) -> bool {
         FAILED_OVER.get(binding).is_some() && {
             let health = (self.health)(&binding.spec.target_cluster);
             matches!(health, CopyHealth::Unhealthy | CopyHealth::Missing)
-                || slots::is_absent(&BindingRecord::of(binding), || health)
+                || slots::is_down_with_replicas_moved(&BindingRecord::of(binding), || health)
         }
     }
 }
 
 /// What a run does to the clusters of a stage that can be measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Effect {
+pub(super) enum StageEffect {
     /// The stage has no such cluster.
     Gone,
     Unchanged,
@@ -56,24 +56,28 @@ pub(super) enum Effect {
 }
 
 /// The stages of a run, in order.
-pub struct Stages<'a> {
+pub struct MeasuredStages<'a> {
     run: &'a UpdateRun,
     checks: &'a [Arc<MetricCheck>],
-    pub(super) all: Vec<(&'a StageStatus, Effect)>,
+    pub(super) all: Vec<(&'a StageStatus, StageEffect)>,
     /// The version has passed its checks before.
     is_catch_up: bool,
 }
 
-impl<'a> Stages<'a> {
+impl<'a> MeasuredStages<'a> {
     #[must_use]
     pub fn of(
         placed: &MeasuredPlacement<'a, '_>,
         run: &'a UpdateRun,
         status: &'a UpdateRunStatus,
     ) -> Self {
-        let replaced = slots::replaced(placed.placement, placed.bindings, placed.health);
+        let replaced =
+            slots::replacements_by_cluster(placed.placement, placed.bindings, placed.health);
         let serving: HashMap<&str, _> = selected(placed.bindings)
-            .filter(|it| !placed.is_away(it) && !replaced.contains_key(&*it.spec.target_cluster))
+            .filter(|it| {
+                !placed.is_failed_over_and_down(it)
+                    && !replaced.contains_key(&*it.spec.target_cluster)
+            })
             .map(|it| (&*it.spec.target_cluster, &it.spec))
             .collect();
         let snapshot = index_used(run).map(|it| master_snapshot(&run.spec.placement_name, it));
@@ -89,22 +93,26 @@ impl<'a> Stages<'a> {
             let is_there =
                 has_version || serving.contains_key(name) && !is(list, RunCondition::Succeeded);
             if !is_there || has_failed || is(list, RunCondition::Skipped) {
-                Effect::Gone
+                StageEffect::Gone
             } else if is_changed(entry) && has_version {
-                Effect::Changed
+                StageEffect::Changed
             } else if is_changed(entry) {
-                Effect::WillChange
+                StageEffect::WillChange
             } else if is(list, RunCondition::Started) || (placed.is_unchanged)(name) {
-                Effect::Unchanged
+                StageEffect::Unchanged
             } else {
-                Effect::WillChange
+                StageEffect::WillChange
             }
         };
         let stages = status.stages_status.iter().flatten();
         let stages = stages.map(|it| {
             (
                 it,
-                it.clusters.iter().map(effect).max().unwrap_or(Effect::Gone),
+                it.clusters
+                    .iter()
+                    .map(effect)
+                    .max()
+                    .unwrap_or(StageEffect::Gone),
             )
         });
         Self {
@@ -115,20 +123,20 @@ impl<'a> Stages<'a> {
         }
     }
 
-    fn changing(&self) -> impl Iterator<Item = (usize, &'a StageStatus)> {
+    fn stages_with_changes(&self) -> impl Iterator<Item = (usize, &'a StageStatus)> {
         let all = self.all.iter().enumerate();
         all.filter_map(|(at, (stage, effect))| {
-            (*effect >= Effect::WillChange).then_some((at, *stage))
+            (*effect >= StageEffect::WillChange).then_some((at, *stage))
         })
     }
 
     fn has_measured(&self, check: &Check, stage: &StageStatus) -> bool {
-        check_object(self.checks, self.run, &stage.stage_name, check).is_some_and(has_verdict)
+        find_metric_check(self.checks, self.run, &stage.stage_name, check).is_some_and(has_verdict)
     }
 
     /// Whether a check measures the stage at this position.
     #[must_use]
-    pub fn applies(&self, check: &Check, at: usize) -> bool {
+    pub fn is_measured_by(&self, check: &Check, at: usize) -> bool {
         let Some((stage, effect)) = self.all.get(at) else {
             return false;
         };
@@ -137,40 +145,40 @@ impl<'a> Stages<'a> {
         };
         let is_missing = |name: &String| {
             !self
-                .changing()
+                .stages_with_changes()
                 .any(|(_, it)| it.stage_name == *name && counts(it))
         };
         check.applies_to(&stage.stage_name)
-            || *effect >= Effect::WillChange
+            || *effect >= StageEffect::WillChange
                 && !self.is_catch_up
                 && check.stages().iter().any(is_missing)
                 && !self
-                    .changing()
+                    .stages_with_changes()
                     .any(|(other, it)| other < at && self.has_measured(check, it))
     }
 
     /// Whether another stage can show the version if the one at this position has lost its clusters.
-    pub(super) fn has_stand_in(&self, check: &Check, at: usize) -> bool {
+    pub(super) fn has_substitute_stage(&self, check: &Check, at: usize) -> bool {
         self.is_catch_up
             || self
-                .changing()
+                .stages_with_changes()
                 .any(|(other, it)| other > at || other < at && self.has_measured(check, it))
     }
 }
 
 /// The object that has the measurements of a check on a stage of a run.
-pub(super) fn check_object<'a>(
+pub(super) fn find_metric_check<'a>(
     all: &'a [Arc<MetricCheck>],
     run: &UpdateRun,
     stage: &str,
     check: &Check,
 ) -> Option<&'a MetricCheck> {
-    let name = Some(object_name(run, stage, check));
+    let name = Some(metric_check_object_name(run, stage, check));
     let mut all = all.iter().map(|it| &**it);
     all.find(|it| it.metadata.name == name && run.metadata.uid.as_ref() == Some(&it.spec.run_uid))
 }
 
-pub(super) fn object_name(run: &UpdateRun, stage: &str, check: &Check) -> String {
+pub(super) fn metric_check_object_name(run: &UpdateRun, stage: &str, check: &Check) -> String {
     metric_check_name(run, stage, check.name(), check.is_dry_run())
 }
 
@@ -226,8 +234,9 @@ mod tests {
                 health: &|_| CopyHealth::Healthy,
                 is_unchanged: &|_| false,
             };
-            let stages = Stages::of(&placed, &run, run.status.as_ref().unwrap());
-            let measured = (0..names.len()).filter(|at| stages.applies(&class.checks()[0], *at));
+            let stages = MeasuredStages::of(&placed, &run, run.status.as_ref().unwrap());
+            let measured =
+                (0..names.len()).filter(|at| stages.is_measured_by(&class.checks()[0], *at));
             let measured: String = measured.map(|at| names[at]).collect();
             assert_eq!(measured, expected, "{left}, {decided}");
         }

@@ -16,14 +16,14 @@ use windlass_status::runs::{clusters_in, index_used, note, stages, tasks};
 
 use crate::images::{self, Images};
 use crate::overrides::resolved::Resolved;
-use crate::planner::context::Context;
+use crate::planner::context::PlanContext;
 use crate::planner::gates::is_rollback;
 use crate::planner::wanted;
 use crate::snapshots::annotation;
 
 /// Adds the changed images to the first status of a run that has a class or an approval. `overrides` are those of the run.
-pub(super) fn changes(
-    context: &Context<'_>,
+pub(super) fn report_image_changes(
+    context: &PlanContext<'_>,
     run: &UpdateRun,
     overrides: &Resolved,
     status: &mut UpdateRunStatus,
@@ -38,19 +38,19 @@ pub(super) fn changes(
         .filter(|_| is_read);
     let snapshot =
         index.and_then(|it| Some(master_snapshot(&run.spec.placement_name, it.parse().ok()?)));
-    let Some(new) = snapshot.and_then(|it| of_snapshot(context, &it)) else {
+    let Some(new) = snapshot.and_then(|it| snapshot_images(context, &it)) else {
         return;
     };
     let (mut all, mut is_known) = (BTreeSet::new(), true);
-    for (snapshot, before, after) in starting_points(context, overrides, status) {
-        let old = snapshot.map_or_else(|| Some(Images::new()), |it| of_snapshot(context, it));
+    for (snapshot, before, after) in distinct_cluster_baselines(context, overrides, status) {
+        let old = snapshot.map_or_else(|| Some(Images::new()), |it| snapshot_images(context, it));
         is_known &= old.is_some();
-        all.extend(images::changes(
+        all.extend(images::image_changes(
             &(&old.unwrap_or_default() | &before),
             &(&new | &after),
         ));
     }
-    let mut message = images::sentence(&Vec::from_iter(all));
+    let mut message = images::describe_changes(&Vec::from_iter(all));
     if !is_known && !new.is_empty() {
         message += "; the hub has no record of the earlier images";
     }
@@ -64,12 +64,14 @@ pub(super) fn changes(
 
 /// The distinct starting points of the run's clusters. Each has a cluster's snapshot, and the images that overrides set
 /// on it before and after the run.
-fn starting_points<'a>(
-    context: &'a Context<'_>,
+fn distinct_cluster_baselines<'a>(
+    context: &'a PlanContext<'_>,
     overrides: &Resolved,
     status: &UpdateRunStatus,
 ) -> BTreeSet<(Option<&'a str>, Images, Images)> {
-    let had = context.selected().filter(|it| it.version.is_some());
+    let had = context
+        .selected_bindings()
+        .filter(|it| it.version.is_some());
     let had: HashMap<&str, _> = had.map(|it| (it.cluster, &it.binding.spec)).collect();
     let mut known = HashMap::new();
     let mut set_by = |name: &str, lists: OverrideSnapshots<'_>| {
@@ -83,7 +85,11 @@ fn starting_points<'a>(
                 .as_override()
                 .matching_rules(Cluster { name, labels })
             {
-                let read = || images::of_rule(&version.content()["policy"]["overrideRules"][at]);
+                let read = || {
+                    images::images_in_override_rule(
+                        &version.spec_json()["policy"]["overrideRules"][at],
+                    )
+                };
                 found.extend(
                     known
                         .entry((key.clone(), at))
@@ -108,10 +114,10 @@ fn starting_points<'a>(
 }
 
 /// None if the snapshot doesn't record its images.
-fn of_snapshot(context: &Context<'_>, name: &str) -> Option<Images> {
+fn snapshot_images(context: &PlanContext<'_>, name: &str) -> Option<Images> {
     let picture = context.picture;
     if name == context.latest.name && picture.unselected.is_none() && !picture.snapshot_waits {
-        return Some(images::of_objects(
+        return Some(images::images_in_objects(
             picture.manifests.iter().map(|it| &it.object),
         ));
     }
@@ -121,13 +127,17 @@ fn of_snapshot(context: &Context<'_>, name: &str) -> Option<Images> {
 }
 
 /// Says in the next status of a run whether a newer version waits.
-pub(super) fn newer_version(context: &Context<'_>, run: &UpdateRun, status: &mut UpdateRunStatus) {
+pub(super) fn report_newer_version(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+    status: &mut UpdateRunStatus,
+) {
     if note(status, condition_types::CHANGES).is_none() || !context.is_latest_known() {
         return;
     }
     let (picture, latest) = (context.picture, context.latest);
-    let waits = match context.gates.auto_run() {
-        Some(_) => wanted::is_new(context) && context.auto_runs.started.is_some(),
+    let waits = match context.gates.auto_run_settings() {
+        Some(_) => wanted::is_latest_due_for_run(context) && context.auto_runs.started.is_some(),
         None => index_used(run).is_some_and(|index| {
             picture
                 .groups

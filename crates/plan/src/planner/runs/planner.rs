@@ -25,18 +25,18 @@ use super::gates::GatedRun;
 use super::{fallback, input, notes, replacements};
 use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{apply_strategy, on};
-use crate::planner::cluster::Clusters;
-use crate::planner::context::Context;
+use crate::planner::cluster::ClusterPlans;
+use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::output::sooner;
-use crate::planner::protection::would_hold;
+use crate::planner::protection::is_kept_if_deselected;
 use crate::planner::stored::StoredBinding;
-use crate::planner::succeeded::Succeeded;
+use crate::planner::succeeded::LastSucceededVersion;
 use crate::record::UPDATE_RUN;
 
 /// The bindings and clusters of a placement, in the form that its runs need.
 pub(crate) struct RunPlanner<'a> {
-    pub(super) context: &'a Context<'a>,
+    pub(super) context: &'a PlanContext<'a>,
     pub(super) facts: &'a RunFacts<'a>,
     bindings: Vec<RunBinding<'a>>,
     members: Vec<Member<'a>>,
@@ -46,17 +46,18 @@ pub(crate) struct RunPlanner<'a> {
 }
 
 impl<'a> RunPlanner<'a> {
-    pub fn new(context: &'a Context<'a>, facts: &'a RunFacts<'a>) -> Self {
+    pub fn new(context: &'a PlanContext<'a>, facts: &'a RunFacts<'a>) -> Self {
         let (picture, stored) = (context.picture, context.stored.iter());
         let protected = stored.clone().filter(|it| {
-            would_hold(&picture.placement, it.binding) && !facts.selected.contains(it.cluster)
+            is_kept_if_deselected(&picture.placement, it.binding)
+                && !facts.selected.contains(it.cluster)
         });
         let mut members = members(&picture.clusters);
-        replacements::relabel(context, &mut members);
+        replacements::inherit_original_labels(context, &mut members);
         Self {
             context,
             facts,
-            bindings: stored.map(|it| run_binding(context, it)).collect(),
+            bindings: stored.map(|it| to_run_binding(context, it)).collect(),
             members,
             apply: apply_strategy(picture.strategy()),
             protected: protected.map(|it| it.cluster).collect(),
@@ -72,11 +73,14 @@ impl<'a> RunPlanner<'a> {
     }
 
     /// The version of a catch-up run, and the clusters that it updates; none for any other run.
-    fn catch_up(&self, run: &UpdateRun) -> Option<(Succeeded<'a>, BTreeSet<&'a str>)> {
+    fn catch_up_version_and_clusters(
+        &self,
+        run: &UpdateRun,
+    ) -> Option<(LastSucceededVersion<'a>, BTreeSet<&'a str>)> {
         let succeeded = is_catch_up(run)
-            .then(|| Succeeded::of(self.context))?
+            .then(|| LastSucceededVersion::of(self.context))?
             .filter(|it| Some(it.version.index) == self.facts.index_for(run))?;
-        let lagging = succeeded.lagging().map(|it| it.cluster);
+        let lagging = succeeded.bindings_needing_catch_up().map(|it| it.cluster);
         let lagging = lagging
             .filter(|it| self.facts.selected.contains(it))
             .collect();
@@ -92,13 +96,13 @@ impl<'a> RunPlanner<'a> {
         overrides: &Resolved,
     ) -> Init {
         let (facts, picture) = (self.facts, self.facts.picture);
-        let catch_up = self.catch_up(run);
+        let catch_up = self.catch_up_version_and_clusters(run);
         let is_outdated = is_catch_up(run) && catch_up.is_none();
         let outdated = is_outdated.then_some("this is no longer the last version that succeeded");
-        let unfit =
-            unfit(&picture.placement).or_else(|| overrides.lost().or(outdated).map(str::to_owned));
+        let unfit = unfit(&picture.placement)
+            .or_else(|| overrides.restore_error().or(outdated).map(str::to_owned));
         let selected = catch_up.as_ref().map_or(&facts.selected, |(_, some)| some);
-        let known = facts.indexes();
+        let known = facts.snapshot_indexes();
         let index = facts.index_for(run);
         let waits = facts
             .outdated
@@ -115,9 +119,11 @@ impl<'a> RunPlanner<'a> {
             !self.protected.contains(cluster)
                 && selected.contains(cluster) == facts.selected.contains(cluster)
         });
-        let earlier_apply = catch_up.as_ref().map(|(succeeded, _)| succeeded.apply());
+        let earlier_apply = catch_up
+            .as_ref()
+            .map(|(succeeded, _)| succeeded.apply_strategy());
         let view = InitView {
-            run: &self.with_threshold(run),
+            run: &self.run_with_class_threshold(run),
             unfit: unfit.as_deref(),
             waits: waits.as_deref(),
             strategy: strategy.map(|strategy| &strategy.spec),
@@ -130,7 +136,7 @@ impl<'a> RunPlanner<'a> {
             bindings: &bindings,
             overrides: &|cluster| {
                 let lists = match &catch_up {
-                    Some((succeeded, _)) => succeeded.lists(&on(cluster)),
+                    Some((succeeded, _)) => succeeded.override_snapshots(&on(cluster)),
                     None => overrides.lists(&on(cluster)),
                 };
                 (lists.cluster, lists.namespaced)
@@ -138,18 +144,18 @@ impl<'a> RunPlanner<'a> {
         };
         let mut result = init(&view, picture.now);
         if let Init::Status(status) = &mut result {
-            notes::changes(self.context, run, overrides, status);
+            notes::report_image_changes(self.context, run, overrides, status);
         }
         result
     }
 
     /// The run with its class's threshold, unless it has its own. The check of its size must leave room for a rollback.
-    fn with_threshold<'r>(&self, run: &'r UpdateRun) -> Cow<'r, UpdateRun> {
+    fn run_with_class_threshold<'r>(&self, run: &'r UpdateRun) -> Cow<'r, UpdateRun> {
         let mut run = Cow::Borrowed(run);
         let threshold = self
             .context
             .gates
-            .auto_run()
+            .auto_run_settings()
             .and_then(|it| it.failure_threshold.as_ref());
         if threshold.is_some() && run.spec.failure_threshold.is_none() {
             run.to_mut().spec.failure_threshold = threshold.cloned();
@@ -161,7 +167,7 @@ impl<'a> RunPlanner<'a> {
     #[must_use]
     pub fn advance(
         &self,
-        clusters: &Clusters<'a>,
+        clusters: &ClusterPlans<'a>,
         run: &UpdateRun,
         requests: &[Arc<ApprovalRequest>],
         superseded_by: Option<&str>,
@@ -182,7 +188,7 @@ impl<'a> RunPlanner<'a> {
         };
         let (context, now) = (self.context, self.facts.picture.now);
         let gated = GatedRun::of(context, run);
-        let mut input = input::of(context, &view, gated.as_ref(), clusters);
+        let mut input = input::build_run_input(context, &view, gated.as_ref(), clusters);
         for name in &self.protected {
             input.cluster_mut(name).is_protected = true;
         }
@@ -198,14 +204,17 @@ impl<'a> RunPlanner<'a> {
             fallback::note(context, run, &mut input);
             plan = next_step(&view, &input, now);
         }
-        notes::newer_version(context, run, &mut plan.status);
+        notes::report_newer_version(context, run, &mut plan.status);
         plan.wake_at = sooner(plan.wake_at, wake_at);
         plan
     }
 }
 
 /// A binding in the form that runs need.
-pub(crate) fn run_binding<'a>(context: &Context<'_>, stored: &StoredBinding<'a>) -> RunBinding<'a> {
+pub(crate) fn to_run_binding<'a>(
+    context: &PlanContext<'_>,
+    stored: &StoredBinding<'a>,
+) -> RunBinding<'a> {
     let is_unknown = context.picture.is_unknown(stored.cluster);
     // A hub that has just started has no connections yet. The clusters' last written status still applies.
     let unheard = is_unknown
@@ -218,11 +227,11 @@ pub(crate) fn run_binding<'a>(context: &Context<'_>, stored: &StoredBinding<'a>)
         name: stored.name,
         spec: &binding.spec,
         deleting: stored.is_deleting(),
-        moved_by: UPDATE_RUN.text(binding),
+        moved_by: UPDATE_RUN.raw_value(binding),
         unheard,
         readiness: match is_unknown {
             true if !unheard => Readiness::Unreachable,
-            false if stored.is_reported() => stored.last_report(context.picture),
+            false if stored.is_status_current() => stored.last_reported_readiness(context.picture),
             _ => Readiness::InProgress,
         },
         why: first_unmet_condition(binding, fresh)

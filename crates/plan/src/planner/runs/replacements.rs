@@ -12,19 +12,22 @@ use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used};
 
 use crate::overrides::resolved::Lists;
-use crate::planner::context::Context;
+use crate::planner::context::PlanContext;
 use crate::planner::slots;
-use crate::planner::stand_in::Translation;
+use crate::planner::stand_in::OverrideTranslator;
 use crate::record::replacement_of;
 
 /// Gives a replacement the labels of its home, so that it is in the same stage. That lasts after the home's copy is
 /// removed, because the stage would lose its checks and approvals. It keeps its own labels after a rebalance, or if
 /// both copies are in service.
-pub(super) fn relabel<'a>(context: &'a Context<'a>, members: &mut [Member<'a>]) {
+pub(super) fn inherit_original_labels<'a>(
+    context: &'a PlanContext<'a>,
+    members: &mut [Member<'a>],
+) {
     let picture = context.picture;
     let has_own_copy = |cluster: &str| {
         context
-            .selected()
+            .selected_bindings()
             .any(|it| it.cluster == cluster && it.record.stage_of.is_none())
     };
     for stored in &context.stored {
@@ -40,7 +43,7 @@ pub(super) fn relabel<'a>(context: &'a Context<'a>, members: &mut [Member<'a>]) 
             member.labels = labels;
         }
     }
-    for (home, copies) in slots::shared(picture) {
+    for (home, copies) in slots::multi_copy_groups(picture) {
         let found = members.iter().find(|it| it.name == home);
         let Some(labels) = found.map(|it| it.labels) else {
             continue;
@@ -62,11 +65,15 @@ pub(super) fn relabel<'a>(context: &'a Context<'a>, members: &mut [Member<'a>]) 
 }
 
 /// Adds the clusters that are replaced, and their replacements.
-pub(super) fn note<'a>(context: &Context<'a>, run: &UpdateRun, input: &mut RunInput<'a>) {
+pub(super) fn add_replacements_to_input<'a>(
+    context: &PlanContext<'a>,
+    run: &UpdateRun,
+    input: &mut RunInput<'a>,
+) {
     let picture = context.picture;
     let snapshot =
         index_used(run).map(|index| master_snapshot(&picture.placement.name_any(), index));
-    let replaced = context.replaced();
+    let replaced = context.replacements_by_cluster();
     for name in replaced.keys() {
         input.cluster_mut(name).is_replaced = true;
     }
@@ -84,7 +91,7 @@ pub(super) fn note<'a>(context: &Context<'a>, run: &UpdateRun, input: &mut RunIn
         let lost = lost.max_by_key(|(_, old)| old.previous.is_some());
         if let Some((lost, old)) = lost.filter(|_| clusters(run).all(|it| it.cluster_name != name))
         {
-            let entry = entry(context, run, old, replacement, has_version);
+            let entry = replacement_status_entry(context, run, old, replacement, has_version);
             input.cluster_mut(lost).replacement = Some(Box::new(entry));
         }
     }
@@ -92,14 +99,14 @@ pub(super) fn note<'a>(context: &Context<'a>, run: &UpdateRun, input: &mut RunIn
 
 /// The entry of a replacement in a run. If it has taken the run's version from the old cluster, its rollback also
 /// follows from that cluster.
-fn entry(
-    context: &Context<'_>,
+fn replacement_status_entry(
+    context: &PlanContext<'_>,
     run: &UpdateRun,
     old: &ClusterStatus,
     replacement: &Binding,
     has_version: bool,
 ) -> ClusterStatus {
-    let translation = Translation {
+    let translation = OverrideTranslator {
         context,
         source: &old.cluster_name,
         target: &replacement.spec.target_cluster,
@@ -111,7 +118,7 @@ fn entry(
         .map(|previous| {
             let earlier = clusters(run).filter_map(|it| it.previous.as_ref());
             let earlier = earlier.flat_map(|it| OverrideSnapshots::from(it).keys());
-            let lists = translation.or_current(previous.into(), earlier);
+            let lists = translation.translate_or_use_current(previous.into(), earlier);
             ClusterVersion {
                 cluster_resource_override_snapshots: lists.cluster,
                 resource_override_snapshots: lists.namespaced,
@@ -122,7 +129,7 @@ fn entry(
         Lists::of(&replacement.spec)
     } else {
         let others = clusters(run).flat_map(|it| OverrideSnapshots::from(it).keys());
-        translation.or_current(old.into(), others)
+        translation.translate_or_use_current(old.into(), others)
     };
     ClusterStatus {
         cluster_name: replacement.spec.target_cluster.clone(),

@@ -9,8 +9,8 @@ use windlass_api::extension::binding::{ObservedReplicas, ObservedWorkload};
 use windlass_api::scoped::{Binding, Placement};
 
 use crate::binding_status::extensions::BindingExtensions;
-use crate::legacy::replicas::reason;
-use crate::planner::context::{Context, Input};
+use crate::legacy::replicas::format_reason;
+use crate::planner::context::{PlanContext, PlannerInput};
 use crate::planner::gates::Gates;
 use crate::planner::picture::Picture;
 use crate::snapshots::LatestSnapshot;
@@ -28,7 +28,7 @@ fn steps_see_a_workload_that_the_reason_has_no_room_for() {
     };
     let mut stored = json!(Binding::new("b", Default::default()));
     stored["status"] = json!({"observedReplicas": field, "conditions": [{"type": "ReplicasAvailable",
-        "status": "True", "reason": reason(&field), "message": "", "lastTransitionTime": now}]});
+        "status": "True", "reason": format_reason(&field), "message": "", "lastTransitionTime": now}]});
     let stored: Extended<Binding> = serde_json::from_value(stored).unwrap();
     let (read, extensions) = BindingExtensions::split([stored.map(Arc::new)]);
     let gates = Gates {
@@ -48,11 +48,17 @@ fn steps_see_a_workload_that_the_reason_has_no_room_for() {
             bindings,
             ..Picture::of(placement, now)
         };
-        let (input, latest) = (Input::new(&picture, &gates), LatestSnapshot::default());
-        let context = Context::new(&input, &latest, "");
-        assert!(context.stored[0].observed("w0").is_some(), "{about}");
+        let (input, latest) = (
+            PlannerInput::new(&picture, &gates),
+            LatestSnapshot::default(),
+        );
+        let context = PlanContext::new(&input, &latest, "");
+        assert!(
+            context.stored[0].reported_replicas("w0").is_some(),
+            "{about}"
+        );
         assert_eq!(
-            context.stored[0].observed("w99").is_some(),
+            context.stored[0].reported_replicas("w99").is_some(),
             is_seen,
             "{about}"
         );

@@ -10,13 +10,13 @@ use windlass_api::binding::BindingState;
 use windlass_render::deletion::Cause;
 
 use crate::placement::plan::{Missing, PlacementPlan, plan};
-use crate::planner::Input;
+use crate::planner::PlannerInput;
 use crate::planner::gates::Gates;
 use crate::planner::open::OpenRun;
 use crate::planner::picture::{Picture, Writes};
 use crate::planner::runs::is_initialized_by;
 use crate::record::EVICTED;
-use crate::removal::{give_up, give_up_for};
+use crate::removal::{give_up, mark_for_removal};
 use crate::selection::error::SelectError;
 use crate::snapshots::{Groups, meta_of};
 
@@ -137,7 +137,7 @@ fn binding_that_an_eviction_has_marked_is_left_to_that_eviction() {
     ] {
         let mut gates = Gates::default();
         gates.evicting.insert(evicting.to_owned());
-        let planned = crate::planner::plan(Input::new(&picture, &gates));
+        let planned = crate::planner::plan(PlannerInput::new(&picture, &gates));
         assert!(planned.placement.bindings.delete.is_empty(), "{evicting}");
         let after = planned.placement.bindings.after(&picture.bindings, NOW);
         let states = Vec::from_iter(after.iter().map(|it| it.spec.state.clone()));
@@ -152,7 +152,7 @@ fn marked_and_deselected(mut picture: Picture) -> Picture {
         .after(&[], NOW);
     let binding = Arc::make_mut(&mut picture.bindings[0]);
     binding.metadata.uid = Some("b".to_owned());
-    give_up_for(binding, Cause::Evicted, &picture.clusters[0]);
+    mark_for_removal(binding, Cause::Evicted, &picture.clusters[0]);
     let policy = json!({"placementType": "PickN", "numberOfClusters": 0});
     Arc::make_mut(&mut picture.placement).spec.policy = Some(parse(policy));
     picture
@@ -167,7 +167,7 @@ fn run_does_not_remove_a_binding_that_an_eviction_has_marked() {
         let mut most = 0;
         // The run is initialized, passes its empty stage, and begins to remove.
         for _ in 0..3 {
-            let planned = crate::planner::plan(Input::new(&picture, &gates)).placement;
+            let planned = crate::planner::plan(PlannerInput::new(&picture, &gates)).placement;
             most = most.max(planned.bindings.delete.len());
             let status = planned.runs.steps[0].plan.status.clone();
             Arc::make_mut(&mut picture.runs[0].run).status = Some(status);
@@ -184,7 +184,7 @@ fn eviction_that_was_not_executed_leaves_no_mark_on_a_deselected_cluster() {
     let after = plan(&picture).bindings.after(&picture.bindings, NOW);
     assert!(!EVICTED.is_set(&after[0]), "if the binding stays");
     let mut deleted = (*picture.bindings[0]).clone();
-    give_up_for(&mut deleted, Cause::Deselected, &picture.clusters[0]);
+    mark_for_removal(&mut deleted, Cause::Deselected, &picture.clusters[0]);
     assert!(!EVICTED.is_set(&deleted), "if the same plan deletes it");
 }
 
@@ -200,7 +200,7 @@ fn binding_that_an_eviction_has_marked_counts_against_the_surge() {
         Arc::make_mut(&mut picture.placement).spec = parse(json!({"resourceSelectors": [],
             "policy": {"placementType": "PickFixed", "clusterNames": ["west"]},
             "strategy": {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": 1}}}));
-        let planned = crate::planner::plan(Input::new(&picture, &gates)).placement;
+        let planned = crate::planner::plan(PlannerInput::new(&picture, &gates)).placement;
         assert_eq!(planned.bindings.create[0].spec.state, expected, "{surge}");
         assert!(planned.bindings.delete.is_empty(), "{surge}");
     }

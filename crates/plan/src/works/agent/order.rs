@@ -14,7 +14,7 @@ use windlass_render::parent::Parent;
 use windlass_render::revision::{Counts, Known};
 use windlass_status::digest::Digest;
 
-use super::pack;
+use super::run_length_encode;
 use crate::works::packs;
 
 /// The longest order that lists [`Version::sources`]. All annotations of an object may have 256 KiB together.
@@ -189,9 +189,9 @@ impl Order {
             )
         };
         match &self.task {
-            Task::Deliver(version) if text.len() > MAX_BYTES && !version.sources.is_empty() => {
-                self.with(|version| version.sources.clear()).text()
-            }
+            Task::Deliver(version) if text.len() > MAX_BYTES && !version.sources.is_empty() => self
+                .with_edited_version(|version| version.sources.clear())
+                .text(),
             // An agent that would apply packs or hooks as ordinary objects can't read these, and so does nothing.
             Task::Deliver(version) if version.has_packs() => renamed("DeliverPacks"),
             Task::Deliver(version) if version.direction.is_some() => renamed("DeliverWithHooks"),
@@ -199,7 +199,7 @@ impl Order {
         }
     }
 
-    fn with(&self, edit: impl FnOnce(&mut Version)) -> Self {
+    fn with_edited_version(&self, edit: impl FnOnce(&mut Version)) -> Self {
         let mut edited = self.clone();
         if let Task::Deliver(version) = &mut edited.task {
             edit(version);
@@ -217,7 +217,7 @@ impl OrderId {
             Task::Deliver(it) => Some(limits(&it.strategy, &it.ignored, order.protection)),
             Task::Remove { .. } => None,
         };
-        let essence = order.with(|version| {
+        let essence = order.with_edited_version(|version| {
             let known = std::mem::take(&mut version.known);
             version.known.accepted = known.accepted;
             version.known.wanted = known.wanted;
@@ -260,7 +260,7 @@ impl Version {
         Self {
             digest,
             works: Vec::new(),
-            manifests: pack(places),
+            manifests: run_length_encode(places),
             sources: sources.join(","),
             strategy: ApplyStrategy::default(),
             mirror: false,
@@ -308,7 +308,7 @@ impl Version {
                     }
                     Place::Refused(refused) => {
                         let (id, envelope, problem) = (**refused).clone();
-                        (stand_in(id, envelope, problem), None)
+                        (placeholder_manifest(id, envelope, problem), None)
                     }
                 };
                 let uid = sources.next().filter(|uid| !uid.is_empty());
@@ -321,7 +321,11 @@ impl Version {
 }
 
 /// A manifest without content, for one that can't be delivered.
-fn stand_in(id: ManifestId, envelope: Option<EnvelopeIdentifier>, problem: Problem) -> Manifest {
+fn placeholder_manifest(
+    id: ManifestId,
+    envelope: Option<EnvelopeIdentifier>,
+    problem: Problem,
+) -> Manifest {
     let mut manifest = Manifest::of_snapshot(Value::Null).from(0, envelope.map(Arc::new));
     (manifest.id, manifest.problem) = (id, Some(problem));
     manifest

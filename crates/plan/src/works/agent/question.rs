@@ -10,7 +10,7 @@ use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 
-use super::{pack, unpack};
+use super::{run_length_decode, run_length_encode};
 
 /// The most objects in one question. The agent asks about the others when these are removed.
 pub const MAX_OBJECTS: usize = 10_000;
@@ -140,7 +140,7 @@ impl Answer {
     pub fn new(to: &Question, facts: Vec<Facts>, replaced: Vec<bool>, heirs: Vec<Parent>) -> Self {
         Self {
             question: to.id.clone(),
-            facts: pack(facts),
+            facts: run_length_encode(facts),
             replaced,
             heirs,
         }
@@ -150,7 +150,7 @@ impl Answer {
     #[must_use]
     pub fn facts(&self, to: &Question) -> Option<BTreeMap<ManifestId, Facts>> {
         let ids = to.objects();
-        let facts = unpack(&self.facts, ids.len()).filter(|_| self.question == to.id)?;
+        let facts = run_length_decode(&self.facts, ids.len()).filter(|_| self.question == to.id)?;
         Some(ids.into_iter().zip(facts.cloned()).collect())
     }
 

@@ -22,7 +22,7 @@ use windlass_render::revision::{Kept, Revision};
 use windlass_status::digest::Digest;
 
 use super::question::Question;
-use super::{pack, unpack};
+use super::{run_length_decode, run_length_encode};
 use crate::lists::LIMIT;
 
 /// An agent's report on a placement.
@@ -135,7 +135,7 @@ impl Deleted {
 
     /// The records of all claims that a deletion takes with it.
     #[doc(hidden)]
-    pub fn claims(permit: &Permit) -> impl Iterator<Item = Self> {
+    pub fn for_volume_claims(permit: &Permit) -> impl Iterator<Item = Self> {
         permit.claims().map(|(id, uid)| Self {
             id: id.clone(),
             uid: uid.to_owned(),
@@ -151,9 +151,9 @@ impl Deleted {
 #[non_exhaustive]
 pub struct Results {
     /// One result per manifest, as series of equal entries.
-    objects: Vec<(usize, Object)>,
+    objects: Vec<(usize, AgentObjectResult)>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    differences: Vec<Difference>,
+    differences: Vec<AgentObjectDiff>,
     /// Objects that are no longer desired but still exist, with the reason; sorted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub leftovers: Vec<String>,
@@ -166,7 +166,7 @@ pub struct Results {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct Object {
+struct AgentObjectResult {
     #[serde(skip_serializing_if = "Option::is_none")]
     problem: Option<Problem>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -180,7 +180,7 @@ struct Object {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Difference {
+struct AgentObjectDiff {
     id: ManifestId,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     envelope: Option<EnvelopeIdentifier>,
@@ -189,7 +189,7 @@ struct Difference {
     fields: FieldDiffs,
 }
 
-impl Object {
+impl AgentObjectResult {
     fn of(outcome: &ManifestOutcome, with_status: bool) -> Self {
         let live = outcome.live.as_ref().filter(|_| with_status);
         let status = live.and_then(|live| live.data.get("status").cloned());
@@ -199,14 +199,14 @@ impl Object {
             generation: None,
             status,
         };
-        if object.message().is_some() || object.status.is_some() {
+        if object.failure_message_mut().is_some() || object.status.is_some() {
             object.generation = Some(outcome.generation).filter(|it| *it != 0);
         }
         object
     }
 
     /// The message of a failure, and a number for its sort.
-    fn message(&mut self) -> Option<(&mut String, usize)> {
+    fn failure_message_mut(&mut self) -> Option<(&mut String, usize)> {
         match (&mut self.problem, &mut self.available) {
             (Some(problem), _) => Some((&mut problem.message, 0)),
             (_, Some(Availability::NotYet(why))) => Some((why, 1)),
@@ -227,8 +227,8 @@ impl Results {
     ) -> Self {
         let diagnoses = diagnoses.iter().map(|(id, it)| (id.clone(), it.clone()));
         Self {
-            objects: pack(objects(manifests, with_statuses)),
-            differences: abridged(differences),
+            objects: run_length_encode(object_results(manifests, with_statuses)),
+            differences: abridge_differences(differences),
             diagnoses: diagnoses.collect(),
             ..Self::default()
         }
@@ -247,7 +247,7 @@ impl Results {
     /// The result for each manifest of the order; none if their numbers differ.
     #[must_use]
     pub fn manifests(&self, ordered: &[Arc<Manifest>]) -> Option<Vec<ManifestOutcome>> {
-        let outcome = |(manifest, object): (&Arc<Manifest>, &Object)| {
+        let outcome = |(manifest, object): (&Arc<Manifest>, &AgentObjectResult)| {
             let live = object.status.as_ref().map(|status| DynamicObject {
                 types: None,
                 metadata: ObjectMeta {
@@ -265,7 +265,7 @@ impl Results {
                 live: live.map(Arc::new),
             }
         };
-        let objects = unpack(&self.objects, ordered.len())?;
+        let objects = run_length_decode(&self.objects, ordered.len())?;
         Some(ordered.iter().zip(objects).map(outcome).collect())
     }
 
@@ -278,7 +278,7 @@ impl Results {
         // Of two manifests for one object, the first counts. A pack does not tell the agent its envelopes.
         let placed = ordered.iter().rev().map(|it| (&it.id, &it.envelope));
         let envelopes: BTreeMap<&ManifestId, _> = placed.collect();
-        let diff = |it: &Difference| {
+        let diff = |it: &AgentObjectDiff| {
             Some(ObjectDiff {
                 id: it.id.clone(),
                 envelope: Option::clone(envelopes.get(&it.id)?),
@@ -298,14 +298,14 @@ impl Results {
 }
 
 /// The results of manifests, with messages only for the failures that a status can list.
-fn objects(manifests: &[ManifestOutcome], with_statuses: bool) -> Vec<Object> {
-    let object = |outcome| Object::of(outcome, with_statuses);
-    let mut objects: Vec<Object> = manifests.iter().map(object).collect();
+fn object_results(manifests: &[ManifestOutcome], with_statuses: bool) -> Vec<AgentObjectResult> {
+    let object = |outcome| AgentObjectResult::of(outcome, with_statuses);
+    let mut objects: Vec<AgentObjectResult> = manifests.iter().map(object).collect();
     let mut sorted: Vec<_> = manifests.iter().zip(&mut objects).collect();
     sorted.stable_sort_by(|a, b| a.0.id.cmp(&b.0.id));
     let mut listed = [0; 3];
     for (_, object) in sorted {
-        if let Some((message, sort)) = object.message() {
+        if let Some((message, sort)) = object.failure_message_mut() {
             listed[sort] += 1;
             if listed[sort] > LIMIT {
                 message.clear();
@@ -317,7 +317,7 @@ fn objects(manifests: &[ManifestOutcome], with_statuses: bool) -> Vec<Object> {
 }
 
 /// The differences, with all their fields only for the objects that a status can list.
-fn abridged(differences: &[ObjectDiff]) -> Vec<Difference> {
+fn abridge_differences(differences: &[ObjectDiff]) -> Vec<AgentObjectDiff> {
     let mut sorted: Vec<&ObjectDiff> = differences.iter().collect();
     sorted.stable_sort_by(|a, b| a.id.cmp(&b.id));
     let (mut drifts, mut diffs) = (0, 0);
@@ -335,7 +335,7 @@ fn abridged(differences: &[ObjectDiff]) -> Vec<Difference> {
                 (field.value_in_hub, field.value_in_member) = (None, None);
             }
         }
-        Difference {
+        AgentObjectDiff {
             id: it.id.clone(),
             envelope: it.envelope.as_deref().cloned(),
             kind: it.kind,

@@ -14,7 +14,7 @@ use windlass_render::deletion::is_definition;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
-use super::refused;
+use super::place_if_undeliverable;
 use crate::works::agent::order::Place;
 use crate::works::packs::{DIGITS, FIRST_PART};
 use crate::works::plan::Group;
@@ -29,7 +29,7 @@ const LARGE_PACK_BYTES: usize = 1 << 20;
 const MANY: usize = 128;
 
 /// An object that goes into a pack.
-struct Entry<'a> {
+struct PackEntry<'a> {
     position: usize,
     manifest: &'a Arc<Manifest>,
     bytes: usize,
@@ -47,21 +47,24 @@ pub fn layout(
     if sizes.iter().sum::<usize>() <= PLAIN_BYTES {
         return None;
     }
-    let entry = |(position, manifest): (usize, _)| Entry {
+    let entry = |(position, manifest): (usize, _)| PackEntry {
         position,
         manifest,
         bytes: sizes[position],
-        rank: rank(&manifests[position].id),
+        rank: identity_hash(&manifests[position].id),
     };
     let all = manifests.iter().enumerate().map(entry);
     let (definitions, others): (Vec<_>, Vec<_>) = all
         .filter(|it| it.manifest.problem.is_none())
         .partition(|it| is_definition(&it.manifest.id));
     let limit = (bytes_of(&others) / MANY).next_power_of_two();
-    let mut packs = cut(&definitions, LARGE_PACK_BYTES);
-    packs.extend(cut(&others, limit.clamp(PACK_BYTES, LARGE_PACK_BYTES)));
+    let mut packs = split_by_size(&definitions, LARGE_PACK_BYTES);
+    packs.extend(split_by_size(
+        &others,
+        limit.clamp(PACK_BYTES, LARGE_PACK_BYTES),
+    ));
 
-    let group = |part, entries: &[Entry<'_>]| Group {
+    let group = |part, entries: &[PackEntry<'_>]| Group {
         part,
         envelope: None,
         manifests: entries.iter().map(|it| Arc::clone(it.manifest)).collect(),
@@ -77,22 +80,23 @@ pub fn layout(
         pack.iter().for_each(|it| homes[it.position] = groups.len());
         groups.push(group(part, pack));
     }
-    let place = |(it, home): (&Arc<Manifest>, _)| refused(it).unwrap_or(Place::Work(home));
+    let place =
+        |(it, home): (&Arc<Manifest>, _)| place_if_undeliverable(it).unwrap_or(Place::Work(home));
     Some((groups, manifests.iter().zip(homes).map(place).collect()))
 }
 
-fn rank(id: &ManifestId) -> Digest {
+fn identity_hash(id: &ManifestId) -> Digest {
     let namespace = id.namespace.as_deref().unwrap_or_default();
     let name = [&*id.group, &id.kind, namespace, &id.name].join("/");
     Digest::of_bytes(name.as_bytes())
 }
 
-fn bytes_of(entries: &[Entry<'_>]) -> usize {
+fn bytes_of(entries: &[PackEntry<'_>]) -> usize {
     entries.iter().map(|it| it.bytes).sum()
 }
 
 /// Cuts a list into pieces that have at most `limit` bytes, or only one entry. No piece is empty.
-fn cut<'e, 'a>(entries: &'e [Entry<'a>], limit: usize) -> Vec<&'e [Entry<'a>]> {
+fn split_by_size<'e, 'a>(entries: &'e [PackEntry<'a>], limit: usize) -> Vec<&'e [PackEntry<'a>]> {
     let (mut pieces, mut open) = (Vec::new(), vec![entries]);
     while let Some(piece) = open.pop().filter(|it| !it.is_empty()) {
         let at = (1..piece.len()).min_by_key(|at| piece[*at].rank);

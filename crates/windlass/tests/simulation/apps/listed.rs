@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
-use windlass_plan::selection::listed::{List, digest};
+use windlass_plan::selection::listed::{AppEnvelopeList, digest};
 
 use crate::script::Feature;
 use crate::wish::Wish;
@@ -32,7 +32,7 @@ impl Wish {
 
     pub(super) fn listing(&self) -> Option<Value> {
         let envelopes = self.listed();
-        let list = List {
+        let list = AppEnvelopeList {
             app: self.name.to_owned(),
             digests: envelopes.iter().map(digest).collect(),
         };

@@ -21,7 +21,7 @@ use crate::planner::forecast::add_snapshots;
 use crate::planner::gates::Gates;
 use crate::planner::output::{Missing, PlacementPlan};
 use crate::planner::picture::Picture;
-use crate::planner::{Input, plan};
+use crate::planner::{PlannerInput, plan};
 use crate::record::shares_of;
 use crate::workloads::{Scale, Workloads};
 
@@ -168,7 +168,7 @@ impl Fleet {
         let picture = &mut self.picture;
         picture.contents.clear();
         let plan = loop {
-            let plan = plan(Input::new(picture, &gates)).placement;
+            let plan = plan(PlannerInput::new(picture, &gates)).placement;
             let Some(Missing::Content(name)) = plan.missing else {
                 break plan;
             };

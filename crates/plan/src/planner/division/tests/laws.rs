@@ -3,28 +3,36 @@
 use proptest::prelude::*;
 use windlass_scheduler::division::{Quota, divide};
 
-use super::super::counts::{Count, Role, Seat, Supply, step};
+use super::super::counts::{
+    ClusterAllocation, DivisionRole, ReplicaAvailability, ReplicaCount, advance_replica_counts,
+};
 
 const NAMES: [&str; 4] = ["a", "b", "c", "d"];
 
-fn seats(weights: [u32; 4]) -> Vec<Seat<'static>> {
-    let seat = |(cluster, weight)| Seat {
+fn seats(weights: [u32; 4]) -> Vec<ClusterAllocation<'static>> {
+    let seat = |(cluster, weight)| ClusterAllocation {
         cluster,
-        role: Role::Active,
+        role: DivisionRole::Active,
         quota: Some(Quota::weighted(weight)),
         count: None,
-        supply: Supply::default(),
+        supply: ReplicaAvailability::default(),
         target: 0,
     };
     NAMES.into_iter().zip(weights).map(seat).collect()
 }
 
-fn counts(seats: &[Seat<'_>]) -> Vec<u32> {
-    seats.iter().map(Seat::all).collect()
+fn counts(seats: &[ClusterAllocation<'_>]) -> Vec<u32> {
+    seats
+        .iter()
+        .map(ClusterAllocation::total_replicas)
+        .collect()
 }
 
-fn confirm(seat: &mut Seat<'_>) {
-    if let Some(Count { all, settled }) = seat.count.as_mut().filter(|_| seat.role == Role::Active)
+fn confirm(seat: &mut ClusterAllocation<'_>) {
+    if let Some(ReplicaCount { all, settled }) = seat
+        .count
+        .as_mut()
+        .filter(|_| seat.role == DivisionRole::Active)
     {
         *settled = *all;
         seat.supply.least = *all;
@@ -35,17 +43,17 @@ fn confirm(seat: &mut Seat<'_>) {
 fn others_take_over_from_a_failed_cluster_and_give_back_once_it_is_available() {
     let mut seats = seats([3, 2, 1, 0]);
     for (role, is_available, expected) in [
-        (Role::Active, true, [6, 4, 2, 0]),
-        (Role::Ill, true, [6, 4, 2, 0]),
-        (Role::FailedOver, true, [6, 8, 4, 0]),
-        (Role::FailedOver, true, [6, 8, 4, 0]),
-        (Role::Ill, false, [6, 8, 4, 0]),
-        (Role::Active, false, [6, 8, 4, 0]),
-        (Role::Active, true, [6, 4, 2, 0]),
+        (DivisionRole::Active, true, [6, 4, 2, 0]),
+        (DivisionRole::Ill, true, [6, 4, 2, 0]),
+        (DivisionRole::FailedOver, true, [6, 8, 4, 0]),
+        (DivisionRole::FailedOver, true, [6, 8, 4, 0]),
+        (DivisionRole::Ill, false, [6, 8, 4, 0]),
+        (DivisionRole::Active, false, [6, 8, 4, 0]),
+        (DivisionRole::Active, true, [6, 4, 2, 0]),
     ] {
         seats[0].role = role;
         seats.iter_mut().filter(|_| is_available).for_each(confirm);
-        step("web", 12, &mut seats, true);
+        advance_replica_counts("web", 12, &mut seats, true);
         assert_eq!(counts(&seats), expected, "{role:?}");
     }
 }
@@ -53,11 +61,11 @@ fn others_take_over_from_a_failed_cluster_and_give_back_once_it_is_available() {
 #[test]
 fn scaling_down_takes_nothing_from_an_outgoing_cluster_whose_successor_is_not_available() {
     let mut seats = seats([1, 1, 0, 0]);
-    seats[0].role = Role::Outgoing { is_ill: false };
+    seats[0].role = DivisionRole::Outgoing { is_ill: false };
     for (seat, all) in seats.iter_mut().zip([6, 19]) {
-        seat.count = Some(Count { all, settled: 0 });
+        seat.count = Some(ReplicaCount { all, settled: 0 });
     }
-    step("web", 17, &mut seats, true);
+    advance_replica_counts("web", 17, &mut seats, true);
     assert_eq!(counts(&seats), [6, 17, 0, 0]);
 }
 
@@ -65,7 +73,7 @@ fn scaling_down_takes_nothing_from_an_outgoing_cluster_whose_successor_is_not_av
 enum Event {
     Scale(u32),
     Weigh(usize, u32),
-    Become(usize, Role),
+    Become(usize, DivisionRole),
     Available(usize),
     /// A plan, with the writes that succeed.
     Plan([bool; 4]),
@@ -73,10 +81,10 @@ enum Event {
 
 fn events() -> impl Strategy<Value = Vec<Event>> {
     let role = prop_oneof![
-        3 => Just(Role::Active),
-        1 => Just(Role::Ill),
-        1 => Just(Role::FailedOver),
-        1 => any::<bool>().prop_map(|is_ill| Role::Outgoing { is_ill }),
+        3 => Just(DivisionRole::Active),
+        1 => Just(DivisionRole::Ill),
+        1 => Just(DivisionRole::FailedOver),
+        1 => any::<bool>().prop_map(|is_ill| DivisionRole::Outgoing { is_ill }),
     ];
     let event = prop_oneof![
         1 => (0..40_u32).prop_map(Event::Scale),
@@ -89,8 +97,10 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
 }
 
 /// The sum of the counts and of the settled counts, without clusters that have failed over.
-fn sums(seats: &[Seat<'_>]) -> [u32; 2] {
-    let seats = seats.iter().filter(|seat| seat.role != Role::FailedOver);
+fn sums(seats: &[ClusterAllocation<'_>]) -> [u32; 2] {
+    let seats = seats
+        .iter()
+        .filter(|seat| seat.role != DivisionRole::FailedOver);
     let counts = seats.filter_map(|seat| seat.count);
     counts.fold([0; 2], |[all, settled], it| {
         [all + it.all, settled + it.settled]
@@ -114,15 +124,15 @@ proptest! {
         let mut seats = seats(weights);
         for (seat, (all, serves, knowledge, _)) in seats.iter_mut().zip(facts) {
             let serves = serves.min(all);
-            seat.count = Some(Count { all, settled: all });
+            seat.count = Some(ReplicaCount { all, settled: all });
             seat.supply.least = if knowledge > 0 { serves } else { 0 };
             seat.supply.most = (knowledge > 0).then_some(serves);
             seat.supply.room = (knowledge > 1 && serves < all).then_some(serves);
         }
-        step("web", total, &mut seats, true);
+        advance_replica_counts("web", total, &mut seats, true);
         let before: u32 = facts.iter().map(|it| it.0.min(it.1)).sum();
         let after = seats.iter().zip(facts).map(|(seat, (all, serves, _, is_written))| {
-            all.min(serves).min(if is_written { seat.all() } else { all })
+            all.min(serves).min(if is_written { seat.total_replicas() } else { all })
         });
         prop_assert!(after.sum::<u32>() >= before.min(total), "{seats:?}");
     }
@@ -138,10 +148,10 @@ proptest! {
                 Event::Available(at) => confirm(&mut seats[at]),
                 Event::Plan(succeeds) => {
                     let (mut next, before) = (seats.clone(), sums(&seats));
-                    step("web", total, &mut next, true);
+                    advance_replica_counts("web", total, &mut next, true);
                     for ((seat, next), succeeds) in seats.iter_mut().zip(next).zip(succeeds) {
-                        if matches!(seat.role, Role::Ill | Role::FailedOver) && seat.count.is_some() {
-                            prop_assert_eq!(seat.all(), next.all());
+                        if matches!(seat.role, DivisionRole::Ill | DivisionRole::FailedOver) && seat.count.is_some() {
+                            prop_assert_eq!(seat.total_replicas(), next.total_replicas());
                         }
                         seat.count = if succeeds { next.count } else { seat.count };
                     }
@@ -152,16 +162,16 @@ proptest! {
             }
         }
         for (at, seat) in seats.iter_mut().enumerate() {
-            if at == 0 || !matches!(seat.role, Role::Outgoing { .. }) {
-                seat.role = Role::Active;
+            if at == 0 || !matches!(seat.role, DivisionRole::Outgoing { .. }) {
+                seat.role = DivisionRole::Active;
             }
         }
         for _ in 0..2 {
-            step("web", total, &mut seats, true);
+            advance_replica_counts("web", total, &mut seats, true);
             seats.iter_mut().for_each(confirm);
         }
-        let quota = |seat: &Seat<'static>| match seat.role {
-            Role::Active => (seat.cluster, seat.quota.unwrap()),
+        let quota = |seat: &ClusterAllocation<'static>| match seat.role {
+            DivisionRole::Active => (seat.cluster, seat.quota.unwrap()),
             _ => (seat.cluster, Quota::NONE),
         };
         let quotas = Vec::from_iter(seats.iter().map(quota));

@@ -5,23 +5,23 @@ use std::cell::RefCell;
 use serde_json::json;
 
 use super::world::{World, frozen, pick};
-use crate::planner::context::Context;
-use crate::planner::draft::Draft;
+use crate::planner::context::PlanContext;
+use crate::planner::draft::PlanDraft;
 use crate::planner::gates::Gates;
-use crate::planner::gates::hold::{Hold, Upgrade};
+use crate::planner::gates::hold::{DependencyUpgrade, RolloutHold};
 use crate::planner::gates::windows::WindowStates;
-use crate::planner::steps::{STEPS, Step};
-use crate::planner::{Input, decide};
+use crate::planner::steps::{PlannerStep, STEPS};
+use crate::planner::{PlannerInput, execute_steps};
 use crate::record::Labels;
 
-fn hold_e<'a>(_: &'a Context<'a>, draft: &mut Draft<'a>) {
-    let hold = Hold::Dependency("for the new rule".to_owned());
+fn hold_e<'a>(_: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
+    let hold = RolloutHold::Dependency("for the new rule".to_owned());
     draft.clusters.get_mut("e").unwrap().holds.push(hold);
 }
 
 #[test]
 fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
-    let mut with_rule: Vec<Step> = STEPS.concat();
+    let mut with_rule: Vec<PlannerStep> = STEPS.concat();
     with_rule.insert(2, hold_e);
     for strategy in ["RollingUpdate", "External"] {
         let mut world = World::new(
@@ -35,9 +35,9 @@ fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
             world.set_class(frozen());
             world.start_run(&[&["e"]], json!({}));
         }
-        let updated = |steps: &[&[Step]]| {
+        let updated = |steps: &[&[PlannerStep]]| {
             let gates = Gates::default();
-            let plan = decide(&Input::new(&world.picture, &gates), steps);
+            let plan = execute_steps(&PlannerInput::new(&world.picture, &gates), steps);
             plan.placement.bindings.replace.len()
         };
         assert_eq!(
@@ -50,10 +50,10 @@ fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
 
 thread_local! {
     /// A step is a plain function, so it can't capture its hold.
-    static HOLD: RefCell<Option<Hold>> = const { RefCell::new(None) };
+    static HOLD: RefCell<Option<RolloutHold>> = const { RefCell::new(None) };
 }
 
-fn hold_d<'a>(_: &'a Context<'a>, draft: &mut Draft<'a>) {
+fn hold_d<'a>(_: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let hold = HOLD.with_borrow(Clone::clone);
     draft.clusters.get_mut("d").unwrap().holds.extend(hold);
 }
@@ -67,36 +67,47 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
     // A closed window lets the run initialize, and nothing else.
     world.set_class(frozen());
     world.start_run(&[&["d", "e"]], json!({}));
-    let window = WindowStates::new(&world.picture, &world.gates).hold("d", &Labels::new());
-    let upgrade = Upgrade {
+    let window =
+        WindowStates::new(&world.picture, &world.gates).hold_for_cluster("d", &Labels::new());
+    let upgrade = DependencyUpgrade {
         dependency: "db".to_owned(),
         has_failed: false,
     };
     let (gates, mut steps) = (Gates::default(), STEPS.concat());
     steps.insert(2, hold_d);
     for hold in [
-        Hold::ClassProblem,
-        Hold::DependencyProblem,
-        Hold::Paused,
+        RolloutHold::ClassProblem,
+        RolloutHold::DependencyProblem,
+        RolloutHold::Paused,
         window.unwrap(),
-        Hold::TimeZone("a zone".to_owned()),
-        Hold::Dependency("for db".to_owned()),
-        Hold::Upgrade(upgrade),
-        Hold::Settling,
-        Hold::Overrides,
-        Hold::Move,
-        Hold::FirstTry,
-        Hold::Turn,
-        Hold::Count,
+        RolloutHold::TimeZone("a zone".to_owned()),
+        RolloutHold::Dependency("for db".to_owned()),
+        RolloutHold::Upgrade(upgrade),
+        RolloutHold::Settling,
+        RolloutHold::Overrides,
+        RolloutHold::Move,
+        RolloutHold::FirstTry,
+        RolloutHold::Turn,
+        RolloutHold::Count,
     ] {
         // A new variant also belongs in the list above.
         let expected = match hold {
-            Hold::ClassProblem | Hold::DependencyProblem | Hold::Paused | Hold::FirstTry => "",
-            Hold::Window(_) | Hold::TimeZone(_) | Hold::Dependency(_) | Hold::Upgrade(_) => "e",
-            Hold::Settling | Hold::Overrides | Hold::Move | Hold::Turn | Hold::Count => "d",
+            RolloutHold::ClassProblem
+            | RolloutHold::DependencyProblem
+            | RolloutHold::Paused
+            | RolloutHold::FirstTry => "",
+            RolloutHold::Window(_)
+            | RolloutHold::TimeZone(_)
+            | RolloutHold::Dependency(_)
+            | RolloutHold::Upgrade(_) => "e",
+            RolloutHold::Settling
+            | RolloutHold::Overrides
+            | RolloutHold::Move
+            | RolloutHold::Turn
+            | RolloutHold::Count => "d",
         };
         HOLD.set(Some(hold.clone()));
-        let plan = decide(&Input::new(&world.picture, &gates), &[&steps]);
+        let plan = execute_steps(&PlannerInput::new(&world.picture, &gates), &[&steps]);
         let written = plan.placement.bindings.replace.iter().map(|it| &it.spec);
         let updated = written.filter(|it| !it.resource_snapshot_name.is_empty());
         let updated: String = updated.map(|it| &*it.target_cluster).collect();

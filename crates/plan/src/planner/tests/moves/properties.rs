@@ -43,7 +43,7 @@ fn is_available(world: &World, cluster: &str) -> bool {
     let (picture, binding) = (&world.picture, world.binding(cluster));
     let latest = picture.groups.newest().unwrap();
     let digest = digest_of(binding, &picture.groups, &latest, &picture.overrides);
-    picture.classify(binding, digest) == Readiness::Ready
+    picture.binding_readiness(binding, digest) == Readiness::Ready
 }
 
 /// Carries out a plan, and checks each deletion.
@@ -55,7 +55,7 @@ fn checked_step(world: &mut World, mut written: u8) {
         .iter()
         .map(|it| &*it.spec.target_cluster);
     let deleted: BTreeSet<&str> = deleted.collect();
-    for copies in slots::all(&world.picture).values() {
+    for copies in slots::scheduled_copies(&world.picture).values() {
         let names = copies.iter().map(|it| &*it.spec.target_cluster);
         let (gone, left): (Vec<_>, Vec<_>) = names.partition(|it| deleted.contains(it));
         assert!(
@@ -92,7 +92,7 @@ proptest! {
                 }
                 Event::Plan(written) => checked_step(&mut world, written),
             }
-            prop_assert_eq!(slots::all(&world.picture).len(), number as usize);
+            prop_assert_eq!(slots::scheduled_copies(&world.picture).len(), number as usize);
         }
         world.annotate(REBALANCE, r#"{"moves": []}"#);
         for name in NAMES {

@@ -28,7 +28,7 @@ use crate::planner::gates::{GatePlan, Gates};
 use crate::planner::open::OpenRun;
 use crate::planner::output::{Missing, PlacementPlan};
 use crate::planner::picture::Picture;
-use crate::planner::{self, Input};
+use crate::planner::{self, PlannerInput};
 
 const START: Timestamp = Timestamp::constant(1_750_000_000, 0);
 /// The defaults of `after` and `returnAfter`, in seconds.
@@ -213,7 +213,7 @@ impl World {
         picture.is_current = Some(true);
         picture.contents.clear();
         loop {
-            let plan = planner::plan(Input::new(&self.picture, &self.gates));
+            let plan = planner::plan(PlannerInput::new(&self.picture, &self.gates));
             let Some(Missing::Content(name)) = plan.placement.missing.clone() else {
                 return (plan.placement, plan.gates);
             };
