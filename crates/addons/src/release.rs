@@ -24,8 +24,8 @@ use windlass_api::addon::extended::{
 use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
 use windlass_render::fields::unannotate;
-use windlass_render::generated::Generated;
-use windlass_render::variants::{Table, Variant, is_in};
+use windlass_render::generated::GeneratedFields;
+use windlass_render::variants::{Variant, VariantTable, belongs_to_variant};
 use windlass_status::Digest;
 
 use self::chart::PreparedChart;
@@ -120,8 +120,8 @@ impl ReleaseRenderRequest<'_> {
         Ok(release)
     }
 
-    fn previous_variant_table(&self) -> Option<Table> {
-        self.previous.iter().find_map(Table::of)
+    fn previous_variant_table(&self) -> Option<VariantTable> {
+        self.previous.iter().find_map(VariantTable::of)
     }
 
     /// The objects that the clusters of a variant had in the last release.
@@ -133,8 +133,11 @@ impl ReleaseRenderRequest<'_> {
         let Some(variant) = self.fleet.previous_variant(&table, rules) else {
             return Vec::new();
         };
-        let id = table.id(&variant.rules);
-        let own = self.previous.iter().filter(|it| is_in(it, &id));
+        let id = table.variant_id(&variant.rules);
+        let own = self
+            .previous
+            .iter()
+            .filter(|it| belongs_to_variant(it, &id));
         let mut own = Vec::from_iter(own.cloned());
         own.iter_mut()
             .for_each(|it| unannotate(it, keys::ADDON_VARIANTS));
@@ -161,7 +164,7 @@ impl ReleaseRenderRequest<'_> {
         chart: &PreparedChart,
         release: &mut Release,
     ) -> Result<(), Outcome> {
-        let mut table = Table {
+        let mut table = VariantTable {
             addon: self.addon.to_owned(),
             rules: self.fleet.rules.clone(),
             variants: self.kept_variants(),
@@ -169,7 +172,7 @@ impl ReleaseRenderRequest<'_> {
         let mut store = VariantObjectStore::default();
         for kept in &table.variants {
             store.add(
-                &table.id(&kept.rules),
+                &table.variant_id(&kept.rules),
                 self.previous_variant_objects(&kept.rules),
             );
         }
@@ -191,7 +194,7 @@ impl ReleaseRenderRequest<'_> {
                     Ok(mut made) => {
                         variant.rejected = std::mem::take(&mut made.rejected);
                         variant.state = VariantState::Rendered;
-                        store.add(&table.id(&group.rules), release.merge_variant(made));
+                        store.add(&table.variant_id(&group.rules), release.merge_variant(made));
                     }
                     Err(Outcome::Refused(why)) if !RenderFault::is_of_helm(why.reason) => {
                         variant.state = VariantState::Failed;
@@ -233,7 +236,7 @@ impl Release {
         new.objects
     }
 
-    fn add_variant_table(&mut self, mut table: Table) -> Result<(), Outcome> {
+    fn add_variant_table(&mut self, mut table: VariantTable) -> Result<(), Outcome> {
         table
             .variants
             .sort_unstable_by(|a, b| a.rules.cmp(&b.rules));
@@ -264,12 +267,13 @@ impl Release {
             self.content
                 .objects
                 .iter()
-                .filter(|it| Table::of(it).is_none())
+                .filter(|it| VariantTable::of(it).is_none())
         };
         for key in BTreeSet::from_iter(objects().map(RenderedObjectKey::of)) {
             *self.counts.entry(key.kind).or_default() += 1;
         }
-        let kept = objects().filter(|it| Generated::of(it).is_some_and(|it| !it.kept.is_empty()));
+        let kept =
+            objects().filter(|it| GeneratedFields::of(it).is_some_and(|it| !it.kept.is_empty()));
         let kept = BTreeSet::from_iter(
             kept.map(RenderedObjectKey::of)
                 .map(|it| format!("{}/{}", it.kind, it.name)),

@@ -29,7 +29,7 @@ use windlass_plan::owner::named_by;
 use windlass_plan::render::{self, Refusal};
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::Manifest;
-use windlass_render::variants::Table;
+use windlass_render::variants::VariantTable;
 
 use crate::html::PageLifetime;
 use crate::model::notice::Problem;
@@ -104,7 +104,10 @@ impl Delivery {
         }
         let labels = &match &self.cluster {
             Ok(cluster) => values::labels_and_values(cluster),
-            Err(_) if overrides.is_empty() && Table::opened(&content.manifests).is_empty() => {
+            Err(_)
+                if overrides.is_empty()
+                    && VariantTable::find_in_manifests(&content.manifests).is_empty() =>
+            {
                 Cow::default()
             }
             // Overrides depend on the cluster's labels.

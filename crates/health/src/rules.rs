@@ -3,7 +3,9 @@
 use kube_core::DynamicObject;
 use windlass_api::class::HealthRule;
 use windlass_api::text;
-use windlass_render::availability::{Availability, HealthRules, UNOBSERVED, has_earlier_status};
+use windlass_render::availability::{
+    Availability, HealthRules, UNOBSERVED, is_status_generation_stale,
+};
 use windlass_render::manifest::ManifestId;
 
 use crate::cost::EvalError;
@@ -143,7 +145,7 @@ impl Rule {
 
     /// The first true expression decides. A status of an earlier generation says nothing about this version.
     fn assess(&self, id: &ManifestId, live: &DynamicObject) -> Availability {
-        if !self.ignores_generation && has_earlier_status(live) {
+        if !self.ignores_generation && is_status_generation_stale(live) {
             return Availability::NotYet(UNOBSERVED.to_owned());
         }
         let mut evaluation = Evaluation::new(id, live);

@@ -197,7 +197,7 @@ pub(crate) mod deletions {
     #[must_use]
     pub fn why_released(case: &Case<'_>) -> &'static str {
         case.facts(case.cause.unwrap_or(Cause::Removed))
-            .why_released()
+            .why_orphaned()
     }
 }
 

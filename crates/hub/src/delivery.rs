@@ -47,7 +47,7 @@ use windlass_render::Confinement;
 use windlass_render::data::DEFAULT_RETENTION;
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, Rival};
-use windlass_render::revision::Counts;
+use windlass_render::revision::ReplicaCountsRevision;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
@@ -329,7 +329,7 @@ impl PreparedDelivery<'_> {
     }
 
     /// What the cluster records about its divided replicas.
-    fn replica_counts(&self) -> Option<Counts> {
+    fn replica_counts(&self) -> Option<ReplicaCountsRevision> {
         shares::revision_counts(self.binding, &self.manifests)
     }
 }

@@ -24,7 +24,7 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::planner::waiting::wait_reason;
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_rollout::is_over;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
@@ -296,7 +296,9 @@ impl Drain {
         let params = ListParams::default().fields(&format!("metadata.name={name}"));
         let live = api.list(&params).await.map_err(ApiError::from_kube)?;
         let live = live.items.into_iter().next();
-        Ok(live.filter(|live| live.uid().as_deref() == Some(&item.uid) && !only_retains(live)))
+        Ok(live.filter(|live| {
+            live.uid().as_deref() == Some(&item.uid) && !is_only_retaining_data(live)
+        }))
     }
 
     fn timeout_error(

@@ -9,7 +9,7 @@ use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Gate};
 use windlass_render::availability::HealthRules;
 use windlass_render::cause::Diagnoses;
-use windlass_render::deletion::is_definition;
+use windlass_render::deletion::is_crd;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::{Parent, whose};
 use windlass_render::revision::{Kept, Known, Record, Revision};
@@ -113,7 +113,7 @@ impl Member {
                 .placed
                 .get(&self.connection.discovery.known(&id.gvk())?, id)
         };
-        is_definition(id) && live().is_some_and(|live| has_hash_of(&live, manifest))
+        is_crd(id) && live().is_some_and(|live| has_hash_of(&live, manifest))
     }
 
     /// Whether an AppliedWork of that name exists. This sends no request while the watch works.

@@ -3,7 +3,7 @@
 pub mod placement;
 
 use windlass_api::member::MemberCluster;
-use windlass_render::data::Retention;
+use windlass_render::data::DataRetention;
 use windlass_render::deletion::{Cause, Want};
 use windlass_status::digest::Digest;
 
@@ -21,7 +21,7 @@ impl Facts {
             wants,
             is_kept: false,
             keeps_inherited: false,
-            retention: Retention::Off,
+            retention: DataRetention::Off,
             is_deleted_on_hub: false,
         }
     }

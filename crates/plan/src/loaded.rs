@@ -7,7 +7,7 @@ use std::sync::Arc;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_render::manifest::Manifest;
-use windlass_render::variants::Table;
+use windlass_render::variants::VariantTable;
 use windlass_render::{Cluster, Confinement, hooks};
 use windlass_status::assignment::Assignment;
 
@@ -65,7 +65,7 @@ impl<'a> LoadedAssignment<'a> {
     pub fn effect(&self) -> Effect {
         let (placement, tables) = (
             &self.content.placement,
-            Table::opened(&self.content.manifests),
+            VariantTable::find_in_manifests(&self.content.manifests),
         );
         let effect = effect_on_cluster(
             placement,
@@ -99,7 +99,7 @@ impl<'a> LoadedAssignment<'a> {
             Some(record) => shares::render_with_shares(record, self.cluster, chosen, overridden),
             None => overridden(chosen),
         }?;
-        hooks::check(&manifests).map_err(Refusal::Content)?;
+        hooks::validate_hooks(&manifests).map_err(Refusal::Content)?;
         Ok(manifests)
     }
 }

@@ -18,7 +18,7 @@ use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::{Condition, labels, text};
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::{ObjectId, contents};
+use windlass_render::{ObjectId, manifests_or_self};
 use windlass_status::conditions::{NewCondition, find, remove, set};
 
 const RBAC: &str = "rbac.authorization.k8s.io";
@@ -42,7 +42,7 @@ impl<'a> SelectedApp<'a> {
         Self {
             objects: selected
                 .iter()
-                .flat_map(|it| contents(&it.object))
+                .flat_map(|it| manifests_or_self(&it.object))
                 .collect(),
             namespaces: accounts.filter_map(|it| it.namespace.as_deref()).collect(),
         }

@@ -19,7 +19,7 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
-use windlass_render::data::{DataRecord, Retention};
+use windlass_render::data::{DataRecord, DataRetention};
 use windlass_render::deletion::{Cause, Protection};
 use windlass_status::defaults::rollout_type;
 
@@ -77,7 +77,7 @@ pub fn data_retention(
     placement: Option<&Placement>,
     binding: &Binding,
     length: Duration,
-) -> Retention {
+) -> DataRetention {
     let is_deselected = binding.spec.state == BindingState::Unscheduled && !EVICTED.is_set(binding);
     let has_no_version = binding.spec.resource_snapshot_name.is_empty();
     let cause = match cause {
@@ -86,10 +86,10 @@ pub fn data_retention(
         cause => cause,
     };
     match cause {
-        Cause::Deselected if MOVES_TO.is_set(binding) => Retention::Unlimited,
+        Cause::Deselected if MOVES_TO.is_set(binding) => DataRetention::Unlimited,
         Cause::Removed | Cause::Override | Cause::Deselected if !length.is_zero() => {
             let confirmed = placement.and_then(|it| it.annotations().get(keys::DELETE_RETAINED));
-            Retention::Limited {
+            DataRetention::Limited {
                 seconds: length.as_secs().max(1),
                 confirmed: confirmed.and_then(|text| text.trim().parse().ok()),
                 wanted: binding
@@ -98,7 +98,7 @@ pub fn data_retention(
                     .filter(|_| has_no_version),
             }
         }
-        _ => Retention::Off,
+        _ => DataRetention::Off,
     }
 }
 
@@ -119,11 +119,11 @@ pub fn blocks_dependency_removal(
     let leaves = if cluster.metadata.deletion_timestamp.is_some() {
         true
     } else if is_deleted {
-        !protection.prevents(Cause::PlacementDeleted)
+        !protection.prevents_deletion(Cause::PlacementDeleted)
     } else if binding.metadata.deletion_timestamp.is_some() {
         is_unscheduled
     } else {
-        is_unscheduled && is_rolling && !protection.prevents(Cause::Deselected)
+        is_unscheduled && is_rolling && !protection.prevents_deletion(Cause::Deselected)
     };
     leaves && DataRecord::of(binding).remains.is_none()
 }
@@ -313,12 +313,12 @@ mod tests {
         let mut moved = deselected.clone();
         let mark = (windlass_api::moves::MOVES_TO.to_owned(), "east".to_owned());
         moved.annotations_mut().extend([mark]);
-        let limited = Retention::Limited {
+        let limited = DataRetention::Limited {
             seconds: 60,
             confirmed: None,
             wanted: None,
         };
-        let (exists, off) = (Some(&placement), Retention::Off);
+        let (exists, off) = (Some(&placement), DataRetention::Off);
         for (cause, placement, binding, length, expected) in [
             (Cause::Removed, exists, &deselected, minute, limited),
             (Cause::Override, exists, &deselected, minute, limited),
@@ -329,7 +329,7 @@ mod tests {
                 exists,
                 &moved,
                 Duration::ZERO,
-                Retention::Unlimited,
+                DataRetention::Unlimited,
             ),
             (Cause::PlacementDeleted, exists, &moved, minute, off),
             (Cause::PlacementDeleted, None, &deselected, minute, limited),

@@ -163,7 +163,7 @@ fn reserved_namespaces_of_apps(objects: &[Value], filter: &ApiFilter) -> Vec<Val
         listed::is_allowed_app_namespace(&id) && filter.is_reserved(id.name)
     };
     of_apps
-        .flat_map(windlass_render::contents)
+        .flat_map(windlass_render::manifests_or_self)
         .filter(is_reserved)
         .cloned()
         .collect()
@@ -209,7 +209,8 @@ pub fn variant_manifests(
     name: &str,
     labels: &BTreeMap<String, String>,
 ) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
-    variants::choose(&content.manifests, Cluster { name, labels }).map_err(Refusal::Override)
+    variants::manifests_for_cluster(&content.manifests, Cluster { name, labels })
+        .map_err(Refusal::Override)
 }
 
 /// As [`manifests`], with other manifests in place of the content's own.

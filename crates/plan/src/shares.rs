@@ -54,14 +54,17 @@ fn shares_as_json(shares: &Shares) -> Value {
 /// has the total from when the division began, which a new hub does not know.
 #[doc(hidden)]
 #[must_use]
-pub fn revision_counts(binding: &Binding, manifests: &[Arc<Manifest>]) -> Option<revision::Counts> {
+pub fn revision_counts(
+    binding: &Binding,
+    manifests: &[Arc<Manifest>],
+) -> Option<revision::ReplicaCountsRevision> {
     let shares = record::shares_of(binding)?;
     let objects = Vec::from_iter(manifests.iter().map(|it| it.digest));
     let content = Digest::of_json(&json!([
         objects,
         Assignment::of(&binding.spec).apply.to_strategy()
     ]));
-    Some(revision::Counts::new(
+    Some(revision::ReplicaCountsRevision::new(
         shares.serial,
         Digest::of_json(&shares_as_json(&shares)),
         content,

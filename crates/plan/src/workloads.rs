@@ -26,7 +26,7 @@ use windlass_api::placement::IgnoredDifferences;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::pointer;
-use windlass_render::replicas::autoscaled;
+use windlass_render::replicas::autoscaler_target;
 use windlass_render::{ObjectId, envelopes, ignore_rules, replicas};
 use windlass_status::digest::Digest;
 
@@ -130,7 +130,7 @@ impl Workloads {
         let facts = WorkloadResolver {
             scale,
             manifests,
-            autoscaled: autoscalers.filter_map(autoscaled).collect(),
+            autoscaled: autoscalers.filter_map(autoscaler_target).collect(),
             ignored: ignored(placement),
         };
         for manifest in manifests.iter().filter(|it| requests_division(&it.object)) {

@@ -8,7 +8,7 @@ pub const CERTIFICATE: &str = "cert-manager.io/certificate-name";
 
 /// Which clusters add an object. This decides whether the hub's own copy is placed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Added {
+pub enum AutoCreatedObject {
     /// Every cluster has its own, so it is never placed.
     Always,
     /// Every cluster has one, but people edit it. It is placed if somebody has.
@@ -22,19 +22,19 @@ pub enum Added {
 }
 
 /// How an object is recognized.
-enum Sign {
+enum ObjectMatcher {
     Name(&'static str),
     Label(&'static str),
     Annotation(&'static str),
     Any,
 }
 
-use Added::{Always, AsDefault, FromSource, OnSomeClusters, WithLocalTrust};
-use Sign::{Annotation, Any, Label, Name};
+use AutoCreatedObject::{Always, AsDefault, FromSource, OnSomeClusters, WithLocalTrust};
+use ObjectMatcher::{Annotation, Any, Label, Name};
 
 /// The first matching row applies. Rows have no group, because OpenShift serves RoleBindings in two.
 #[rustfmt::skip]
-const TABLE: [(&str, Sign, Added); 20] = [
+const TABLE: [(&str, ObjectMatcher, AutoCreatedObject); 20] = [
     // Kubernetes
     ("ConfigMap", Name("kube-root-ca.crt"), Always),
     ("ServiceAccount", Name("default"), AsDefault),
@@ -65,11 +65,14 @@ const TABLE: [(&str, Sign, Added); 20] = [
 
 /// Which clusters add an object by themselves; none if a person or a placement must have created it.
 #[must_use]
-pub fn by_cluster(kind: &str, metadata: &kube_core::ObjectMeta) -> Option<Added> {
+pub fn classify_auto_created(
+    kind: &str,
+    metadata: &kube_core::ObjectMeta,
+) -> Option<AutoCreatedObject> {
     let has = |map: &Option<BTreeMap<String, String>>, key: &str| {
         map.as_ref().is_some_and(|map| map.contains_key(key))
     };
-    let shows = |sign: &Sign| match sign {
+    let shows = |sign: &ObjectMatcher| match sign {
         Name(name) => metadata.name.as_deref() == Some(name),
         Label(key) => has(&metadata.labels, key),
         Annotation(key) => has(&metadata.annotations, key),
@@ -81,7 +84,7 @@ pub fn by_cluster(kind: &str, metadata: &kube_core::ObjectMeta) -> Option<Added>
 
 /// Whether controllers of the cluster maintain all objects of a kind, whatever users do.
 #[must_use]
-pub fn is_maintained(group: &str, kind: &str) -> bool {
+pub fn is_controller_managed_kind(group: &str, kind: &str) -> bool {
     matches!(
         (group, kind),
         ("", "Event" | "Endpoints")

@@ -55,7 +55,7 @@ pub enum Availability {
     Failed(String),
 }
 
-/// Rules that replace [`assess`] for some kinds: the health rules of a placement's class.
+/// Rules that replace [`gateway_api_availability`] for some kinds: the health rules of a placement's class.
 pub trait HealthRules: Send + Sync {
     /// Whether a rule applies to the object's kind.
     fn cover(&self, id: &ManifestId) -> bool;
@@ -101,28 +101,29 @@ const DATA: [(&str, &str); 18] = [
 #[must_use]
 pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
     if health::is_custom(&id.group) {
-        return gateway::assess(id, live).unwrap_or_else(|| custom(&statement(id, live)));
+        return gateway::gateway_api_availability(id, live)
+            .unwrap_or_else(|| custom_resource_availability(&health_fields(id, live)));
     }
     if id.version != "v1" {
         return Availability::NotTrackable;
     }
     match (id.group.as_str(), id.kind.as_str()) {
-        ("apps", "Deployment") => deployment(live),
-        ("apps", "StatefulSet") => stateful_set(live),
-        ("apps", "DaemonSet") => daemon_set(live),
-        ("apps", "ReplicaSet") => replica_set(live),
-        ("", "Service") => service(live),
-        ("apiextensions.k8s.io", "CustomResourceDefinition") => crd(live),
-        ("apiregistration.k8s.io", "APIService") => api_service(live),
-        ("policy", "PodDisruptionBudget") => disruption_budget(live),
-        ("batch", "Job") => job(live),
+        ("apps", "Deployment") => deployment_availability(live),
+        ("apps", "StatefulSet") => stateful_set_availability(live),
+        ("apps", "DaemonSet") => daemon_set_availability(live),
+        ("apps", "ReplicaSet") => replica_set_availability(live),
+        ("", "Service") => service_availability(live),
+        ("apiextensions.k8s.io", "CustomResourceDefinition") => crd_availability(live),
+        ("apiregistration.k8s.io", "APIService") => api_service_availability(live),
+        ("policy", "PodDisruptionBudget") => pdb_availability(live),
+        ("batch", "Job") => job_availability(live),
         pair if DATA.contains(&pair) => Availability::Available,
         _ => Availability::NotTrackable,
     }
 }
 
 /// Copies only the fields that determine a custom resource's health, because the whole object may be large.
-fn statement(id: &ManifestId, live: &DynamicObject) -> Value {
+fn health_fields(id: &ManifestId, live: &DynamicObject) -> Value {
     let metadata = &live.metadata;
     let mut summary = json!({
         "apiVersion": id.api_version(),
@@ -144,7 +145,7 @@ fn statement(id: &ManifestId, live: &DynamicObject) -> Value {
     summary
 }
 
-fn custom(summary: &Value) -> Availability {
+fn custom_resource_availability(summary: &Value) -> Availability {
     if !health::is_tracked(summary) {
         return Availability::NotTrackable;
     }
@@ -170,18 +171,19 @@ pub(crate) const PAUSED: &str =
 pub const WHY_LIMIT: usize = 1024;
 
 /// Returns why the cluster rejects the workload's Pods, from its ReplicaFailure condition.
-pub(crate) fn refused(live: &DynamicObject) -> Option<String> {
-    let failure = condition(live, "ReplicaFailure").filter(|found| found["status"] == "True")?;
+pub(crate) fn replica_failure_message(live: &DynamicObject) -> Option<String> {
+    let failure =
+        find_condition(live, "ReplicaFailure").filter(|found| found["status"] == "True")?;
     let text = |field: &str| failure[field].as_str().filter(|text| !text.is_empty());
     let why = text("message").or_else(|| text("reason"))?;
-    Some(cut(why))
+    Some(truncate_message(why))
 }
 
-fn cut(text: &str) -> String {
+fn truncate_message(text: &str) -> String {
     text::shortened(text, WHY_LIMIT)
 }
 
-pub(crate) fn number(live: &DynamicObject, pointer: &str) -> i64 {
+pub(crate) fn integer_or_zero(live: &DynamicObject, pointer: &str) -> i64 {
     live.data
         .pointer(pointer)
         .and_then(Value::as_i64)
@@ -199,8 +201,8 @@ pub fn has_outdated_status(live: &DynamicObject) -> bool {
 /// generation in the condition Ready or Available.
 #[doc(hidden)]
 #[must_use]
-pub fn has_earlier_status(live: &DynamicObject) -> bool {
-    let conditions = ["Ready", "Available"].map(|type_| condition(live, type_));
+pub fn is_status_generation_stale(live: &DynamicObject) -> bool {
+    let conditions = ["Ready", "Available"].map(|type_| find_condition(live, type_));
     let mut parts = conditions
         .into_iter()
         .flatten()
@@ -214,11 +216,11 @@ pub fn has_earlier_status(live: &DynamicObject) -> bool {
     })
 }
 
-pub(crate) fn is_observed(live: &DynamicObject) -> bool {
-    number(live, "/status/observedGeneration") == live.metadata.generation.unwrap_or(0)
+pub(crate) fn is_generation_observed(live: &DynamicObject) -> bool {
+    integer_or_zero(live, "/status/observedGeneration") == live.metadata.generation.unwrap_or(0)
 }
 
-fn verdict(available: bool, why: impl FnOnce() -> String) -> Availability {
+fn available_if(available: bool, why: impl FnOnce() -> String) -> Availability {
     if available {
         Availability::Available
     } else {
@@ -226,31 +228,31 @@ fn verdict(available: bool, why: impl FnOnce() -> String) -> Availability {
     }
 }
 
-fn not_observed() -> Availability {
+fn generation_not_observed() -> Availability {
     Availability::NotYet("its controller has not seen the change yet".to_owned())
 }
 
 pub(crate) fn is_held_by_pause(live: &DynamicObject) -> bool {
     let spec = &live.data["spec"];
     spec["paused"] == true
-        && number(live, "/status/updatedReplicas") < spec["replicas"].as_i64().unwrap_or(1)
+        && integer_or_zero(live, "/status/updatedReplicas") < spec["replicas"].as_i64().unwrap_or(1)
 }
 
-fn deployment(live: &DynamicObject) -> Availability {
-    if !is_observed(live) {
-        return not_observed();
+fn deployment_availability(live: &DynamicObject) -> Availability {
+    if !is_generation_observed(live) {
+        return generation_not_observed();
     }
     let wanted = live.data["spec"]["replicas"].as_i64().unwrap_or(1);
     let (available, updated) = (
-        number(live, "/status/availableReplicas"),
-        number(live, "/status/updatedReplicas"),
+        integer_or_zero(live, "/status/availableReplicas"),
+        integer_or_zero(live, "/status/updatedReplicas"),
     );
     let ready = available == wanted
         && updated == wanted
-        && number(live, "/status/unavailableReplicas") == 0;
-    verdict(ready, || {
+        && integer_or_zero(live, "/status/unavailableReplicas") == 0;
+    available_if(ready, || {
         let paused = is_held_by_pause(live).then(|| format!("it {PAUSED}"));
-        let why = refused(live).or(paused);
+        let why = replica_failure_message(live).or(paused);
         let why = why.map_or(String::new(), |why| format!(": {why}"));
         let replicas = text::part_are(available, wanted, "replica");
         let are = text::agree(updated, "is", "are");
@@ -259,12 +261,12 @@ fn deployment(live: &DynamicObject) -> Availability {
 }
 
 /// KubeFleet does not track ReplicaSets. Report only those that can't create their Pods.
-fn replica_set(live: &DynamicObject) -> Availability {
-    refused(live).map_or(Availability::NotTrackable, Availability::NotYet)
+fn replica_set_availability(live: &DynamicObject) -> Availability {
+    replica_failure_message(live).map_or(Availability::NotTrackable, Availability::NotYet)
 }
 
 /// Whether a workload updates its Pods only when somebody deletes them.
-pub(crate) fn updates_on_delete(live: &DynamicObject) -> bool {
+pub(crate) fn has_on_delete_strategy(live: &DynamicObject) -> bool {
     live.data["spec"]["updateStrategy"]["type"] == "OnDelete"
 }
 
@@ -280,35 +282,35 @@ pub fn has_earlier_pods(id: &ManifestId, live: &DynamicObject) -> bool {
         ),
         _ => return false,
     };
-    number(live, updated) < number(live, all)
+    integer_or_zero(live, updated) < integer_or_zero(live, all)
 }
 
-fn stateful_set(live: &DynamicObject) -> Availability {
-    if !is_observed(live) {
-        return not_observed();
+fn stateful_set_availability(live: &DynamicObject) -> Availability {
+    if !is_generation_observed(live) {
+        return generation_not_observed();
     }
     let wanted = live.data["spec"]["replicas"].as_i64().unwrap_or(1);
-    let updated = number(live, "/status/updatedReplicas");
-    let is_settled = match number(live, "/spec/updateStrategy/rollingUpdate/partition") {
-        _ if updates_on_delete(live) => true,
+    let updated = integer_or_zero(live, "/status/updatedReplicas");
+    let is_settled = match integer_or_zero(live, "/spec/updateStrategy/rollingUpdate/partition") {
+        _ if has_on_delete_strategy(live) => true,
         0 => {
             let status = &live.data["status"];
-            number(live, "/status/currentReplicas") == updated
+            integer_or_zero(live, "/status/currentReplicas") == updated
                 && status["currentRevision"] == status["updateRevision"]
         }
         partition => updated >= wanted.saturating_sub(partition),
     };
-    let available = number(live, "/status/availableReplicas");
-    pods(available, wanted, "replica", is_settled)
+    let available = integer_or_zero(live, "/status/availableReplicas");
+    pod_count_availability(available, wanted, "replica", is_settled)
 }
 
-fn daemon_set(live: &DynamicObject) -> Availability {
-    if !is_observed(live) {
-        return not_observed();
+fn daemon_set_availability(live: &DynamicObject) -> Availability {
+    if !is_generation_observed(live) {
+        return generation_not_observed();
     }
     let (available, wanted) = (
-        number(live, "/status/numberAvailable"),
-        number(live, "/status/desiredNumberScheduled"),
+        integer_or_zero(live, "/status/numberAvailable"),
+        integer_or_zero(live, "/status/desiredNumberScheduled"),
     );
     let mark = |key: &str| live.annotations().get(key).map(String::as_str);
     if let Some(had) =
@@ -320,15 +322,20 @@ fn daemon_set(live: &DynamicObject) -> Availability {
             text::count(had.parse::<u32>().unwrap_or(1), "pod")
         ));
     }
-    let is_settled = updates_on_delete(live)
-        || number(live, "/status/currentNumberScheduled")
-            == number(live, "/status/updatedNumberScheduled");
-    pods(available, wanted, "pod", is_settled)
+    let is_settled = has_on_delete_strategy(live)
+        || integer_or_zero(live, "/status/currentNumberScheduled")
+            == integer_or_zero(live, "/status/updatedNumberScheduled");
+    pod_count_availability(available, wanted, "pod", is_settled)
 }
 
 /// `is_settled` means that the update strategy has no more Pods to update.
-fn pods(available: i64, wanted: i64, noun: &str, is_settled: bool) -> Availability {
-    verdict(available == wanted && is_settled, || {
+fn pod_count_availability(
+    available: i64,
+    wanted: i64,
+    noun: &str,
+    is_settled: bool,
+) -> Availability {
+    available_if(available == wanted && is_settled, || {
         let update = if is_settled {
             ""
         } else {
@@ -339,7 +346,7 @@ fn pods(available: i64, wanted: i64, noun: &str, is_settled: bool) -> Availabili
     })
 }
 
-fn service(live: &DynamicObject) -> Availability {
+fn service_availability(live: &DynamicObject) -> Availability {
     let is_set = |pointer| {
         let text = live.data.pointer(pointer).and_then(Value::as_str);
         text.is_some_and(|text| !text.is_empty())
@@ -349,15 +356,15 @@ fn service(live: &DynamicObject) -> Availability {
         "LoadBalancer" => {
             let known = is_set("/status/loadBalancer/ingress/0/ip")
                 || is_set("/status/loadBalancer/ingress/0/hostname");
-            verdict(known, || "its load balancer has no address yet".to_owned())
+            available_if(known, || "its load balancer has no address yet".to_owned())
         }
-        _ => verdict(is_set("/spec/clusterIPs/0"), || {
+        _ => available_if(is_set("/spec/clusterIPs/0"), || {
             "it has no cluster IP yet".to_owned()
         }),
     }
 }
 
-pub(crate) fn condition<'a>(live: &'a DynamicObject, type_: &str) -> Option<&'a Value> {
+pub(crate) fn find_condition<'a>(live: &'a DynamicObject, type_: &str) -> Option<&'a Value> {
     let list = live.data.pointer("/status/conditions")?.as_array()?;
     list.iter().find(|condition| condition["type"] == type_)
 }
@@ -365,11 +372,11 @@ pub(crate) fn condition<'a>(live: &'a DynamicObject, type_: &str) -> Option<&'a 
 /// Whether the object has a condition of this type with status True.
 #[must_use]
 pub fn holds(live: &DynamicObject, type_: &str) -> bool {
-    condition(live, type_).is_some_and(|condition| condition["status"] == "True")
+    find_condition(live, type_).is_some_and(|condition| condition["status"] == "True")
 }
 
-fn crd(live: &DynamicObject) -> Availability {
-    verdict(
+fn crd_availability(live: &DynamicObject) -> Availability {
+    available_if(
         holds(live, "Established") && holds(live, "NamesAccepted"),
         || "it is not established yet".to_owned(),
     )
@@ -380,36 +387,39 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// The message is left out, because it has the addresses of Pods.
-fn api_service(live: &DynamicObject) -> Availability {
-    verdict(holds(live, "Available"), || {
-        match condition(live, "Available").and_then(|it| it["reason"].as_str()) {
-            Some(reason) => format!("the API server can't use its Service ({})", cut(reason)),
+fn api_service_availability(live: &DynamicObject) -> Availability {
+    available_if(holds(live, "Available"), || {
+        match find_condition(live, "Available").and_then(|it| it["reason"].as_str()) {
+            Some(reason) => format!(
+                "the API server can't use its Service ({})",
+                truncate_message(reason)
+            ),
             None => "the API server has not checked its Service yet".to_owned(),
         }
     })
 }
 
-fn disruption_budget(live: &DynamicObject) -> Availability {
-    if !is_observed(live) {
-        return not_observed();
+fn pdb_availability(live: &DynamicObject) -> Availability {
+    if !is_generation_observed(live) {
+        return generation_not_observed();
     }
-    let allowed = number(live, "/status/disruptionsAllowed") > 0;
+    let allowed = integer_or_zero(live, "/status/disruptionsAllowed") > 0;
     let (status, reason) = if allowed {
         ("True", "SufficientPods")
     } else {
         ("False", "InsufficientPods")
     };
-    let consistent = condition(live, "DisruptionAllowed")
+    let consistent = find_condition(live, "DisruptionAllowed")
         .is_some_and(|condition| condition["status"] == status && condition["reason"] == reason);
-    verdict(consistent, || "its status is not up to date yet".to_owned())
+    available_if(consistent, || "its status is not up to date yet".to_owned())
 }
 
 /// KubeFleet does not track Jobs. Report only those that have failed.
-fn job(live: &DynamicObject) -> Availability {
-    match condition(live, "Failed").filter(|condition| condition["status"] == "True") {
-        Some(condition) => Availability::Failed(cut(condition["message"]
-            .as_str()
-            .unwrap_or("the Job failed"))),
+fn job_availability(live: &DynamicObject) -> Availability {
+    match find_condition(live, "Failed").filter(|condition| condition["status"] == "True") {
+        Some(condition) => Availability::Failed(truncate_message(
+            condition["message"].as_str().unwrap_or("the Job failed"),
+        )),
         None => Availability::NotTrackable,
     }
 }

@@ -24,7 +24,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use windlass_api::cause::Cause;
 
-use self::context::Context;
+use self::context::DiagnosisContext;
 pub use self::evidence::{Evidence, Source};
 pub use self::workload::{State, Workload};
 use crate::availability::PAUSED;
@@ -52,7 +52,7 @@ impl Finding {
     /// Creates the finding for an object whose status reports a failure.
     #[must_use]
     pub fn failed(why: &str) -> Self {
-        let text = format!("has failed: {}", wording::line(why));
+        let text = format!("has failed: {}", wording::to_single_line(why));
         Self::new(Cause::ObjectFailed, text)
     }
 
@@ -106,7 +106,7 @@ pub fn diagnose(
         return None;
     }
     let pods = evidence.newest_pods(workload);
-    let context = Context {
+    let context = DiagnosisContext {
         evidence,
         is_job: workload.is_job(),
         was_restarting: previous.is_some_and(Finding::is_intermittent),
@@ -116,10 +116,10 @@ pub fn diagnose(
             .max(),
         now,
     };
-    let of_pods = pods.iter().flat_map(|pod| pod::findings(pod, &context));
+    let of_pods = pods.iter().flat_map(|pod| pod::diagnose_pod(pod, &context));
     let paused = || Finding::new(Cause::WorkloadPaused, PAUSED);
     let of_workload = [
-        rejection(workload, &context),
+        diagnose_pod_rejection(workload, &context),
         workload.is_held_by_pause.then(paused),
     ];
     let found = of_pods.chain(of_workload.into_iter().flatten()).min();
@@ -129,7 +129,7 @@ pub fn diagnose(
             .filter(|_| workload.state == State::Failed)
             .cloned()
     };
-    let denied = evidence.denied(workload);
+    let denied = evidence.forbidden_source(workload);
     let failed = || {
         let why = workload.failure.as_deref()?;
         Some(match denied {
@@ -158,14 +158,14 @@ pub fn needs_events(diagnosis: Option<&Diagnosis>) -> bool {
 
 /// Finds out why the workload's controller can't create Pods. Events outlast the problem, so an event is used only if
 /// Pods are missing and no Pod was created after it.
-fn rejection(workload: &Workload, context: &Context<'_>) -> Option<Finding> {
+fn diagnose_pod_rejection(workload: &Workload, context: &DiagnosisContext<'_>) -> Option<Finding> {
     let events = context.evidence.events_of(&workload.uid).iter();
     let event = events
         .filter(|event| workload.lacks_pods && event.reason == "FailedCreate")
-        .filter(|event| event.last_seen() >= context.evidence.last_created(workload))
+        .filter(|event| event.last_seen() >= context.evidence.last_pod_creation_time(workload))
         .max_by_key(|event| event.last_seen());
     let message = event.map(|event| event.message.as_str());
-    let why = wording::rejection(workload.rejection.as_deref().or(message)?);
+    let why = wording::admission_rejection_reason(workload.rejection.as_deref().or(message)?);
     let text = format!("can't create Pods: {why}");
     Some(Finding::new(Cause::PodRejected, text))
 }

@@ -17,7 +17,7 @@ pub(crate) mod deletion;
 pub(crate) mod immutable {
     use windlass_api::registry::keys;
 
-    use crate::immutable::{RecreateOption, advise};
+    use crate::immutable::{RecreateOption, add_immutable_field_advice};
     use crate::manifest::ManifestId;
 
     /// Appends advice to an API server's message if it is about an immutable field. `applier` is "the hub" or "the
@@ -30,7 +30,7 @@ pub(crate) mod immutable {
             true => RecreateOption::RuledOut,
             false => RecreateOption::NeedsAnnotation,
         };
-        advise(id, message, applier, recreation)
+        add_immutable_field_advice(id, message, applier, recreation)
     }
 }
 

@@ -56,7 +56,7 @@ pub enum Refusal {
     /// The object grants rights or sets limits.
     #[error(
         "a ResourcePlacement or ResourceEnvelope can't place a {kind} unless an administrator allows it \
-         (--allowed-in-namespaced-placements={})", privilege_of("", .kind).unwrap_or(Privilege::Rbac).as_str()
+         (--allowed-in-namespaced-placements={})", required_privilege("", .kind).unwrap_or(Privilege::Rbac).as_str()
     )]
     Rights {
         /// The kind of the rejected object.
@@ -182,7 +182,7 @@ impl Confinement {
     /// # Errors
     /// The kind requires a privilege that is not granted.
     pub fn kind(&self, group: &str, kind: &str) -> Result<(), Refusal> {
-        if self.lacks(group, kind).is_some() {
+        if self.missing_privilege(group, kind).is_some() {
             return Err(Refusal::Rights {
                 kind: kind.to_owned(),
             });
@@ -223,22 +223,22 @@ impl Confinement {
         let (needs, fields) = guarded_fields(&was);
         for field in fields {
             if before.get(field) != after.get(field) {
-                self.require(needs, &format!("/{field}"))?;
+                self.require_privilege(needs, &format!("/{field}"))?;
             }
         }
         // The hub's own annotations can turn an object into a hook, or have it ignored or deleted.
-        if privilege_of(was.group, was.kind).is_some()
-            && instructions(before) != instructions(after)
+        if required_privilege(was.group, was.kind).is_some()
+            && windlass_annotations(before) != windlass_annotations(after)
         {
-            self.require(needs, "/metadata/annotations")?;
+            self.require_privilege(needs, "/metadata/annotations")?;
         }
-        let (was, is) = (settings(before), settings(after));
+        let (was, is) = (pod_security_settings(before), pod_security_settings(after));
         let changed = was.keys().chain(is.keys());
         match changed
             .filter(|field| was.get(*field) != is.get(*field))
             .min()
         {
-            Some(field) => self.require(Privilege::PodSecurity, field),
+            Some(field) => self.require_privilege(Privilege::PodSecurity, field),
             None => Ok(()),
         }
     }
@@ -249,7 +249,7 @@ impl Confinement {
     /// The kind requires a privilege that is not granted.
     pub fn leave_out(&self, object: &Value) -> Result<(), Refusal> {
         let id = ObjectId::of(object);
-        match self.lacks(id.group, id.kind) {
+        match self.missing_privilege(id.group, id.kind) {
             None => Ok(()),
             Some(needs) => Err(Refusal::LeaveOut {
                 kind: id.kind.to_owned(),
@@ -261,10 +261,10 @@ impl Confinement {
     /// Checks the fields of an object in a ResourceEnvelope. The hub's admission checks selected objects, but not those
     /// in envelopes. So an envelope can't set the fields that an override can't change, except for values that give a
     /// Pod no extra access to its node.
-    pub(crate) fn enveloped(&self, object: &Value) -> Result<(), String> {
+    pub(crate) fn check_enveloped_object(&self, object: &Value) -> Result<(), String> {
         let (needs, fields) = guarded_fields(&ObjectId::of(object));
         let fields = fields.iter().filter(|field| object.get(field).is_some());
-        let wide = settings_where(object, baseline::exceeds).into_keys();
+        let wide = pod_security_settings_where(object, baseline::exceeds_baseline).into_keys();
         let mut found = fields
             .map(|field| (format!("/{field}"), needs))
             .chain(wide.map(|path| (path, Privilege::PodSecurity)));
@@ -279,8 +279,8 @@ impl Confinement {
     }
 
     /// Returns the privilege that a kind requires, unless it is granted.
-    fn lacks(&self, group: &str, kind: &str) -> Option<Privilege> {
-        privilege_of(group, kind).filter(|needs| !self.allows(*needs))
+    fn missing_privilege(&self, group: &str, kind: &str) -> Option<Privilege> {
+        required_privilege(group, kind).filter(|needs| !self.allows(*needs))
     }
 
     /// Whether an administrator has granted this privilege.
@@ -289,7 +289,7 @@ impl Confinement {
         self.allowed.contains(&what)
     }
 
-    fn require(&self, needs: Privilege, field: &str) -> Result<(), Refusal> {
+    fn require_privilege(&self, needs: Privilege, field: &str) -> Result<(), Refusal> {
         if self.allows(needs) {
             return Ok(());
         }
@@ -301,7 +301,7 @@ impl Confinement {
 }
 
 /// Returns the privilege required to place, change or remove objects of a kind.
-fn privilege_of(group: &str, kind: &str) -> Option<Privilege> {
+fn required_privilege(group: &str, kind: &str) -> Option<Privilege> {
     if RIGHTS.contains(&group) {
         return Some(Privilege::Rbac);
     }
@@ -310,7 +310,7 @@ fn privilege_of(group: &str, kind: &str) -> Option<Privilege> {
 
 /// Returns the object's protected top-level fields, and the privilege that they require.
 fn guarded_fields(id: &ObjectId<'_>) -> (Privilege, &'static [&'static str]) {
-    match privilege_of(id.group, id.kind) {
+    match required_privilege(id.group, id.kind) {
         Some(Privilege::Quota) => (Privilege::Quota, &["spec"]),
         Some(needs) => (needs, &RIGHTS_FIELDS),
         // In other kinds, fields such as `rules` may be unrelated to RBAC, so protect only `roleRef` and `subjects`.
@@ -318,7 +318,7 @@ fn guarded_fields(id: &ObjectId<'_>) -> (Privilege, &'static [&'static str]) {
     }
 }
 
-fn instructions(object: &Value) -> Vec<(&String, &Value)> {
+fn windlass_annotations(object: &Value) -> Vec<(&String, &Value)> {
     let annotations = object["metadata"]["annotations"]
         .as_object()
         .into_iter()
@@ -342,12 +342,12 @@ fn is_pod_security(parent: &str, field: &str) -> bool {
 /// Collects the pod security settings of an object, by path. List items are identified by name, not by position. So
 /// adding a container changes no setting, but moving a setting to another container does. Items without a name are
 /// identified by their content.
-fn settings(object: &Value) -> BTreeMap<String, Vec<String>> {
-    settings_where(object, |_, _| true)
+fn pod_security_settings(object: &Value) -> BTreeMap<String, Vec<String>> {
+    pod_security_settings_where(object, |_, _| true)
 }
 
-/// Like [`settings`], but collects only the settings for which `counts` returns true.
-fn settings_where(
+/// Like [`pod_security_settings`], but collects only the settings for which `counts` returns true.
+fn pod_security_settings_where(
     object: &Value,
     counts: fn(&str, &Value) -> bool,
 ) -> BTreeMap<String, Vec<String>> {
@@ -364,7 +364,7 @@ fn settings_where(
     };
     for (name, value) in object.as_object().into_iter().flatten() {
         if !free.contains(&name.as_str()) {
-            collect_field("", name, value, "", &mut note);
+            visit_security_field("", name, value, "", &mut note);
         }
     }
     for values in found.values_mut() {
@@ -373,7 +373,7 @@ fn settings_where(
     found
 }
 
-fn collect_field(
+fn visit_security_field(
     parent: &str,
     name: &str,
     value: &Value,
@@ -384,22 +384,29 @@ fn collect_field(
     if is_pod_security(parent, name) {
         found(path, name, value);
     } else {
-        collect(name, value, &path, found);
+        visit_security_settings(name, value, &path, found);
     }
 }
 
-fn collect(parent: &str, node: &Value, path: &str, found: &mut impl FnMut(String, &str, &Value)) {
+fn visit_security_settings(
+    parent: &str,
+    node: &Value,
+    path: &str,
+    found: &mut impl FnMut(String, &str, &Value),
+) {
     match node {
         Value::Object(fields) => {
             for (name, value) in fields {
-                collect_field(parent, name, value, path, found);
+                visit_security_field(parent, name, value, path, found);
             }
         }
         Value::Array(items) => {
             for item in items {
                 match item.get("name").and_then(Value::as_str) {
-                    Some(name) => collect(parent, item, &format!("{path}/{name}"), found),
-                    None => collect(parent, item, path, found),
+                    Some(name) => {
+                        visit_security_settings(parent, item, &format!("{path}/{name}"), found)
+                    }
+                    None => visit_security_settings(parent, item, path, found),
                 }
             }
         }

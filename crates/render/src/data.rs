@@ -26,7 +26,7 @@ const MAX_BYTES: usize = 128 * 1024;
 /// How long an object stays if deleting it would delete a bound claim or a volume.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub enum Retention {
+pub enum DataRetention {
     /// A person has asked for this very deletion, or the hub retains nothing.
     #[default]
     Off,
@@ -50,7 +50,7 @@ pub enum Retention {
 /// The claims and volumes that would be deleted with an object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
-pub enum Volumes {
+pub enum AffectedVolumes {
     /// There are none.
     #[default]
     None,
@@ -63,17 +63,17 @@ pub enum Volumes {
 /// A placed object whose deletion would delete a claim or a volume on the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Holder {
+pub struct VolumeHolder {
     /// The object.
     pub id: ManifestId,
     /// What would be deleted with it.
-    pub volumes: Volumes,
+    pub volumes: AffectedVolumes,
 }
 
 /// An object that is no longer placed, and stays for now because it holds data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Retained {
+pub struct RetainedObject {
     /// The object.
     pub id: ManifestId,
     /// When the cluster could first have deleted it.
@@ -82,7 +82,7 @@ pub struct Retained {
     pub until: Timestamp,
 }
 
-impl Retained {
+impl RetainedObject {
     /// Returns a message that names the object, its deadline, how to keep it, and how to delete it now.
     #[must_use]
     pub fn explain(&self) -> String {
@@ -90,14 +90,14 @@ impl Retained {
             "{}, which holds data and is retained until {}; {}",
             self.id,
             self.until,
-            advice(self.since)
+            retention_advice(self.since)
         )
     }
 }
 
 /// How to keep retained objects, and how to delete those that were retained at `since`.
 #[must_use]
-pub fn advice(since: Timestamp) -> String {
+pub fn retention_advice(since: Timestamp) -> String {
     format!(
         "to keep it, place it there again, or annotate it on the cluster with {}=true; to delete it now, with its \
          data, annotate the placement with {}={since}",
@@ -109,7 +109,7 @@ pub fn advice(since: Timestamp) -> String {
 /// What is left of a placement that is being removed from a cluster, if that concerns others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub enum Remains {
+pub enum RemainingObjectsState {
     /// Only retained objects, and what they need. For rollouts, the removal is done.
     Retained,
     /// A Namespace or CRD that holds objects of another placement, so that placement must not wait for this one.
@@ -123,17 +123,17 @@ pub enum Remains {
 pub struct DataRecord {
     /// The objects of the placement's version that hold a claim or a volume, sorted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub holders: Vec<Holder>,
+    pub holders: Vec<VolumeHolder>,
     /// Whether a claim or volume belongs to the placement. Those of another placement in its Namespace, and those that
     /// it holds only through a CRD, don't count.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_volumes: bool,
     /// The retained objects, sorted by deadline.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub retained: Vec<Retained>,
+    pub retained: Vec<RetainedObject>,
     /// What is left of a removal.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub remains: Option<Remains>,
+    pub remains: Option<RemainingObjectsState>,
     /// The hub's `--data-retention`, for previews. Delivery sets it if there are holders.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retention_seconds: Option<u64>,
@@ -150,16 +150,16 @@ impl DataRecord {
 
     /// The value of the annotation; none for an empty record.
     #[must_use]
-    pub fn text(&self) -> Option<String> {
+    pub fn to_annotation(&self) -> Option<String> {
         (*self != Self::default()).then(|| serde_json::to_string(self).unwrap_or_default())
     }
 
     /// What would be deleted with an object, in any API version.
     #[must_use]
-    pub fn volumes_of(&self, id: &ManifestId) -> Volumes {
+    pub fn volumes_of(&self, id: &ManifestId) -> AffectedVolumes {
         let id = id.any_version();
         let holder = self.holders.iter().find(|it| it.id.any_version() == id);
-        holder.map_or(Volumes::None, |it| it.volumes)
+        holder.map_or(AffectedVolumes::None, |it| it.volumes)
     }
 }
 
@@ -169,19 +169,19 @@ impl DataRecord {
 pub struct DataReport {
     /// None if the pass has not seen the cluster's claims.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub holdings: Option<Holdings>,
+    pub holdings: Option<VolumeInventory>,
     /// None if the pass could not decide about every dropped object.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub dropped: Option<Dropped>,
+    pub dropped: Option<DroppedObjects>,
 }
 
 /// The claims and volumes of a placement, as in [`DataRecord`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Holdings {
+pub struct VolumeInventory {
     /// See [`DataRecord::holders`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub holders: Vec<Holder>,
+    pub holders: Vec<VolumeHolder>,
     /// See [`DataRecord::has_volumes`].
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_volumes: bool,
@@ -190,20 +190,20 @@ pub struct Holdings {
 /// What is left of the objects that a placement no longer places, as in [`DataRecord`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Dropped {
+pub struct DroppedObjects {
     /// See [`DataRecord::retained`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub retained: Vec<Retained>,
+    pub retained: Vec<RetainedObject>,
     /// See [`DataRecord::remains`].
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub remains: Option<Remains>,
+    pub remains: Option<RemainingObjectsState>,
 }
 
-impl Dropped {
+impl DroppedObjects {
     /// Sorts the objects by deadline. If there are too many, it omits some in the middle: the first one is deleted next,
     /// and the last one says how to confirm the deletion of all.
     #[must_use]
-    pub fn new(mut retained: Vec<Retained>, remains: Option<Remains>) -> Self {
+    pub fn new(mut retained: Vec<RetainedObject>, remains: Option<RemainingObjectsState>) -> Self {
         retained.stable_sort_by(|a, b| (a.until, &a.id).cmp(&(b.until, &b.id)));
         if retained.len() > MAX_LISTED {
             retained.drain(MAX_LISTED - 1..retained.len() - 1);
@@ -215,7 +215,7 @@ impl Dropped {
 impl DataReport {
     /// The record after this report. What the pass has not seen stays as it was last seen.
     #[must_use]
-    pub fn update(&self, previous: &DataRecord, retention: Duration) -> DataRecord {
+    pub fn updated_record(&self, previous: &DataRecord, retention: Duration) -> DataRecord {
         let mut record = previous.clone();
         // An agent can write anything.
         if let Some(holdings) = &self.holdings {
@@ -226,7 +226,10 @@ impl DataReport {
             record.retained = dropped.retained.iter().take(MAX_LISTED).cloned().collect();
             record.remains = dropped.remains;
         }
-        while record.text().is_some_and(|text| text.len() > MAX_BYTES) {
+        while record
+            .to_annotation()
+            .is_some_and(|text| text.len() > MAX_BYTES)
+        {
             match record.holders.len() {
                 0 => record.retained.truncate(record.retained.len() / 2),
                 holders => record.holders.truncate(holders / 2),
@@ -240,9 +243,9 @@ impl DataReport {
 /// Whether a deleted binding only waits for the end of a retention. The app has left its cluster, so nothing waits for
 /// such a binding, and no budget counts it.
 #[must_use]
-pub fn only_retains(binding: &Binding) -> bool {
+pub fn is_only_retaining_data(binding: &Binding) -> bool {
     binding.metadata.deletion_timestamp.is_some()
-        && DataRecord::of(binding).remains == Some(Remains::Retained)
+        && DataRecord::of(binding).remains == Some(RemainingObjectsState::Retained)
 }
 
 #[cfg(test)]
@@ -251,7 +254,7 @@ mod tests {
 
     use super::*;
 
-    fn retained(second: i64) -> Retained {
+    fn retained(second: i64) -> RetainedObject {
         let at = |second| Timestamp::from_second(second).unwrap();
         let id = ManifestId {
             kind: "PersistentVolumeClaim".to_owned(),
@@ -259,7 +262,7 @@ mod tests {
             ..ManifestId::default()
         };
         let (since, until) = (at(second), at(second + 60));
-        Retained { id, since, until }
+        RetainedObject { id, since, until }
     }
 
     #[test]
@@ -275,7 +278,7 @@ mod tests {
         let record: DataRecord = serde_json::from_value(stored.clone()).unwrap();
         assert_eq!(record.retained, [retained(0)]);
         assert_eq!(json!(record), stored);
-        assert_eq!(DataRecord::default().text(), None);
+        assert_eq!(DataRecord::default().to_annotation(), None);
     }
 
     #[test]
@@ -286,17 +289,18 @@ mod tests {
             ..DataRecord::default()
         };
         let after = |holdings, dropped| {
-            let record = DataReport { holdings, dropped }.update(&previous, DEFAULT_RETENTION);
+            let record =
+                DataReport { holdings, dropped }.updated_record(&previous, DEFAULT_RETENTION);
             (record.has_volumes, record.retained.len())
         };
         assert_eq!(after(None, None), (true, 1));
-        assert_eq!(after(Some(Holdings::default()), None), (false, 1));
-        assert_eq!(after(None, Some(Dropped::default())), (true, 0));
+        assert_eq!(after(Some(VolumeInventory::default()), None), (false, 1));
+        assert_eq!(after(None, Some(DroppedObjects::default())), (true, 0));
     }
 
     #[test]
     fn a_long_list_keeps_its_first_and_its_last_deadline() {
-        let listed = Dropped::new((0..500).rev().map(retained).collect(), None).retained;
+        let listed = DroppedObjects::new((0..500).rev().map(retained).collect(), None).retained;
         assert_eq!(listed.len(), MAX_LISTED);
         assert_eq!(listed.first(), Some(&retained(0)));
         assert_eq!(listed.last(), Some(&retained(499)));

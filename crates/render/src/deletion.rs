@@ -48,14 +48,14 @@ use serde_json::Value;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, labels};
 
-use self::facts::{DeletionFacts, Surveyed};
+use self::facts::{DeletionFacts, SurveyedFact};
 pub use self::hold::Hold;
-use self::kinds::serves;
+use self::kinds::is_needed_for_serving;
 #[doc(hidden)]
-pub use self::kinds::{contains, is_configuration, is_definition, restricts};
+pub use self::kinds::{can_block_other_objects, contains, is_crd, is_pod_dependency};
 pub use self::kinds::{holds_data, is_container, is_job, is_workload};
 pub use crate::compat::deletion::*;
-use crate::data::Retention;
+use crate::data::DataRetention;
 use crate::manifest::{ManifestId, is_own};
 
 /// How far the clocks of two clusters may differ.
@@ -151,7 +151,7 @@ impl Protection {
     /// Whether an object that is dropped for this cause stays. Replacements have their own rule.
     #[doc(hidden)]
     #[must_use]
-    pub fn prevents(self, cause: Cause) -> bool {
+    pub fn prevents_deletion(self, cause: Cause) -> bool {
         match cause {
             Cause::PlacementDeleted => self != Self::Off,
             Cause::Removed | Cause::Override | Cause::Deselected => self == Self::All,
@@ -244,7 +244,7 @@ impl Permit {
 
     /// Returns the claims that are deleted, with their UIDs: the object itself, and those that go with it.
     #[doc(hidden)]
-    pub fn claims(&self) -> impl Iterator<Item = (&ManifestId, &str)> {
+    pub fn deleted_volume_claims(&self) -> impl Iterator<Item = (&ManifestId, &str)> {
         let own = (&self.id, self.uid().unwrap_or_default());
         let others = self.claims.iter().map(|(id, uid)| (id, uid.as_str()));
         let all = std::iter::once(own).chain(others);
@@ -279,7 +279,7 @@ pub enum Verdict {
 /// Decides what happens to an object that its placement no longer places on a cluster, or can't update there.
 #[doc(hidden)]
 #[must_use]
-pub fn verdict(facts: &DeletionFacts<'_>) -> Verdict {
+pub fn decide_deletion(facts: &DeletionFacts<'_>) -> Verdict {
     let cause = facts.hub.cause;
     let inspection = || {
         facts
@@ -288,15 +288,19 @@ pub fn verdict(facts: &DeletionFacts<'_>) -> Verdict {
             .then_some(Verdict::Inspect)
     };
     let objection = match cause {
-        Cause::Replaced => against_recreation(facts).or_else(inspection),
-        Cause::HookEnded => against_ending(facts).map(Verdict::Hold).or_else(inspection),
-        _ => for_others(facts, cause)
-            .or_else(|| too_early(facts, cause).map(|hold| unless_retained(facts, hold)))
-            .or_else(|| chosen_by_hub(facts, cause))
-            .or_else(|| for_contents(facts))
+        Cause::Replaced => recreation_blocker(facts).or_else(inspection),
+        Cause::HookEnded => hook_deletion_blocker(facts)
+            .map(Verdict::Hold)
+            .or_else(inspection),
+        _ => verdict_if_kept_or_shared(facts, cause)
+            .or_else(|| {
+                premature_deletion_hold(facts, cause).map(|hold| retain_or_hold(facts, hold))
+            })
+            .or_else(|| automatic_removal_verdict(facts, cause))
+            .or_else(|| contained_objects_verdict(facts))
             .or_else(inspection)
-            .or_else(|| retention(facts))
-            .or_else(|| for_retained(facts).map(Verdict::Hold)),
+            .or_else(|| retention_verdict(facts))
+            .or_else(|| hold_for_retained_data(facts).map(Verdict::Hold)),
     };
     objection.unwrap_or_else(|| {
         Verdict::Delete(Permit {
@@ -309,7 +313,7 @@ pub fn verdict(facts: &DeletionFacts<'_>) -> Verdict {
     })
 }
 
-fn against_recreation(facts: &DeletionFacts<'_>) -> Option<Verdict> {
+fn recreation_blocker(facts: &DeletionFacts<'_>) -> Option<Verdict> {
     // A Job is replaced whenever its template changes, without a deletion on the hub. So only `All` protects it.
     let is_protected = match is_job(facts.object.id) {
         true => facts.protection == Protection::All,
@@ -322,7 +326,7 @@ fn against_recreation(facts: &DeletionFacts<'_>) -> Option<Verdict> {
 }
 
 /// Protection doesn't count, because a protected placement could otherwise run each hook only once.
-fn against_ending(facts: &DeletionFacts<'_>) -> Option<Hold> {
+fn hook_deletion_blocker(facts: &DeletionFacts<'_>) -> Option<Hold> {
     match &facts.owners.co_owner {
         _ if facts.has_data() || facts.owners.is_adopted => Some(Hold::Immutable),
         CoOwner::Other(owner) => Some(Hold::CoOwned(owner.clone())),
@@ -333,7 +337,7 @@ fn against_ending(facts: &DeletionFacts<'_>) -> Option<Hold> {
 
 /// Returns a verdict if the object is still wanted, is kept, or has another owner. This does not wait for the rollout;
 /// otherwise two placements that swap objects would wait for each other.
-fn for_others(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Verdict> {
+fn verdict_if_kept_or_shared(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Verdict> {
     let wanting = || {
         facts.hub.wants.iter().filter_map(|want| match want {
             Want::Wanted(placement) if !is_own(facts.object.id) => Some(placement),
@@ -361,7 +365,7 @@ fn for_others(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Verdict> {
     }
 }
 
-fn too_early(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Hold> {
+fn premature_deletion_hold(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Hold> {
     let undecided = facts.hub.wants.iter().find_map(|want| match want {
         Want::Undecided(placement) => Some(placement),
         Want::Wanted(_) => None,
@@ -370,17 +374,17 @@ fn too_early(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Hold> {
         Some(Hold::Terminating)
     } else if let Some(placement) = undecided {
         Some(Hold::Undecided(placement.clone()))
-    } else if facts.protection.prevents(cause) {
+    } else if facts.protection.prevents_deletion(cause) {
         Some(Hold::Protected)
     } else if cause.is_pruning() && facts.rollout == Rollout::Applying {
         Some(Hold::NotApplied)
     } else if cause.is_pruning()
         && facts.rollout == Rollout::Applied
-        && (facts.has_data() || serves(facts.object.id) && !facts.may_go_first)
+        && (facts.has_data() || is_needed_for_serving(facts.object.id) && !facts.may_go_first)
     {
         Some(Hold::NotAvailable)
     } else if cause.is_pruning()
-        && let Surveyed::Known(Some(pod)) = &facts.survey.used_by
+        && let SurveyedFact::Known(Some(pod)) = &facts.survey.used_by
     {
         Some(Hold::InUse(pod.clone()))
     } else {
@@ -389,10 +393,10 @@ fn too_early(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Hold> {
 }
 
 /// A removal that nobody has asked for never deletes data.
-fn chosen_by_hub(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Verdict> {
+fn automatic_removal_verdict(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Verdict> {
     let has_data =
         facts.survey.has_volumes() || facts.object.holds_data && !is_container(facts.object.id);
-    let stays = facts.hub.retention == Retention::Unlimited && has_data;
+    let stays = facts.hub.retention == DataRetention::Unlimited && has_data;
     stays.then_some(match cause.is_pruning() {
         true => Verdict::Hold(Hold::RolledBack),
         false => Verdict::Release,
@@ -400,13 +404,13 @@ fn chosen_by_hub(facts: &DeletionFacts<'_>, cause: Cause) -> Option<Verdict> {
 }
 
 /// This comes after every other reason to stay, so that only objects that would be deleted now get a deadline.
-fn retention(facts: &DeletionFacts<'_>) -> Option<Verdict> {
-    term(facts).filter(|_| facts.survey.has_bound_volumes())
+fn retention_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
+    retention_period_verdict(facts).filter(|_| facts.survey.has_bound_volumes())
 }
 
 /// An object whose retention runs is reported as retained, also while a rollout holds it.
-fn unless_retained(facts: &DeletionFacts<'_>, hold: Hold) -> Verdict {
-    match (&hold, term(facts)) {
+fn retain_or_hold(facts: &DeletionFacts<'_>, hold: Hold) -> Verdict {
+    match (&hold, retention_period_verdict(facts)) {
         (
             Hold::NotApplied | Hold::NotAvailable | Hold::Dependents,
             Some(retained @ Verdict::Hold(_)),
@@ -416,8 +420,8 @@ fn unless_retained(facts: &DeletionFacts<'_>, hold: Hold) -> Verdict {
 }
 
 /// The retention of an object if it holds data; none if that has ended, or doesn't apply.
-fn term(facts: &DeletionFacts<'_>) -> Option<Verdict> {
-    let Retention::Limited {
+fn retention_period_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
+    let DataRetention::Limited {
         seconds,
         confirmed,
         wanted,
@@ -444,7 +448,7 @@ fn term(facts: &DeletionFacts<'_>) -> Option<Verdict> {
     }
 }
 
-fn for_retained(facts: &DeletionFacts<'_>) -> Option<Hold> {
+fn hold_for_retained_data(facts: &DeletionFacts<'_>) -> Option<Hold> {
     match &facts.survey.contents {
         _ if facts.serves_retained => Some(Hold::ForRetained),
         Contents::Retained(what) => Some(Hold::RetainedInside(what.clone())),
@@ -452,7 +456,7 @@ fn for_retained(facts: &DeletionFacts<'_>) -> Option<Hold> {
     }
 }
 
-fn for_contents(facts: &DeletionFacts<'_>) -> Option<Verdict> {
+fn contained_objects_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
     match &facts.survey.contents {
         _ if !is_container(facts.object.id) => None,
         // It stays whatever it contains, and needs no new deadline.

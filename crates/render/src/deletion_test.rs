@@ -1,9 +1,9 @@
 use serde_json::json;
 
 use super::facts::SurveyFacts;
-use super::facts::Surveyed::{Known, Unknown};
+use super::facts::SurveyedFact::{Known, Unknown};
 use super::*;
-use crate::data::Volumes;
+use crate::data::AffectedVolumes;
 use crate::manifest::Manifest;
 
 const CAUSES: [Cause; 7] = [
@@ -36,7 +36,7 @@ fn verdict(
     let mut facts =
         Case::new((&manifest.id, &manifest.object), &own, Some(cause), wants).facts(cause);
     change(&mut facts);
-    match super::verdict(&facts) {
+    match super::decide_deletion(&facts) {
         Verdict::Delete(_) => "Delete".to_owned(),
         Verdict::HandOver(successor) => format!("HandOver {successor}"),
         Verdict::Hold(Hold::Undecided(placement)) => format!("Undecided {placement}"),
@@ -270,8 +270,8 @@ fn at(second: i64) -> Timestamp {
 
 /// Gives an object a bound claim and a retention of 100 s, at second 1,000.
 fn with_data(facts: &mut DeletionFacts<'_>) {
-    (facts.survey.volumes, facts.now) = (Known(Volumes::Bound), at(1000));
-    facts.hub.retention = Retention::Limited {
+    (facts.survey.volumes, facts.now) = (Known(AffectedVolumes::Bound), at(1000));
+    facts.hub.retention = DataRetention::Limited {
         seconds: 100,
         confirmed: None,
         wanted: None,
@@ -283,7 +283,7 @@ fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
     type Change = fn(&mut DeletionFacts<'_>);
     fn confirm(facts: &mut DeletionFacts<'_>, second: i64) {
         facts.object.retained_since = Some(at(950));
-        facts.hub.retention = Retention::Limited {
+        facts.hub.retention = DataRetention::Limited {
             seconds: 100,
             confirmed: Some(at(second)),
             wanted: None,
@@ -291,7 +291,7 @@ fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
     }
     fn want(facts: &mut DeletionFacts<'_>, second: i64) {
         facts.object.retained_since = Some(at(500));
-        facts.hub.retention = Retention::Limited {
+        facts.hub.retention = DataRetention::Limited {
             seconds: 100,
             confirmed: None,
             wanted: Some(at(second)),
@@ -302,8 +302,8 @@ fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
         (|_| (), "Retain 1100"),
         (|facts| facts.object.retained_since = Some(at(901)), "Retained 1001"),
         (|facts| facts.object.retained_since = Some(at(900)), "Delete"),
-        (|facts| facts.survey.volumes = Known(Volumes::Unbound), "Delete"),
-        (|facts| facts.hub.retention = Retention::Off, "Delete"),
+        (|facts| facts.survey.volumes = Known(AffectedVolumes::Unbound), "Delete"),
+        (|facts| facts.hub.retention = DataRetention::Off, "Delete"),
         (|facts| confirm(facts, 950), "Delete"),
         (|facts| confirm(facts, 9000), "Retained 1050"),
         (|facts| confirm(facts, 949), "Retained 1050"),
@@ -368,14 +368,15 @@ fn a_namespace_gets_a_deadline_only_if_it_would_be_deleted() {
 fn the_hub_never_deletes_a_claim_by_its_own_choice() {
     let database = manifest("example.com/v1", "Database");
     for (cause, volumes, expected) in [
-        (Cause::Deselected, Volumes::Bound, "Release"),
-        (Cause::Deselected, Volumes::Unbound, "Release"),
-        (Cause::Deselected, Volumes::None, "Delete"),
-        (Cause::Removed, Volumes::Bound, "RolledBack"),
-        (Cause::Replaced, Volumes::Bound, "Immutable"),
+        (Cause::Deselected, AffectedVolumes::Bound, "Release"),
+        (Cause::Deselected, AffectedVolumes::Unbound, "Release"),
+        (Cause::Deselected, AffectedVolumes::None, "Delete"),
+        (Cause::Removed, AffectedVolumes::Bound, "RolledBack"),
+        (Cause::Replaced, AffectedVolumes::Bound, "Immutable"),
     ] {
         let found = verdict(&database, cause, &[], |facts| {
-            (facts.survey.volumes, facts.hub.retention) = (Known(volumes), Retention::Unlimited);
+            (facts.survey.volumes, facts.hub.retention) =
+                (Known(volumes), DataRetention::Unlimited);
         });
         assert_eq!(found, expected, "{cause:?} {volumes:?}");
     }
@@ -412,9 +413,9 @@ fn surveys(id: &ManifestId) -> Vec<SurveyFacts> {
     let mut all = Vec::new();
     for volumes in [
         Unknown,
-        Known(Volumes::None),
-        Known(Volumes::Unbound),
-        Known(Volumes::Bound),
+        Known(AffectedVolumes::None),
+        Known(AffectedVolumes::Unbound),
+        Known(AffectedVolumes::Bound),
     ] {
         for used_by in [Unknown, Known(None), Known(Some("p".to_owned()))] {
             let contents = [
@@ -449,7 +450,7 @@ fn no_object_is_deleted_while_a_fact_that_could_save_it_is_unknown() {
     let situations: [fn(&mut DeletionFacts<'_>); 5] = [
         |_| (),
         with_data,
-        |it| it.hub.retention = Retention::Unlimited,
+        |it| it.hub.retention = DataRetention::Unlimited,
         |it| (it.rollout, it.may_go_first) = (Rollout::Applied, true),
         |it| it.serves_retained = true,
     ];

@@ -57,7 +57,7 @@ pub struct OpenedPart {
 /// Only the scope of built-in kinds is checked here. The member cluster reports a wrong scope for other kinds.
 #[must_use]
 pub fn open(objects: Vec<Value>, refuses: &dyn Fn(&Value) -> Option<String>) -> Opened {
-    open_all(objects, refuses, last_key_first)
+    open_all(objects, refuses, reverse_duplicate_entries)
 }
 
 /// Like [`open`], but the first key of a duplicate object wins. Used for snapshots that earlier hub versions created.
@@ -70,15 +70,15 @@ pub fn open_in_key_order(
 }
 
 /// Changes the order of an envelope's keys and manifests, which are sorted by key.
-type Reorder = fn(&mut [(String, Value)]);
+type ReorderEntriesFn = fn(&mut [(String, Value)]);
 
 /// Reverses the order of the entries that contain the same object. All other entries keep their positions.
-fn last_key_first(entries: &mut [(String, Value)]) {
+fn reverse_duplicate_entries(entries: &mut [(String, Value)]) {
     let mut positions: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for (at, (_, manifest)) in entries.iter().enumerate() {
         let id = ObjectId::of(manifest);
         if !id.name.is_empty() {
-            positions.entry(key(&id)).or_default().push(at);
+            positions.entry(versionless_key(&id)).or_default().push(at);
         }
     }
     for same in positions.values() {
@@ -92,13 +92,16 @@ fn last_key_first(entries: &mut [(String, Value)]) {
 fn open_all(
     objects: Vec<Value>,
     refuses: &dyn Fn(&Value) -> Option<String>,
-    reorder: Reorder,
+    reorder: ReorderEntriesFn,
 ) -> Opened {
     let mut opened = Opened::default();
     let mut seen: HashMap<String, String> = HashMap::new();
     for object in &objects {
         if kind_of(object).is_none() {
-            seen.insert(key(&ObjectId::of(object)), "the placement itself".into());
+            seen.insert(
+                versionless_key(&ObjectId::of(object)),
+                "the placement itself".into(),
+            );
         }
     }
     for (source, object) in objects.into_iter().enumerate() {
@@ -134,12 +137,15 @@ fn open_all(
 /// Returns the IDs of the selected objects, with each envelope replaced by its manifests. Does not validate envelopes.
 #[must_use]
 pub fn placed<'a>(selected: impl Iterator<Item = &'a Value>) -> Vec<ObjectId<'a>> {
-    selected.flat_map(contents).map(ObjectId::of).collect()
+    selected
+        .flat_map(manifests_or_self)
+        .map(ObjectId::of)
+        .collect()
 }
 
 /// The manifests of an envelope, or else the object itself.
 #[doc(hidden)]
-pub fn contents(object: &Value) -> impl Iterator<Item = &Value> {
+pub fn manifests_or_self(object: &Value) -> impl Iterator<Item = &Value> {
     let is_envelope = kind_of(object).is_some();
     let data = object["data"].as_object().filter(|_| is_envelope);
     let own = Some(object).filter(|_| !is_envelope);
@@ -157,7 +163,7 @@ fn unpack(
     source: usize,
     mut object: Value,
     refuses: &dyn Fn(&Value) -> Option<String>,
-    reorder: Reorder,
+    reorder: ReorderEntriesFn,
     seen: &mut HashMap<String, String>,
     opened: &mut Opened,
 ) {
@@ -182,17 +188,18 @@ fn unpack(
     entries.stable_sort_by(|a, b| a.0.cmp(&b.0));
     reorder(&mut entries);
     for (name, mut manifest) in entries {
-        hooks::complete_name(&mut manifest);
+        hooks::resolve_generate_name(&mut manifest);
         let id = ObjectId::of(&manifest);
         let is_table = is_vouched && is_table(&manifest);
-        let is_excused = is_table || is_vouched && may_be_anywhere(envelope, &id);
-        let fault = fault(envelope, &id).filter(|_| !is_excused);
+        let is_excused = is_table || is_vouched && is_allowed_in_any_namespace(envelope, &id);
+        let fault = enveloped_object_error(envelope, &id).filter(|_| !is_excused);
         let refused = refuses(&manifest).filter(|_| !is_table);
         let mut duplicate_of = None;
         if fault.is_none() && refused.is_none() && !id.name.is_empty() {
             // Each variant has its own form of an object.
             let variants = annotation(&manifest, keys::ADDON_VARIANTS).filter(|_| is_vouched);
-            let key = key(&id) + &variants.map(|it| format!(" {it}")).unwrap_or_default();
+            let key =
+                versionless_key(&id) + &variants.map(|it| format!(" {it}")).unwrap_or_default();
             duplicate_of = seen.get(&key).cloned();
             seen.entry(key)
                 .or_insert_with(|| format!("{}, key {name:?}", describe(envelope)));
@@ -215,7 +222,7 @@ fn unpack(
 /// The groups of the kinds that only the hub uses.
 const HUB_GROUPS: [&str; 3] = [PLACEMENT_GROUP, CLUSTER_GROUP, class::GROUP];
 
-fn fault(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> Option<String> {
+fn enveloped_object_error(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> Option<String> {
     if HUB_GROUPS.contains(&id.group) {
         return Some(format!(
             "{id} is of a kind that only the hub uses, so it can't be placed"
@@ -227,7 +234,7 @@ fn fault(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> Option<String> {
             (Some(_), _) | (None, Some(false)) => Some(format!(
                 "{id} is namespaced, but a ClusterResourceEnvelope can contain only cluster-scoped objects; {}",
                 match id.namespace.filter(|it| is_reserved_namespace(it)) {
-                    Some(reserved) => way_into(reserved),
+                    Some(reserved) => reserved_namespace_advice(reserved),
                     None => "use a ResourceEnvelope in its namespace".to_owned(),
                 }
             )),
@@ -251,7 +258,7 @@ fn fault(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> Option<String> {
 /// How to place objects in a reserved namespace, for the end of a message.
 #[doc(hidden)]
 #[must_use]
-pub fn way_into(namespace: &str) -> String {
+pub fn reserved_namespace_advice(namespace: &str) -> String {
     match is_hub_namespace(namespace) {
         true => "the hub itself uses that namespace, so use another one".to_owned(),
         false => format!(
@@ -263,7 +270,7 @@ pub fn way_into(namespace: &str) -> String {
 
 /// Whether a ClusterResourceEnvelope that the hub vouches for may contain this namespaced object. That is the only way
 /// into reserved namespaces, which no placement can select.
-fn may_be_anywhere(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> bool {
+fn is_allowed_in_any_namespace(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>) -> bool {
     let is_own = HUB_GROUPS.contains(&id.group);
     let is_placed = |name: &str| !name.is_empty() && !is_hub_namespace(name);
     envelope.namespace.is_none()
@@ -282,7 +289,7 @@ fn kind_of(object: &Value) -> Option<EnvelopeType> {
 }
 
 /// Returns a key that identifies an object regardless of its API version.
-fn key(id: &ObjectId<'_>) -> String {
+fn versionless_key(id: &ObjectId<'_>) -> String {
     let namespace = id.namespace.unwrap_or_default();
     format!("{}/{}/{namespace}/{}", id.group, id.kind, id.name)
 }

@@ -53,7 +53,7 @@ pub fn is_secret(object: &Value) -> bool {
 }
 
 /// Moves the `stringData` of a Secret to `data`, as the API server does.
-pub fn store_strings(object: &mut Value) {
+pub fn move_string_data_to_data(object: &mut Value) {
     let fits = object["data"].is_null() || object["data"].is_object();
     if is_secret(object)
         && fits
@@ -62,51 +62,53 @@ pub fn store_strings(object: &mut Value) {
             .and_then(|it| it.remove("stringData"))
     {
         for (key, value) in texts {
-            object["data"][key] = value.as_str().map_or(value.clone(), |it| encode(it).into());
+            object["data"][key] = value
+                .as_str()
+                .map_or(value.clone(), |it| encode_base64(it).into());
         }
     }
 }
 
 #[must_use]
-pub fn encode(text: &str) -> String {
+pub fn encode_base64(text: &str) -> String {
     STANDARD.encode(text)
 }
 
 /// None unless the text is base64 of UTF-8. The API server ignores line breaks in it.
 #[must_use]
-pub fn decode(text: &str) -> Option<String> {
-    String::from_utf8(decode_bytes(text)?).ok()
+pub fn decode_base64_text(text: &str) -> Option<String> {
+    String::from_utf8(decode_base64_bytes(text)?).ok()
 }
 
 #[must_use]
-pub fn decode_bytes(text: &str) -> Option<Vec<u8>> {
+pub fn decode_base64_bytes(text: &str) -> Option<Vec<u8>> {
     STANDARD.decode(text.replace(['\r', '\n'], "")).ok()
 }
 
-fn is_encoded(object: &Value, pointer: &str) -> bool {
+fn is_base64_field(object: &Value, pointer: &str) -> bool {
     is_secret(object) && pointer.starts_with("/data/") || pointer.ends_with("/caBundle")
 }
 
 /// The text of a field, decoded if possible.
 #[must_use]
-pub fn text(object: &Value, pointer: &str) -> Option<String> {
+pub fn decoded_text(object: &Value, pointer: &str) -> Option<String> {
     let stored = object.pointer(pointer)?.as_str()?;
-    let decoded = is_encoded(object, pointer).then(|| decode(stored));
+    let decoded = is_base64_field(object, pointer).then(|| decode_base64_text(stored));
     Some(decoded.flatten().unwrap_or_else(|| stored.to_owned()))
 }
 
-/// Changes the text of a field, in the form that [`text`] returns.
-pub fn edit(object: &mut Value, pointer: &str, change: &dyn Fn(&str) -> String) {
-    let is_encoded = is_encoded(object, pointer);
+/// Changes the text of a field, in the form that [`decoded_text`] returns.
+pub fn edit_text(object: &mut Value, pointer: &str, change: &dyn Fn(&str) -> String) {
+    let is_encoded = is_base64_field(object, pointer);
     let Some(Value::String(stored)) = object.pointer_mut(pointer) else {
         return;
     };
-    match is_encoded.then(|| decode(stored)).flatten() {
+    match is_encoded.then(|| decode_base64_text(stored)).flatten() {
         None => *stored = change(stored),
         Some(decoded) => {
             let changed = change(&decoded);
             if changed != decoded {
-                *stored = encode(&changed);
+                *stored = encode_base64(&changed);
             }
         }
     }
@@ -116,20 +118,20 @@ pub fn edit(object: &mut Value, pointer: &str, change: &dyn Fn(&str) -> String) 
 #[must_use]
 pub fn leaves(object: &Value) -> BTreeMap<String, &Value> {
     let mut found = BTreeMap::new();
-    collect(object, String::new(), &mut found);
+    collect_leaves(object, String::new(), &mut found);
     found
 }
 
-fn collect<'a>(value: &'a Value, pointer: String, found: &mut BTreeMap<String, &'a Value>) {
+fn collect_leaves<'a>(value: &'a Value, pointer: String, found: &mut BTreeMap<String, &'a Value>) {
     match value {
         Value::Object(fields) => {
             for (key, field) in fields {
-                collect(field, pointer::child(&pointer, key), found);
+                collect_leaves(field, pointer::child(&pointer, key), found);
             }
         }
         Value::Array(items) => {
             for (at, item) in items.iter().enumerate() {
-                collect(item, format!("{pointer}/{at}"), found);
+                collect_leaves(item, format!("{pointer}/{at}"), found);
             }
         }
         _ => drop(found.insert(pointer, value)),

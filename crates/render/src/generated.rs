@@ -1,6 +1,6 @@
 //! Keeps the values that a chart has generated, such as a password, as Helm's `lookup` would on each cluster.
 //!
-//! The hub marks the fields ([`Generated`]). Before an apply, [`adapt`] gives them the cluster's values:
+//! The hub marks the fields ([`GeneratedFields`]). Before an apply, [`preserve_live_values`] gives them the cluster's values:
 //!
 //! | field | on a cluster whose kept values are the hub's, or missing | on a cluster that has its own |
 //! |---|---|---|
@@ -30,7 +30,7 @@ pub const SHORTEST_COPIED: usize = 8;
 /// The generated fields of one object, as JSON pointers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub struct Generated {
+pub struct GeneratedFields {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
     /// A short digest of the hub's text of each kept field.
@@ -68,7 +68,7 @@ const fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
-impl Generated {
+impl GeneratedFields {
     #[must_use]
     pub fn of(object: &Value) -> Option<Self> {
         serde_json::from_str(annotation(object, GENERATED)?).ok()
@@ -79,34 +79,39 @@ impl Generated {
     }
 
     /// Sets [`Self::digests`].
-    pub fn note_texts(&mut self, object: &Value) {
-        let digest = |it: &String| (it.clone(), short_digest(&json!(fields::text(object, it))));
+    pub fn record_value_digests(&mut self, object: &Value) {
+        let digest = |it: &String| {
+            (
+                it.clone(),
+                short_digest(&json!(fields::decoded_text(object, it))),
+            )
+        };
         self.digests = self.kept.iter().map(digest).collect();
     }
 
-    fn has_other_settings(&self, old: &Self, pointer: &str) -> bool {
+    fn has_changed_settings(&self, old: &Self, pointer: &str) -> bool {
         let both = self.settings.get(pointer).zip(old.settings.get(pointer));
         both.is_some_and(|(now, before)| now != before)
     }
 
-    /// Whether [`adapt`] needs the object on the cluster.
+    /// Whether [`preserve_live_values`] needs the object on the cluster.
     #[must_use]
-    pub fn needs_live(&self) -> bool {
+    pub fn needs_live_object(&self) -> bool {
         !self.kept.is_empty() || !self.derived.is_empty()
     }
 }
 
 /// An object with generated fields.
-pub struct Marked {
-    /// The manifest, which [`adapt`] changes.
+pub struct ObjectWithGeneratedFields {
+    /// The manifest, which [`preserve_live_values`] changes.
     pub object: Value,
-    pub generated: Generated,
-    pub live: Option<Live>,
+    pub generated: GeneratedFields,
+    pub live: Option<LiveCounterpart>,
 }
 
 /// An object on the cluster.
 #[derive(Clone)]
-pub struct Live {
+pub struct LiveCounterpart {
     pub object: Value,
     /// Whether the placement has applied it before. Taking an object over never rotates it.
     pub is_ours: bool,
@@ -114,12 +119,13 @@ pub struct Live {
 
 /// The cluster's text for each of the hub's that differs.
 #[derive(Default)]
-pub struct Replacements(Vec<(String, String)>);
+pub struct TextReplacements(Vec<(String, String)>);
 
-impl Replacements {
+impl TextReplacements {
     pub fn add(&mut self, hub: &str, own: &str) {
         if hub.len() >= SHORTEST_COPIED && hub != own {
-            self.0.push((fields::encode(hub), fields::encode(own)));
+            self.0
+                .push((fields::encode_base64(hub), fields::encode_base64(own)));
             self.0
                 .extend((hub != hub.trim()).then(|| (hub.to_owned(), own.to_owned())));
             let sha256 = |it: &str| Digest::of_bytes(it.as_bytes()).to_string();
@@ -155,27 +161,27 @@ fn item_name<'a>(object: &'a Value, pointer: &str) -> Option<&'a Value> {
     object.pointer(item)?.get("name").filter(|_| is_item)
 }
 
-impl Marked {
+impl ObjectWithGeneratedFields {
     /// A manifest with generated fields, still without the cluster's object.
     #[must_use]
     pub fn of(manifest: &Manifest) -> Option<Self> {
         Some(Self {
-            generated: Generated::of(&manifest.object)?,
+            generated: GeneratedFields::of(&manifest.object)?,
             object: manifest.object.clone(),
             live: None,
         })
     }
 
-    fn field(&self, pointer: &str) -> String {
+    fn describe_field(&self, pointer: &str) -> String {
         format!("{pointer} of {}", ObjectId::of(&self.object))
     }
 
-    fn recorded(&self) -> Option<Generated> {
-        Generated::of(&self.live.as_ref()?.object)
+    fn live_generated_fields(&self) -> Option<GeneratedFields> {
+        GeneratedFields::of(&self.live.as_ref()?.object)
     }
 
     fn is_rotated(&self) -> bool {
-        let recorded = self.recorded().map(|it| it.rotation);
+        let recorded = self.live_generated_fields().map(|it| it.rotation);
         let is_ours = self.live.as_ref().is_some_and(|it| it.is_ours);
         let recorded = recorded.or(is_ours.then_some(0));
         recorded.is_some_and(|it| self.generated.rotation > it)
@@ -185,23 +191,23 @@ impl Marked {
     ///
     /// # Errors
     /// It has, and the cluster has its own text there.
-    fn is_edited(&self, pointer: &str) -> Result<bool, String> {
-        let (Some(old), new) = (self.recorded(), &self.generated) else {
+    fn is_changed_by_chart(&self, pointer: &str) -> Result<bool, String> {
+        let (Some(old), new) = (self.live_generated_fields(), &self.generated) else {
             return Ok(false);
         };
         let [before, now] = [&old, new].map(|it| it.digests.get(pointer));
         let is_related = old.lineage == new.lineage;
         let is_edited = match is_related {
             true => before.zip(now).is_some_and(|(before, now)| before != now),
-            false => new.has_other_settings(&old, pointer),
+            false => new.has_changed_settings(&old, pointer),
         };
         if !is_edited {
             return Ok(false);
         }
         let live = self.live.as_ref();
-        let own = live.and_then(|it| fields::text(&it.object, pointer));
+        let own = live.and_then(|it| fields::decoded_text(&it.object, pointer));
         let is_the_hubs = |own: String| {
-            Some(&own) == fields::text(&self.object, pointer).as_ref()
+            Some(&own) == fields::decoded_text(&self.object, pointer).as_ref()
                 || is_related && before == Some(&short_digest(&json!(own)))
         };
         match own.is_none_or(is_the_hubs) {
@@ -210,19 +216,23 @@ impl Marked {
                 "this version changes {}, but the cluster has its own generated value in it; update that field there \
                  and remove the object's annotation {GENERATED}, or raise spec.rotations to give all clusters a new \
                  value",
-                self.field(pointer)
+                self.describe_field(pointer)
             )),
         }
     }
 
     /// Gives a field the cluster's value. Returns whether that differs; none if the cluster has no value.
-    fn take_own(&mut self, pointer: &str, replacements: &mut Replacements) -> Option<bool> {
+    fn adopt_live_value(
+        &mut self,
+        pointer: &str,
+        replacements: &mut TextReplacements,
+    ) -> Option<bool> {
         let live = &self.live.as_ref()?.object;
         if item_name(live, pointer) != item_name(&self.object, pointer) {
             return None;
         }
-        let own = fields::text(live, pointer).filter(|it| !it.is_empty())?;
-        let hub = fields::text(&self.object, pointer)?;
+        let own = fields::decoded_text(live, pointer).filter(|it| !it.is_empty())?;
+        let hub = fields::decoded_text(&self.object, pointer)?;
         if hub != own {
             *self.object.pointer_mut(pointer)? = live.pointer(pointer)?.clone();
             replacements.add(&hub, &own);
@@ -231,20 +241,22 @@ impl Marked {
     }
 
     /// Whether the hub's value of a derived field has changed in a way that the cluster's must follow.
-    fn must_change(&self, pointer: &str) -> bool {
+    fn must_update_derived_field(&self, pointer: &str) -> bool {
         let new = &self.generated;
-        self.recorded().is_some_and(|old| {
+        self.live_generated_fields().is_some_and(|old| {
             let before = old.derived.get(pointer);
             let has_other_input =
                 old.derived_from == new.derived_from && before != new.derived.get(pointer);
-            let has_other_input = has_other_input || new.has_other_settings(&old, pointer);
+            let has_other_input = has_other_input || new.has_changed_settings(&old, pointer);
             before.is_some() && (new.rotations > old.rotations || has_other_input)
         })
     }
 
     /// Keeps the highest rotations that the cluster has had, so that the version after a rollback repeats none.
-    fn remember_rotations(&mut self) {
-        let Some(old) = self.recorded() else { return };
+    fn keep_highest_rotations(&mut self) {
+        let Some(old) = self.live_generated_fields() else {
+            return;
+        };
         let mut new = self.generated.clone();
         (new.rotation, new.rotations) = (
             new.rotation.max(old.rotation),
@@ -260,32 +272,32 @@ impl Marked {
 ///
 /// # Errors
 /// Values that belong together would not match. The message has no value in it.
-pub fn adapt(all: &mut [Marked]) -> Result<(), String> {
-    let mut replacements = Replacements::default();
-    if let Some(own) = keep(all, &mut replacements)? {
+pub fn preserve_live_values(all: &mut [ObjectWithGeneratedFields]) -> Result<(), String> {
+    let mut replacements = TextReplacements::default();
+    if let Some(own) = preserve_kept_fields(all, &mut replacements)? {
         for marked in all.iter_mut() {
-            keep_derived(marked, &own, &mut replacements)?;
+            preserve_derived_fields(marked, &own, &mut replacements)?;
         }
     }
     for marked in all {
         for pointer in &marked.generated.copies {
-            fields::edit(&mut marked.object, pointer, &|it| replacements.apply(it));
+            fields::edit_text(&mut marked.object, pointer, &|it| replacements.apply(it));
         }
-        marked.remember_rotations();
+        marked.keep_highest_rotations();
     }
     Ok(())
 }
 
-/// The manifests after [`adapt`]. `marked` has those with generated fields, by their position.
+/// The manifests after [`preserve_live_values`]. `marked` has those with generated fields, by their position.
 ///
 /// # Errors
-/// See [`adapt`].
-pub fn adapted(
+/// See [`preserve_live_values`].
+pub fn manifests_with_live_values(
     manifests: &[Arc<Manifest>],
-    marked: BTreeMap<usize, Marked>,
+    marked: BTreeMap<usize, ObjectWithGeneratedFields>,
 ) -> Result<Vec<Arc<Manifest>>, String> {
     let (positions, mut marked): (Vec<_>, Vec<_>) = marked.into_iter().unzip();
-    adapt(&mut marked)?;
+    preserve_live_values(&mut marked)?;
     let mut adapted = manifests.to_vec();
     for (at, marked) in positions.into_iter().zip(marked) {
         adapted[at] = Arc::new(manifests[at].with_object(marked.object));
@@ -295,24 +307,28 @@ pub fn adapted(
 
 /// Whether any manifest has generated fields.
 #[must_use]
-pub fn any(manifests: &[Arc<Manifest>]) -> bool {
+pub fn has_generated_fields(manifests: &[Arc<Manifest>]) -> bool {
     let mut objects = manifests.iter().map(|it| &it.object);
     objects.any(|it| annotation(it, GENERATED).is_some())
 }
 
 /// Handles the kept fields. Returns the first one in which the cluster has its own value.
-fn keep(all: &mut [Marked], replacements: &mut Replacements) -> Result<Option<String>, String> {
+fn preserve_kept_fields(
+    all: &mut [ObjectWithGeneratedFields],
+    replacements: &mut TextReplacements,
+) -> Result<Option<String>, String> {
     let (mut own, mut own_pem, mut new_pem) = (None, None, None);
     let mut lacking = Vec::new();
     for (at, marked) in all.iter_mut().enumerate() {
         let is_rotated = marked.is_rotated();
         for pointer in marked.generated.kept.clone() {
-            if !is_rotated && marked.is_edited(&pointer)? {
+            if !is_rotated && marked.is_changed_by_chart(&pointer)? {
                 continue;
             }
-            let is_pem = fields::text(&marked.object, &pointer).is_some_and(|it| is_pem(&it));
-            let differs = (!is_rotated).then(|| marked.take_own(&pointer, replacements));
-            let field = || Some(marked.field(&pointer));
+            let is_pem =
+                fields::decoded_text(&marked.object, &pointer).is_some_and(|it| is_pem(&it));
+            let differs = (!is_rotated).then(|| marked.adopt_live_value(&pointer, replacements));
+            let field = || Some(marked.describe_field(&pointer));
             match differs.flatten() {
                 Some(true) if is_pem => own_pem = own_pem.or_else(field),
                 Some(true) => own = own.or_else(field),
@@ -324,7 +340,7 @@ fn keep(all: &mut [Marked], replacements: &mut Replacements) -> Result<Option<St
     }
     // A new field may repeat a value that the cluster has in another one.
     for (at, pointer) in lacking {
-        fields::edit(&mut all[at].object, &pointer, &|it| replacements.apply(it));
+        fields::edit_text(&mut all[at].object, &pointer, &|it| replacements.apply(it));
     }
     match (own_pem, new_pem) {
         (Some(own), Some(new)) => Err(format!(
@@ -335,17 +351,17 @@ fn keep(all: &mut [Marked], replacements: &mut Replacements) -> Result<Option<St
     }
 }
 
-fn keep_derived(
-    marked: &mut Marked,
+fn preserve_derived_fields(
+    marked: &mut ObjectWithGeneratedFields,
     own: &str,
-    replacements: &mut Replacements,
+    replacements: &mut TextReplacements,
 ) -> Result<(), String> {
     for pointer in marked.generated.derived.clone().into_keys() {
-        let (what, advice) = if marked.must_change(&pointer) {
+        let (what, advice) = if marked.must_update_derived_field(&pointer) {
             let advice =
                 format!("update that field there, and remove the object's annotation {GENERATED}");
             ("has changed in this version", advice)
-        } else if marked.take_own(&pointer, replacements).is_none() {
+        } else if marked.adopt_live_value(&pointer, replacements).is_none() {
             ("is missing on the cluster", "create it there".to_owned())
         } else {
             continue;
@@ -353,7 +369,7 @@ fn keep_derived(
         return Err(format!(
             "the cluster has its own generated value in {own}, but {} is derived from such values and {what}; \
              {advice}, or raise spec.rotations to give all clusters new values",
-            marked.field(&pointer)
+            marked.describe_field(&pointer)
         ));
     }
     Ok(())

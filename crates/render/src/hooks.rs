@@ -29,14 +29,14 @@ const LONGEST_NAME: usize = 63;
 /// What happens to a placement on one cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Event {
+pub enum HookEvent {
     Install,
     Upgrade,
     Rollback,
     Delete,
 }
 
-impl fmt::Display for Event {
+impl fmt::Display for HookEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Install => "install",
@@ -50,36 +50,48 @@ impl fmt::Display for Event {
 /// Whether a hook runs before or after the ordinary objects change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Phase {
+pub enum HookPhase {
     Pre,
     Post,
 }
 
 /// A moment at which hooks run, such as `pre-install`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Trigger {
-    pub phase: Phase,
-    pub event: Event,
+pub struct HookTrigger {
+    pub phase: HookPhase,
+    pub event: HookEvent,
 }
 
-impl Trigger {
-    pub const PRE_DELETE: Self = Self::new(Phase::Pre, Event::Delete);
+impl HookTrigger {
+    pub const PRE_DELETE: Self = Self::new(HookPhase::Pre, HookEvent::Delete);
     const ALL: [(&str, Self); 7] = [
-        ("pre-install", Self::new(Phase::Pre, Event::Install)),
-        ("post-install", Self::new(Phase::Post, Event::Install)),
-        ("pre-upgrade", Self::new(Phase::Pre, Event::Upgrade)),
-        ("post-upgrade", Self::new(Phase::Post, Event::Upgrade)),
-        ("pre-rollback", Self::new(Phase::Pre, Event::Rollback)),
-        ("post-rollback", Self::new(Phase::Post, Event::Rollback)),
+        ("pre-install", Self::new(HookPhase::Pre, HookEvent::Install)),
+        (
+            "post-install",
+            Self::new(HookPhase::Post, HookEvent::Install),
+        ),
+        ("pre-upgrade", Self::new(HookPhase::Pre, HookEvent::Upgrade)),
+        (
+            "post-upgrade",
+            Self::new(HookPhase::Post, HookEvent::Upgrade),
+        ),
+        (
+            "pre-rollback",
+            Self::new(HookPhase::Pre, HookEvent::Rollback),
+        ),
+        (
+            "post-rollback",
+            Self::new(HookPhase::Post, HookEvent::Rollback),
+        ),
         ("pre-delete", Self::PRE_DELETE),
     ];
 
     #[must_use]
-    pub const fn new(phase: Phase, event: Event) -> Self {
+    pub const fn new(phase: HookPhase, event: HookEvent) -> Self {
         Self { phase, event }
     }
 
-    /// Parses one of the [`words`] of an annotation.
+    /// Parses one of the [`split_annotation_list`] of an annotation.
     #[must_use]
     pub fn parse(word: &str) -> Option<Self> {
         let mut all = Self::ALL.into_iter();
@@ -87,7 +99,7 @@ impl Trigger {
     }
 }
 
-impl fmt::Display for Trigger {
+impl fmt::Display for HookTrigger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let found = Self::ALL.into_iter().find(|(_, trigger)| trigger == self);
         f.write_str(found.map_or("post-delete", |(name, _)| name))
@@ -95,14 +107,14 @@ impl fmt::Display for Trigger {
 }
 
 /// The entries of a list in an annotation, read as Helm reads them.
-pub fn words(list: &str) -> impl Iterator<Item = String> {
+pub fn split_annotation_list(list: &str) -> impl Iterator<Item = String> {
     let all = list.split(',').map(|word| word.trim().to_lowercase());
     all.filter(|word| !word.is_empty())
 }
 
 /// How long a hook's object exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lifetime {
+pub enum HookLifetime {
     /// It is an ordinary object that is applied at the hooks' time, in every event.
     Permanent,
     /// A Job or Pod that stays until it runs again.
@@ -113,29 +125,31 @@ pub enum Lifetime {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hook {
-    pub triggers: Vec<Trigger>,
+    pub triggers: Vec<HookTrigger>,
     pub weight: i64,
-    pub lifetime: Lifetime,
+    pub lifetime: HookLifetime,
 }
 
 impl Hook {
     /// None for an ordinary object.
     #[must_use]
     pub fn of(id: &ManifestId, object: &Value) -> Option<Self> {
-        let triggers = words(annotation(object, HOOK)?).filter_map(|it| Trigger::parse(&it));
+        let triggers = split_annotation_list(annotation(object, HOOK)?)
+            .filter_map(|it| HookTrigger::parse(&it));
         let triggers = Some(Vec::from_iter(triggers)).filter(|it| !it.is_empty())?;
-        let mut policies = words(annotation(object, keys::HOOK_DELETE_POLICY).unwrap_or_default());
+        let mut policies =
+            split_annotation_list(annotation(object, keys::HOOK_DELETE_POLICY).unwrap_or_default());
         let is_deleted = policies.any(|it| it == "hook-succeeded")
             || is_job(id) && object["spec"]["ttlSecondsAfterFinished"].is_number()
-            || triggers == [Trigger::PRE_DELETE];
+            || triggers == [HookTrigger::PRE_DELETE];
         // The record on the cluster would reveal a Secret to everybody who can read AppliedWorks.
-        let is_confidential = is_secret(object) && triggers.contains(&Trigger::PRE_DELETE);
+        let is_confidential = is_secret(object) && triggers.contains(&HookTrigger::PRE_DELETE);
         let must_stay = holds_data(id, object) || is_kept(object) || is_confidential;
-        let lifetime = match (runs(id), is_deleted) {
-            (true, true) => Lifetime::Temporary,
-            (true, false) => Lifetime::UntilNextRun,
-            (false, true) if !must_stay => Lifetime::Temporary,
-            (false, _) => Lifetime::Permanent,
+        let lifetime = match (is_runnable_kind(id), is_deleted) {
+            (true, true) => HookLifetime::Temporary,
+            (true, false) => HookLifetime::UntilNextRun,
+            (false, true) if !must_stay => HookLifetime::Temporary,
+            (false, _) => HookLifetime::Permanent,
         };
         let weight = annotation(object, keys::HOOK_WEIGHT).and_then(|it| it.trim().parse().ok());
         Some(Self {
@@ -147,40 +161,47 @@ impl Hook {
 
     /// As [`Self::of`]. A manifest that can't be delivered is no hook, so that its problem is reported.
     #[must_use]
-    pub fn in_manifest(manifest: &Manifest) -> Option<Self> {
+    pub fn from_manifest(manifest: &Manifest) -> Option<Self> {
         Self::of(&manifest.id, &manifest.object).filter(|_| manifest.problem.is_none())
     }
 
     /// Whether the hook is run or applied at that moment.
     #[must_use]
-    pub fn is_due(&self, at: Trigger) -> bool {
+    pub fn is_due(&self, at: HookTrigger) -> bool {
         match self.lifetime {
-            Lifetime::Permanent => at.event != Event::Delete && at.phase == self.first_phase(),
-            Lifetime::UntilNextRun | Lifetime::Temporary => self.triggers.contains(&at),
+            HookLifetime::Permanent => {
+                at.event != HookEvent::Delete && at.phase == self.first_phase()
+            }
+            HookLifetime::UntilNextRun | HookLifetime::Temporary => self.triggers.contains(&at),
         }
     }
 
-    fn first_phase(&self) -> Phase {
+    fn first_phase(&self) -> HookPhase {
         let phases = self.triggers.iter().map(|it| it.phase);
-        phases.min().unwrap_or(Phase::Pre)
+        phases.min().unwrap_or(HookPhase::Pre)
     }
 
     /// Whether the object is missing most of the time.
     #[must_use]
     pub fn is_transient(&self) -> bool {
-        self.lifetime != Lifetime::Permanent
+        self.lifetime != HookLifetime::Permanent
     }
 
     /// Sorts the hooks of one moment. Namespaces and CRDs come first. At equal weight, Jobs and Pods come last, because they need the others.
     #[must_use]
-    pub fn position(&self, id: &ManifestId) -> impl Ord + use<> {
-        (!is_container(id), self.weight, runs(id), id.name.clone())
+    pub fn sort_key(&self, id: &ManifestId) -> impl Ord + use<> {
+        (
+            !is_container(id),
+            self.weight,
+            is_runnable_kind(id),
+            id.name.clone(),
+        )
     }
 }
 
 /// Whether a hook of this kind is run. Others are only applied.
 #[must_use]
-pub fn runs(id: &ManifestId) -> bool {
+pub fn is_runnable_kind(id: &ManifestId) -> bool {
     is_job(id) || id.group.is_empty() && id.kind == "Pod"
 }
 
@@ -196,7 +217,7 @@ pub fn is_unstarted_pod(id: &ManifestId, live: &DynamicObject) -> bool {
 }
 
 /// Gives a hook with `generateName` a name from that prefix and its content.
-pub fn complete_name(object: &mut Value) {
+pub fn resolve_generate_name(object: &mut Value) {
     let is_unnamed = object["metadata"]["name"]
         .as_str()
         .is_none_or(str::is_empty);
@@ -217,14 +238,15 @@ pub fn unique_name(prefix: &str, object: &Value) -> String {
 
 /// Whether any manifest is a hook.
 #[must_use]
-pub fn any(manifests: &[Arc<Manifest>]) -> bool {
-    manifests.iter().any(|it| Hook::in_manifest(it).is_some())
+pub fn has_hooks(manifests: &[Arc<Manifest>]) -> bool {
+    manifests.iter().any(|it| Hook::from_manifest(it).is_some())
 }
 
 /// The objects that a removal creates.
-pub fn on_delete(manifests: &[Arc<Manifest>]) -> impl Iterator<Item = &Value> {
-    let is_due =
-        |it: &Manifest| Hook::in_manifest(it).is_some_and(|it| it.is_due(Trigger::PRE_DELETE));
+pub fn objects_created_on_delete(manifests: &[Arc<Manifest>]) -> impl Iterator<Item = &Value> {
+    let is_due = |it: &Manifest| {
+        Hook::from_manifest(it).is_some_and(|it| it.is_due(HookTrigger::PRE_DELETE))
+    };
     manifests
         .iter()
         .filter(move |it| is_due(it))
@@ -235,19 +257,21 @@ pub fn on_delete(manifests: &[Arc<Manifest>]) -> impl Iterator<Item = &Value> {
 ///
 /// # Errors
 /// What the user must change.
-pub fn check(manifests: &[Arc<Manifest>]) -> Result<(), String> {
+pub fn validate_hooks(manifests: &[Arc<Manifest>]) -> Result<(), String> {
     let mut count = 0;
     for manifest in manifests {
         let Some(list) = annotation(&manifest.object, HOOK) else {
             continue;
         };
         count += 1;
-        if words(list).next().is_none() || words(list).any(|it| Trigger::parse(&it).is_none()) {
+        if split_annotation_list(list).next().is_none()
+            || split_annotation_list(list).any(|it| HookTrigger::parse(&it).is_none())
+        {
             return Err(format!(
                 "{}: the annotation {HOOK} has an unknown event in {:?}; use {}",
                 manifest.id,
                 text::cut_chars(list, 100),
-                Trigger::ALL.map(|(name, _)| name).join(", ")
+                HookTrigger::ALL.map(|(name, _)| name).join(", ")
             ));
         }
     }
@@ -256,7 +280,9 @@ pub fn check(manifests: &[Arc<Manifest>]) -> Result<(), String> {
             "the version has {count} hooks, but at most {MOST} are allowed"
         ));
     }
-    let size: usize = on_delete(manifests).map(|it| it.to_string().len()).sum();
+    let size: usize = objects_created_on_delete(manifests)
+        .map(|it| it.to_string().len())
+        .sum();
     match size > LARGEST_ON_DELETE {
         true => Err(format!(
             "the pre-delete hooks have {} KiB, but at most {} KiB are allowed",

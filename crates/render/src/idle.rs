@@ -43,11 +43,11 @@ impl Override<'_> {
                     .is_none_or(|other| own == Some(other));
                 is_near && reference.name == placement.key.name
             }
-            None => self.selects_in(placement),
+            None => self.selects_any_object_in(placement),
         }
     }
 
-    fn selects_in(&self, placement: &Placed<'_>) -> bool {
+    fn selects_any_object_in(&self, placement: &Placed<'_>) -> bool {
         let mut objects = placement.objects.iter().flatten();
         objects.any(|id| self.selects(id))
     }
@@ -64,18 +64,21 @@ impl Override<'_> {
             return None;
         }
 
-        let selected: Vec<&&Placed<'_>> = own.iter().filter(|it| self.selects_in(it)).collect();
+        let selected: Vec<&&Placed<'_>> = own
+            .iter()
+            .filter(|it| self.selects_any_object_in(it))
+            .collect();
         let clusters = selected.iter().flat_map(|placement| &placement.clusters);
         if clusters.clone().any(|cluster| self.matches(*cluster)) {
             return None;
         }
         Some(match (own.as_slice(), selected.first()) {
-            ([], _) => self.misses(placements),
+            ([], _) => self.why_no_placement_matches(placements),
             (_, Some(_)) if clusters.count() == 0 => return None,
             (_, Some(placement)) => format!(
                 "none of its rules matches a cluster that {} selected{}",
                 placement.key,
-                self.without_selector()
+                self.missing_selector_hint()
             ),
             ([placement], None) => {
                 format!("its resource selectors match nothing in {}", placement.key)
@@ -85,11 +88,11 @@ impl Override<'_> {
     }
 
     /// Explains why the override applies to none of the placements.
-    fn misses(&self, placements: &[Placed<'_>]) -> String {
+    fn why_no_placement_matches(&self, placements: &[Placed<'_>]) -> String {
         let Some(reference) = self.placement else {
             return "there is no placement".to_owned();
         };
-        let Some(named) = self.resolved(reference) else {
+        let Some(named) = self.resolve_placement_ref(reference) else {
             return "a ClusterResourceOverride applies only to a ClusterResourcePlacement; set spec.placement.scope \
                     to Cluster, or create a ResourceOverride"
                 .to_owned();
@@ -110,7 +113,7 @@ impl Override<'_> {
         }
     }
 
-    fn without_selector(&self) -> &'static str {
+    fn missing_selector_hint(&self) -> &'static str {
         match self
             .rules
             .iter()

@@ -13,19 +13,20 @@ const NAMED: usize = 5;
 /// Whether a rule applies to an object. `*` matches any group, kind, namespace or name.
 #[must_use]
 pub fn matches(rule: &IgnoredDifferences, id: &ObjectId<'_>) -> bool {
-    is(rule.group.as_deref().unwrap_or_default(), id.group) && matches_in_any_group(rule, id)
+    equals_or_wildcard(rule.group.as_deref().unwrap_or_default(), id.group)
+        && matches_in_any_group(rule, id)
 }
 
 fn matches_in_any_group(rule: &IgnoredDifferences, id: &ObjectId<'_>) -> bool {
-    is(&rule.kind, id.kind)
-        && is(rule.name.as_deref().unwrap_or("*"), id.name)
-        && is(
+    equals_or_wildcard(&rule.kind, id.kind)
+        && equals_or_wildcard(rule.name.as_deref().unwrap_or("*"), id.name)
+        && equals_or_wildcard(
             rule.namespace.as_deref().unwrap_or("*"),
             id.namespace.unwrap_or_default(),
         )
 }
 
-fn is(named: &str, found: &str) -> bool {
+fn equals_or_wildcard(named: &str, found: &str) -> bool {
     named == "*" || named == found
 }
 
@@ -44,13 +45,13 @@ pub fn without_effect(rules: &[IgnoredDifferences], selected: &[&Value]) -> Vec<
     let mistakes = rules.iter().enumerate().filter_map(|(index, rule)| {
         Some(format!(
             "ignoreDifferences[{index}] {}",
-            mistake(rule, &objects)?
+            why_rule_has_no_effect(rule, &objects)?
         ))
     });
     mistakes.take(NAMED).collect()
 }
 
-fn mistake(rule: &IgnoredDifferences, objects: &[&Value]) -> Option<String> {
+fn why_rule_has_no_effect(rule: &IgnoredDifferences, objects: &[&Value]) -> Option<String> {
     let matching = objects
         .iter()
         .filter(|object| matches(rule, &ObjectId::of(object)));

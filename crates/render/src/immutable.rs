@@ -37,7 +37,12 @@ pub enum RecreateOption {
 /// Appends advice to an API server's message if it is about an immutable field. `applier` is "the hub" or "the agent".
 #[doc(hidden)]
 #[must_use]
-pub fn advise(id: &ManifestId, message: &str, applier: &str, recreation: RecreateOption) -> String {
+pub fn add_immutable_field_advice(
+    id: &ManifestId,
+    message: &str,
+    applier: &str,
+    recreation: RecreateOption,
+) -> String {
     if !is_immutable(message) {
         return message.to_owned();
     }
@@ -97,7 +102,7 @@ mod tests {
                 kind: kind.into(),
                 ..Default::default()
             };
-            let said = advise(
+            let said = add_immutable_field_advice(
                 &id,
                 "field is immutable",
                 "the agent",
@@ -108,7 +113,12 @@ mod tests {
                 "{said}"
             );
             assert_eq!(
-                advise(&id, "quota exceeded", "the agent", RecreateOption::RuledOut),
+                add_immutable_field_advice(
+                    &id,
+                    "quota exceeded",
+                    "the agent",
+                    RecreateOption::RuledOut
+                ),
                 "quota exceeded"
             );
         }

@@ -79,7 +79,7 @@ use windlass_api::placement::EnvelopeIdentifier;
 pub use confine::Confinement;
 pub use envelope::{Opened, OpenedPart, envelopes, open, open_in_key_order, placed};
 #[doc(hidden)]
-pub use envelope::{contents, way_into};
+pub use envelope::{manifests_or_self, reserved_namespace_advice};
 pub use error::{OverrideName, RenderError};
 pub use fields::is_vouched;
 pub use idle::Placed;
@@ -143,8 +143,8 @@ pub struct View<'a> {
 /// # Errors
 /// Returns all errors in order, and at least one. The cluster then keeps its current version.
 pub fn render(view: &View<'_>, parts: &[Part<'_>]) -> Result<Vec<Rendered>, Vec<RenderError>> {
-    let mut errors = scope::check(view, parts);
-    let effective = overrides::effective(view, &mut errors);
+    let mut errors = scope::confinement_errors(view, parts);
+    let effective = overrides::matching_overrides(view, &mut errors);
     let mut rendered = Vec::with_capacity(parts.len());
     for part in parts {
         match patch::render_part(view, &effective, part) {

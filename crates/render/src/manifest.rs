@@ -136,7 +136,7 @@ impl Manifest {
             namespace: id.namespace.map(str::to_owned),
             name: id.name.to_owned(),
         };
-        let problem = problem(&id, &object);
+        let problem = validation_problem(&id, &object);
         Self {
             digest: Digest::of_json(&object),
             id,
@@ -187,7 +187,7 @@ impl Manifest {
     }
 }
 
-fn problem(id: &ManifestId, object: &Value) -> Option<Problem> {
+fn validation_problem(id: &ManifestId, object: &Value) -> Option<Problem> {
     let (reason, message) = if id.version.is_empty() || id.kind.is_empty() {
         (DecodingErred, "the manifest has no apiVersion or no kind")
     } else if !id.name.is_empty() {

@@ -23,12 +23,12 @@ pub struct Override<'a> {
     /// The namespace and name of the override's snapshot.
     pub name: OverrideName,
     pub(crate) placement: Option<&'a PlacementRef>,
-    selectors: Selectors<'a>,
+    selectors: OverrideSelectors<'a>,
     pub(crate) rules: &'a [OverrideRule],
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Selectors<'a> {
+enum OverrideSelectors<'a> {
     Cluster(&'a [ResourceSelectorTerm]),
     Namespace(&'a str, &'a [ResourceSelector]),
 }
@@ -43,7 +43,7 @@ impl<'a> Override<'a> {
                 name: snapshot.to_owned(),
             },
             placement: spec.placement.as_ref(),
-            selectors: Selectors::Cluster(&spec.cluster_resource_selectors),
+            selectors: OverrideSelectors::Cluster(&spec.cluster_resource_selectors),
             rules: &spec.policy.override_rules,
         }
     }
@@ -61,7 +61,7 @@ impl<'a> Override<'a> {
                 name: snapshot.to_owned(),
             },
             placement: spec.placement.as_ref(),
-            selectors: Selectors::Namespace(namespace, &spec.resource_selectors),
+            selectors: OverrideSelectors::Namespace(namespace, &spec.resource_selectors),
             rules: &spec.policy.override_rules,
         }
     }
@@ -77,20 +77,25 @@ impl<'a> Override<'a> {
     pub fn is_for(&self, placement: PlacementKey<'_>) -> bool {
         match self.placement {
             None => true,
-            Some(reference) => self.resolved(reference) == Some(placement),
+            Some(reference) => self.resolve_placement_ref(reference) == Some(placement),
         }
     }
 
     /// Resolves `spec.placement` to a key. Returns `None` if a ClusterResourceOverride refers to a namespaced
     /// placement.
-    pub(crate) fn resolved(&self, reference: &'a PlacementRef) -> Option<PlacementKey<'a>> {
+    pub(crate) fn resolve_placement_ref(
+        &self,
+        reference: &'a PlacementRef,
+    ) -> Option<PlacementKey<'a>> {
         let namespace = match (
             reference.scope.unwrap_or(ResourceScope::Cluster),
             self.selectors,
         ) {
             (ResourceScope::Cluster, _) => None,
-            (ResourceScope::Namespaced, Selectors::Cluster(_)) => return None,
-            (ResourceScope::Namespaced, Selectors::Namespace(namespace, _)) => Some(namespace),
+            (ResourceScope::Namespaced, OverrideSelectors::Cluster(_)) => return None,
+            (ResourceScope::Namespaced, OverrideSelectors::Namespace(namespace, _)) => {
+                Some(namespace)
+            }
         };
         Some(PlacementKey {
             namespace,
@@ -101,8 +106,8 @@ impl<'a> Override<'a> {
     /// The namespace of a ResourceOverride.
     pub(crate) const fn namespace(&self) -> Option<&'a str> {
         match self.selectors {
-            Selectors::Cluster(_) => None,
-            Selectors::Namespace(own, _) => Some(own),
+            OverrideSelectors::Cluster(_) => None,
+            OverrideSelectors::Namespace(own, _) => Some(own),
         }
     }
 
@@ -110,12 +115,12 @@ impl<'a> Override<'a> {
     #[must_use]
     pub fn subjects(&self) -> Vec<Subject<'a>> {
         if let Some(reference) = self.placement {
-            let named = self.resolved(reference);
+            let named = self.resolve_placement_ref(reference);
             return named.map(Subject::Placement).into_iter().collect();
         }
         let terms = match self.selectors {
-            Selectors::Namespace(own, _) => return vec![Subject::Namespace(own)],
-            Selectors::Cluster(terms) => terms,
+            OverrideSelectors::Namespace(own, _) => return vec![Subject::Namespace(own)],
+            OverrideSelectors::Cluster(terms) => terms,
         };
         let mut subjects = Vec::with_capacity(terms.len());
         for term in terms {
@@ -145,15 +150,15 @@ impl<'a> Override<'a> {
     #[must_use]
     pub fn selects(&self, id: &ObjectId<'_>) -> bool {
         match (self.selectors, id.namespace) {
-            (Selectors::Cluster(terms), None) => terms.iter().any(|term| {
+            (OverrideSelectors::Cluster(terms), None) => terms.iter().any(|term| {
                 let same =
                     term.group == id.group && term.version == id.version && term.kind == id.kind;
                 same && term.name.as_deref() == Some(id.name)
             }),
-            (Selectors::Cluster(terms), Some(namespace)) => terms
+            (OverrideSelectors::Cluster(terms), Some(namespace)) => terms
                 .iter()
                 .any(|term| is_namespace(term) && term.name.as_deref() == Some(namespace)),
-            (Selectors::Namespace(own, terms), namespace) => {
+            (OverrideSelectors::Namespace(own, terms), namespace) => {
                 namespace == Some(own)
                     && terms.iter().any(|term| {
                         (term.group.as_str(), term.version.as_str()) == (id.group, id.version)
@@ -193,8 +198,8 @@ impl<'a> Override<'a> {
     }
 
     /// Whether this is a ClusterResourceOverride. Only administrators write those, so they are not confined.
-    pub(crate) const fn is_administrators(&self) -> bool {
-        matches!(self.selectors, Selectors::Cluster(_))
+    pub(crate) const fn is_cluster_scoped(&self) -> bool {
+        matches!(self.selectors, OverrideSelectors::Cluster(_))
     }
 }
 
@@ -222,14 +227,17 @@ fn rule_matches(rule: &OverrideRule, cluster: Cluster<'_>) -> Result<bool, Selec
 }
 
 /// The rules of an override that match one cluster.
-pub(crate) struct Effective<'a> {
+pub(crate) struct MatchedOverride<'a> {
     pub source: &'a Override<'a>,
     /// The matching rules, with their indexes.
     pub rules: Vec<(usize, &'a OverrideRule)>,
 }
 
 /// Returns the overrides with rules that match the cluster, in order. Adds an error for each invalid selector.
-pub(crate) fn effective<'a>(view: &View<'a>, errors: &mut Vec<RenderError>) -> Vec<Effective<'a>> {
+pub(crate) fn matching_overrides<'a>(
+    view: &View<'a>,
+    errors: &mut Vec<RenderError>,
+) -> Vec<MatchedOverride<'a>> {
     let mut all = Vec::new();
     for source in view.overrides.iter().filter(|o| o.is_for(view.placement)) {
         let mut rules = Vec::new();
@@ -249,7 +257,7 @@ pub(crate) fn effective<'a>(view: &View<'a>, errors: &mut Vec<RenderError>) -> V
             }
         }
         if !rules.is_empty() {
-            all.push(Effective { source, rules });
+            all.push(MatchedOverride { source, rules });
         }
     }
     all
@@ -268,7 +276,7 @@ pub fn effects(
         let rules: Vec<Value> = source
             .rules
             .iter()
-            .filter_map(|rule| effect(rule, cluster))
+            .filter_map(|rule| rule_effect(rule, cluster))
             .collect();
         if rules.is_empty() {
             continue;
@@ -279,7 +287,7 @@ pub fn effects(
     all
 }
 
-fn effect(rule: &OverrideRule, cluster: Cluster<'_>) -> Option<Value> {
+fn rule_effect(rule: &OverrideRule, cluster: Cluster<'_>) -> Option<Value> {
     match rule_matches(rule, cluster) {
         Ok(true) => {}
         Ok(false) => return None,
@@ -303,9 +311,9 @@ fn effect(rule: &OverrideRule, cluster: Cluster<'_>) -> Option<Value> {
     Some(Value::Array(patches))
 }
 
-fn selectors_as_json(selectors: Selectors<'_>) -> Value {
+fn selectors_as_json(selectors: OverrideSelectors<'_>) -> Value {
     match selectors {
-        Selectors::Cluster(terms) => json!(terms),
-        Selectors::Namespace(namespace, terms) => json!([namespace, terms]),
+        OverrideSelectors::Cluster(terms) => json!(terms),
+        OverrideSelectors::Namespace(namespace, terms) => json!([namespace, terms]),
     }
 }

@@ -10,19 +10,19 @@ use windlass_api::text;
 
 use crate::error::RenderError;
 use crate::object::ObjectId;
-use crate::overrides::{Effective, Override};
+use crate::overrides::{MatchedOverride, Override};
 use crate::variables::substitute;
 use crate::{Part, Rendered, View, scope};
 
 /// Applies the overrides that select a manifest.
 pub fn render_part(
     view: &View<'_>,
-    effective: &[Effective<'_>],
+    effective: &[MatchedOverride<'_>],
     part: &Part<'_>,
 ) -> Result<Rendered, Box<RenderError>> {
     let id = ObjectId::of(part.object);
     let mut changed: Option<Value> = None;
-    for Effective { source, rules } in effective.iter().filter(|e| e.source.selects(&id)) {
+    for MatchedOverride { source, rules } in effective.iter().filter(|e| e.source.selects(&id)) {
         for (position, rule) in rules {
             let refused = |path, why| {
                 Box::new(RenderError {
@@ -36,7 +36,7 @@ pub fn render_part(
                 })
             };
             if rule.override_type == Some(OverrideType::Delete) {
-                if source.is_administrators() {
+                if source.is_cluster_scoped() {
                     return Ok(Rendered::LeftOut);
                 }
                 let left_out = view.confinement.leave_out(part.object);
@@ -66,7 +66,7 @@ fn apply(
         "this is not a JSON pointer: start it with /, and in a key, write ~ as ~0 and / as ~1"
             .to_owned()
     })?;
-    if let Some(why) = out_of_bounds(&path) {
+    if let Some(why) = forbidden_path_error(&path) {
         return Err(why);
     }
     let value = || {
@@ -84,18 +84,18 @@ fn apply(
         }),
         JsonPatchOperator::Remove => PatchOperation::Remove(RemoveOperation { path: path.clone() }),
     };
-    let guard = scope::PatchGuard::before(view, source, object);
+    let guard = scope::PatchGuard::capture_before_patch(view, source, object);
     if json_patch::patch_unsafe(object, std::slice::from_ref(&op)).is_err() {
-        let why = slash::advice(&path, patch.op, object);
-        return Err(why.unwrap_or_else(|| explain(&path, patch.op, object)));
+        let why = slash::escaping_advice(&path, patch.op, object);
+        return Err(why.unwrap_or_else(|| explain_patch_failure(&path, patch.op, object)));
     }
-    guard.after(object)
+    guard.check_after_patch(object)
 }
 
 /// Returns an error message if overrides may not change this path. They can't change the object's identity, its status,
 /// or metadata other than labels and annotations.
-fn out_of_bounds(path: &Pointer) -> Option<String> {
-    let tokens = decoded(path);
+fn forbidden_path_error(path: &Pointer) -> Option<String> {
+    let tokens = decoded_segments(path);
     let tokens: Vec<&str> = tokens.iter().map(String::as_str).collect();
     let what = match tokens.as_slice() {
         [] => "the object as a whole can't be replaced; name a field",
@@ -116,13 +116,13 @@ fn out_of_bounds(path: &Pointer) -> Option<String> {
     Some(what.to_owned())
 }
 
-fn decoded(path: &Pointer) -> Vec<String> {
+fn decoded_segments(path: &Pointer) -> Vec<String> {
     let tokens = path.tokens();
     tokens.map(|token| token.decoded().into_owned()).collect()
 }
 
 /// Explains why a patch operation failed, by finding the first segment of its path that does not exist.
-fn explain(path: &Pointer, op: JsonPatchOperator, object: &Value) -> String {
+fn explain_patch_failure(path: &Pointer, op: JsonPatchOperator, object: &Value) -> String {
     let mut here = object;
     let mut so_far = String::new();
     let tokens: Vec<_> = path.tokens().collect();
@@ -136,12 +136,17 @@ fn explain(path: &Pointer, op: JsonPatchOperator, object: &Value) -> String {
                 _ => {
                     return format!(
                         "{} is a list of {} and has no position {key:?}",
-                        place(&so_far),
+                        describe_pointer(&so_far),
                         text::count(items.len(), "item")
                     );
                 }
             },
-            _ => return format!("{} is neither an object nor a list", place(&so_far)),
+            _ => {
+                return format!(
+                    "{} is neither an object nor a list",
+                    describe_pointer(&so_far)
+                );
+            }
         };
         let Some(next) = next else {
             let hint = match op {
@@ -158,7 +163,7 @@ fn explain(path: &Pointer, op: JsonPatchOperator, object: &Value) -> String {
     "the operation can't be done there".to_owned()
 }
 
-fn place(pointer: &str) -> &str {
+fn describe_pointer(pointer: &str) -> &str {
     if pointer.is_empty() {
         "the object"
     } else {

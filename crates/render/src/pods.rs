@@ -28,7 +28,7 @@ pub(crate) fn containers(spec: &Value) -> impl Iterator<Item = &Value> {
 /// An optional reference doesn't count for a running Pod that never finishes: otherwise nobody could ever remove such
 /// configuration.
 #[must_use]
-pub fn needs(pod: &Value, id: &ManifestId) -> bool {
+pub fn pod_depends_on(pod: &Value, id: &ManifestId) -> bool {
     let (spec, phase) = (&pod["spec"], &pod["status"]["phase"]);
     if phase == "Succeeded" || phase == "Failed" {
         return false;
@@ -51,11 +51,11 @@ pub fn needs(pod: &Value, id: &ManifestId) -> bool {
         items(&container["envFrom"]).any(|source| is_it(&source[whole]))
             || items(&container["env"]).any(|variable| is_it(&variable["valueFrom"][one_key]))
     });
-    is_mounted || is_in_environment || id.kind == "Secret" && logins(spec).any(is_it)
+    is_mounted || is_in_environment || id.kind == "Secret" && node_secret_refs(spec).any(is_it)
 }
 
 /// References to the Secrets with which a node pulls images and mounts volumes.
-fn logins(spec: &Value) -> impl Iterator<Item = &Value> {
+fn node_secret_refs(spec: &Value) -> impl Iterator<Item = &Value> {
     let of_drivers = items(&spec["volumes"]).flat_map(|volume| {
         let sources = volume.as_object().into_iter().flat_map(|it| it.values());
         let references = sources.map(|source| &source["secretRef"]);
@@ -77,7 +77,7 @@ mod tests {
                 name: "x".to_owned(),
                 ..ManifestId::default()
             };
-            needs(pod, &id)
+            pod_depends_on(pod, &id)
         };
         let kinds = ["ConfigMap", "Secret", "ServiceAccount"];
         kinds.into_iter().filter(is_needed).collect()

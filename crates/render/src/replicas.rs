@@ -17,7 +17,7 @@ use crate::pointer;
 pub struct ReplicaReport {
     /// The divided workloads that exist on the cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub divided: Vec<(ManifestId, Running)>,
+    pub divided: Vec<(ManifestId, RunningReplicas)>,
     /// Whether any other workload has an available Pod; none if all of them are available.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub others_serve: Option<bool>,
@@ -27,7 +27,7 @@ pub struct ReplicaReport {
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Running {
+pub struct RunningReplicas {
     /// The count in the cluster's object.
     pub replicas: u32,
     /// How many of them are available; none if the object does not say.
@@ -87,11 +87,11 @@ pub fn covers(ignored: &str, field: &str) -> bool {
 /// The target of a HorizontalPodAutoscaler or of KEDA's ScaledObject, in any version. None for other objects.
 #[doc(hidden)]
 #[must_use]
-pub fn autoscaled(object: &Value) -> Option<ManifestId> {
+pub fn autoscaler_target(object: &Value) -> Option<ManifestId> {
     let id = ObjectId::of(object);
     match (id.group, id.kind) {
         ("autoscaling", "HorizontalPodAutoscaler") => target_of(id.namespace, object),
-        ("keda.sh", "ScaledObject") => scaled_by_keda(id.namespace, object),
+        ("keda.sh", "ScaledObject") => keda_scale_target(id.namespace, object),
         _ => None,
     }
 }
@@ -99,7 +99,7 @@ pub fn autoscaled(object: &Value) -> Option<ManifestId> {
 /// The target of a ScaledObject. Its reference has defaults.
 #[doc(hidden)]
 #[must_use]
-pub fn scaled_by_keda(namespace: Option<&str>, scaler: &Value) -> Option<ManifestId> {
+pub fn keda_scale_target(namespace: Option<&str>, scaler: &Value) -> Option<ManifestId> {
     let mut target = json!({"apiVersion": "apps/v1", "kind": "Deployment"});
     let written = scaler["spec"]["scaleTargetRef"].as_object()?;
     for (field, value) in written.iter().filter(|it| it.1 != "") {

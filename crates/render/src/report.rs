@@ -56,7 +56,7 @@ pub struct Failure<'a> {
 /// Builds the Applied and Available conditions. A message names the first object in sort order, so that it is stable.
 #[must_use]
 pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) -> Summary<'a> {
-    let mut failed: Vec<Failure<'_>> = manifests.iter().filter_map(failure).collect();
+    let mut failed: Vec<Failure<'_>> = manifests.iter().filter_map(manifest_failure).collect();
     failed.stable_sort_by(|a, b| a.id.cmp(b.id));
     let not_applied: Vec<&Failure<'_>> = failed
         .iter()
@@ -85,7 +85,7 @@ pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) ->
             "{}{} applied{}",
             text::agree(total, "", "All "),
             text::count_are(total, "object"),
-            left(leftovers)
+            leftovers_suffix(leftovers)
         );
         conditions.push((
             Stage::Applied,
@@ -93,29 +93,29 @@ pub fn conditions<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) ->
             BindingReason::AllWorkHaveBeenApplied,
             message,
         ));
-        conditions.push(available(manifests, &failed));
+        conditions.push(available_condition(manifests, &failed));
     }
     Summary { conditions, failed }
 }
 
 /// Returns the message suffix for objects that are no longer placed but still exist.
-fn left(leftovers: &[String]) -> String {
+fn leftovers_suffix(leftovers: &[String]) -> String {
     let Some(first) = leftovers.first() else {
         return String::new();
     };
-    let more = and_more(leftovers.len());
+    let more = and_more_suffix(leftovers.len());
     format!("; no longer placed but not deleted yet: {first}{more}")
 }
 
 /// The suffix, such as " and 2 more", for a message that names the first of `total` items.
-fn and_more(total: usize) -> String {
+fn and_more_suffix(total: usize) -> String {
     match total {
         1 => String::new(),
         total => format!(" and {} more", total - 1),
     }
 }
 
-fn available(
+fn available_condition(
     manifests: &[ManifestOutcome],
     failed: &[Failure<'_>],
 ) -> (Stage, Status, BindingReason, String) {
@@ -138,7 +138,7 @@ fn available(
         .filter(|m| m.available == Some(Availability::NotTrackable))
         .map(|m| &m.id)
         .min();
-    let zero = scaled_to_zero(manifests);
+    let zero = scaled_to_zero_suffix(manifests);
     let (reason, message) = match untracked {
         Some(id) => (
             BindingReason::NotAllWorkAreAvailabilityTrackable,
@@ -156,17 +156,17 @@ fn available(
 
 /// Returns the message suffix for objects that are scaled to zero. Components report this as a condition's reason, but
 /// the API fixes the reasons of bindings, so here it can only be part of the message.
-fn scaled_to_zero(manifests: &[ManifestOutcome]) -> String {
+fn scaled_to_zero_suffix(manifests: &[ManifestOutcome]) -> String {
     let is_zero = |m: &&ManifestOutcome| m.available == Some(Availability::ScaledToZero);
     let zero = || manifests.iter().filter(is_zero).map(|m| &m.id);
     let Some(first) = zero().min() else {
         return String::new();
     };
-    let more = and_more(zero().count());
+    let more = and_more_suffix(zero().count());
     format!("; {SCALED_TO_ZERO}: {first}{more}")
 }
 
-fn failure(manifest: &ManifestOutcome) -> Option<Failure<'_>> {
+fn manifest_failure(manifest: &ManifestOutcome) -> Option<Failure<'_>> {
     let make = |stage, reason, message: &str| Failure {
         id: &manifest.id,
         envelope: manifest.envelope.as_deref(),
@@ -203,13 +203,13 @@ impl Summary<'_> {
         self.failed
             .iter()
             .take(LIMIT)
-            .map(|failure| failure.placement(previous, now))
+            .map(|failure| failure.to_failed_placement(previous, now))
             .collect()
     }
 }
 
 impl Failure<'_> {
-    fn placement(
+    fn to_failed_placement(
         &self,
         previous: &[FailedResourcePlacement],
         now: Timestamp,

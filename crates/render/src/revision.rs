@@ -65,7 +65,7 @@ impl Record {
     /// Parses the `status.digest` of an AppliedWork. If the index is missing or invalid, the record has no revision.
     #[must_use]
     pub fn parse(text: &str) -> Self {
-        Self::of_version(legacy::parse(text))
+        Self::of_version(legacy::parse_status_digest(text))
     }
 
     /// Reads the record of an AppliedWork. It is empty if there is none.
@@ -92,7 +92,7 @@ impl Record {
     /// The stored form of this record. Only a record with a revision can have counts.
     #[doc(hidden)]
     #[must_use]
-    pub fn into_version(self, counts: Option<&Counts>) -> AppliedVersion {
+    pub fn into_version(self, counts: Option<&ReplicaCountsRevision>) -> AppliedVersion {
         AppliedVersion {
             digest: self.digest,
             revision: self.revision.map(|it| AppliedRevision {
@@ -128,8 +128,8 @@ impl Record {
 pub fn version_of(work: &ExtendedAppliedWork) -> Option<AppliedVersion> {
     let text = text_of(work)?;
     let field = work.extension.applied_version.clone();
-    let field = field.filter(|it| legacy::text(it) == text);
-    Some(field.unwrap_or_else(|| legacy::parse(text)))
+    let field = field.filter(|it| legacy::format_status_digest(it) == text);
+    Some(field.unwrap_or_else(|| legacy::parse_status_digest(text)))
 }
 
 /// Records a version in an AppliedWork.
@@ -137,7 +137,8 @@ pub fn version_of(work: &ExtendedAppliedWork) -> Option<AppliedVersion> {
 pub fn set_version(work: &mut ExtendedAppliedWork, version: Option<AppliedVersion>) {
     // The text of an unchanged version must stay, because a user may have allowed the hub to replace exactly that.
     if version != version_of(work) {
-        work.work.status.get_or_insert_default().digest = version.as_ref().map(legacy::text);
+        work.work.status.get_or_insert_default().digest =
+            version.as_ref().map(legacy::format_status_digest);
     }
     work.extension.applied_version = version;
 }
@@ -150,7 +151,9 @@ pub fn text_of(work: &AppliedWork) -> Option<&str> {
 
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&legacy::text(&self.clone().into_version(None)))
+        f.write_str(&legacy::format_status_digest(
+            &self.clone().into_version(None),
+        ))
     }
 }
 
@@ -158,7 +161,7 @@ impl fmt::Display for Record {
 /// [`Revision`] does not show that the hub has lost it.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Counts {
+pub struct ReplicaCountsRevision {
     /// The serial of the binding's shares.
     pub serial: u64,
     /// Identifies the counts.
@@ -167,7 +170,7 @@ pub struct Counts {
     pub content: String,
 }
 
-impl Counts {
+impl ReplicaCountsRevision {
     /// Shortens the digests.
     #[must_use]
     pub fn new(serial: u64, counts: Digest, content: Digest) -> Self {
@@ -184,7 +187,7 @@ impl Counts {
     /// The counts in the text of a record.
     #[must_use]
     pub fn of(record: &str) -> Option<AppliedCounts> {
-        legacy::parse(record).replica_counts
+        legacy::parse_status_digest(record).replica_counts
     }
 }
 
@@ -266,18 +269,18 @@ pub enum Unknown {
 /// | no version | ours |
 #[must_use]
 pub fn judge(work: &AppliedWork, desired: Digest, known: &Known) -> Standing {
-    judge_with(&work.clone().into(), desired, known, None)
+    assess_version_with_counts(&work.clone().into(), desired, known, None)
 }
 
 /// As [`judge`], for a desired state with divided replicas. Counts from a later state of the binding are an unknown
 /// version, and the same counts are the desired state whatever their serial.
 #[doc(hidden)]
 #[must_use]
-pub fn judge_with(
+pub fn assess_version_with_counts(
     work: &ExtendedAppliedWork,
     desired: Digest,
     known: &Known,
-    counts: Option<&Counts>,
+    counts: Option<&ReplicaCountsRevision>,
 ) -> Standing {
     let text = text_of(work);
     let mut version = version_of(work).unwrap_or_default();
@@ -297,7 +300,7 @@ pub fn judge_with(
         (Some(revision), _) => revision.placement_uid != known.wanted.placement_uid,
         // Both timestamps come from the hub's clock, so there is no skew.
         (None, Some(reported)) => known.created.is_some_and(|created| reported < created),
-        (None, None) => is_older(work, known.created),
+        (None, None) => is_older_than_placement(work, known.created),
     };
     let has = |digest: &Digest| record.digest.as_deref().is_some_and(|text| digest.is(text));
     let has_content = record.digest.is_some()
@@ -315,11 +318,13 @@ pub fn judge_with(
     match &record.revision {
         _ if is_foreign && record == Record::default() => Standing::Taken,
         _ if is_foreign => Standing::Kept(Unknown::Placement),
-        Some(revision) if was_kept || !known.has(revision) => Standing::Kept(Unknown::Version),
+        Some(revision) if was_kept || !known.has_revision(revision) => {
+            Standing::Kept(Unknown::Version)
+        }
         Some(revision)
             if counts
                 .iter()
-                .any(|(has, wanted)| known.has_lost(revision, has, wanted)) =>
+                .any(|(has, wanted)| known.has_lost_counts(revision, has, wanted)) =>
         {
             Standing::Kept(Unknown::Version)
         }
@@ -334,14 +339,19 @@ impl Known {
     }
 
     /// Whether a restore has undone the recorded counts. A later generation may have started the serial again.
-    fn has_lost(&self, revision: &Revision, recorded: &AppliedCounts, wanted: &Counts) -> bool {
+    fn has_lost_counts(
+        &self,
+        revision: &Revision,
+        recorded: &AppliedCounts,
+        wanted: &ReplicaCountsRevision,
+    ) -> bool {
         self.has_binding_of(revision)
             && revision.generation >= self.wanted.generation
             && recorded.serial >= wanted.serial
             && recorded.digest != wanted.counts
     }
 
-    fn has(&self, revision: &Revision) -> bool {
+    fn has_revision(&self, revision: &Revision) -> bool {
         let same_binding = self.has_binding_of(revision);
         // One generation of a binding names one snapshot, so a restore has undone the generation in the record.
         let is_rewritten =
@@ -359,7 +369,7 @@ impl Known {
     }
 }
 
-fn is_older(work: &AppliedWork, placement: Option<Timestamp>) -> bool {
+fn is_older_than_placement(work: &AppliedWork, placement: Option<Timestamp>) -> bool {
     let created = work.metadata.creation_timestamp.as_ref();
     created
         .zip(placement)

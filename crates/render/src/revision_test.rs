@@ -238,8 +238,9 @@ fn version_record_round_trips_through_its_string_form() {
 
 #[test]
 fn counts_from_a_later_state_of_the_binding_are_kept() {
-    let counts =
-        |serial, counts: &str, content: &str| Counts::new(serial, digest(counts), digest(content));
+    let counts = |serial, counts: &str, content: &str| {
+        ReplicaCountsRevision::new(serial, digest(counts), digest(content))
+    };
     let wanted = counts(5, "3", "v1 with 3");
     let kept = Standing::Kept(Unknown::Version);
     for (recorded, uid, binding, generation, expected) in [
@@ -298,7 +299,8 @@ fn counts_from_a_later_state_of_the_binding_are_kept() {
         set_version(&mut current, Some(record.into_version(Some(&recorded))));
         let without_field = current.work.clone().into();
         for work in [current, without_field] {
-            let found = judge_with(&work, digest("wanted"), &known(), Some(&wanted));
+            let found =
+                assess_version_with_counts(&work, digest("wanted"), &known(), Some(&wanted));
             assert_eq!(found, expected, "{work:?}");
         }
     }
@@ -338,9 +340,9 @@ fn version_is_also_written_in_the_form_that_earlier_releases_read() {
 fn stale_field_is_ignored_and_corrected_by_the_next_write() {
     for text in [Some("e/u/6/h/b/8"), Some("e/u/6/h"), None] {
         let mut stale = ExtendedAppliedWork::from(work(text));
-        stale.extension.applied_version = Some(legacy::parse("d/u/5/h/b/7"));
+        stale.extension.applied_version = Some(legacy::parse_status_digest("d/u/5/h/b/7"));
         let version = version_of(&stale);
-        assert_eq!(version, text.map(legacy::parse));
+        assert_eq!(version, text.map(legacy::parse_status_digest));
         set_version(&mut stale, version.clone());
         assert_eq!(text_of(&stale), text);
         assert_eq!(stale.extension.applied_version, version);

@@ -22,7 +22,7 @@ pub enum Scope<'a> {
 }
 
 /// Returns an error for each object that the placement must not contain.
-pub fn check(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
+pub fn confinement_errors(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
     let refused = parts.iter().filter_map(|part| {
         let why = refusal(view.scope, view.confinement, part)?;
         let id = ObjectId::of(part.object);
@@ -42,10 +42,10 @@ pub fn check(view: &View<'_>, parts: &[Part<'_>]) -> Vec<RenderError> {
 /// Returns why a placement must not contain an object, or `None` if it may.
 #[must_use]
 pub fn refusal(scope: Scope<'_>, confinement: &Confinement, part: &Part<'_>) -> Option<String> {
-    match confinement.object(author(scope, part)?, part.object) {
+    match confinement.object(author_namespace(scope, part)?, part.object) {
         Err(refusal) => Some(refusal.to_string()),
         Ok(()) if part.envelope.is_none() => None,
-        Ok(()) => confinement.enveloped(part.object).err(),
+        Ok(()) => confinement.check_enveloped_object(part.object).err(),
     }
 }
 
@@ -53,11 +53,11 @@ pub fn refusal(scope: Scope<'_>, confinement: &Confinement, part: &Part<'_>) -> 
 /// manifest.
 #[must_use]
 pub fn is_confined(scope: Scope<'_>, part: &Part<'_>) -> bool {
-    author(scope, part).is_some()
+    author_namespace(scope, part).is_some()
 }
 
 /// The namespace to which the rights of a manifest's author may be limited.
-fn author<'a>(scope: Scope<'a>, part: &Part<'a>) -> Option<&'a str> {
+fn author_namespace<'a>(scope: Scope<'a>, part: &Part<'a>) -> Option<&'a str> {
     match scope {
         Scope::Namespace(own) => Some(own),
         Scope::Cluster if part.vouched => None,
@@ -72,8 +72,8 @@ pub struct PatchGuard<'a> {
 
 impl<'a> PatchGuard<'a> {
     /// Records the object before a patch.
-    pub fn before(view: &View<'a>, source: &Override<'_>, object: &Value) -> Self {
-        let guarded = !source.is_administrators();
+    pub fn capture_before_patch(view: &View<'a>, source: &Override<'_>, object: &Value) -> Self {
+        let guarded = !source.is_cluster_scoped();
         Self {
             before: guarded.then(|| (view.confinement, object.clone())),
         }
@@ -83,7 +83,7 @@ impl<'a> PatchGuard<'a> {
     ///
     /// # Errors
     /// The patch has changed something that it must not change.
-    pub fn after(self, object: &Value) -> Result<(), String> {
+    pub fn check_after_patch(self, object: &Value) -> Result<(), String> {
         let Some((confinement, before)) = self.before else {
             return Ok(());
         };

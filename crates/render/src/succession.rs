@@ -12,7 +12,7 @@
 //! | unknown | both have the same host port, or mount such a claim |
 //! | any other cause | never |
 //!
-//! Without a Pod template, only the message of the new workload can tell ([`blames`]).
+//! Without a Pod template, only the message of the new workload can tell ([`message_blames_old_workload`]).
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -26,30 +26,34 @@ use crate::manifest::ManifestId;
 use crate::pods::{containers, items, spec_of};
 
 /// An object with its content, from the cluster or its manifest.
-pub type Object<'a> = (&'a ManifestId, &'a Value);
+pub type ObjectWithId<'a> = (&'a ManifestId, &'a Value);
 
 /// A dropped workload, and one of the new version that is not available.
-pub struct Succession<'a> {
-    old: Pods<'a>,
-    new: Pods<'a>,
+pub struct WorkloadSuccession<'a> {
+    old: WorkloadPods<'a>,
+    new: WorkloadPods<'a>,
     /// The objects of the new version.
-    version: &'a [Object<'a>],
+    version: &'a [ObjectWithId<'a>],
 }
 
 #[derive(Clone, Copy)]
-struct Pods<'a> {
+struct WorkloadPods<'a> {
     id: &'a ManifestId,
     object: &'a Value,
     spec: &'a Value,
 }
 
-impl<'a> Succession<'a> {
+impl<'a> WorkloadSuccession<'a> {
     /// Compares two workloads; none unless both have a Pod template.
     #[must_use]
-    pub fn of(old: Object<'a>, new: Object<'a>, version: &'a [Object<'a>]) -> Option<Self> {
-        let pods = |(id, object): Object<'a>| {
+    pub fn of(
+        old: ObjectWithId<'a>,
+        new: ObjectWithId<'a>,
+        version: &'a [ObjectWithId<'a>],
+    ) -> Option<Self> {
+        let pods = |(id, object): ObjectWithId<'a>| {
             let spec = spec_of(id, object)?;
-            Some(Pods { id, object, spec })
+            Some(WorkloadPods { id, object, spec })
         };
         let (old, new) = (pods(old)?, pods(new)?);
         Some(Self { old, new, version })
@@ -58,51 +62,54 @@ impl<'a> Succession<'a> {
     /// Whether the two can't run on the same node, or can't both run.
     #[must_use]
     pub fn may_conflict(&self) -> bool {
-        self.share_port() || self.share_claim()
+        self.has_host_port_conflict() || self.has_volume_claim_conflict()
     }
 
     /// Whether a quota of the version counts the Pods of both.
     #[must_use]
-    pub fn share_quota(&self) -> bool {
-        let is_theirs = |(id, _): &Object<'_>| {
+    pub fn has_shared_quota(&self) -> bool {
+        let is_theirs = |(id, _): &ObjectWithId<'_>| {
             id.kind == "ResourceQuota" && id.namespace == self.new.id.namespace
         };
-        self.share_namespace() && self.version.iter().any(is_theirs)
+        self.has_same_namespace() && self.version.iter().any(is_theirs)
     }
 
     /// Whether the old workload explains why the new one is not available. Findings quote Kubernetes' messages, which
     /// have no fields for these facts.
     #[must_use]
-    pub fn explains(&self, finding: &Finding) -> bool {
+    pub fn explains_finding(&self, finding: &Finding) -> bool {
         let says = |words: &str| finding.text.contains(words);
         match finding.cause {
             Cause::Unschedulable => {
-                says("free ports") && self.share_port()
-                    || says("anti-affinity") && self.avoid_each_other()
-                    || (says("available disk") || says("ReadWriteOncePod")) && self.share_claim()
+                says("free ports") && self.has_host_port_conflict()
+                    || says("anti-affinity") && self.has_anti_affinity_conflict()
+                    || (says("available disk") || says("ReadWriteOncePod"))
+                        && self.has_volume_claim_conflict()
                     || says("Too many pods")
-                    || self.frees_enough(&finding.text)
+                    || self.frees_enough_resources(&finding.text)
             }
             Cause::PodRejected => {
-                says("exceeded quota") && self.share_namespace() && fits_quota(&finding.text)
+                says("exceeded quota") && self.has_same_namespace() && fits_quota(&finding.text)
             }
-            Cause::ClaimNotBound => says("ReadWriteOncePod") && self.share_claim(),
+            Cause::ClaimNotBound => says("ReadWriteOncePod") && self.has_volume_claim_conflict(),
             Cause::StartFailed => self.may_conflict(),
-            Cause::CrashLoop | Cause::ProbeFailed => self.share_claim() || self.share_host(),
+            Cause::CrashLoop | Cause::ProbeFailed => {
+                self.has_volume_claim_conflict() || self.has_host_resource_conflict()
+            }
             _ => false,
         }
     }
 
-    fn share_namespace(&self) -> bool {
+    fn has_same_namespace(&self) -> bool {
         self.old.id.namespace == self.new.id.namespace
     }
 
-    fn share_port(&self) -> bool {
+    fn has_host_port_conflict(&self) -> bool {
         let mut ports = self.old.host_ports();
         ports.any(|old| self.new.host_ports().any(|new| new == old))
     }
 
-    fn share_claim(&self) -> bool {
+    fn has_volume_claim_conflict(&self) -> bool {
         let is_for_many = |name: &str| {
             let mut claims = self.version.iter().filter(|(id, _)| {
                 id.kind == "PersistentVolumeClaim"
@@ -115,36 +122,40 @@ impl<'a> Succession<'a> {
             })
         };
         let mut shared = self.old.claims();
-        self.share_namespace()
+        self.has_same_namespace()
             && shared.any(|old| self.new.claims().any(|new| new == old) && !is_for_many(old))
     }
 
-    fn share_host(&self) -> bool {
-        let mut paths = self.old.written_paths();
+    fn has_host_resource_conflict(&self) -> bool {
+        let mut paths = self.old.writable_host_paths();
         self.old.spec["hostNetwork"] == true && self.new.spec["hostNetwork"] == true
-            || paths.any(|old| self.new.written_paths().any(|new| new == old))
+            || paths.any(|old| self.new.writable_host_paths().any(|new| new == old))
     }
 
-    fn avoid_each_other(&self) -> bool {
-        self.share_namespace() && (self.new.avoids(self.old) || self.old.avoids(self.new))
+    fn has_anti_affinity_conflict(&self) -> bool {
+        self.has_same_namespace()
+            && (self.new.has_anti_affinity_to(self.old) || self.old.has_anti_affinity_to(self.new))
     }
 
     /// Whether the old Pods have enough of a resource that the scheduler misses. A mistyped request must not end them.
-    fn frees_enough(&self, message: &str) -> bool {
+    fn frees_enough_resources(&self, message: &str) -> bool {
         let replicas = self.old.object["spec"]["replicas"].as_i64().unwrap_or(1);
         message.split("Insufficient ").skip(1).any(|rest| {
             let word = rest.split([',', ' ']).next().unwrap_or_default();
             let resource = word.trim_end_matches('.');
-            let freed = self.old.request(resource).saturating_mul(replicas.into());
+            let freed = self
+                .old
+                .resource_request(resource)
+                .saturating_mul(replicas.into());
             // Nodes have some room, and several old workloads may go. A LimitRange may set the requests of both.
-            freed.saturating_mul(2) >= self.new.request(resource)
+            freed.saturating_mul(2) >= self.new.resource_request(resource)
         })
     }
 }
 
 /// Whether the message of an unavailable workload or custom resource shows that a dropped one is in its way.
 #[must_use]
-pub fn blames(new: &ManifestId, message: &str, old: &ManifestId) -> bool {
+pub fn message_blames_old_workload(new: &ManifestId, message: &str, old: &ManifestId) -> bool {
     const HELD: [&str; 5] = [
         "free ports",
         "multi-attach",
@@ -162,7 +173,7 @@ pub fn blames(new: &ManifestId, message: &str, old: &ManifestId) -> bool {
         || is_alike && says(&TAKEN) && names.any(|name| name == old.name)
 }
 
-impl<'a> Pods<'a> {
+impl<'a> WorkloadPods<'a> {
     fn host_ports(self) -> impl Iterator<Item = (i64, &'a str)> {
         let field = match self.spec["hostNetwork"] == true {
             true => "containerPort",
@@ -180,7 +191,7 @@ impl<'a> Pods<'a> {
         volumes.filter_map(|volume| volume["persistentVolumeClaim"]["claimName"].as_str())
     }
 
-    fn written_paths(self) -> impl Iterator<Item = &'a str> {
+    fn writable_host_paths(self) -> impl Iterator<Item = &'a str> {
         let is_written = move |volume: &&Value| {
             let mut mounts = containers(self.spec).flat_map(|it| items(&it["volumeMounts"]));
             mounts.any(|mount| mount["name"] == volume["name"] && mount["readOnly"] != true)
@@ -190,7 +201,7 @@ impl<'a> Pods<'a> {
     }
 
     /// What one Pod requests of a resource. A limit stands for a missing request.
-    fn request(self, resource: &str) -> i128 {
+    fn resource_request(self, resource: &str) -> i128 {
         let amounts = items(&self.spec["containers"]).filter_map(|container| {
             let of = |list: &str| container["resources"][list].get(resource);
             match of("requests").or_else(|| of("limits"))? {
@@ -202,7 +213,7 @@ impl<'a> Pods<'a> {
     }
 
     /// Whether a required anti-affinity of these Pods matches the labels of the others.
-    fn avoids(self, other: Self) -> bool {
+    fn has_anti_affinity_to(self, other: Self) -> bool {
         let template = other.object.pointer("/spec/template");
         let labels = &template.unwrap_or(other.object)["metadata"]["labels"];
         let rules = &self.spec["affinity"]["podAntiAffinity"];
@@ -264,7 +275,7 @@ mod tests {
             ("main is starting", false),
         ] {
             assert_eq!(
-                blames(&id("new"), message, &id("main")),
+                message_blames_old_workload(&id("new"), message, &id("main")),
                 expected,
                 "{message}"
             );
@@ -324,8 +335,9 @@ mod tests {
         let version = [(&many.id, &many.object)];
         for (old, new, cause, text, expected) in rows {
             let (a, b) = (deployment(&old), deployment(&new));
-            let pair = Succession::of((&a.id, &a.object), (&b.id, &b.object), &version).unwrap();
-            let found = pair.explains(&Finding::new(cause, text));
+            let pair =
+                WorkloadSuccession::of((&a.id, &a.object), (&b.id, &b.object), &version).unwrap();
+            let found = pair.explains_finding(&Finding::new(cause, text));
             assert_eq!(found, expected, "{old} and {new}: {text}");
         }
     }

@@ -15,13 +15,13 @@ const VALUE: &str = "{MEMBER-CLUSTER-VALUE-";
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Variable {
+pub enum ClusterVariable {
     Name,
     Label(String),
     Value(String),
 }
 
-impl fmt::Display for Variable {
+impl fmt::Display for ClusterVariable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Name => write!(f, "${NAME}"),
@@ -31,12 +31,12 @@ impl fmt::Display for Variable {
     }
 }
 
-impl Variable {
+impl ClusterVariable {
     /// The variable's text for a cluster, whose labels include its values ([`values::with_labels`]).
     ///
     /// # Errors
     /// The cluster has no such label or value.
-    pub fn on<'a>(&self, cluster: Cluster<'a>) -> Result<&'a str, String> {
+    pub fn value_for_cluster<'a>(&self, cluster: Cluster<'a>) -> Result<&'a str, String> {
         let (found, source) = match self {
             Self::Name => return Ok(cluster.name),
             Self::Label(key) => (cluster.labels.get(key), format!("label {key}")),
@@ -52,7 +52,7 @@ impl Variable {
 }
 
 /// Returns the text for a variable.
-pub type Resolve<'a> = dyn FnMut(&Variable) -> Result<String, String> + 'a;
+pub type VariableResolver<'a> = dyn FnMut(&ClusterVariable) -> Result<String, String> + 'a;
 
 /// Replaces the variables in every string of a value, including keys. Inserted values are not searched for variables.
 ///
@@ -68,7 +68,7 @@ pub type Resolve<'a> = dyn FnMut(&Variable) -> Result<String, String> + 'a;
 /// The cluster has no such label or value, or the closing brace is missing.
 pub fn substitute(value: &Value, cluster: Cluster<'_>) -> Result<Value, String> {
     substitute_with(value, &mut |variable| {
-        variable.on(cluster).map(str::to_owned)
+        variable.value_for_cluster(cluster).map(str::to_owned)
     })
 }
 
@@ -76,9 +76,9 @@ pub fn substitute(value: &Value, cluster: Cluster<'_>) -> Result<Value, String> 
 ///
 /// # Errors
 /// `resolve` has failed, or a closing brace is missing.
-pub fn substitute_with(value: &Value, resolve: &mut Resolve<'_>) -> Result<Value, String> {
+pub fn substitute_with(value: &Value, resolve: &mut VariableResolver<'_>) -> Result<Value, String> {
     Ok(match value {
-        Value::String(text) => Value::String(in_text(text, resolve)?),
+        Value::String(text) => Value::String(substitute_in_text(text, resolve)?),
         Value::Array(items) => Value::Array(
             items
                 .iter()
@@ -88,7 +88,10 @@ pub fn substitute_with(value: &Value, resolve: &mut Resolve<'_>) -> Result<Value
         Value::Object(fields) => {
             let mut replaced = Map::new();
             for (key, field) in fields {
-                replaced.insert(in_text(key, resolve)?, substitute_with(field, resolve)?);
+                replaced.insert(
+                    substitute_in_text(key, resolve)?,
+                    substitute_with(field, resolve)?,
+                );
             }
             Value::Object(replaced)
         }
@@ -96,7 +99,7 @@ pub fn substitute_with(value: &Value, resolve: &mut Resolve<'_>) -> Result<Value
     })
 }
 
-fn in_text(text: &str, resolve: &mut Resolve<'_>) -> Result<String, String> {
+fn substitute_in_text(text: &str, resolve: &mut VariableResolver<'_>) -> Result<String, String> {
     let mut done = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = rest.find('$') {
@@ -111,7 +114,7 @@ fn in_text(text: &str, resolve: &mut Resolve<'_>) -> Result<String, String> {
         // `$$` is a literal `$`. An odd `$` that remains starts the variable.
         done.extend(std::iter::repeat_n('$', dollars / 2));
         if dollars % 2 == 1 {
-            let (variable, after) = variable(rest)?;
+            let (variable, after) = parse_variable(rest)?;
             done.push_str(&resolve(&variable)?);
             rest = after;
         }
@@ -121,13 +124,13 @@ fn in_text(text: &str, resolve: &mut Resolve<'_>) -> Result<String, String> {
 }
 
 /// Returns the variable at the start of `text`, and the text after it.
-fn variable(text: &str) -> Result<(Variable, &str), String> {
+fn parse_variable(text: &str) -> Result<(ClusterVariable, &str), String> {
     if let Some(after) = text.strip_prefix(NAME) {
-        return Ok((Variable::Name, after));
+        return Ok((ClusterVariable::Name, after));
     }
-    let (prefix, variable): (_, fn(String) -> Variable) = match text.starts_with(LABEL) {
-        true => (LABEL, Variable::Label),
-        false => (VALUE, Variable::Value),
+    let (prefix, variable): (_, fn(String) -> ClusterVariable) = match text.starts_with(LABEL) {
+        true => (LABEL, ClusterVariable::Label),
+        false => (VALUE, ClusterVariable::Value),
     };
     let (key, after) = text
         .strip_prefix(prefix)

@@ -1,6 +1,6 @@
 //! Chooses the variant of an Addon's render for one cluster, and fills in its variables.
 //!
-//! A render with `clusterValues` has a [`Table`] among its objects. An object that all variants share, and that has no
+//! A render with `clusterValues` has a [`VariantTable`] among its objects. An object that all variants share, and that has no
 //! placeholder, is stored as it is. Any other names its variants in the annotation `addons.windlass.dev/variants`.
 //! Earlier hubs reject the table's kind, so they never place all variants at once.
 
@@ -18,9 +18,9 @@ use windlass_status::digest::Digest;
 
 use crate::Cluster;
 use crate::fields::{self, annotation};
-use crate::generated::Generated;
+use crate::generated::GeneratedFields;
 use crate::manifest::Manifest;
-use crate::variables::Variable;
+use crate::variables::ClusterVariable;
 
 /// The placeholder for a digest of all of a cluster's variables.
 pub const CHECKSUM: &str = "wlvchecksumx";
@@ -28,15 +28,15 @@ const KIND: &str = "ClusterValues";
 
 /// The rules and the variants of one render. It is part of the version, so an old version chooses by its own rules.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Table {
+pub struct VariantTable {
     pub addon: String,
-    pub rules: Vec<Rule>,
+    pub rules: Vec<VariantRule>,
     pub variants: Vec<Variant>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Rule {
+pub struct VariantRule {
     pub name: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label_selector: Option<LabelSelector>,
@@ -46,29 +46,29 @@ pub struct Rule {
 pub struct Variant {
     /// Names of the rules that its clusters match.
     pub rules: Vec<String>,
-    pub variables: Vec<Variable>,
+    pub variables: Vec<ClusterVariable>,
     pub state: VariantState,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// Why the chart rejects the values of some clusters, by [`Filling::checksum`].
+    /// Why the chart rejects the values of some clusters, by [`PlaceholderValues::checksum`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub rejected: BTreeMap<String, String>,
 }
 
 /// The text for each placeholder on one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct Filling(BTreeMap<String, String>);
+pub struct PlaceholderValues(BTreeMap<String, String>);
 
 /// What one cluster gets of a render.
 #[derive(Serialize)]
-struct Choice {
+struct VariantChoice {
     variant: String,
-    filling: Filling,
+    filling: PlaceholderValues,
 }
 
 /// What Helm sees instead of a variable. It is valid wherever YAML and Kubernetes expect a name.
 #[must_use]
-pub fn placeholder(variable: &Variable) -> String {
+pub fn placeholder(variable: &ClusterVariable) -> String {
     let digest = Digest::of_bytes(variable.to_string().as_bytes()).to_string();
     format!("wlv{}x", &digest[..10])
 }
@@ -76,16 +76,20 @@ pub fn placeholder(variable: &Variable) -> String {
 /// False if filling in can't change an object.
 #[must_use]
 pub fn may_have_placeholder(object: &Value) -> bool {
-    Filling([("wlv".to_owned(), String::new())].into()).fill(object) != *object
+    PlaceholderValues([("wlv".to_owned(), String::new())].into()).fill_placeholders(object)
+        != *object
 }
 
 /// The names of the rules that a cluster matches.
 ///
 /// # Errors
 /// A selector is not valid.
-pub fn matching(rules: &[Rule], cluster: Cluster<'_>) -> Result<Vec<String>, String> {
+pub fn matching_rule_names(
+    rules: &[VariantRule],
+    cluster: Cluster<'_>,
+) -> Result<Vec<String>, String> {
     let mut names = Vec::new();
-    for Rule {
+    for VariantRule {
         name,
         label_selector,
     } in rules
@@ -99,13 +103,13 @@ pub fn matching(rules: &[Rule], cluster: Cluster<'_>) -> Result<Vec<String>, Str
     Ok(names)
 }
 
-impl Filling {
+impl PlaceholderValues {
     /// # Errors
     /// The cluster lacks a label or value, or one could break a configuration file that a string contains.
-    pub fn of(variables: &[Variable], cluster: Cluster<'_>) -> Result<Self, String> {
+    pub fn of(variables: &[ClusterVariable], cluster: Cluster<'_>) -> Result<Self, String> {
         let mut texts = BTreeMap::new();
         for variable in variables {
-            let text = variable.on(cluster)?;
+            let text = variable.value_for_cluster(cluster)?;
             if text.is_empty() || text.contains(|c: char| c.is_control() || "\"'\\".contains(c)) {
                 return Err(format!(
                     "the value of {variable} is empty, or has a line break, a quote or a backslash; change it on the \
@@ -133,25 +137,30 @@ impl Filling {
 
     /// Replaces the placeholders in strings and keys, and inside the `data` of a Secret.
     #[must_use]
-    pub fn fill(&self, object: &Value) -> Value {
-        let mut filled = self.in_value(object);
+    pub fn fill_placeholders(&self, object: &Value) -> Value {
+        let mut filled = self.substitute_in_value(object);
         if fields::is_secret(&filled) {
             let data = Vec::from_iter(fields::leaves(&filled["data"]).into_keys());
             for key in data {
-                fields::edit(&mut filled, &format!("/data{key}"), &|it| self.in_text(it));
+                fields::edit_text(&mut filled, &format!("/data{key}"), &|it| {
+                    self.substitute_in_text(it)
+                });
             }
         }
         filled
     }
 
-    fn in_value(&self, value: &Value) -> Value {
+    fn substitute_in_value(&self, value: &Value) -> Value {
         match value {
-            Value::String(text) => self.in_text(text).into(),
-            Value::Array(items) => items.iter().map(|it| self.in_value(it)).collect(),
+            Value::String(text) => self.substitute_in_text(text).into(),
+            Value::Array(items) => items
+                .iter()
+                .map(|it| self.substitute_in_value(it))
+                .collect(),
             Value::Object(fields) => {
                 let filled = fields.iter();
                 filled
-                    .map(|(key, it)| (self.in_text(key), self.in_value(it)))
+                    .map(|(key, it)| (self.substitute_in_text(key), self.substitute_in_value(it)))
                     .collect()
             }
             Value::Null | Value::Bool(_) | Value::Number(_) => value.clone(),
@@ -159,7 +168,7 @@ impl Filling {
     }
 
     /// One pass from left to right, so that an inserted value is never searched.
-    fn in_text(&self, mut rest: &str) -> String {
+    fn substitute_in_text(&self, mut rest: &str) -> String {
         let mut done = String::with_capacity(rest.len());
         while let Some(at) = rest.find("wlv") {
             done.push_str(&rest[..at]);
@@ -173,7 +182,7 @@ impl Filling {
     }
 }
 
-impl Table {
+impl VariantTable {
     /// The form in which an envelope stores the table.
     #[must_use]
     pub fn to_object(&self) -> Value {
@@ -192,7 +201,7 @@ impl Table {
     }
 
     /// The tables in the envelopes among some selected objects.
-    pub fn among<'a>(selected: impl Iterator<Item = &'a Arc<Manifest>>) -> Vec<Self> {
+    pub fn find_in_envelopes<'a>(selected: impl Iterator<Item = &'a Arc<Manifest>>) -> Vec<Self> {
         let envelopes = selected.filter(|it| fields::is_vouched(&it.object));
         let data = envelopes.filter_map(|it| it.object["data"].as_object());
         data.flat_map(|it| it.values())
@@ -202,19 +211,19 @@ impl Table {
 
     /// The tables among the manifests of an opened snapshot.
     #[must_use]
-    pub fn opened(manifests: &[Arc<Manifest>]) -> Vec<Self> {
+    pub fn find_in_manifests(manifests: &[Arc<Manifest>]) -> Vec<Self> {
         let vouched = manifests.iter().filter(|it| it.vouched);
         vouched.filter_map(|it| Self::of(&it.object)).collect()
     }
 
     /// What objects name a variant by. Several Addons can share a placement, so it depends on the Addon.
     #[must_use]
-    pub fn id(&self, rules: &[String]) -> String {
+    pub fn variant_id(&self, rules: &[String]) -> String {
         Digest::of_json(&json!([self.addon, rules])).to_string()[..12].to_owned()
     }
 
-    fn choose(&self, cluster: Cluster<'_>) -> Result<Choice, String> {
-        let rules = matching(&self.rules, cluster)?;
+    fn choose_variant(&self, cluster: Cluster<'_>) -> Result<VariantChoice, String> {
+        let rules = matching_rule_names(&self.rules, cluster)?;
         let name = variant_name(&rules);
         let absent = || {
             format!(
@@ -225,13 +234,13 @@ impl Table {
         };
         let variant = self.variants.iter().find(|it| it.rules == rules);
         let variant = variant.ok_or_else(absent)?;
-        let filling = Filling::of(&variant.variables, cluster)?;
+        let filling = PlaceholderValues::of(&variant.variables, cluster)?;
         if let Some(why) = variant.rejected.get(filling.checksum()) {
             return Err(format!("the chart rejects the cluster's values: {why}"));
         }
         match (variant.state, &variant.error) {
-            (VariantState::Rendered, _) => Ok(Choice {
-                variant: self.id(&rules),
+            (VariantState::Rendered, _) => Ok(VariantChoice {
+                variant: self.variant_id(&rules),
                 filling,
             }),
             (_, Some(error)) => Err(format!("variant {name} has failed: {error}")),
@@ -250,15 +259,19 @@ pub fn is_table(object: &Value) -> bool {
 
 /// Whether an object of a render belongs to a variant.
 #[must_use]
-pub fn is_in(object: &Value, variant: &str) -> bool {
+pub fn belongs_to_variant(object: &Value, variant: &str) -> bool {
     let named = annotation(object, keys::ADDON_VARIANTS);
     !is_table(object) && named.is_none_or(|all| all.split(' ').any(|it| it == variant))
 }
 
 /// Adds a cluster's variants and variables to the effects of its overrides ([`crate::effects`]).
-pub fn add_effects(tables: &[Table], cluster: Cluster<'_>, effects: &mut BTreeMap<String, String>) {
+pub fn add_effects(
+    tables: &[VariantTable],
+    cluster: Cluster<'_>,
+    effects: &mut BTreeMap<String, String>,
+) {
     for table in tables {
-        let digest = Digest::of_json(&json!(table.choose(cluster)));
+        let digest = Digest::of_json(&json!(table.choose_variant(cluster)));
         effects.insert(format!("variant {}", table.addon), digest.to_string());
     }
 }
@@ -267,21 +280,25 @@ pub fn add_effects(tables: &[Table], cluster: Cluster<'_>, effects: &mut BTreeMa
 ///
 /// # Errors
 /// The cluster lacks a label or value, or the version lacks its variant. That never means "no objects".
-pub fn choose(
+pub fn manifests_for_cluster(
     manifests: &Arc<[Arc<Manifest>]>,
     cluster: Cluster<'_>,
 ) -> Result<Arc<[Arc<Manifest>]>, String> {
     let is_own_table = |it: &Manifest| it.vouched && is_table(&it.object);
     let mut choices = Vec::new();
     for manifest in manifests.iter().filter(|it| is_own_table(it)) {
-        let table = Table::of(&manifest.object);
+        let table = VariantTable::of(&manifest.object);
         let choice = table.ok_or_else(|| "this hub can't read its clusterValues".to_owned());
-        choices.push(choice.and_then(|it| it.choose(cluster)).map_err(|why| {
-            format!(
-                "cluster {}, Addon {}: {why}",
-                cluster.name, manifest.id.name
-            )
-        })?);
+        choices.push(
+            choice
+                .and_then(|it| it.choose_variant(cluster))
+                .map_err(|why| {
+                    format!(
+                        "cluster {}, Addon {}: {why}",
+                        cluster.name, manifest.id.name
+                    )
+                })?,
+        );
     }
     if choices.is_empty() {
         return Ok(Arc::clone(manifests));
@@ -292,12 +309,12 @@ pub fn choose(
         }
         let choice = choices
             .iter()
-            .find(|it| is_in(&manifest.object, &it.variant))?;
-        let mut object = choice.filling.fill(&manifest.object);
+            .find(|it| belongs_to_variant(&manifest.object, &it.variant))?;
+        let mut object = choice.filling.fill_placeholders(&manifest.object);
         fields::unannotate(&mut object, keys::ADDON_VARIANTS);
         // A variable may be in the same field as a generated value.
-        if let Some(mut generated) = Generated::of(&object) {
-            generated.note_texts(&object);
+        if let Some(mut generated) = GeneratedFields::of(&object) {
+            generated.record_value_digests(&object);
             generated.write_to(&mut object);
         }
         Some(Arc::new(manifest.with_object(object)))

@@ -4,7 +4,7 @@
 use kube_core::DynamicObject;
 use serde_json::Value;
 
-use crate::data::Volumes;
+use crate::data::AffectedVolumes;
 use crate::deletion::{contains, is_container, is_workload};
 use crate::manifest::ManifestId;
 
@@ -46,7 +46,7 @@ impl Owner {
 
 /// A claim or a volume on a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Volume {
+pub struct VolumeOrClaim {
     /// The claim or volume.
     pub id: ManifestId,
     /// Its UID.
@@ -59,7 +59,7 @@ pub struct Volume {
     pub has_unknown_owners: bool,
 }
 
-impl Volume {
+impl VolumeOrClaim {
     /// Reads an object of the kind [`CLAIM`] or [`VOLUME`]. None if its data ends anyway: it is being deleted, or is
     /// the ephemeral volume of a Pod.
     #[must_use]
@@ -93,7 +93,7 @@ impl Volume {
 
 /// An object that may be deleted.
 #[derive(Clone, Copy, Debug)]
-pub struct Candidate<'a> {
+pub struct DeletionCandidate<'a> {
     /// The object.
     pub id: &'a ManifestId,
     /// Its UID on the cluster.
@@ -102,10 +102,10 @@ pub struct Candidate<'a> {
     pub object: &'a Value,
 }
 
-impl Candidate<'_> {
+impl DeletionCandidate<'_> {
     /// Whether a claim or volume is known to be deleted with the object.
     #[must_use]
-    pub fn takes(&self, volume: &Volume) -> bool {
+    pub fn cascades_to(&self, volume: &VolumeOrClaim) -> bool {
         let owners = volume.owners.iter().map(|owner| &owner.id);
         let mut ids = std::iter::once(&volume.id).chain(owners);
         let is_inside = is_container(self.id) && ids.any(|id| contains(self.id, self.object, id));
@@ -115,16 +115,21 @@ impl Candidate<'_> {
     /// What would be deleted with the object. If an owner can't be read, every workload or custom resource in the
     /// claim's namespace may be behind it.
     #[must_use]
-    pub fn volumes<'v>(&self, all: impl IntoIterator<Item = &'v Volume>) -> Volumes {
-        let may_take = |volume: &Volume| {
+    pub fn affected_volumes<'v>(
+        &self,
+        all: impl IntoIterator<Item = &'v VolumeOrClaim>,
+    ) -> AffectedVolumes {
+        let may_take = |volume: &VolumeOrClaim| {
             volume.has_unknown_owners
                 && is_workload(self.id)
                 && volume.id.namespace == self.id.namespace
         };
-        let taken = all.into_iter().filter(|it| self.takes(it) || may_take(it));
+        let taken = all
+            .into_iter()
+            .filter(|it| self.cascades_to(it) || may_take(it));
         let sorts = taken.map(|volume| match volume.is_bound {
-            true => Volumes::Bound,
-            false => Volumes::Unbound,
+            true => AffectedVolumes::Bound,
+            false => AffectedVolumes::Unbound,
         });
         sorts.max().unwrap_or_default()
     }
@@ -143,60 +148,66 @@ mod tests {
     use super::*;
     use crate::manifest::Manifest;
 
-    fn claim(change: impl FnOnce(&mut Value)) -> Option<Volume> {
+    fn claim(change: impl FnOnce(&mut Value)) -> Option<VolumeOrClaim> {
         let owner = json!({"apiVersion": "example.com/v1", "kind": "Database", "name": "main", "uid": "db"});
         let mut object = json!({"status": {"phase": "Bound"},
             "metadata": {"name": "main-1", "namespace": "shop", "uid": "claim", "ownerReferences": [owner]}});
         change(&mut object);
-        Volume::of(CLAIM, &serde_json::from_value(object).unwrap())
+        VolumeOrClaim::of(CLAIM, &serde_json::from_value(object).unwrap())
     }
 
     fn volumes(
-        volume: Option<&Volume>,
+        volume: Option<&VolumeOrClaim>,
         api_version: &str,
         kind: &str,
         name: &str,
         uid: &str,
-    ) -> Volumes {
+    ) -> AffectedVolumes {
         let namespace =
             (!["Namespace", "CustomResourceDefinition"].contains(&kind)).then_some("shop");
         let manifest = Manifest::of_snapshot(json!({"apiVersion": api_version, "kind": kind,
             "metadata": {"name": name, "namespace": namespace},
             "spec": {"group": "example.com", "names": {"kind": name}}}));
         let (id, object) = (&manifest.id, &manifest.object);
-        Candidate { id, uid, object }.volumes(volume)
+        DeletionCandidate { id, uid, object }.affected_volumes(volume)
     }
 
     #[test]
     fn a_claim_goes_with_its_owners_its_namespace_and_their_definition() {
         let (bound, crd) = (claim(|_| ()), "apiextensions.k8s.io/v1");
         for (api_version, kind, name, uid, expected) in [
-            ("v1", CLAIM, "main-1", "claim", Volumes::Bound),
-            ("example.com/v1", "Database", "main", "db", Volumes::Bound),
+            ("v1", CLAIM, "main-1", "claim", AffectedVolumes::Bound),
+            (
+                "example.com/v1",
+                "Database",
+                "main",
+                "db",
+                AffectedVolumes::Bound,
+            ),
             (
                 "example.com/v1",
                 "Database",
                 "main",
                 "recreated",
-                Volumes::None,
+                AffectedVolumes::None,
             ),
-            ("v1", "Namespace", "shop", "n", Volumes::Bound),
-            ("v1", "Namespace", "other", "n", Volumes::None),
+            ("v1", "Namespace", "shop", "n", AffectedVolumes::Bound),
+            ("v1", "Namespace", "other", "n", AffectedVolumes::None),
             (
                 crd,
                 "CustomResourceDefinition",
                 "Database",
                 "c",
-                Volumes::Bound,
+                AffectedVolumes::Bound,
             ),
             (
                 crd,
                 "CustomResourceDefinition",
                 "Backup",
                 "c",
-                Volumes::None,
+                AffectedVolumes::None,
             ),
-            ("v1", "ConfigMap", "shop", "c", Volumes::None),
+            ("v1", "ConfigMap", "shop", "c", AffectedVolumes::None),
         ] {
             let found = volumes(bound.as_ref(), api_version, kind, name, uid);
             assert_eq!(found, expected, "{kind} {name} {uid}");
@@ -206,19 +217,19 @@ mod tests {
     #[test]
     fn only_a_claim_with_a_lasting_volume_is_bound() {
         type Change = fn(&mut Value);
-        let rows: [(Change, Volumes); 4] = [
-            (|it| it["status"] = json!({}), Volumes::Unbound),
+        let rows: [(Change, AffectedVolumes); 4] = [
+            (|it| it["status"] = json!({}), AffectedVolumes::Unbound),
             (
                 |it| (it["status"], it["spec"]) = (json!({}), json!({"volumeName": "v"})),
-                Volumes::Bound,
+                AffectedVolumes::Bound,
             ),
             (
                 |it| it["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z"),
-                Volumes::None,
+                AffectedVolumes::None,
             ),
             (
                 |it| it["metadata"]["ownerReferences"][0]["kind"] = json!("Pod"),
-                Volumes::None,
+                AffectedVolumes::None,
             ),
         ];
         for (at, (change, expected)) in rows.into_iter().enumerate() {
@@ -232,7 +243,7 @@ mod tests {
         let mut volume = claim(|_| ()).unwrap();
         volume.has_unknown_owners = true;
         let of = |api_version, kind| volumes(Some(&volume), api_version, kind, "x", "x");
-        assert_eq!(of("example.com/v1", "Shop"), Volumes::Bound);
-        assert_eq!(of("v1", "ConfigMap"), Volumes::None);
+        assert_eq!(of("example.com/v1", "Shop"), AffectedVolumes::Bound);
+        assert_eq!(of("v1", "ConfigMap"), AffectedVolumes::None);
     }
 }

@@ -8,7 +8,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::registry::condition_types;
 use windlass_api::text;
 use windlass_render::Cluster;
-use windlass_render::variants::{Rule, matching};
+use windlass_render::variants::{VariantRule, matching_rule_names};
 use windlass_status::clock::deadline;
 use windlass_status::conditions::find;
 use windlass_status::duration;
@@ -86,13 +86,13 @@ pub fn details(addon: &ExtendedAddon, clusters: &[MemberCluster]) -> String {
         }));
     }
     if let Some(variants) = &addon.details.variants {
-        let rules = addon.options.values_rules().iter().map(|it| Rule {
+        let rules = addon.options.values_rules().iter().map(|it| VariantRule {
             name: it.name.clone(),
             label_selector: it.label_selector.clone(),
         });
         let rules = Vec::from_iter(rules);
         let matched = Vec::from_iter(clusters.iter().map(|it| {
-            matching(
+            matching_rule_names(
                 &rules,
                 Cluster {
                     name: "",

@@ -6,7 +6,9 @@ use windlass_api::hooks::HELM_HOOK;
 use windlass_api::registry::keys;
 use windlass_render::ObjectId;
 use windlass_render::fields::{annotate, annotation, unannotate};
-use windlass_render::hooks::{Phase, Trigger, runs, unique_name, words};
+use windlass_render::hooks::{
+    HookPhase, HookTrigger, is_runnable_kind, split_annotation_list, unique_name,
+};
 use windlass_render::manifest::Manifest;
 
 use super::RenderedObjectKey;
@@ -27,10 +29,14 @@ pub(super) struct HookTranslation {
 
 /// Gives a hook our annotations for the events that run. `source` is its template.
 pub(super) fn translate(object: &mut Value, policy: HookPolicy, source: &str) -> HookTranslation {
-    let events = Vec::from_iter(words(annotation(object, HELM_HOOK).unwrap_or_default()));
+    let events = Vec::from_iter(split_annotation_list(
+        annotation(object, HELM_HOOK).unwrap_or_default(),
+    ));
     let is_ordinary = events.is_empty();
-    let does_run = |event: &String| match (policy, Trigger::parse(event)) {
-        (HookPolicy::Skip, _) | (_, None) | (HookPolicy::Run, Some(Trigger::PRE_DELETE)) => false,
+    let does_run = |event: &String| match (policy, HookTrigger::parse(event)) {
+        (HookPolicy::Skip, _) | (_, None) | (HookPolicy::Run, Some(HookTrigger::PRE_DELETE)) => {
+            false
+        }
         (HookPolicy::Run | HookPolicy::RunWithDelete, Some(_)) => true,
     };
     let steps = events
@@ -72,7 +78,7 @@ pub(super) fn add_or_merge_object(objects: &mut Vec<Value>, mut new: Value) {
     };
     let ordinal = objects.len();
     let old = &mut objects[at];
-    if runs(&Manifest::of_snapshot(new.clone()).id) {
+    if is_runnable_kind(&Manifest::of_snapshot(new.clone()).id) {
         let hook = if is_hook(&new) { &mut new } else { old };
         let seed = json!([annotation(hook, keys::HOOK), ordinal]);
         hook["metadata"]["name"] = unique_name(&format!("{}-", key.name), &seed).into();
@@ -101,9 +107,9 @@ fn is_hook(object: &Value) -> bool {
 
 /// Applies an ordinary object at the time of its twin, which other hooks need.
 fn inherit_hook_timing(ordinary: &mut Value, hook: &Value) {
-    let is_early = |it: Trigger| it.phase == Phase::Pre && it != Trigger::PRE_DELETE;
-    let events = words(annotation(hook, keys::HOOK).unwrap_or_default());
-    let events = Vec::from_iter(events.filter(|it| Trigger::parse(it).is_some_and(is_early)));
+    let is_early = |it: HookTrigger| it.phase == HookPhase::Pre && it != HookTrigger::PRE_DELETE;
+    let events = split_annotation_list(annotation(hook, keys::HOOK).unwrap_or_default());
+    let events = Vec::from_iter(events.filter(|it| HookTrigger::parse(it).is_some_and(is_early)));
     if !events.is_empty() {
         annotate(ordinary, keys::HOOK, &events.join(","));
         annotate(

@@ -6,8 +6,10 @@ use serde_json::{Value, json};
 use windlass_api::addon::extended::{AddonStatusExtension, ValuesRule, VariantState, variant_name};
 use windlass_api::registry::reasons;
 use windlass_render::Cluster;
-use windlass_render::variables::{Variable, substitute_with};
-use windlass_render::variants::{Filling, Rule, Table, Variant, matching, placeholder};
+use windlass_render::variables::{ClusterVariable, substitute_with};
+use windlass_render::variants::{
+    PlaceholderValues, Variant, VariantRule, VariantTable, matching_rule_names, placeholder,
+};
 use windlass_status::Digest;
 
 use super::MOST_VARIANTS;
@@ -16,7 +18,7 @@ use crate::placed::{Outcome, Why};
 /// What the clusters need of an Addon.
 #[derive(Debug, Default)]
 pub struct FleetVariants {
-    pub(super) rules: Vec<Rule>,
+    pub(super) rules: Vec<VariantRule>,
     pub(super) groups: Vec<VariantGroup>,
 }
 
@@ -26,7 +28,7 @@ pub(super) struct VariantGroup {
     pub rules: Vec<String>,
     /// The values of those rules, with placeholders.
     pub values: Vec<Value>,
-    pub variables: Vec<Variable>,
+    pub variables: Vec<ClusterVariable>,
     /// Up to three clusters with different values. A chart may cut long ones, so the longest comes first.
     pub samples: Vec<SampleCluster>,
     clusters: usize,
@@ -37,7 +39,7 @@ pub(super) struct VariantGroup {
 #[derive(Debug)]
 pub(super) struct SampleCluster {
     pub cluster: String,
-    pub filling: Filling,
+    pub filling: PlaceholderValues,
 }
 
 impl FleetVariants {
@@ -62,14 +64,14 @@ impl FleetVariants {
                 &rule.name,
                 replaced.map_err(|why| invalid(format!("rule {}: {why}", rule.name)))?,
             );
-            fleet.rules.push(Rule {
+            fleet.rules.push(VariantRule {
                 name: rule.name.clone(),
                 label_selector: rule.label_selector.clone(),
             });
         }
         let mut members = BTreeMap::<_, Vec<_>>::new();
         for cluster in clusters.iter().filter(|_| !rules.is_empty()) {
-            let matched = matching(&fleet.rules, *cluster).map_err(invalid)?;
+            let matched = matching_rule_names(&fleet.rules, *cluster).map_err(invalid)?;
             members.entry(matched).or_default().push(*cluster);
         }
         if members.len() > MOST_VARIANTS {
@@ -97,7 +99,7 @@ impl FleetVariants {
     /// rule is the same if it has the same name, or else the same selector.
     pub(super) fn previous_variant<'t>(
         &self,
-        table: &'t Table,
+        table: &'t VariantTable,
         rules: &[String],
     ) -> Option<&'t Variant> {
         let fits = |variant: &&Variant| {
@@ -166,7 +168,7 @@ impl VariantGroup {
     fn of(
         rules: Vec<String>,
         values: Vec<Value>,
-        all: &BTreeSet<Variable>,
+        all: &BTreeSet<ClusterVariable>,
         mut clusters: Vec<Cluster<'_>>,
     ) -> Self {
         // A later rule may replace a variable, precisely because its clusters have no value for it.
@@ -186,7 +188,7 @@ impl VariantGroup {
             let length = |cluster| {
                 variables
                     .iter()
-                    .map(|it| it.on(cluster).map_or(0, str::len))
+                    .map(|it| it.value_for_cluster(cluster).map_or(0, str::len))
                     .sum::<usize>()
             };
             clusters.sort_by_cached_key(|it| (length(*it), it.name));
@@ -200,7 +202,7 @@ impl VariantGroup {
 
     fn take_sample<'a>(&mut self, candidates: impl Iterator<Item = &'a Cluster<'a>>) {
         for cluster in candidates {
-            match Filling::of(&self.variables, *cluster) {
+            match PlaceholderValues::of(&self.variables, *cluster) {
                 Ok(filling) if self.samples.iter().any(|it| it.filling == filling) => return,
                 Ok(filling) => {
                     return self.samples.push(SampleCluster {

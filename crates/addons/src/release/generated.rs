@@ -21,9 +21,10 @@ use windlass_api::hooks::HELM_HOOK;
 use windlass_api::text;
 use windlass_render::fields::{self, annotation, leaves};
 use windlass_render::generated::{
-    Generated, Live, Marked, Replacements, SHORTEST_COPIED, adapt, is_pem, short_digest,
+    GeneratedFields, LiveCounterpart, ObjectWithGeneratedFields, SHORTEST_COPIED, TextReplacements,
+    is_pem, preserve_live_values, short_digest,
 };
-use windlass_render::hooks::{Hook, words};
+use windlass_render::hooks::{Hook, split_annotation_list};
 use windlass_render::manifest::Manifest;
 
 use crate::manifests::RenderedObjectKey;
@@ -39,7 +40,7 @@ impl Rotations {
     pub fn of(options: &AddonSpecExtension, previous: &[Value]) -> Self {
         let mut made = BTreeMap::new();
         for object in previous {
-            if let Some(generated) = Generated::of(object) {
+            if let Some(generated) = GeneratedFields::of(object) {
                 let highest = made.entry(RenderedObjectKey::of(object)).or_default();
                 *highest = generated.rotation.max(*highest);
             }
@@ -98,7 +99,7 @@ struct RandomField {
 }
 
 impl RandomField {
-    /// See [`Generated::settings`]. None for a certificate or a time, whose words are equal in two runs by chance.
+    /// See [`GeneratedFields::settings`]. None for a certificate or a time, whose words are equal in two runs by chance.
     fn settings(&self) -> Option<String> {
         let words = |text| {
             let words = str::split(text, |it: char| {
@@ -128,7 +129,7 @@ pub(super) fn mark_generated_values(
     let mut marks = classify_random_fields(&random, &given_passwords(evidence.values));
     evidence.add_rotations(objects, &mut marks);
     for at in marks.keys() {
-        fields::store_strings(&mut objects[*at]);
+        fields::move_string_data_to_data(&mut objects[*at]);
     }
     evidence.check_rotation(objects, &marks)?;
     if random.iter().any(|it| it.is_source && !it.is_stable) {
@@ -158,7 +159,7 @@ impl VariantRuns<'_> {
 
     /// A Secret or ConfigMap keeps its number while the values set its password. Otherwise, removing that password from
     /// the values would repeat the rotation.
-    fn add_rotations(&self, objects: &[Value], marks: &mut BTreeMap<usize, Generated>) {
+    fn add_rotations(&self, objects: &[Value], marks: &mut BTreeMap<usize, GeneratedFields>) {
         for (at, object) in objects.iter().enumerate() {
             let number = self
                 .rotations
@@ -177,13 +178,13 @@ impl VariantRuns<'_> {
         }
     }
 
-    fn add_lineage(&self, object: &Value, mark: &mut Generated) {
+    fn add_lineage(&self, object: &Value, mark: &mut GeneratedFields) {
         if !mark.kept.is_empty() {
-            mark.note_texts(object);
+            mark.record_value_digests(object);
             let previous = self
                 .previous_object(object)
                 .filter(|it| !self.rotations.is_due(it));
-            let inherited = previous.and_then(Generated::of).map(|it| it.lineage);
+            let inherited = previous.and_then(GeneratedFields::of).map(|it| it.lineage);
             let inherited = inherited.filter(|it| !it.is_empty());
             mark.lineage = inherited.unwrap_or_else(|| short_digest(&json!(mark.digests)));
         }
@@ -193,13 +194,13 @@ impl VariantRuns<'_> {
     fn check_rotation(
         &self,
         objects: &[Value],
-        marks: &BTreeMap<usize, Generated>,
+        marks: &BTreeMap<usize, GeneratedFields>,
     ) -> Result<(), String> {
         let certified = marks.iter().filter(|(at, mark)| {
             let mut texts = mark
                 .kept
                 .iter()
-                .filter_map(|it| fields::text(&objects[**at], it));
+                .filter_map(|it| fields::decoded_text(&objects[**at], it));
             texts.any(|it| it.contains("-----BEGIN CERTIFICATE"))
         });
         let previous = certified.filter_map(|(at, _)| self.previous_object(&objects[*at]));
@@ -251,8 +252,8 @@ impl VariantRuns<'_> {
                 |it: &String| !it.starts_with("/metadata/") && !fields::is_pod_annotation(it);
             for pointer in leaves(&object).into_keys().filter(counts) {
                 let (Some(text), Some(other)) = (
-                    fields::text(&object, &pointer),
-                    fields::text(&other, &pointer),
+                    fields::decoded_text(&object, &pointer),
+                    fields::decoded_text(&other, &pointer),
                 ) else {
                     continue;
                 };
@@ -278,7 +279,7 @@ impl VariantRuns<'_> {
     fn reuse_previous_values(
         &self,
         objects: &mut [Value],
-        marks: &BTreeMap<usize, Generated>,
+        marks: &BTreeMap<usize, GeneratedFields>,
         random: &[RandomField],
     ) -> Result<(), String> {
         let marked = marks.iter().map(|(at, mark)| {
@@ -288,19 +289,19 @@ impl VariantRuns<'_> {
                 generated.derived.remove(&taken.pointer);
             }
             // The kept values stay, so a derived field with another digest has other inputs.
-            let recorded = previous.and_then(Generated::of);
+            let recorded = previous.and_then(GeneratedFields::of);
             generated.derived_from = recorded.map(|it| it.derived_from).unwrap_or_default();
-            Marked {
+            ObjectWithGeneratedFields {
                 object: objects[*at].clone(),
                 generated,
-                live: previous.map(|it| Live {
+                live: previous.map(|it| LiveCounterpart {
                     object: normalize_string_data(it),
                     is_ours: true,
                 }),
             }
         });
         let mut marked = Vec::from_iter(marked);
-        adapt(&mut marked)
+        preserve_live_values(&mut marked)
             .map_err(|why| format!("Clusters with the last render can't get this one: {why}"))?;
         for (at, marked) in marks.keys().zip(marked) {
             objects[*at] = marked.object;
@@ -312,13 +313,13 @@ impl VariantRuns<'_> {
 fn classify_random_fields(
     random: &[RandomField],
     given_passwords: &Value,
-) -> BTreeMap<usize, Generated> {
+) -> BTreeMap<usize, GeneratedFields> {
     let sources = Vec::from_iter(random.iter().filter(|it| it.is_source));
     let has_pem = sources.iter().any(|it| is_pem(&it.text));
     let is_blind = sources.iter().any(|it| !it.is_stable);
-    let mut marks = BTreeMap::<usize, Generated>::new();
+    let mut marks = BTreeMap::<usize, GeneratedFields>::new();
     for field in random.iter().filter(|_| !sources.is_empty()) {
-        let mut replacements = Replacements::default();
+        let mut replacements = TextReplacements::default();
         let is_inside = |it: &&&RandomField| !field.is_source || it.text.len() < field.text.len();
         for source in sources.iter().filter(is_inside) {
             replacements.add(&source.text, &source.other);
@@ -359,13 +360,14 @@ fn is_install_only(object: &Value) -> bool {
     let Some(events) = annotation(object, HELM_HOOK) else {
         return false;
     };
-    let hook = Hook::in_manifest(&Manifest::of_snapshot(object.clone()));
-    hook.is_some_and(|it| !it.is_transient()) && !words(events).any(|it| it.ends_with("-upgrade"))
+    let hook = Hook::from_manifest(&Manifest::of_snapshot(object.clone()));
+    hook.is_some_and(|it| !it.is_transient())
+        && !split_annotation_list(events).any(|it| it.ends_with("-upgrade"))
 }
 
 fn normalize_string_data(object: &Value) -> Value {
     let mut object = object.clone();
-    fields::store_strings(&mut object);
+    fields::move_string_data_to_data(&mut object);
     object
 }
 

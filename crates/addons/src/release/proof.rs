@@ -56,7 +56,7 @@ impl<'a> PlaceholderVerifier<'a> {
                 return Err(proof.failure(&format!("in the name or namespace of {id}"), &id));
             }
             for pointer in leaves(object).keys() {
-                let content = fields::text(object, pointer)
+                let content = fields::decoded_text(object, pointer)
                     .map(|it| certificate_text(&it))
                     .unwrap_or_default();
                 if !proof.variables_in(&content).is_empty() {
@@ -109,7 +109,10 @@ impl<'a> PlaceholderVerifier<'a> {
         first: &Value,
         real: &Value,
     ) -> Result<(), Outcome> {
-        let (filled, first) = (sample.filling.fill(object), sample.filling.fill(first));
+        let (filled, first) = (
+            sample.filling.fill_placeholders(object),
+            sample.filling.fill_placeholders(first),
+        );
         if filled == *real {
             return Ok(());
         }
@@ -139,7 +142,10 @@ impl<'a> PlaceholderVerifier<'a> {
                 ObjectId::of(object),
                 sample.cluster
             );
-            return Err(self.failure(&place, &fields::text(object, pointer).unwrap_or_default()));
+            return Err(self.failure(
+                &place,
+                &fields::decoded_text(object, pointer).unwrap_or_default(),
+            ));
         }
         Ok(())
     }
@@ -178,7 +184,7 @@ fn certificate_text(text: &str) -> String {
     let blocks = text
         .split("-----")
         .filter(|_| is_pem(text))
-        .filter_map(fields::decode_bytes);
+        .filter_map(fields::decode_base64_bytes);
     blocks
         .map(|it| String::from_utf8_lossy(&it).into_owned())
         .collect()
@@ -214,7 +220,7 @@ pub(super) fn add_variables_to_checksums(
             .iter_mut()
             .filter(|it| RenderedObjectKey::of(it) == field.object)
         {
-            fields::edit(object, &field.pointer, &|it| format!("{it}-{CHECKSUM}"));
+            fields::edit_text(object, &field.pointer, &|it| format!("{it}-{CHECKSUM}"));
         }
     }
 }

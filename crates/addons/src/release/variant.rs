@@ -72,7 +72,8 @@ impl VariantRenderer<'_> {
     ) -> Result<BTreeMap<String, String>, Outcome> {
         let mut rejected = BTreeMap::new();
         for sample @ SampleCluster { cluster, filling } in samples {
-            let fill = |all: &[Value]| Vec::from_iter(all.iter().map(|it| filling.fill(it)));
+            let fill =
+                |all: &[Value]| Vec::from_iter(all.iter().map(|it| filling.fill_placeholders(it)));
             let (values, existing) = (fill(base.values), fill(base.existing));
             match self
                 .run(HelmRunOptions {
@@ -191,7 +192,7 @@ fn check_hooks(objects: &[Value]) -> Result<(), Outcome> {
         .iter()
         .filter(|it| !it["metadata"]["annotations"][keys::HOOK].is_null());
     let manifests = Vec::from_iter(annotated.map(|it| Arc::new(Manifest::of_snapshot(it.clone()))));
-    hooks::check(&manifests)
+    hooks::validate_hooks(&manifests)
         .map_err(|why| refused_outcome(RenderFault::ObjectRejected.reason(), why))
 }
 

@@ -124,7 +124,7 @@ impl LookupServer {
         for encoded in data.filter_map(Value::as_str) {
             let forms = [encoded.to_owned()]
                 .into_iter()
-                .chain(fields::decode(encoded));
+                .chain(fields::decode_base64_text(encoded));
             for text in forms.filter(|it| it.len() >= SHORTEST_COPIED) {
                 error = error.replace(&text, "(hidden)");
             }
@@ -136,7 +136,7 @@ impl LookupServer {
 /// An object as Helm would have installed it. Charts check these marks before they trust an object.
 fn as_installed(object: &Value, request: &RenderRequest) -> Value {
     let mut object = object.clone();
-    fields::store_strings(&mut object);
+    fields::move_string_data_to_data(&mut object);
     unannotate(&mut object, keys::GENERATED);
     annotate(&mut object, "meta.helm.sh/release-name", &request.release);
     annotate(

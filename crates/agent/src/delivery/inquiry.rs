@@ -23,10 +23,10 @@ use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection};
 use windlass_render::hooks::HookReport;
-use windlass_render::hooks::record::Direction;
+use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::ReplicaReport;
-use windlass_render::revision::Counts;
+use windlass_render::revision::ReplicaCountsRevision;
 
 /// How long after a question its answer is current. Each late answer doubles this, so that objects are removed even if
 /// the hub or the member is slow.
@@ -177,8 +177,8 @@ impl AnsweredHubFacts {
 pub(super) struct HubAnswerReferences {
     placement: ObjectKey,
     protection: Protection,
-    counts: Option<Counts>,
-    direction: Direction,
+    counts: Option<ReplicaCountsRevision>,
+    direction: RolloutDirection,
     skips_delete_hooks: bool,
     allows_recreation: bool,
     related: Vec<ManifestId>,
@@ -199,7 +199,7 @@ impl HubAnswerReferences {
             counts: version.and_then(|it| it.counts.clone()),
             direction: version
                 .and_then(|it| it.direction)
-                .unwrap_or(Direction::Forward),
+                .unwrap_or(RolloutDirection::Forward),
             skips_delete_hooks: order.skips_delete_hooks,
             allows_recreation: version.is_some_and(|it| it.allows_recreation),
             related: version.map(|it| it.related.clone()).unwrap_or_default(),
@@ -263,7 +263,7 @@ impl Demand for HubAnswerReferences {
         self.needs.lock().data = Some(report);
     }
 
-    fn counts(&self) -> Option<&Counts> {
+    fn counts(&self) -> Option<&ReplicaCountsRevision> {
         self.counts.as_ref()
     }
 
@@ -271,7 +271,7 @@ impl Demand for HubAnswerReferences {
         self.needs.lock().replicas = Some(report).filter(|it| *it != ReplicaReport::default());
     }
 
-    fn direction(&self) -> Direction {
+    fn direction(&self) -> RolloutDirection {
         self.direction
     }
 

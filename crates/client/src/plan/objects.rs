@@ -19,7 +19,7 @@ use windlass_member::merge::three_way;
 use windlass_member::object::as_json;
 use windlass_member::schema::Schema;
 use windlass_plan::selection::proposed::{VERSION, kind_of};
-use windlass_render::fields::store_strings;
+use windlass_render::fields::move_string_data_to_data;
 use windlass_render::manifest::Manifest;
 use windlass_render::{ObjectId, is_cluster_scoped};
 use windlass_status::digest::Digest;
@@ -103,7 +103,7 @@ impl DryRunApplier<'_> {
         mut manifest: Value,
         crds: &[Value],
     ) -> Result<ObjectPrediction, ApiError> {
-        store_strings(&mut manifest);
+        move_string_data_to_data(&mut manifest);
         let id = Manifest::of_snapshot(json!({
             "apiVersion": manifest["apiVersion"], "kind": manifest["kind"], "metadata": manifest["metadata"],
         }))
@@ -170,7 +170,7 @@ impl DryRunApplier<'_> {
     ) -> Result<ObjectPrediction, ApiError> {
         let (wanted, before) = (Manifest::of_snapshot(manifest), as_json(&live));
         let (schema, mut last) = (Schema::of(&wanted.id), last_applied_by_tools(&live));
-        last.iter_mut().for_each(store_strings);
+        last.iter_mut().for_each(move_string_data_to_data);
         let mut merged = three_way(schema, last.as_ref(), &before, &wanted.object);
         if merged == before {
             return Ok(ObjectPrediction::Exactly(live));

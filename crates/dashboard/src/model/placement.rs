@@ -18,7 +18,7 @@ use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::binding_status::running;
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_status::conditions::find;
 use windlass_status::freshness::{Freshness, lag};
 use windlass_status::processing::reachable_since;
@@ -268,7 +268,7 @@ impl PlacementWithEntries {
             .collect();
         let leaving = leaving.into_iter().filter(|binding| {
             !binding.spec.resource_snapshot_name.is_empty()
-                && !only_retains(binding)
+                && !is_only_retaining_data(binding)
                 && known.insert(&binding.spec.target_cluster)
         });
         let leaving = leaving

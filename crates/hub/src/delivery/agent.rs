@@ -163,7 +163,7 @@ impl Delivery {
         version.ignored = ignored(sending.placement);
         version.counts = sending.replica_counts();
         version.direction =
-            hooks::any(&sending.manifests).then(|| rollout_direction(sending.binding));
+            hooks::has_hooks(&sending.manifests).then(|| rollout_direction(sending.binding));
         version.allows_recreation = removal::allows_recreation(sending.placement);
         version.related = self.missing_related_objects(sending);
         version.health_rules = sending.rules.agent_rules();

@@ -8,7 +8,7 @@ use windlass_api::ObjectKey;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
-use windlass_render::data::{DataRecord, DataReport, Retained};
+use windlass_render::data::{DataRecord, DataReport, RetainedObject};
 use windlass_status::transitions::Transition;
 
 use super::{Delivery, placement_key_of};
@@ -25,12 +25,12 @@ impl Delivery {
             return Ok(Cow::Borrowed(binding));
         };
         let previous = DataRecord::of(binding);
-        let record = report.update(&previous, self.retention);
+        let record = report.updated_record(&previous, self.retention);
         if record == previous {
             return Ok(Cow::Borrowed(binding));
         }
         let mut changed = binding.clone();
-        match record.text() {
+        match record.to_annotation() {
             Some(text) => changed
                 .annotations_mut()
                 .insert(keys::DATA.to_owned(), text),
@@ -38,7 +38,7 @@ impl Delivery {
         };
         let live = self.writer.replace(&changed).await?;
         self.world.bindings.observe(live.clone());
-        let is_known = |new: &&Retained| {
+        let is_known = |new: &&RetainedObject| {
             let mut known = previous.retained.iter();
             known.any(|old| old.id == new.id && old.since == new.since)
         };
@@ -49,7 +49,7 @@ impl Delivery {
         Ok(Cow::Owned(live))
     }
 
-    fn report_retained_object(&self, binding: &Binding, retained: &Retained) {
+    fn report_retained_object(&self, binding: &Binding, retained: &RetainedObject) {
         let cluster = &binding.spec.target_cluster;
         let note = format!(
             "No longer placed on cluster {cluster}: {}",

@@ -29,11 +29,11 @@ use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::hooks::HookReport;
-use windlass_render::hooks::record::Direction;
+use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::Parent;
 use windlass_render::replicas::ReplicaReport;
-use windlass_render::revision::Counts;
+use windlass_render::revision::ReplicaCountsRevision;
 
 pub(super) use self::watched::LastPlacementCacheCheck;
 use super::hooks::rollout_direction;
@@ -53,7 +53,7 @@ pub(super) struct HubReferenceLookup {
     binding: Arc<Binding>,
     placement: ObjectKey,
     occasion: DropTrigger,
-    counts: Option<Counts>,
+    counts: Option<ReplicaCountsRevision>,
     data: Mutex<Option<DataReport>>,
     replicas: Mutex<ReplicaReport>,
     hooks: Mutex<Option<HookReport>>,
@@ -298,7 +298,7 @@ impl Demand for HubReferenceLookup {
     fn deleted(&self, permit: &Permit) {
         let world = &self.delivery.world;
         let placement = world.placements.get(&self.placement);
-        for (id, uid) in permit.claims() {
+        for (id, uid) in permit.deleted_volume_claims() {
             let observer = &world.observer;
             observer.report_pvc_deleted(
                 placement.as_deref(),
@@ -314,7 +314,7 @@ impl Demand for HubReferenceLookup {
         *self.data.lock() = Some(report);
     }
 
-    fn counts(&self) -> Option<&Counts> {
+    fn counts(&self) -> Option<&ReplicaCountsRevision> {
         self.counts.as_ref()
     }
 
@@ -322,7 +322,7 @@ impl Demand for HubReferenceLookup {
         *self.replicas.lock() = report;
     }
 
-    fn direction(&self) -> Direction {
+    fn direction(&self) -> RolloutDirection {
         rollout_direction(&self.binding)
     }
 

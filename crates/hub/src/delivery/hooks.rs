@@ -11,7 +11,7 @@ use windlass_plan::binding_status::clock::About;
 use windlass_plan::record::ROLLED_BACK;
 use windlass_plan::render::Refusal;
 use windlass_plan::works::agent::supports_hooks;
-use windlass_render::hooks::record::Direction;
+use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::{generated, hooks};
 use windlass_status::defaults::EffectiveApply;
 
@@ -22,10 +22,10 @@ use crate::worker::Next;
 /// How often to check whether an agent was upgraded. Its heartbeats trigger no binding.
 const RECHECK: Duration = Duration::from_secs(15);
 
-pub(super) fn rollout_direction(binding: &Binding) -> Direction {
+pub(super) fn rollout_direction(binding: &Binding) -> RolloutDirection {
     match ROLLED_BACK.get(binding) {
-        Some(_) => Direction::Back,
-        None => Direction::Forward,
+        Some(_) => RolloutDirection::Back,
+        None => RolloutDirection::Forward,
     }
 }
 
@@ -52,7 +52,7 @@ impl Delivery {
         kind: DeliveryKind,
     ) -> Result<Option<Next>, ApiError> {
         let cluster = &sending.binding.spec.target_cluster;
-        if self.can_run_hooks(cluster, kind) || !hooks::any(&sending.manifests) {
+        if self.can_run_hooks(cluster, kind) || !hooks::has_hooks(&sending.manifests) {
             return Ok(None);
         }
         let why = format!(
@@ -90,7 +90,7 @@ impl Delivery {
         let mut apply = EffectiveApply::of(spec.apply_strategy.as_ref());
         if apply.when_to_take_over != WhenToTakeOver::Always
             || self.can_run_hooks(&spec.target_cluster, kind)
-            || !generated::any(&sending.manifests)
+            || !generated::has_generated_fields(&sending.manifests)
         {
             return spec.apply_strategy.clone();
         }

@@ -18,7 +18,7 @@ use windlass_plan::works::plan::{DesiredWorks, Group};
 use windlass_plan::works::retain::is_reported;
 use windlass_plan::works::withheld::is_refused;
 use windlass_plan::{removal, report_back};
-use windlass_render::data::Remains;
+use windlass_render::data::RemainingObjectsState;
 use windlass_render::deletion::Hold;
 use windlass_render::manifest::Manifest;
 use windlass_render::report::ManifestOutcome;
@@ -221,10 +221,10 @@ impl Delivery {
         // Until the agent has seen the smaller Works, the app may still run.
         let is_shrunk = verdicts.permits.is_empty() && works.iter().all(|work| is_reported(work));
         let remains = match blocking {
-            None => is_shrunk.then_some(Remains::Retained),
+            None => is_shrunk.then_some(RemainingObjectsState::Retained),
             Some(_) => holds()
                 .any(|(_, hold)| matches!(hold, Hold::Placed(_)))
-                .then_some(Remains::Shared),
+                .then_some(RemainingObjectsState::Shared),
         };
         let binding = &*self
             .record_data(binding, Some(&verdicts.data_report(remains)))

@@ -16,10 +16,12 @@ use windlass_member::demand::Demand;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
-use windlass_render::data::{DataRecord, DataReport, Dropped, Holdings, Remains, Retained};
+use windlass_render::data::{
+    DataRecord, DataReport, DroppedObjects, RemainingObjectsState, RetainedObject, VolumeInventory,
+};
 use windlass_render::deletion::facts::{DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts};
 use windlass_render::deletion::{
-    Cause, Contents, Hold, Permit, Rollout, Verdict, is_container, verdict,
+    Cause, Contents, Hold, Permit, Rollout, Verdict, decide_deletion, is_container,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -43,7 +45,7 @@ pub(super) struct DeletionVerdicts {
     /// The objects in `staying` that stay permanently, without a placement.
     pub kept: Vec<ManifestId>,
     /// The objects in `staying` that hold data, and stay until a deadline.
-    pub retained: Vec<Retained>,
+    pub retained: Vec<RetainedObject>,
     /// The objects whose deletion is only postponed, with the reason.
     pub holds: Vec<(ManifestId, Hold)>,
     /// The manifests that stay permanently or for a long time, with the reason.
@@ -78,14 +80,14 @@ impl Delivery {
             }
             let has_staying = contents == Contents::Staying;
             let (mut holds, mut retained) = (verdicts.holds.iter(), verdicts.retained.iter());
-            let verdict = verdict(&DeletionFacts {
+            let verdict = decide_deletion(&DeletionFacts {
                 object: ObjectFacts::of(id, &manifest.object),
                 placement: demand.placement(),
                 protection: demand.protection(),
                 hub: assessment.into(),
                 // This agent reports no owners, claims or Pods. Waiting for them would block every deletion.
                 owners: OwnerFacts::ASSUMED,
-                survey: SurveyFacts::assumed(
+                survey: SurveyFacts::without_survey(
                     retain::volumes_deleted_with(manifest, &verdicts.staying),
                     contents,
                 ),
@@ -136,16 +138,16 @@ pub(super) const fn is_retention(hold: &Hold) -> bool {
 
 impl DeletionVerdicts {
     /// What is retained. `remains` is what is left of a removal.
-    pub fn data_report(&self, remains: Option<Remains>) -> DataReport {
+    pub fn data_report(&self, remains: Option<RemainingObjectsState>) -> DataReport {
         DataReport {
             holdings: None,
-            dropped: Some(Dropped::new(self.retained.clone(), remains)),
+            dropped: Some(DroppedObjects::new(self.retained.clone(), remains)),
         }
     }
 
     /// What is retained, and what would be. Without that record, a preview can't know whether the hub retains at all.
     pub fn report_with_holders(&self, works: &DesiredWorks, binding: &Binding) -> DataReport {
-        let holdings = Holdings {
+        let holdings = VolumeInventory {
             holders: retain::holders(works),
             // Moves decide by this, and only a cluster can report it.
             has_volumes: DataRecord::of(binding).has_volumes,
@@ -206,7 +208,7 @@ impl DeletionVerdicts {
                     Hold::Wanted | Hold::Placed(_) => Some(AGAIN),
                     Hold::Retained { since, until } => {
                         let id = id.clone();
-                        self.retained.push(Retained { id, since, until });
+                        self.retained.push(RetainedObject { id, since, until });
                         let left = Duration::try_from(until.duration_since(clock::now()));
                         Some(left.unwrap_or_default() + Duration::from_secs(1))
                     }

@@ -471,7 +471,7 @@ fn status_without_migrating(cluster: &MemberCluster) -> Option<MemberClusterStat
 /// so no migration waits for it.
 fn is_taken_over(binding: &Binding, has_works: bool, is_applied: bool) -> bool {
     if binding.metadata.deletion_timestamp.is_some() {
-        return !has_works || windlass_render::data::only_retains(binding);
+        return !has_works || windlass_render::data::is_only_retaining_data(binding);
     }
     is_applied
 }

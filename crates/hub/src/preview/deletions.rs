@@ -2,7 +2,7 @@
 //! them.
 //!
 //! [`read`] asks the hub, and no cluster. `dropped` compares what the bindings have delivered with the end of the
-//! rollout. The verdicts come from [`verdict`], as in the hub.
+//! rollout. The verdicts come from [`decide_deletion`], as in the hub.
 
 #[doc(hidden)]
 pub mod changes;
@@ -24,7 +24,8 @@ use windlass_plan::identifier::identifier_of;
 use windlass_plan::works::retain::{contains, expected_contents};
 use windlass_render::deletion::facts::{DeletionFacts, HubFacts, SurveyFacts};
 use windlass_render::deletion::{
-    Cause, Contents, Hold, Protection, Verdict, Want, is_container, is_job, is_kept, verdict,
+    Cause, Contents, Hold, Protection, Verdict, Want, decide_deletion, is_container, is_job,
+    is_kept,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -209,7 +210,8 @@ fn decide_deletions(
                 true => container_contents(manifest, loss, &all),
                 false => Contents::Unknown,
             };
-            let survey = SurveyFacts::assumed(loss.data.volumes(manifest, &staying), contents);
+            let survey =
+                SurveyFacts::without_survey(loss.data.volumes(manifest, &staying), contents);
             let facts = loss.data.deletion_facts(&key, manifest, hub, survey);
             let (effect, span) = deletion_effect(dropped, &facts);
             staying.extend((effect.action != Action::Delete).then_some(id));
@@ -283,7 +285,7 @@ fn deletion_effect(
     dropped: &DroppedObject,
     facts: &DeletionFacts<'_>,
 ) -> (Effect, Option<RetentionSpan>) {
-    let verdict = verdict(facts);
+    let verdict = decide_deletion(facts);
     let (action, detail) = match (&verdict, &dropped.waits) {
         (Verdict::Delete(_), _) if dropped.cause == Cause::Replaced => (Action::Recreate, None),
         (Verdict::Delete(_) | Verdict::Retain { .. }, Some(waits)) => {
@@ -296,7 +298,7 @@ fn deletion_effect(
         (Verdict::HandOver(heir), _) => {
             (Action::HandOver, Some(format!("placement {heir} wants it")))
         }
-        (Verdict::Release, _) => (Action::Keep, Some(facts.why_released().to_owned())),
+        (Verdict::Release, _) => (Action::Keep, Some(facts.why_orphaned().to_owned())),
         (Verdict::Hold(hold), _) => (Action::Hold, Some(hold_message(hold, facts))),
         _ => (Action::Delete, None),
     };

@@ -10,7 +10,7 @@ use windlass_api::scoped::Binding;
 use windlass_plan::overrides::resolved::Lists;
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::removal::{selected, skips_delete_hooks, wants_abandon};
-use windlass_render::hooks::{Event, Hook, Phase, Trigger};
+use windlass_render::hooks::{Hook, HookEvent, HookPhase, HookTrigger};
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
 
@@ -74,11 +74,11 @@ pub fn preview_hooks(live: &HubState) -> Vec<HookGroup> {
     );
     for &cluster in wanted.union(&bound.keys().copied().collect()) {
         let event = match bound.get(cluster) {
-            None => Some(Event::Install),
+            None => Some(HookEvent::Install),
             Some(binding) if wanted.contains(cluster) => {
-                is_behind(binding).then_some(Event::Upgrade)
+                is_behind(binding).then_some(HookEvent::Upgrade)
             }
-            Some(_) => runs_delete_hooks.then_some(Event::Delete),
+            Some(_) => runs_delete_hooks.then_some(HookEvent::Delete),
         };
         let manifests = || {
             variants::render_for_cluster(
@@ -102,15 +102,15 @@ pub fn preview_hooks(live: &HubState) -> Vec<HookGroup> {
     )
 }
 
-fn hook_steps(manifests: &[Arc<Manifest>], event: Event) -> Vec<HookStep> {
+fn hook_steps(manifests: &[Arc<Manifest>], event: HookEvent) -> Vec<HookStep> {
     let mut hooks = Vec::from_iter(
         manifests
             .iter()
-            .filter_map(|it| Some((Hook::in_manifest(it)?, &it.id))),
+            .filter_map(|it| Some((Hook::from_manifest(it)?, &it.id))),
     );
-    hooks.stable_sort_by_key(|(hook, id)| hook.position(id));
+    hooks.stable_sort_by_key(|(hook, id)| hook.sort_key(id));
     let mut steps = Vec::new();
-    for at in [Phase::Pre, Phase::Post].map(|phase| Trigger::new(phase, event)) {
+    for at in [HookPhase::Pre, HookPhase::Post].map(|phase| HookTrigger::new(phase, event)) {
         let due = hooks.iter().filter(|(hook, _)| hook.is_due(at));
         steps.extend(due.map(|(_, id)| HookStep {
             event: at.to_string(),

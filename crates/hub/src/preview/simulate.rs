@@ -23,7 +23,7 @@ use windlass_plan::planner::protection::holds_deselected;
 use windlass_plan::planner::{self, Plan, PlannerInput, forecast};
 use windlass_plan::render::Refusal;
 use windlass_plan::snapshots::LatestSnapshot;
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
@@ -297,7 +297,7 @@ impl Simulation {
         // A reachable cluster completes a removal at once. A cluster outside the fleet has nothing to remove.
         self.bindings.retain(|_, binding| {
             binding.metadata.deletion_timestamp.is_none()
-                || !only_retains(binding)
+                || !is_only_retaining_data(binding)
                     && self
                         .picture
                         .unreachable

@@ -23,7 +23,7 @@ impl Pull {
         manifests: &[Arc<Manifest>],
     ) -> Result<Result<Vec<Arc<Manifest>>, String>, ApiError> {
         let mut works = Vec::new();
-        if manifests.iter().any(|it| is_refused(it)) || generated::any(manifests) {
+        if manifests.iter().any(|it| is_refused(it)) || generated::has_generated_fields(manifests) {
             for known in self.caches.works_of(cluster, placement) {
                 let (namespace, name) = (known.namespace(), known.name_any());
                 works.extend(self.writer.get::<Work>(namespace.as_deref(), &name).await?);

@@ -16,7 +16,7 @@ use windlass_plan::selection::matcher::{Choice, Term, is_namespace};
 use windlass_plan::selection::proposed;
 use windlass_plan::selection::rules::is_endpoints;
 use windlass_render::manifest::ManifestId;
-use windlass_render::way_into;
+use windlass_render::reserved_namespace_advice;
 
 use super::watches::WatchReliability;
 use super::{ResourcesInner, api_service_kind, crd_kind};
@@ -123,7 +123,7 @@ impl<'a> SelectionAttempt<'a> {
         {
             return Err(SelectError::User(format!(
                 "namespace {own} is reserved, so nothing can be placed from it; {}",
-                way_into(own)
+                reserved_namespace_advice(own)
             )));
         }
         let (terms, denied): (Vec<Term>, Vec<Term>) = terms
@@ -292,7 +292,7 @@ impl<'a> SelectionAttempt<'a> {
         Err(SelectError::User(format!(
             "{term}: namespace {namespace} is reserved and can't be placed; select other namespaces by name or by \
              labels; {}",
-            way_into(namespace)
+            reserved_namespace_advice(namespace)
         )))
     }
 

@@ -14,7 +14,7 @@ use windlass_api::{ObjectKey, labels, text};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Unreadable, Writer};
 use windlass_plan::planner::retention;
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_scheduler::tolerates;
 use windlass_status::defaults::placement_type;
 use windlass_views::table::line;
@@ -271,7 +271,7 @@ async fn list_cluster_bindings(
         .retain(|binding| binding.spec.target_cluster == cluster);
     for binding in found
         .objects
-        .extract_if(.., |binding| only_retains(binding))
+        .extract_if(.., |binding| is_only_retaining_data(binding))
     {
         survey.add_retaining_binding(binding);
     }

@@ -19,7 +19,7 @@ use windlass_plan::catalog::Catalog;
 use windlass_plan::demand::{Reach, reach};
 use windlass_plan::owner::placement_of;
 use windlass_plan::works::names;
-use windlass_render::data::Retention;
+use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::manifest::ManifestId;
@@ -116,7 +116,7 @@ impl Demand for NewOwnerCandidates {
                 wants: self.references_to(id),
                 is_kept: false,
                 keeps_inherited: false,
-                retention: Retention::Off,
+                retention: DataRetention::Off,
                 is_deleted_on_hub: false,
             })
         };

@@ -6,7 +6,7 @@ use windlass_api::scoped::Binding;
 use windlass_client::suggest;
 use windlass_plan::binding_status::kept::{VERSION_KEPT, kept_record};
 use windlass_plan::owner::{named_by, placement_of};
-use windlass_render::revision::{Counts, Record, Revision};
+use windlass_render::revision::{Record, ReplicaCountsRevision, Revision};
 use windlass_status::conditions::find;
 
 /// A cluster that keeps a placement version that the hub does not know.
@@ -64,7 +64,7 @@ pub fn choose_source_cluster<'a>(
         .ok_or_else(|| "no cluster keeps a version".to_owned())?;
     // Shares of divided replicas differ by design.
     let is_share = |it: &ClusterKeptVersion| {
-        Counts::of(&it.record).is_some()
+        ReplicaCountsRevision::of(&it.record).is_some()
             && it.content_record().digest.is_some()
             && named_by(&it.binding.spec).is_empty()
     };

@@ -9,12 +9,12 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused;
-use windlass_render::data::Volumes;
-use windlass_render::deletion::facts::{SurveyFacts, Surveyed};
-use windlass_render::deletion::{Contents, holds_data, is_container, is_definition, is_workload};
+use windlass_render::data::AffectedVolumes;
+use windlass_render::deletion::facts::{SurveyFacts, SurveyedFact};
+use windlass_render::deletion::{Contents, holds_data, is_container, is_crd, is_workload};
 use windlass_render::manifest::ManifestId;
 use windlass_render::pods;
-use windlass_render::volumes::{CLAIM, Candidate, Owner, VOLUME, Volume, is_volume};
+use windlass_render::volumes::{CLAIM, DeletionCandidate, Owner, VOLUME, VolumeOrClaim, is_volume};
 
 use crate::client::connection::{KnownOwners, MemberApiConnection};
 use crate::rules::marks::OWNER_KIND;
@@ -59,7 +59,7 @@ impl<'a> DeletionSurvey<'a> {
     ) -> Result<SurveyFacts, ApiError> {
         let uid = live.metadata.uid.as_deref().unwrap_or_default();
         let object = &live.data;
-        let candidate = Candidate { id, uid, object };
+        let candidate = DeletionCandidate { id, uid, object };
         let Some(mut all) = none_if_refused(self.candidate_volumes(id, live).await)? else {
             // The hub's rights on the cluster are limited, so only the kind can tell.
             return Ok(assume_volumes_by_kind(id, live));
@@ -67,18 +67,20 @@ impl<'a> DeletionSurvey<'a> {
         // Tracing for a ClusterRole would read the owners of every claim on the cluster.
         let reach = match id.namespace {
             Some(_) => Some(OwnerTraceDepth::Owners),
-            None => (is_definition(id) || is_workload(id)).then_some(OwnerTraceDepth::Containers),
+            None => (is_crd(id) || is_workload(id)).then_some(OwnerTraceDepth::Containers),
         };
         if let Some(reach) = reach {
             let _turn = self.turn.lock().await;
-            for volume in all.iter_mut().filter(|it| !candidate.takes(it)) {
+            for volume in all.iter_mut().filter(|it| !candidate.cascades_to(it)) {
                 trace_volume_owners(self.connection, volume, reach, &self.owners, |_| false)
                     .await?;
             }
         }
-        let others = all.iter().filter(|it| it.uid != uid && candidate.takes(it));
+        let others = all
+            .iter()
+            .filter(|it| it.uid != uid && candidate.cascades_to(it));
         let claims = others.map(|it| (it.id.clone(), it.uid.clone())).collect();
-        Ok(facts_from_volumes(candidate.volumes(&all), claims))
+        Ok(facts_from_volumes(candidate.affected_volumes(&all), claims))
     }
 
     /// The claims and volumes that an object could own or contain.
@@ -86,11 +88,11 @@ impl<'a> DeletionSurvey<'a> {
         &self,
         id: &ManifestId,
         live: &DynamicObject,
-    ) -> Result<Vec<Volume>, ApiError> {
+    ) -> Result<Vec<VolumeOrClaim>, ApiError> {
         if is_volume(id) {
-            return Ok(Volume::of(&id.kind, live).into_iter().collect());
+            return Ok(VolumeOrClaim::of(&id.kind, live).into_iter().collect());
         }
-        let is_namespace = is_container(id) && !is_definition(id);
+        let is_namespace = is_container(id) && !is_crd(id);
         let namespace = id.namespace.clone();
         let namespace = namespace.or_else(|| is_namespace.then(|| id.name.clone()));
         let volumes = match namespace {
@@ -98,8 +100,10 @@ impl<'a> DeletionSurvey<'a> {
             None => none_if_refused(self.list(VOLUME, None).await)?.unwrap_or_default(),
         };
         let claims = self.list(CLAIM, namespace).await?;
-        let claims = claims.iter().filter_map(|it| Volume::of(CLAIM, it));
-        let volumes = volumes.iter().filter_map(|it| Volume::of(VOLUME, it));
+        let claims = claims.iter().filter_map(|it| VolumeOrClaim::of(CLAIM, it));
+        let volumes = volumes
+            .iter()
+            .filter_map(|it| VolumeOrClaim::of(VOLUME, it));
         Ok(claims.chain(volumes).collect())
     }
 
@@ -110,9 +114,9 @@ impl<'a> DeletionSurvey<'a> {
     pub async fn find_pod_using(&self, id: &ManifestId) -> Result<Option<String>, ApiError> {
         let all = self.list("Pod", id.namespace.clone()).await?;
         // A Pod that is being deleted starts no container any more.
-        let user = all
-            .iter()
-            .find(|pod| pod.metadata.deletion_timestamp.is_none() && pods::needs(&pod.data, id));
+        let user = all.iter().find(|pod| {
+            pod.metadata.deletion_timestamp.is_none() && pods::pod_depends_on(&pod.data, id)
+        });
         Ok(user.and_then(|pod| pod.metadata.name.clone()))
     }
 
@@ -148,17 +152,20 @@ impl<'a> DeletionSurvey<'a> {
 fn assume_volumes_by_kind(id: &ManifestId, live: &DynamicObject) -> SurveyFacts {
     let is_custom = is_workload(id) && wave(id) == LAST;
     let volumes = match is_custom || holds_data(id, &live.data) {
-        true => Volumes::Bound,
-        false => Volumes::None,
+        true => AffectedVolumes::Bound,
+        false => AffectedVolumes::None,
     };
     facts_from_volumes(volumes, Vec::new())
 }
 
-const fn facts_from_volumes(volumes: Volumes, claims: Vec<(ManifestId, String)>) -> SurveyFacts {
+const fn facts_from_volumes(
+    volumes: AffectedVolumes,
+    claims: Vec<(ManifestId, String)>,
+) -> SurveyFacts {
     SurveyFacts {
-        volumes: Surveyed::Known(volumes),
+        volumes: SurveyedFact::Known(volumes),
         claims,
-        used_by: Surveyed::Unknown,
+        used_by: SurveyedFact::Unknown,
         contents: Contents::Unknown,
     }
 }
@@ -179,7 +186,7 @@ pub(crate) enum OwnerTraceDepth {
 /// The cluster did not answer.
 pub(crate) async fn trace_volume_owners(
     connection: &MemberApiConnection,
-    volume: &mut Volume,
+    volume: &mut VolumeOrClaim,
     reach: OwnerTraceDepth,
     known: &KnownOwners,
     is_last: impl Fn(&str) -> bool,

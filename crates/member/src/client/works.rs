@@ -261,7 +261,7 @@ impl AppliedWorkStore {
             let mut changed = work.clone();
             changed
                 .annotations_mut()
-                .insert(keys::HOOKS.to_owned(), record.text());
+                .insert(keys::HOOKS.to_owned(), record.to_annotation());
             *work = self.writer.replace(&changed).await?;
             self.observe(work.clone());
         }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::is_definition;
-use windlass_render::immutable::{RecreateOption, advise};
+use windlass_render::deletion::is_crd;
+use windlass_render::immutable::{RecreateOption, add_immutable_field_advice};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
@@ -130,7 +130,7 @@ impl WaveApplier<'_> {
         let mut live = self.apply(item).await?;
         let has_other_writers = is_written_by_others(&live);
         let placed = &self.watchers.placed;
-        if is_definition(item.id()) && !placed.needs_schema(self.facts.work_name(), item.id()) {
+        if is_crd(item.id()) && !placed.needs_schema(self.facts.work_name(), item.id()) {
             trim_crd(&mut live);
         }
         Ok(ApplyResponse {
@@ -259,7 +259,7 @@ fn explain_with_recreate_hint(
                  manifest"
             )
         }
-        _ => advise(id, message, "the hub", recreation),
+        _ => add_immutable_field_advice(id, message, "the hub", recreation),
     }
 }
 

@@ -10,7 +10,7 @@ use serde_json::Value;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_render::manifest::ManifestId;
-use windlass_render::replicas::{scaled_by_keda, target_of};
+use windlass_render::replicas::{keda_scale_target, target_of};
 
 use crate::pass::item::{ItemAction, SyncItem};
 use crate::pass::planner::SyncPlanner;
@@ -81,7 +81,10 @@ pub(crate) async fn list_autoscaler_targets(
         "ScaledObject",
     ));
     let mut targets = HashSet::new();
-    for (kind, target) in [(kind(), target_of as ScaleTargetFn), (keda, scaled_by_keda)] {
+    for (kind, target) in [
+        (kind(), target_of as ScaleTargetFn),
+        (keda, keda_scale_target),
+    ] {
         let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &kind);
         let found = api.list(&ListParams::default()).await;
         let Some(found) = none_if_refused_or_missing(found.map_err(ApiError::from_kube))? else {

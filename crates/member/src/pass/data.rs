@@ -7,10 +7,10 @@ use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
-use windlass_render::data::{Holder, Holdings, MAX_LISTED, Volumes};
-use windlass_render::deletion::{is_container, is_definition, is_workload};
+use windlass_render::data::{AffectedVolumes, MAX_LISTED, VolumeHolder, VolumeInventory};
+use windlass_render::deletion::{is_container, is_crd, is_workload};
 use windlass_render::manifest::ManifestId;
-use windlass_render::volumes::{Candidate, Volume, is_volume};
+use windlass_render::volumes::{DeletionCandidate, VolumeOrClaim, is_volume};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::{OwnerTraceDepth, trace_volume_owners};
@@ -62,7 +62,7 @@ pub(crate) async fn find_data_holdings(
     claims: &VolumeWatches,
     items: &[SyncItem<'_>],
     facts: &SyncContext,
-) -> Option<Holdings> {
+) -> Option<VolumeInventory> {
     let entries = facts.inventory.entries().iter();
     let placed: Vec<(ManifestId, &str)> = entries
         .filter_map(|entry| Some((id_of(entry), entry.uid.as_deref()?)))
@@ -73,7 +73,7 @@ pub(crate) async fn find_data_holdings(
         false => OwnerTraceDepth::Owners,
     };
     let mut volumes = claims.watch_volumes(facts.work_name(), interest).await?;
-    let mut holdings = Holdings::default();
+    let mut holdings = VolumeInventory::default();
     if volumes.is_empty() {
         return Some(holdings);
     }
@@ -84,26 +84,27 @@ pub(crate) async fn find_data_holdings(
         drop(trace_volume_owners(connection, volume, reach, known, |uid| uids.contains(uid)).await);
         volume.has_unknown_owners = false;
     }
-    let is_of_another = |volume: &Volume| {
+    let is_of_another = |volume: &VolumeOrClaim| {
         let mut owners = volume.owners.iter();
         owners.any(|it| it.id.kind == OWNER_KIND && it.uid != facts.work_uid)
     };
     for (id, uid) in &placed {
         let definition = || items.iter().find(|item| item.id() == id);
-        let definition = is_definition(id).then(definition).flatten();
+        let definition = is_crd(id).then(definition).flatten();
         let object = definition.map_or(&Value::Null, |item| &item.manifest.object);
-        let candidate = Candidate { id, uid, object };
+        let candidate = DeletionCandidate { id, uid, object };
         let own = volumes
             .iter()
             .filter(|volume| !is_container(id) || !is_of_another(volume));
-        holdings.has_volumes |= !is_definition(id) && candidate.volumes(own) != Volumes::None;
-        let (id, volumes) = (id.clone(), candidate.volumes(&volumes));
+        holdings.has_volumes |=
+            !is_crd(id) && candidate.affected_volumes(own) != AffectedVolumes::None;
+        let (id, volumes) = (id.clone(), candidate.affected_volumes(&volumes));
         holdings
             .holders
-            .extend((volumes != Volumes::None).then_some(Holder { id, volumes }));
+            .extend((volumes != AffectedVolumes::None).then_some(VolumeHolder { id, volumes }));
     }
     // If there are too many, drop claims and volumes first: their kind already shows that they hold data.
-    let rank = |it: &Holder| (is_volume(&it.id), it.id.clone());
+    let rank = |it: &VolumeHolder| (is_volume(&it.id), it.id.clone());
     holdings.holders.stable_sort_by_key(rank);
     holdings.holders.truncate(MAX_LISTED);
     Some(holdings)
@@ -112,11 +113,11 @@ pub(crate) async fn find_data_holdings(
 /// Where the claims of some objects can be. Configuration alone is not worth a watch.
 fn volume_watch_scope(placed: &[(ManifestId, &str)]) -> VolumeWatchScope {
     let ids = || placed.iter().map(|(id, _)| id);
-    let may_own = |id: &&ManifestId| is_workload(id) || is_volume(id) || is_definition(id);
+    let may_own = |id: &&ManifestId| is_workload(id) || is_volume(id) || is_crd(id);
     if !ids().any(|id| may_own(&id)) {
         return VolumeWatchScope::default();
     }
-    let namespace = |id: &ManifestId| match is_container(id) && !is_definition(id) {
+    let namespace = |id: &ManifestId| match is_container(id) && !is_crd(id) {
         true => Some(id.name.clone()),
         false => id.namespace.clone(),
     };

@@ -10,7 +10,7 @@ use windlass_api::placement::ApplyStrategy;
 use windlass_api::registry::keys::SKIP_DELETE_HOOKS;
 use windlass_api::work::ExtendedAppliedWork;
 use windlass_render::hooks::record::HookRecord;
-use windlass_render::hooks::{Event, State};
+use windlass_render::hooks::{HookEvent, State};
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::Parent;
 use windlass_status::digest::Digest;
@@ -53,15 +53,16 @@ impl DeleteHooks<'_> {
         };
         let has_hooks = !record.on_delete.is_empty() && !demand.skips_delete_hooks();
         match (record.event, has_hooks) {
-            (Event::Delete, true) => return self.run(work, record, demand).await,
-            (Event::Delete, false) => return Ok(Continue(work)),
+            (HookEvent::Delete, true) => return self.run(work, record, demand).await,
+            (HookEvent::Delete, false) => return Ok(Continue(work)),
             _ => {}
         }
         match forecast_workload_removal(self.connection, &work, demand).await? {
             WorkloadRemovalForecast::Deleted if has_hooks => self.run(work, record, demand).await,
             // The AppliedWork may stay for retained data. If the placement returns, its hooks must run again.
             WorkloadRemovalForecast::Deleted => {
-                let mut record = HookRecord::begin(Some(record), String::new(), Event::Delete);
+                let mut record =
+                    HookRecord::start_event(Some(record), String::new(), HookEvent::Delete);
                 (record.phase, record.on_delete) = (None, Vec::new());
                 self.works.put_hooks(&mut work, &record).await?;
                 Ok(Continue(work))
@@ -110,10 +111,11 @@ impl DeleteHooks<'_> {
         let mut facts = SyncContext::new(&desired, None, work);
         let mut items = build_sync_items(&desired, &desired.manifests);
         resolve_kinds(&connection.discovery, &watchers.memory, &mut items, &facts).await?;
-        let mut hooks = if last.event == Event::Delete {
+        let mut hooks = if last.event == HookEvent::Delete {
             EventHooks::extract_from_items(&mut items, last, &mut facts)
         } else {
-            let record = HookRecord::begin(Some(last.clone()), String::new(), Event::Delete);
+            let record =
+                HookRecord::start_event(Some(last.clone()), String::new(), HookEvent::Delete);
             runner
                 .begin_next_event(Some(last), record, &mut items, &mut facts)
                 .await?

@@ -3,11 +3,11 @@
 
 use kube::core::DynamicObject;
 use windlass_cluster::clock;
-use windlass_render::data::Retention;
+use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
-use windlass_render::deletion::{Cause, Rollout, Verdict, verdict};
+use windlass_render::deletion::{Cause, Rollout, Verdict, decide_deletion};
 use windlass_render::manifest::ManifestId;
 
 use crate::pass::facts::SyncContext;
@@ -27,7 +27,7 @@ pub(crate) struct SyncDeletion<'a> {
 
 impl SyncDeletion<'_> {
     pub fn verdict(&self, pass: &SyncContext, survey: SurveyFacts) -> Verdict {
-        verdict(&DeletionFacts {
+        decide_deletion(&DeletionFacts {
             object: ObjectFacts::of(self.id, &as_json(self.live)),
             placement: pass.demand.placement(),
             protection: pass.demand.protection(),
@@ -37,7 +37,7 @@ impl SyncDeletion<'_> {
                 wants: Vec::new(),
                 is_kept: self.is_kept_on_hub,
                 keeps_inherited: false,
-                retention: Retention::Off,
+                retention: DataRetention::Off,
                 is_deleted_on_hub: false,
             },
             owners: self.owners.clone(),

@@ -7,10 +7,10 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_api::work::ExtendedAppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::data::{DataReport, Dropped};
+use windlass_render::data::{DataReport, DroppedObjects};
 use windlass_render::parent::whose;
 pub use windlass_render::revision::Kept;
-use windlass_render::revision::{Known, Standing, Unknown, judge_with, text_of};
+use windlass_render::revision::{Known, Standing, Unknown, assess_version_with_counts, text_of};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::client::connection::MemberApiConnection;
@@ -146,7 +146,7 @@ impl WorkSync<'_> {
                 .autoscalers
                 .forget_work(&self.desired.work_name);
             // Nothing is deleted in this mode, so no deadline applies.
-            let (holdings, dropped) = (None, Some(Dropped::default()));
+            let (holdings, dropped) = (None, Some(DroppedObjects::default()));
             self.demand
                 .inspect(|it| it.report_data(DataReport { holdings, dropped }));
             return Ok(self.report_only().await?);
@@ -361,7 +361,7 @@ impl WorkSync<'_> {
 
     fn judge_applied_version(&self, work: &ExtendedAppliedWork) -> Standing {
         let counts = self.demand.and_then(|it| it.counts());
-        let judged = |known| judge_with(work, self.desired.digest, known, counts);
+        let judged = |known| assess_version_with_counts(work, self.desired.digest, known, counts);
         self.known.map_or(Standing::Ours, judged)
     }
 

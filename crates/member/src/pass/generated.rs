@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::generated::{self, Live, Marked};
+use windlass_render::generated::{self, LiveCounterpart, ObjectWithGeneratedFields};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::client::connection::MemberApiConnection;
@@ -24,24 +24,24 @@ pub(crate) async fn fill_generated_values(
     work: &AppliedWork,
     manifests: &Arc<[Arc<Manifest>]>,
 ) -> Result<AdaptedManifests, ApiError> {
-    if !generated::any(manifests) {
+    if !generated::has_generated_fields(manifests) {
         return Ok(Ok(Arc::clone(manifests)));
     }
-    let mut all = BTreeMap::<usize, Marked>::new();
+    let mut all = BTreeMap::<usize, ObjectWithGeneratedFields>::new();
     for (at, manifest) in manifests.iter().enumerate() {
-        let Some(mut marked) = Marked::of(manifest) else {
+        let Some(mut marked) = ObjectWithGeneratedFields::of(manifest) else {
             continue;
         };
         if manifest.problem.is_some() {
             // A refused duplicate must not look like an object that the cluster lacks.
             let first = all.iter().find(|(it, _)| manifests[**it].id == manifest.id);
             marked.live = first.and_then(|(_, it)| it.live.clone());
-        } else if marked.generated.needs_live() {
+        } else if marked.generated.needs_live_object() {
             marked.live = read(connection, watches, work, &manifest.id).await?;
         }
         all.insert(at, marked);
     }
-    Ok(generated::adapted(manifests, all).map(Arc::from))
+    Ok(generated::manifests_with_live_values(manifests, all).map(Arc::from))
 }
 
 async fn read(
@@ -49,7 +49,7 @@ async fn read(
     watches: &Watches,
     work: &AppliedWork,
     id: &ManifestId,
-) -> Result<Option<Live>, ApiError> {
+) -> Result<Option<LiveCounterpart>, ApiError> {
     let Some(kind) = connection.discovery.kind(&id.gvk()).await? else {
         return Ok(None);
     };
@@ -61,7 +61,7 @@ async fn read(
             .await?
             .map(Arc::new),
     };
-    Ok(live.map(|live| Live {
+    Ok(live.map(|live| LiveCounterpart {
         object: as_json(&live),
         is_ours: work.uid().is_some_and(|uid| is_owned_by(&live, &uid)),
     }))

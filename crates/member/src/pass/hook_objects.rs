@@ -27,7 +27,7 @@ use windlass_render::deletion::facts::{OwnerFacts, SurveyFacts};
 use windlass_render::deletion::{Cause, Hold, Verdict};
 use windlass_render::fields::annotate;
 use windlass_render::hooks::record::HookRecord;
-use windlass_render::hooks::{State, is_unstarted_pod, runs};
+use windlass_render::hooks::{State, is_runnable_kind, is_unstarted_pod};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal};
@@ -99,7 +99,7 @@ impl HookObjects<'_> {
             return Ok(());
         };
         let is_current = is_owned_by(&live, &facts.work_uid)
-            && annotation(&live, keys::HOOK_RUN) == Some(&record.mark());
+            && annotation(&live, keys::HOOK_RUN) == Some(&record.phase_annotation());
         let poll = (!self.watchers.placed.is_watched(&kind)).then_some(POLL);
         match State::of(item.id(), &live) {
             State::Succeeded if is_current => record.succeeded.push(item.id().clone()),
@@ -158,7 +158,7 @@ impl HookObjects<'_> {
         self.works.put_hooks(&mut facts.work, record).await?;
 
         let mut object = item.manifest.object.clone();
-        annotate(&mut object, keys::HOOK_RUN, &record.mark());
+        annotate(&mut object, keys::HOOK_RUN, &record.phase_annotation());
         // The cluster would delete the Job before its result is recorded.
         if let Some(spec) = object.get_mut("spec").and_then(|it| it.as_object_mut()) {
             spec.remove("ttlSecondsAfterFinished");
@@ -257,7 +257,7 @@ impl HookObjects<'_> {
             cause: Cause::HookEnded,
             is_kept_on_hub: false,
             owners: OwnerFacts {
-                is_adopted: !(is_created || runs(id) && is_hook && may_take_over),
+                is_adopted: !(is_created || is_runnable_kind(id) && is_hook && may_take_over),
                 is_inherited: false,
                 co_owner: co_owner(live, |uid| uid == facts.work_uid || dead.contains(uid)),
             },
@@ -287,7 +287,7 @@ impl HookObjects<'_> {
     /// version that fixes it from every cluster.
     pub fn is_hook_running(&self, found: LiveHook<'_>, facts: &SyncContext) -> bool {
         use Trouble::{ClaimNotBound, ConfigMissing, ImagePull, PodRejected, Unschedulable};
-        if !runs(found.id) || State::of(found.id, found.live) != State::Running {
+        if !is_runnable_kind(found.id) || State::of(found.id, found.live) != State::Running {
             return false;
         }
         if is_unstarted_pod(found.id, found.live) {

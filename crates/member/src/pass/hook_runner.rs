@@ -10,8 +10,10 @@ use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
 use windlass_render::deletion::{is_container, is_workload};
-use windlass_render::hooks::record::{Before, HookRecord, content};
-use windlass_render::hooks::{Event, Phase, State, on_delete, runs};
+use windlass_render::hooks::record::{HookRecord, PriorInstallState, manifests_digest};
+use windlass_render::hooks::{
+    HookEvent, HookPhase, State, is_runnable_kind, objects_created_on_delete,
+};
 use windlass_render::revision::Record;
 
 use crate::pass::apply::WaveApplier;
@@ -42,22 +44,24 @@ impl HookRunner<'_> {
         if last.is_none() && items.iter().all(|item| item.hook.is_none()) {
             return Ok(None);
         }
-        let content = content(&desired.manifests);
+        let content = manifests_digest(&desired.manifests);
         let mut hooks = match last {
             Some(last) if last.content == content => {
                 EventHooks::extract_from_items(items, last, facts)
             }
             last => {
                 let applied = Record::read(&facts.work);
-                let was_removed = last.as_ref().is_some_and(|it| it.event == Event::Delete);
+                let was_removed = last
+                    .as_ref()
+                    .is_some_and(|it| it.event == HookEvent::Delete);
                 let before = match was_removed || applied == Record::default() {
                     true => self.detect_existing_workloads(items).await?,
-                    false => Before::Version,
+                    false => PriorInstallState::Version,
                 };
                 let versions = applied.revision.as_ref().zip(facts.revision.as_ref());
-                let direction = facts.demand.direction().between(versions);
-                let event = HookRecord::event_after(last.as_ref(), before, direction);
-                let mut record = HookRecord::begin(last.clone(), content, event);
+                let direction = facts.demand.direction().for_revisions(versions);
+                let event = HookRecord::next_event(last.as_ref(), before, direction);
+                let mut record = HookRecord::start_event(last.clone(), content, event);
                 // An earlier release has applied this very version, or a restored hub has forgotten the next one.
                 let is_unchanged = last.is_none()
                     || versions.is_some_and(|(has, wanted)| has.generation == wanted.generation);
@@ -70,7 +74,9 @@ impl HookRunner<'_> {
                 self.begin_next_event(last, record, items, facts).await?
             }
         };
-        hooks.on_delete = on_delete(&desired.manifests).cloned().collect();
+        hooks.on_delete = objects_created_on_delete(&desired.manifests)
+            .cloned()
+            .collect();
         Ok(Some(hooks))
     }
 
@@ -90,7 +96,10 @@ impl HookRunner<'_> {
         Ok(hooks)
     }
 
-    async fn detect_existing_workloads(&self, items: &[SyncItem<'_>]) -> Result<Before, ApiError> {
+    async fn detect_existing_workloads(
+        &self,
+        items: &[SyncItem<'_>],
+    ) -> Result<PriorInstallState, ApiError> {
         for item in items
             .iter()
             .filter(|it| it.hook.is_none() && is_workload(it.id()))
@@ -98,10 +107,10 @@ impl HookRunner<'_> {
             if let Some(kind) = &item.kind
                 && self.objects.read(kind, item.id()).await?.is_some()
             {
-                return Ok(Before::Workload);
+                return Ok(PriorInstallState::Workload);
             }
         }
-        Ok(Before::Nothing)
+        Ok(PriorInstallState::Nothing)
     }
 
     /// Runs the pre hooks. The inspected `items` may change only if there is no obstacle afterwards.
@@ -111,7 +120,7 @@ impl HookRunner<'_> {
         items: &mut Vec<SyncItem<'m>>,
         facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
-        let is_pre = hooks.record.phase == Some(Phase::Pre);
+        let is_pre = hooks.record.phase == Some(HookPhase::Pre);
         let earlier = self.wait_for_earlier_hook(hooks, facts).await?;
         hooks.obstacle = earlier.or_else(|| takeover_blocker(hooks, items).filter(|_| is_pre));
         if hooks.obstacle.is_some() {
@@ -130,7 +139,7 @@ impl HookRunner<'_> {
             }
             self.run_phase(hooks, items, facts).await?;
         }
-        if hooks.record.event == Event::Delete && hooks.record.phase.is_none() {
+        if hooks.record.event == HookEvent::Delete && hooks.record.phase.is_none() {
             hooks.record.on_delete.clear();
         }
         self.objects
@@ -261,7 +270,7 @@ impl HookRunner<'_> {
             works,
             watchers,
         } = self.objects;
-        let (Some(trigger), record) = (hooks.record.trigger(), &mut hooks.record) else {
+        let (Some(trigger), record) = (hooks.record.next_trigger(), &mut hooks.record) else {
             return Ok(());
         };
         for item in &mut hooks.items {
@@ -270,7 +279,7 @@ impl HookRunner<'_> {
             {
                 continue;
             }
-            if item.problem.is_none() && runs(item.id()) {
+            if item.problem.is_none() && is_runnable_kind(item.id()) {
                 self.objects.run(item, record, facts).await?;
             } else {
                 let inspector = Inspector {
@@ -303,7 +312,7 @@ impl HookRunner<'_> {
                 return Ok(());
             }
         }
-        record.advance();
+        record.complete_phase();
         hooks.return_permanent_hooks(items);
         Ok(())
     }
@@ -322,7 +331,7 @@ impl HookRunner<'_> {
         let live = self.objects.read(kind, id).await?;
         if let Some(live) = live.filter(|it| is_owned_by(it, &facts.work_uid) && !is_going(it)) {
             if annotation(&live, keys::HOOK).is_none()
-                || runs(id) && State::of(id, &live) != State::Succeeded
+                || is_runnable_kind(id) && State::of(id, &live) != State::Succeeded
             {
                 return Ok(());
             }
@@ -383,7 +392,7 @@ fn takeover_blocker(hooks: &EventHooks<'_>, items: &[SyncItem<'_>]) -> Option<Ho
     Some(HookBlocker {
         id: first.id().clone(),
         state: State::Running,
-        what: format!("The {} hooks have not started", record.trigger()?),
+        what: format!("The {} hooks have not started", record.next_trigger()?),
         why: refused.problem.as_ref()?.message.clone(),
         live: None,
     })

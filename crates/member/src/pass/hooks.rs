@@ -10,7 +10,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_render::availability::Availability;
 use windlass_render::cause::{Diagnoses, Diagnosis, Workload};
 use windlass_render::hooks::record::HookRecord;
-use windlass_render::hooks::{Hook, HookReport, Lifetime, Phase, State};
+use windlass_render::hooks::{Hook, HookLifetime, HookPhase, HookReport, State};
 use windlass_render::manifest::ManifestId;
 
 use crate::pass::facts::SyncContext;
@@ -50,7 +50,7 @@ impl<'a> EventHooks<'a> {
     ) -> Self {
         let mut own = Vec::from_iter(items.extract_if(.., |item| item.hook.is_some()));
         own.stable_sort_by_key(|item| {
-            let position = item.hook.as_ref().map(|hook| hook.position(item.id()));
+            let position = item.hook.as_ref().map(|hook| hook.sort_key(item.id()));
             (position, wave(item.id()))
         });
         facts.hooks = own.iter().map(|item| item.id().clone()).collect();
@@ -67,13 +67,13 @@ impl<'a> EventHooks<'a> {
 
     /// Whether the event still has to run or apply a hook.
     pub fn is_pending(record: &HookRecord, item: &SyncItem<'_>) -> bool {
-        let is_due = |hook: &Hook| record.remaining().any(|at| hook.is_due(at));
+        let is_due = |hook: &Hook| record.remaining_triggers().any(|at| hook.is_due(at));
         item.hook.as_ref().is_some_and(is_due)
     }
 
     /// Whether a hook belongs to the current phase.
     pub fn is_in_current_phase(record: &HookRecord, item: &SyncItem<'_>) -> bool {
-        let hook = item.hook.as_ref().zip(record.trigger());
+        let hook = item.hook.as_ref().zip(record.next_trigger());
         hook.is_some_and(|(hook, at)| hook.is_due(at))
     }
 
@@ -86,7 +86,7 @@ impl<'a> EventHooks<'a> {
 
     /// Whether a hook was created, and must be deleted now that nothing needs it.
     pub fn needs_cleanup(record: &HookRecord, item: &SyncItem<'_>, facts: &SyncContext) -> bool {
-        let is_temporary = |hook: &Hook| hook.lifetime == Lifetime::Temporary;
+        let is_temporary = |hook: &Hook| hook.lifetime == HookLifetime::Temporary;
         item.hook.as_ref().is_some_and(is_temporary)
             && !Self::is_pending(record, item)
             && facts.inventory.get(item.id()).is_some()
@@ -156,7 +156,7 @@ impl<'a> EventHooks<'a> {
     /// and a post hook keeps it from being available.
     pub fn return_to_items(self, items: &mut Vec<SyncItem<'a>>) {
         // Outside an event, only the running hook of another version is an obstacle. It holds objects like a pre hook.
-        let is_pre = self.record.phase != Some(Phase::Post);
+        let is_pre = self.record.phase != Some(HookPhase::Post);
         for mut item in self.items {
             let obstacle = self.obstacle.as_ref().filter(|it| it.id == *item.id());
             match obstacle {

@@ -13,7 +13,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::availability::{Availability, HealthRules, assess, holds};
 use windlass_render::deletion::facts::OwnerFacts;
-use windlass_render::deletion::{Cause, is_definition, is_job, is_kept};
+use windlass_render::deletion::{Cause, is_crd, is_job, is_kept};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
@@ -165,7 +165,7 @@ pub(crate) fn build_sync_items<'a>(
         {
             item.skip_with_problem(ManifestReason::ManifestApplyFailed, message, None);
         }
-        item.hook = Hook::in_manifest(manifest).filter(|_| item.problem.is_none());
+        item.hook = Hook::from_manifest(manifest).filter(|_| item.problem.is_none());
         items.push(item);
     }
     items
@@ -308,7 +308,7 @@ impl SyncItem<'_> {
 
     /// Whether a comparison needs what the cache drops: managed fields, or the schemas of a definition.
     pub fn needs_uncached_fields(&self, live: &DynamicObject) -> bool {
-        is_definition(self.id())
+        is_crd(self.id())
             || self.needs_managed_fields()
             || kept_keys::needs_managed_fields(self.manifest, live)
     }

@@ -11,7 +11,7 @@ use windlass_api::placement::ComparisonOption::FullComparison;
 use windlass_api::placement::WhenToTakeOver;
 use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::{is_container, is_definition};
+use windlass_render::deletion::{is_container, is_crd};
 use windlass_render::differences::DiffKind;
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
@@ -203,7 +203,7 @@ impl SyncPlanner<'_> {
                     let (state, now) = (item.state_fingerprint(live), clock::monotonic());
                     self.memory
                         .applied(self.facts.work_name(), item.id(), state, false, now);
-                } else if is_definition(item.id()) {
+                } else if is_crd(item.id()) {
                     // The next pass need not read the schemas again.
                     let (uid, version) = item.state_fingerprint(live);
                     self.memory.record_up_to_date(item.id(), &uid, &version);

@@ -9,7 +9,7 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ComparisonOption;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::ApiError;
-use windlass_render::data::Volumes;
+use windlass_render::data::AffectedVolumes;
 use windlass_render::deletion::facts::SurveyFacts;
 use windlass_render::deletion::{Cause, Contents, Verdict};
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -259,7 +259,7 @@ fn would_be_pruned(entry: &AppliedResourceMeta, live: &DynamicObject, facts: &Sy
         is_running: false,
     };
     // A survey could only save or delay the object, and listing too many deletions does less harm.
-    let survey = SurveyFacts::assumed(Volumes::None, Contents::Nothing);
+    let survey = SurveyFacts::without_survey(AffectedVolumes::None, Contents::Nothing);
     matches!(deletion.verdict(facts, survey), Verdict::Delete(_))
 }
 

@@ -16,7 +16,7 @@ use windlass_render::availability::{Availability, has_earlier_pods};
 use windlass_render::cause::Diagnosis;
 use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
-use windlass_render::succession::{Succession, blames};
+use windlass_render::succession::{WorkloadSuccession, message_blames_old_workload};
 
 use crate::pass::facts::SyncContext;
 use crate::pass::item::{SyncItem, WAIT};
@@ -141,24 +141,24 @@ fn new_version_state(
         let live = cached_dropped_object(remover, watchers, &old);
         let mut is_in_the_way = |new: &&SyncItem<'_>| {
             let pair = live.as_deref().and_then(|live| {
-                Succession::of(
+                WorkloadSuccession::of(
                     (&old, &live.data),
                     (new.id(), &new.manifest.object),
                     &version,
                 )
             });
             match (pair, diagnoses.get(new.id()).and_then(Diagnosis::finding)) {
-                (Some(pair), Some(finding)) => pair.explains(finding),
+                (Some(pair), Some(finding)) => pair.explains_finding(finding),
                 // The search for a cause gets some time first.
                 (Some(pair), None) if pair.may_conflict() => {
                     again = Some(LINGERING);
                     remover.memory.is_stuck(&old, false, clock::monotonic())
                 }
-                (None, Some(finding)) => blames(new.id(), &finding.text, &old),
+                (None, Some(finding)) => message_blames_old_workload(new.id(), &finding.text, &old),
                 (_, None) => matches!(
                     new.outcome().available,
                     Some(Availability::NotYet(why) | Availability::Failed(why))
-                        if wave(new.id()) == LAST && blames(new.id(), &why, &old)
+                        if wave(new.id()) == LAST && message_blames_old_workload(new.id(), &why, &old)
                 ),
             }
         };

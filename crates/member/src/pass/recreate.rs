@@ -11,7 +11,7 @@ use windlass_cluster::ApiError;
 use windlass_render::deletion::facts::SurveyFacts;
 use windlass_render::deletion::{Permit, Verdict, is_job};
 use windlass_render::fields::annotation;
-use windlass_render::generated::Generated;
+use windlass_render::generated::GeneratedFields;
 use windlass_render::immutable::{RecreateOption, is_immutable};
 
 use crate::client::applier::{Application, Refusal};
@@ -147,7 +147,7 @@ impl RejectedUpdate<'_> {
         }
         let mut deletion = item.deletion_for_recreate(self.live, facts);
         // The cluster's generated passwords exist only in the object.
-        let has_own_values = [&item.manifest.object, &object].map(Generated::of);
+        let has_own_values = [&item.manifest.object, &object].map(GeneratedFields::of);
         // A new object from the manifest that this one has would end up the same.
         let is_new = !has_hash_of(self.live, item.effective_manifest());
         if self.is_recreate_allowed() && is_new && has_own_values.iter().all(Option::is_none) {

@@ -7,7 +7,7 @@ use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::division::DIVIDED_FIELD;
 use windlass_render::availability::{Availability, assess};
-use windlass_render::replicas::{ReplicaConflict, ReplicaReport, Running};
+use windlass_render::replicas::{ReplicaConflict, ReplicaReport, RunningReplicas};
 
 use crate::pass::facts::SyncContext;
 use crate::pass::item::{ItemAction, SyncItem};
@@ -80,7 +80,7 @@ fn available_replicas(item: &SyncItem<'_>) -> Option<u32> {
     }
 }
 
-fn running_replicas(item: &SyncItem<'_>) -> Option<Running> {
+fn running_replicas(item: &SyncItem<'_>) -> Option<RunningReplicas> {
     let live = item.live.as_deref()?;
     let replicas = count_at_pointer(live, item.divided_replicas_pointer()?)?;
     let available = match item
@@ -103,7 +103,7 @@ fn running_replicas(item: &SyncItem<'_>) -> Option<Running> {
             .is_scaled
             .then_some(ReplicaConflict::Autoscaler),
     };
-    Some(Running {
+    Some(RunningReplicas {
         replicas,
         available,
         rival,

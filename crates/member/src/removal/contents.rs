@@ -12,7 +12,7 @@ use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_cluster::discovery::AllKinds;
 use windlass_cluster::{ApiError, Discovery};
-use windlass_render::added::{self, is_maintained};
+use windlass_render::added::{self, is_controller_managed_kind};
 use windlass_render::deletion::{Contents, keeps};
 use windlass_render::manifest::ManifestId;
 use windlass_render::volumes::Owner;
@@ -198,10 +198,11 @@ impl ContentClassifier<'_> {
         }
         let is_inside = |api_version: &str, kind: &str| {
             let group = api_version.split_once('/').map_or("", |(group, _)| group);
-            self.inside.contains(&(group.to_owned(), kind.to_owned())) || is_maintained(group, kind)
+            self.inside.contains(&(group.to_owned(), kind.to_owned()))
+                || is_controller_managed_kind(group, kind)
         };
         let is_placed = owners.iter().any(|owner| owner.kind == OWNER_KIND);
-        let is_owned_outside = added::by_cluster(kind, &object.metadata).is_none()
+        let is_owned_outside = added::classify_auto_created(kind, &object.metadata).is_none()
             && !owners.iter().all(|it| is_inside(&it.api_version, &it.kind));
         let is_kept = keeps(|key| object.annotations().get(key).map(String::as_str));
         if is_alive && is_kept && (is_placed || is_owned_outside || owners.is_empty()) {
@@ -283,9 +284,9 @@ pub async fn all_kinds(discovery: &Discovery) -> Result<AllKinds, ApiError> {
     discovery.invalidate();
     let mut all = discovery.all().await?;
     all.preferred
-        .retain(|kind| !is_maintained(&kind.resource.group, &kind.resource.kind));
+        .retain(|kind| !is_controller_managed_kind(&kind.resource.group, &kind.resource.kind));
     all.silent
-        .retain(|version| !is_maintained(&version.group, ""));
+        .retain(|version| !is_controller_managed_kind(&version.group, ""));
     Ok(all)
 }
 
@@ -338,7 +339,8 @@ fn qualified_name(object: &Metadata, within: Option<&str>) -> String {
 /// Whether a user created an object directly, rather than the cluster or another object's controller.
 #[must_use]
 pub fn is_somebodys_own(kind: &str, object: &Metadata) -> bool {
-    object.owner_references().is_empty() && added::by_cluster(kind, &object.metadata).is_none()
+    object.owner_references().is_empty()
+        && added::classify_auto_created(kind, &object.metadata).is_none()
 }
 
 /// Whether a resource of a CRD may need the CRD's controller before it is gone. One that goes with an owner does not

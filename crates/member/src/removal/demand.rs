@@ -6,15 +6,15 @@ use std::sync::Arc;
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use windlass_api::ObjectKey;
-use windlass_render::data::{DataReport, Retention};
+use windlass_render::data::{DataReport, DataRetention};
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::hooks::HookReport;
-use windlass_render::hooks::record::Direction;
+use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 use windlass_render::replicas::ReplicaReport;
-use windlass_render::revision::Counts;
+use windlass_render::revision::ReplicaCountsRevision;
 
 /// What the hub knows about an object that a placement no longer places on a cluster.
 #[derive(Clone, Debug)]
@@ -33,7 +33,7 @@ pub struct Assessment {
     pub freshness: Freshness,
     /// How long the object stays if it would take a bound claim or a volume with it.
     #[doc(hidden)]
-    pub retention: Retention,
+    pub retention: DataRetention,
     /// A person has deleted this very object, or its Namespace, on the hub.
     #[doc(hidden)]
     pub is_deleted_on_hub: bool,
@@ -61,7 +61,7 @@ impl Assessment {
             is_kept: false,
             keeps_inherited: false,
             freshness: Freshness::Current,
-            retention: Retention::Off,
+            retention: DataRetention::Off,
             is_deleted_on_hub: false,
         }
     }
@@ -133,7 +133,7 @@ pub trait Demand: Send + Sync {
 
     /// The counts of the desired state, if it divides replicas and the caller acts on [`Self::report_replicas`].
     #[doc(hidden)]
-    fn counts(&self) -> Option<&Counts> {
+    fn counts(&self) -> Option<&ReplicaCountsRevision> {
         None
     }
 
@@ -143,8 +143,8 @@ pub trait Demand: Send + Sync {
 
     /// Whether the desired state is a rollback, which has its own hooks.
     #[doc(hidden)]
-    fn direction(&self) -> Direction {
-        Direction::Forward
+    fn direction(&self) -> RolloutDirection {
+        RolloutDirection::Forward
     }
 
     /// Whether a user has told the removal to run no hooks.

@@ -4,12 +4,12 @@ use kube::core::DynamicObject;
 use windlass_api::labels;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::{ApiError, clock};
-use windlass_render::data::Retention;
+use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::{
-    DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts, Surveyed,
+    DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts, SurveyedFact,
 };
 use windlass_render::deletion::{
-    Rollout, Verdict, is_configuration, is_container, is_kept, verdict,
+    Rollout, Verdict, decide_deletion, is_container, is_kept, is_pod_dependency,
 };
 use windlass_render::manifest::{ManifestId, is_own};
 use windlass_render::revision::Record;
@@ -75,7 +75,7 @@ impl DeletionExaminer<'_> {
             .await?;
         // Only configuration waits for Pods, and only while its placement stays on the cluster.
         let is_pruned = matches!(self.task.fate, RemovalIntent::Pruned(..));
-        let used_by = Surveyed::Known(match is_pruned && is_configuration(&found.id) {
+        let used_by = SurveyedFact::Known(match is_pruned && is_pod_dependency(&found.id) {
             true => self.survey.find_pod_using(&found.id).await?,
             false => None,
         });
@@ -123,7 +123,7 @@ impl DeletionExaminer<'_> {
     ) -> Verdict {
         match self.task.fate.references().zip(assessment) {
             Some((demand, assessment)) => {
-                verdict(&self.deletion_facts(found, demand, assessment, survey))
+                decide_deletion(&self.deletion_facts(found, demand, assessment, survey))
             }
             None => Verdict::Release,
         }
@@ -138,7 +138,7 @@ impl DeletionExaminer<'_> {
     ) -> Vec<(String, String)> {
         let is_marked = is_kept(&as_json(&found.object.live));
         let must_be_marked = !is_marked && assessment.is_some_and(|assessment| assessment.is_kept);
-        let is_moved = assessment.is_some_and(|it| it.retention == Retention::Unlimited);
+        let is_moved = assessment.is_some_and(|it| it.retention == DataRetention::Unlimited);
         let may_return = match self.task.fate {
             RemovalIntent::Left => true,
             RemovalIntent::Released => false,

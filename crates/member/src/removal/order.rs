@@ -12,7 +12,7 @@ use std::collections::HashSet;
 
 use kube::ResourceExt;
 use kube::core::DynamicObject;
-use windlass_render::deletion::{is_container, is_definition, is_workload, restricts};
+use windlass_render::deletion::{can_block_other_objects, is_container, is_crd, is_workload};
 use windlass_render::manifest::ManifestId;
 
 use crate::rules::removal_delay::DependencyNeed;
@@ -35,7 +35,7 @@ impl RemovalStage {
     pub fn of_kind(id: &ManifestId) -> Self {
         match wave(id) {
             LAST => Self::Resources,
-            _ if is_definition(id) => Self::Definitions,
+            _ if is_crd(id) => Self::Definitions,
             WEBHOOKS => Self::Webhooks,
             number => Self::Rest(Reverse(number)),
         }
@@ -117,7 +117,7 @@ impl RemovalBarrier {
     pub fn new(all: &[ManifestId], limit: DependencyNeed) -> Self {
         let has_workloads = all.iter().any(is_built_in_workload);
         let is_of_controller =
-            |id: &ManifestId| is_definition(id) || id.group == "rbac.authorization.k8s.io";
+            |id: &ManifestId| is_crd(id) || id.group == "rbac.authorization.k8s.io";
         Self {
             need: DependencyNeed::Nothing,
             limit: if has_workloads {
@@ -154,13 +154,13 @@ impl RemovalBarrier {
     /// Whether an object must wait until objects of earlier stages are gone.
     pub fn blocks_removal(&self, id: &ManifestId) -> bool {
         self.need == DependencyNeed::Everything
-            || self.need == DependencyNeed::Workloads && !restricts(id)
+            || self.need == DependencyNeed::Workloads && !can_block_other_objects(id)
     }
 
     /// Whether an object must wait until retained objects are gone.
     pub fn blocks_during_retention(&self, id: &ManifestId) -> bool {
         self.need == DependencyNeed::Later
-            && (self.limit == DependencyNeed::Everything || !restricts(id))
+            && (self.limit == DependencyNeed::Everything || !can_block_other_objects(id))
     }
 }
 

@@ -11,7 +11,7 @@ use windlass_api::names::member_namespace;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::ApiError;
 use windlass_render::deletion::facts::{DeletionFacts, SurveyFacts};
-use windlass_render::deletion::{Contents, Hold, Verdict, is_container, is_definition, verdict};
+use windlass_render::deletion::{Contents, Hold, Verdict, decide_deletion, is_container, is_crd};
 use windlass_render::manifest::ManifestId;
 use windlass_render::revision::Record;
 
@@ -84,7 +84,7 @@ pub(crate) async fn preview_removal(
     let assessed = inventory.entries().iter().zip(demand.assess(&ids).await);
     let mut assessed = Vec::from_iter(assessed.enumerate());
     // CRDs and then Namespaces come after what may be in them.
-    assessed.stable_sort_by_key(|(at, _)| (is_container(&ids[*at]), !is_definition(&ids[*at])));
+    assessed.stable_sort_by_key(|(at, _)| (is_container(&ids[*at]), !is_crd(&ids[*at])));
     let mut all = BTreeMap::new();
     for (at, (entry, assessment)) in assessed {
         let (id, action) = (
@@ -151,12 +151,12 @@ impl RemovalPreviewer<'_> {
     ) -> Result<(), ApiError> {
         // A terminating object needs no survey for its verdict, but for the warning about its data.
         if matches!(
-            verdict(facts),
+            decide_deletion(facts),
             Verdict::Inspect | Verdict::Hold(Hold::Terminating)
         ) {
             facts.survey = self.examiner.survey(found).await?;
         }
-        if verdict(facts) == Verdict::Inspect {
+        if decide_deletion(facts) == Verdict::Inspect {
             let (connection, live) = (self.remover.connection, &found.object.live);
             let asking = DeletingWork::new(self.examiner.task, &[]);
             let inside = contents_of(connection, &found.id, live, asking, &self.changes).await?;
@@ -170,7 +170,7 @@ impl RemovalPreviewer<'_> {
         let wait = |what| RemovalAction::Wait { what, holds_data };
         let has_traces = facts.survey.contents == Contents::Staying
             && self.examiner.task.may_leave_unowned_objects();
-        match verdict(facts) {
+        match decide_deletion(facts) {
             Verdict::Delete(_) | Verdict::Hold(Hold::Terminating) => {
                 RemovalAction::Delete { holds_data }
             }
@@ -178,7 +178,7 @@ impl RemovalPreviewer<'_> {
             Verdict::Release if has_traces => {
                 RemovalAction::Release("it contains other objects, and stays")
             }
-            Verdict::Release => RemovalAction::Release(facts.why_released()),
+            Verdict::Release => RemovalAction::Release(facts.why_orphaned()),
             Verdict::Hold(hold) => wait(hold.explain(id)),
             _ => wait(id.to_string()),
         }

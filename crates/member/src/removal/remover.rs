@@ -9,7 +9,7 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::work::AppliedResourceMeta;
 pub use windlass_api::work::RemovalMode;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::data::{Dropped, Remains, Retained};
+use windlass_render::data::{DroppedObjects, RemainingObjectsState, RetainedObject};
 use windlass_render::deletion::{Hold, contains, is_container};
 use windlass_render::manifest::{ManifestId, Problem};
 
@@ -94,7 +94,7 @@ pub(crate) struct RemovalProgress {
     pub kept: Vec<(ManifestId, String)>,
     /// How many of the kept objects had the hub's marks.
     pub released: usize,
-    retained: Vec<Retained>,
+    retained: Vec<RetainedObject>,
     /// The objects that wait only for the end of a retention.
     lingering: Vec<ManifestId>,
     waits_for_placement: bool,
@@ -121,13 +121,15 @@ impl RemovalProgress {
     }
 
     /// What is retained; none if that is unknown. `leaves`: the placement leaves the cluster.
-    pub fn retention_report(&self, leaves: bool) -> Option<Dropped> {
+    pub fn retention_report(&self, leaves: bool) -> Option<DroppedObjects> {
         let remains = match self.has_non_retention_waits() {
-            false => (!self.lingering.is_empty()).then_some(Remains::Retained),
-            true => self.waits_for_placement.then_some(Remains::Shared),
+            false => (!self.lingering.is_empty()).then_some(RemainingObjectsState::Retained),
+            true => self
+                .waits_for_placement
+                .then_some(RemainingObjectsState::Shared),
         };
         let remains = remains.filter(|_| leaves);
-        (!self.is_incomplete).then(|| Dropped::new(self.retained.clone(), remains))
+        (!self.is_incomplete).then(|| DroppedObjects::new(self.retained.clone(), remains))
     }
 
     /// Whether the removal waits for something other than the end of a retention.

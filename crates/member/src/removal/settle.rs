@@ -9,9 +9,9 @@ use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
-use windlass_render::data::Retained;
+use windlass_render::data::RetainedObject;
 use windlass_render::deletion::facts::SurveyFacts;
-use windlass_render::deletion::{Hold, Permit, Verdict, is_container, is_definition};
+use windlass_render::deletion::{Hold, Permit, Verdict, is_container, is_crd};
 use windlass_render::manifest::ManifestId;
 
 use crate::removal::contents::{ContainedObjects, DeletingWork, DryRunChanges, contents_of};
@@ -198,7 +198,7 @@ impl StageRemover<'_> {
             let asking = DeletingWork::new(self.examiner.task, self.lingering);
             inside = contents_of(self.hand_over.connection, id, live, asking, &changes).await?;
             evidence.contents = inside.contents.clone();
-            let is_unused = is_definition(id) && inside.is_empty;
+            let is_unused = is_crd(id) && inside.is_empty;
             // The garbage collector can't tell that an owner is gone once its kind is.
             if let Some((claim, _)) = evidence.claims.first().filter(|_| is_unused) {
                 let what = format!(
@@ -214,7 +214,7 @@ impl StageRemover<'_> {
             verdict = self.examiner.verdict(found, again.first(), &evidence);
         }
         Ok(RemovalFollowUp::Done(match verdict {
-            Verdict::Delete(permit) if is_definition(id) && inside.is_empty => {
+            Verdict::Delete(permit) if is_crd(id) && inside.is_empty => {
                 return Ok(RemovalFollowUp::Unused(is_current.then_some(permit)));
             }
             Verdict::Hold(hold) => self.hold_deletion(found, hold, &inside).await?,
@@ -358,10 +358,10 @@ fn retained_state(
     since: Timestamp,
     until: Timestamp,
 ) -> ObjectRemovalState {
-    let need = match is_definition(&found.id) || has_controller_finalizer(&found.object.live) {
+    let need = match is_crd(&found.id) || has_controller_finalizer(&found.object.live) {
         true => DependencyNeed::Later,
         false => DependencyNeed::Nothing,
     };
     let id = found.id.clone();
-    ObjectRemovalState::Retained(Retained { id, since, until }, need)
+    ObjectRemovalState::Retained(RetainedObject { id, since, until }, need)
 }

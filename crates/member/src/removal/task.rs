@@ -6,7 +6,7 @@ use std::time::Duration;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::work::ExtendedAppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::data::Retained;
+use windlass_render::data::RetainedObject;
 use windlass_render::deletion::{Hold, Rollout};
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::ManifestId;
@@ -114,7 +114,7 @@ pub(super) enum ObjectRemovalState {
     /// The object stays until a change triggers another pass.
     Held(Hold),
     /// The object holds data, and stays until its deadline.
-    Retained(Retained, DependencyNeed),
+    Retained(RetainedObject, DependencyNeed),
     /// The object stays until the hub has assessed it.
     Unassessed,
     /// The object stays for another one of its stage, which says why.

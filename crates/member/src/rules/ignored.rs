@@ -14,7 +14,7 @@ use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::labels::{IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
 use windlass_api::placement::IgnoredDifferences;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::replicas::{autoscaled, covers, divided_field};
+use windlass_render::replicas::{autoscaler_target, covers, divided_field};
 use windlass_render::{ObjectId, ignore_rules};
 use windlass_status::digest::Digest;
 
@@ -173,7 +173,7 @@ impl IgnoredFields {
 /// The targets of the autoscalers among some manifests, in any version.
 pub fn scaled<'a>(manifests: impl Iterator<Item = &'a Manifest>) -> HashSet<ManifestId> {
     manifests
-        .filter_map(|manifest| autoscaled(&manifest.object))
+        .filter_map(|manifest| autoscaler_target(&manifest.object))
         .collect()
 }
 

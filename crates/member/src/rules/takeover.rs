@@ -6,7 +6,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::WhenToTakeOver;
-use windlass_render::deletion::is_definition;
+use windlass_render::deletion::is_crd;
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
 use windlass_status::defaults::EffectiveApply;
 
@@ -104,9 +104,7 @@ pub(crate) fn explain_refusal(
         )
     } else {
         match deciding_owner(live, dead_owners) {
-            Some(other)
-                if why == Refusal::Owner && other.kind == OWNER_KIND && is_definition(id) =>
-            {
+            Some(other) if why == Refusal::Owner && other.kind == OWNER_KIND && is_crd(id) => {
                 format!(
                     "another placement also places {id} on this cluster (AppliedWork {}), with another spec; give both \
                  the same one, or remove it from one of them, for example with crds: Skip in an Addon: nothing is \

@@ -10,7 +10,7 @@ use kube::{Api, Client};
 use parking_lot::Mutex;
 use serde_json::json;
 use windlass_cluster::{Cache, CacheOptions, Change};
-use windlass_render::volumes::{CLAIM, VOLUME, Volume};
+use windlass_render::volumes::{CLAIM, VOLUME, VolumeOrClaim};
 
 use crate::watch::placed::{AT_ONCE, Wake, wait_for_initial_list};
 
@@ -48,7 +48,7 @@ impl VolumeWatches {
         &self,
         work: &str,
         interest: VolumeWatchScope,
-    ) -> Option<Vec<Volume>> {
+    ) -> Option<Vec<VolumeOrClaim>> {
         if interest == VolumeWatchScope::default() {
             self.forget_work(work);
             return Some(Vec::new());
@@ -68,8 +68,10 @@ impl VolumeWatches {
             }
         };
         let volumes = volumes.map(|cache| cache.list()).unwrap_or_default();
-        let claims = claims.iter().filter_map(|it| Volume::of(CLAIM, it));
-        let volumes = volumes.iter().filter_map(|it| Volume::of(VOLUME, it));
+        let claims = claims.iter().filter_map(|it| VolumeOrClaim::of(CLAIM, it));
+        let volumes = volumes
+            .iter()
+            .filter_map(|it| VolumeOrClaim::of(VOLUME, it));
         Some(claims.chain(volumes).collect())
     }
 
@@ -105,7 +107,7 @@ impl VolumeWatches {
     fn start(&self, kind: &'static str) -> Cache<DynamicObject> {
         let (interests, wake) = (Arc::clone(&self.interests), Arc::clone(&self.wake));
         let on_change = move |change: &Change<DynamicObject>| {
-            let read = |it: &Option<Arc<DynamicObject>>| Volume::of(kind, it.as_deref()?);
+            let read = |it: &Option<Arc<DynamicObject>>| VolumeOrClaim::of(kind, it.as_deref()?);
             if read(&change.old) == read(&change.new) {
                 return;
             }
@@ -130,7 +132,7 @@ pub(crate) fn core_kind(kind: &str) -> ApiResource {
     ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", kind))
 }
 
-/// Keeps only what [`Volume::of`] reads.
+/// Keeps only what [`VolumeOrClaim::of`] reads.
 fn trim(object: &mut DynamicObject) {
     let (metadata, data) = (&mut object.metadata, &object.data);
     (metadata.labels, metadata.annotations, metadata.finalizers) = (None, None, None);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use kube::core::DynamicObject;
 use parking_lot::{Mutex, RwLock};
 use windlass_cluster::clock::{self, Instant};
-use windlass_render::availability::{HealthRules, has_earlier_status};
+use windlass_render::availability::{HealthRules, is_status_generation_stale};
 
 /// How long a controller may take to observe a write if its rule has `ignoreObservedGeneration`.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -40,7 +40,8 @@ impl RulesByWork {
         live: &DynamicObject,
         is_written_now: bool,
     ) -> Option<Duration> {
-        has_earlier_status(live).then(|| self.remaining_grace_period(live, is_written_now))?
+        is_status_generation_stale(live)
+            .then(|| self.remaining_grace_period(live, is_written_now))?
     }
 
     /// How much is left of the time that a controller gets after the last write of an object.

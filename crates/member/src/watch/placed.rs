@@ -21,7 +21,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
 use windlass_render::availability::{assess, has_earlier_pods, has_outdated_status};
 use windlass_render::cause::Workload;
-use windlass_render::deletion::{is_container, is_definition};
+use windlass_render::deletion::{is_container, is_crd};
 use windlass_render::hooks;
 use windlass_render::manifest::ManifestId;
 
@@ -170,7 +170,7 @@ impl Watches {
 
     /// Whether an object is a definition with a health rule. A rule can read any field, also a schema.
     pub(crate) fn needs_schema(&self, work: &str, id: &ManifestId) -> bool {
-        is_definition(id)
+        is_crd(id)
             && self
                 .health_rules()
                 .get(work)
@@ -265,7 +265,7 @@ impl Watches {
             })
         };
         let options = CacheOptions {
-            trim: match is_definition(&template) && !self.keeps_schemas {
+            trim: match is_crd(&template) && !self.keeps_schemas {
                 true => Some(trim_crd),
                 false => Some(trim),
             },

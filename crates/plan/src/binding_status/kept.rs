@@ -6,7 +6,7 @@ use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::{Condition, ObjectKey};
-use windlass_render::revision::{Counts, Kept, Record, Unknown};
+use windlass_render::revision::{Kept, Record, ReplicaCountsRevision, Unknown};
 use windlass_status::conditions::find;
 use windlass_status::ready::Readiness;
 
@@ -102,7 +102,7 @@ pub fn explain(binding: &Binding, placement: &ObjectKey, kept: &Kept) -> String 
         None => "a version".to_owned(),
     };
     let what = match kept.why {
-        Unknown::Version if Counts::of(&kept.record).is_some() => format!(
+        Unknown::Version if ReplicaCountsRevision::of(&kept.record).is_some() => format!(
             "cluster {cluster} runs {version} of placement {placement}, and this hub does not know that version or \
              its replica counts; the hub may have been restored from an older backup"
         ),

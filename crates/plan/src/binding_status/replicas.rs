@@ -15,7 +15,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::{Condition, text};
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
 use windlass_render::manifest::Manifest;
-use windlass_render::replicas::{ReplicaConflict, ReplicaReport, Running, divided_field};
+use windlass_render::replicas::{ReplicaConflict, ReplicaReport, RunningReplicas, divided_field};
 use windlass_status::conditions::{find, status};
 use windlass_status::health::is_custom;
 
@@ -30,7 +30,7 @@ const NAMED: usize = 5;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WorkloadReplicaStatus {
     /// What the cluster runs.
-    pub running: Running,
+    pub running: RunningReplicas,
     /// A Pod has found no node since all replicas were last available.
     pub is_unschedulable: bool,
     /// While containers keep restarting: the fewest replicas that were available since they began.
@@ -55,7 +55,7 @@ impl WorkloadReplicaStatus {
 
     fn of(stored: &ObservedWorkload) -> Self {
         Self {
-            running: Running {
+            running: RunningReplicas {
                 replicas: stored.replicas,
                 available: stored.available,
                 rival: stored.conflict,
@@ -175,9 +175,9 @@ fn workload_replica_statuses(
         let overridden = (object["metadata"]["annotations"][keys::COUNT_OVERRIDDEN] == "true")
             .then_some(ReplicaConflict::Override);
         // KubeFleet's agent reports no numbers.
-        let mut running = found.or(overridden.map(|_| Running {
+        let mut running = found.or(overridden.map(|_| RunningReplicas {
             replicas: share,
-            ..Running::default()
+            ..RunningReplicas::default()
         }))?;
         running.rival = running.rival.or(overridden);
         let (finding, last) = (

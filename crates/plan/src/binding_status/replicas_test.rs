@@ -6,7 +6,7 @@ use super::*;
 use crate::binding_status::refused::rebuild;
 
 const NOW: Timestamp = Timestamp::constant(100, 0);
-const RUNNING: Running = Running {
+const RUNNING: RunningReplicas = RunningReplicas {
     replicas: 6,
     available: Some(4),
     rival: None,

@@ -15,7 +15,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::NamespacedName;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, values};
-use windlass_render::variants::{Table, add_effects};
+use windlass_render::variants::{VariantTable, add_effects};
 use windlass_render::{Cluster, Override, PlacementKey, effects};
 use windlass_status::assignment::OverrideSnapshots;
 
@@ -430,7 +430,7 @@ impl Resolved {
 pub(crate) fn effect_on_cluster(
     placement: &ObjectKey,
     versions: &[Result<Version, Missing>],
-    tables: &[Table],
+    tables: &[VariantTable],
     cluster: Cluster<'_>,
 ) -> Option<Effect> {
     (!versions.is_empty() || !tables.is_empty()).then(|| {

@@ -8,7 +8,7 @@ use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::decisions::SkippableGate;
 use windlass_api::names;
 use windlass_api::snapshot::ClusterDecision;
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_status::digest::Digest;
 
 use super::bindings::on;
@@ -128,7 +128,8 @@ impl<'a> ClusterPlan<'a> {
     pub fn new(context: &PlanContext<'_>, decision: ClusterDecision) -> Option<Self> {
         let (name, key) = (decision.cluster_name.clone(), context.picture.key());
         // A new binding stops such a removal, and takes over the remaining objects.
-        let is_stopped = |it| can_be_called_off(it, context.picture.strategy()) || only_retains(it);
+        let is_stopped =
+            |it| can_be_called_off(it, context.picture.strategy()) || is_only_retaining_data(it);
         let ending = context.deleting_bindings(&name);
         if !ending.iter().copied().all(is_stopped) {
             return None;

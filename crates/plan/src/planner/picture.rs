@@ -13,7 +13,7 @@ use windlass_api::placement::{
     ApplyStrategy, PlacementPolicy, RolloutStrategy, RolloutStrategyType,
 };
 use windlass_api::scoped::{Binding, Placement, PolicySnapshot};
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_render::manifest::Manifest;
 use windlass_status::defaults::{EffectiveRolling, rollout_type};
 use windlass_status::digest::Digest;
@@ -156,14 +156,19 @@ impl Picture {
     /// The bindings that decisions count: all but those that only retain objects.
     #[doc(hidden)]
     pub fn active_bindings(&self) -> impl Iterator<Item = &Arc<Binding>> {
-        self.bindings.iter().filter(|it| !only_retains(it))
+        self.bindings
+            .iter()
+            .filter(|it| !is_only_retaining_data(it))
     }
 
     /// The picture with only those bindings.
     pub(super) fn with_active_bindings_only(&self) -> Cow<'_, Self> {
         let mut active = Cow::Borrowed(self);
-        if self.bindings.iter().any(|it| only_retains(it)) {
-            active.to_mut().bindings.retain(|it| !only_retains(it));
+        if self.bindings.iter().any(|it| is_only_retaining_data(it)) {
+            active
+                .to_mut()
+                .bindings
+                .retain(|it| !is_only_retaining_data(it));
         }
         active
     }

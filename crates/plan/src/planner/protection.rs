@@ -19,9 +19,9 @@ use windlass_api::collections::StableSort;
 use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_render::contents;
 use windlass_render::deletion::Protection;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::manifests_or_self;
 
 use crate::identifier::{id_of, identifier_in};
 use crate::selection::held::format_first_names;
@@ -153,7 +153,7 @@ pub fn missing(found: &[Arc<Manifest>], stored: &[Arc<Manifest>]) -> Vec<Arc<Man
     let of_apps = found
         .iter()
         .filter(|it| app_of(&it.object).is_some())
-        .flat_map(|it| contents(&it.object));
+        .flat_map(|it| manifests_or_self(&it.object));
     known.extend(of_apps.map(|it| id_of(&identifier_in(it)).any_version()));
     // If a new render of an Addon lacks an envelope, the envelope was replaced with all its content, not deleted.
     let rendered: BTreeSet<_> = found.iter().filter_map(|m| envelope_owner(m)).collect();

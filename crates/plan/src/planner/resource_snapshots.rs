@@ -9,10 +9,10 @@ use windlass_api::collections::StableSort;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::{labels, names};
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_render::envelopes;
 use windlass_render::manifest::Manifest;
-use windlass_render::variants::Table;
+use windlass_render::variants::VariantTable;
 
 use super::gates;
 use super::picture::Picture;
@@ -65,8 +65,10 @@ struct ReferencedSnapshots {
 
 impl ReferencedSnapshots {
     fn of(picture: &Picture) -> Self {
-        let (retaining, bindings): (Vec<_>, Vec<_>) =
-            picture.bindings.iter().partition(|it| only_retains(it));
+        let (retaining, bindings): (Vec<_>, Vec<_>) = picture
+            .bindings
+            .iter()
+            .partition(|it| is_only_retaining_data(it));
         let snapshot = |binding: &Arc<Binding>| binding.spec.resource_snapshot_name.clone();
         let named = bindings.into_iter().map(snapshot);
         let named: BTreeSet<String> = named.collect();
@@ -206,7 +208,8 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
             ]);
             let renders = renders::named(picture.manifests.iter().map(|manifest| &**manifest));
             annotations.extend(renders.map(|named| (labels::ADDON_RENDERS.to_owned(), named)));
-            let tables = Some(Table::among(picture.manifests.iter())).filter(|it| !it.is_empty());
+            let tables = Some(VariantTable::find_in_envelopes(picture.manifests.iter()))
+                .filter(|it| !it.is_empty());
             annotations.extend(
                 tables.map(|it| (keys::ADDON_CLUSTER_VALUES.to_owned(), json!(it).to_string())),
             );

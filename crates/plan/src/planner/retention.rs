@@ -9,7 +9,7 @@ use windlass_api::conditions::{Status, placement_data_retained};
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::{Condition, text};
-use windlass_render::data::{DataRecord, Retained, advice};
+use windlass_render::data::{DataRecord, RetainedObject, retention_advice};
 use windlass_render::manifest::ManifestId;
 use windlass_status::conditions::{NewCondition, remove, set};
 
@@ -24,7 +24,7 @@ pub struct RetainedOnCluster {
     /// Name of the cluster.
     pub cluster: String,
     /// The object and its deadline.
-    pub object: Retained,
+    pub object: RetainedObject,
 }
 
 /// The objects that the bindings of a placement report as retained. The next deadline comes first.
@@ -32,7 +32,7 @@ pub fn retained_objects<'a>(
     bindings: impl IntoIterator<Item = &'a Binding>,
 ) -> Vec<RetainedOnCluster> {
     // While a new binding takes over, two bindings may report an object. The earlier deadline is the safer one to show.
-    let mut found: BTreeMap<(&String, ManifestId), Retained> = BTreeMap::new();
+    let mut found: BTreeMap<(&String, ManifestId), RetainedObject> = BTreeMap::new();
     for binding in bindings {
         for object in DataRecord::of(binding).retained {
             let key = (&binding.spec.target_cluster, object.id.any_version());
@@ -69,7 +69,7 @@ pub fn message(bindings: &[Arc<Binding>]) -> Option<String> {
     if let Some(more) = objects.len().checked_sub(OBJECTS).filter(|it| *it > 0) {
         named.push(format!("and {more} more"));
     }
-    let (named, advice) = (named.join("; "), advice(since));
+    let (named, advice) = (named.join("; "), retention_advice(since));
     Some(match all.len() {
         1 => format!(
             "An object that holds data is no longer placed, and is deleted at its deadline: {named}; {advice}"

@@ -4,7 +4,7 @@ use serde_json::Value;
 use windlass_api::binding::BindingState;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
-use windlass_render::data::Retention;
+use windlass_render::data::DataRetention;
 use windlass_render::deletion::{Cause, is_job};
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -48,8 +48,12 @@ pub const fn pruning_cause(selected: Option<&Manifest>) -> Cause {
 /// The objects whose deletion on the hub skips the retention of a dropped object: itself and its Namespace. Each counts
 /// only if it [`was_on_hub`].
 #[must_use]
-pub fn hub_source_objects(id: &ManifestId, cause: Cause, retention: Retention) -> Vec<ManifestId> {
-    if cause != Cause::Removed || !matches!(retention, Retention::Limited { .. }) {
+pub fn hub_source_objects(
+    id: &ManifestId,
+    cause: Cause,
+    retention: DataRetention,
+) -> Vec<ManifestId> {
+    if cause != Cause::Removed || !matches!(retention, DataRetention::Limited { .. }) {
         return Vec::new();
     }
     let namespace = id.namespace.as_deref().map(ManifestId::of_namespace);

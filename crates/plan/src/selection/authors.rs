@@ -20,7 +20,7 @@ use windlass_api::registry::keys::CONFIRMED;
 use windlass_render::confine::Privilege;
 use windlass_render::fields::{annotate, annotation};
 use windlass_render::manifest::{Manifest, Source};
-use windlass_render::{contents, envelopes, is_vouched};
+use windlass_render::{envelopes, is_vouched, manifests_or_self};
 
 use super::error::SelectError;
 
@@ -99,7 +99,7 @@ pub fn needs_author_check(manifest: &Manifest) -> bool {
     manifest.id.namespace.is_some()
         && envelopes(std::iter::once(&manifest.object)) > 0
         && !is_vouched(&manifest.object)
-        && contents(&manifest.object).any(|it| privilege_for(it).is_some())
+        && manifests_or_self(&manifest.object).any(|it| privilege_for(it).is_some())
 }
 
 #[must_use]
@@ -148,7 +148,7 @@ pub fn mark_checked_envelopes(
 impl AuthorCheckRecord {
     /// The policy doesn't check what the hub's flags allow everybody.
     fn applies_to(&self, envelope: &Manifest) -> bool {
-        let mut needed = contents(&envelope.object).filter_map(privilege_for);
+        let mut needed = manifests_or_self(&envelope.object).filter_map(privilege_for);
         needed.any(|it| {
             self.checked
                 .split(',')

@@ -8,7 +8,7 @@ use kube_core::{DynamicObject, ResourceExt};
 use serde_json::Value;
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::replicas::{autoscaled, copy};
+use windlass_render::replicas::{autoscaler_target, copy};
 
 use super::written::CLIENT_SIDE;
 
@@ -50,7 +50,7 @@ pub fn keep(
 ) -> Vec<String> {
     let scaled: HashSet<_> = selected
         .iter()
-        .filter_map(|it| autoscaled(&it.object))
+        .filter_map(|it| autoscaler_target(&it.object))
         .collect();
     let mut notes = Vec::new();
     for workload in selected.iter_mut().filter(|it| defaulted.contains(&it.id)) {

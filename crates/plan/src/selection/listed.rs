@@ -19,7 +19,7 @@ use windlass_api::registry::keys;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, labels, text};
 use windlass_render::fields::annotation;
 use windlass_render::manifest::Manifest;
-use windlass_render::{ObjectId, contents, envelopes};
+use windlass_render::{ObjectId, envelopes, manifests_or_self};
 use windlass_status::digest::Digest;
 
 use super::error::SelectError;
@@ -151,7 +151,7 @@ fn reject_reserved_namespaces(
     filter: &ApiFilter,
 ) -> Result<(), SelectError> {
     let allowed = annotation(&envelope.object, keys::RESERVED_NAMESPACES).unwrap_or_default();
-    for id in contents(&envelope.object).map(ObjectId::of) {
+    for id in manifests_or_self(&envelope.object).map(ObjectId::of) {
         let is_refused = |it: &&str| {
             *it != "default" && filter.is_reserved(it) && !allowed.split(',').any(|one| one == *it)
         };

@@ -12,7 +12,7 @@ use std::collections::HashSet;
 
 use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::Value;
-use windlass_render::added::{self, Added};
+use windlass_render::added::{self, AutoCreatedObject};
 use windlass_status::kubefleet::is_namespace;
 
 use super::chosen::{Chosen, Meta};
@@ -127,9 +127,9 @@ impl Certificates {
         if !kind.group.is_empty() {
             return false;
         }
-        match added::by_cluster(&kind.kind, &meta.metadata) {
-            Some(Added::WithLocalTrust) => true,
-            Some(Added::FromSource) => meta
+        match added::classify_auto_created(&kind.kind, &meta.metadata) {
+            Some(AutoCreatedObject::WithLocalTrust) => true,
+            Some(AutoCreatedObject::FromSource) => meta
                 .annotations()
                 .get(CERTIFICATE)
                 .is_some_and(|name| self.0.contains(&(meta.namespace(), name.clone()))),

@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_core::GroupVersionKind;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, labels};
-use windlass_render::added::{self, Added};
+use windlass_render::added::{self, AutoCreatedObject};
 
 use super::left_out::Reason;
 use super::rules::ApiFilter;
@@ -34,7 +34,9 @@ impl ApiFilter {
                 let owners = meta.owner_references.as_deref().unwrap_or_default();
                 (!owners.is_empty(), Reason::ByController)
             }
-            ("", kind) if added::by_cluster(kind, meta) == Some(Added::Always) => {
+            ("", kind)
+                if added::classify_auto_created(kind, meta) == Some(AutoCreatedObject::Always) =>
+            {
                 (true, Reason::Everywhere)
             }
             // The hub's own rights and kinds on a member, so that a placement can't remove them.
@@ -71,7 +73,9 @@ impl ApiFilter {
 pub fn needs_author(kind: &GroupVersionKind, meta: &ObjectMeta) -> Option<Reason> {
     let managed = |key| label(meta, key).map(|_| Reason::ByController);
     match (kind.group.as_str(), kind.kind.as_str()) {
-        ("", kind) if added::by_cluster(kind, meta) == Some(Added::AsDefault) => {
+        ("", kind)
+            if added::classify_auto_created(kind, meta) == Some(AutoCreatedObject::AsDefault) =>
+        {
             Some(Reason::Everywhere)
         }
         ("", "Endpoints") => managed("endpoints.kubernetes.io/managed-by"),

@@ -28,7 +28,7 @@ use windlass_api::pull::{ManifestCondition, WorkResourceIdentifier};
 use windlass_api::registry::reasons;
 use windlass_api::{Condition, text};
 use windlass_render::differences::redact;
-use windlass_render::immutable::{RecreateOption, advise};
+use windlass_render::immutable::{RecreateOption, add_immutable_field_advice};
 use windlass_status::conditions::{find, status};
 
 use super::meta::WorkMeta;
@@ -369,7 +369,8 @@ fn failed_resources(seen: &[Seen<'_>], stages: &[Stage]) -> Vec<FailedResourcePl
         if condition.type_ == Stage::Applied.as_str() {
             // KubeFleet's agent never recreates an object.
             let (id, message) = (id_of(&identifier), &condition.message);
-            condition.message = advise(&id, message, "the agent", RecreateOption::RuledOut);
+            condition.message =
+                add_immutable_field_advice(&id, message, "the agent", RecreateOption::RuledOut);
         }
         Some(FailedResourcePlacement {
             identifier,

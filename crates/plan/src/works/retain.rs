@@ -17,11 +17,11 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::{ObjectKey, labels, names};
-use windlass_render::data::{Holder, Volumes};
+use windlass_render::data::{AffectedVolumes, VolumeHolder};
 use windlass_render::deletion::{self, Contents, Rollout, holds_data, is_container, is_workload};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::unique;
-use windlass_render::succession::Succession;
+use windlass_render::succession::WorkloadSuccession;
 use windlass_render::volumes::is_volume;
 use windlass_status::conditions::find;
 
@@ -305,27 +305,27 @@ pub fn contains(container: &Manifest, id: &ManifestId) -> bool {
 /// are the objects that go at the same time.
 #[doc(hidden)]
 #[must_use]
-pub fn volumes_deleted_with(manifest: &Manifest, others: &[Arc<Manifest>]) -> Volumes {
+pub fn volumes_deleted_with(manifest: &Manifest, others: &[Arc<Manifest>]) -> AffectedVolumes {
     let has_claims = |it: &Manifest| {
         is_volume(&it.id) || it.id.kind == "StatefulSet" && holds_data(&it.id, &it.object)
     };
     let is_inside = |it: &&Arc<Manifest>| is_container(&manifest.id) && contains(manifest, &it.id);
     match has_claims(manifest) || others.iter().filter(is_inside).any(|it| has_claims(it)) {
-        true => Volumes::Bound,
-        false => Volumes::None,
+        true => AffectedVolumes::Bound,
+        false => AffectedVolumes::None,
     }
 }
 
 /// The objects in the Works that declare a claim or a volume, sorted.
 #[doc(hidden)]
 #[must_use]
-pub fn holders(works: &DesiredWorks) -> Vec<Holder> {
+pub fn holders(works: &DesiredWorks) -> Vec<VolumeHolder> {
     let mut all = Vec::new();
     for manifest in works.groups.iter().flat_map(|group| &group.manifests) {
         let volumes = volumes_deleted_with(manifest, &[]);
-        if volumes != Volumes::None {
+        if volumes != AffectedVolumes::None {
             let id = manifest.id.clone();
-            all.push(Holder { id, volumes });
+            all.push(VolumeHolder { id, volumes });
         }
     }
     all.stable_sort_by(|a, b| a.id.cmp(&b.id));
@@ -339,8 +339,8 @@ pub fn may_block_desired_workload(old: &Manifest, desired: &[Arc<Manifest>]) -> 
     let version: Vec<_> = desired.iter().map(|it| (&it.id, &it.object)).collect();
     let workloads = version.iter().filter(|(id, _)| is_workload(id));
     let mut pairs =
-        workloads.filter_map(|new| Succession::of((&old.id, &old.object), *new, &version));
-    pairs.any(|pair| pair.may_conflict() || pair.share_quota())
+        workloads.filter_map(|new| WorkloadSuccession::of((&old.id, &old.object), *new, &version));
+    pairs.any(|pair| pair.may_conflict() || pair.has_shared_quota())
 }
 
 /// Adds the annotation that keeps a manifest, because the reason why it stays may be gone by the next reconcile.

@@ -7,8 +7,10 @@ use windlass_api::collections::CollectMap;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::pull::Work;
 use windlass_render::ObjectId;
-use windlass_render::fields::store_strings;
-use windlass_render::generated::{Live, Marked, adapted};
+use windlass_render::fields::move_string_data_to_data;
+use windlass_render::generated::{
+    LiveCounterpart, ObjectWithGeneratedFields, manifests_with_live_values,
+};
 use windlass_render::manifest::Manifest;
 
 /// Whether a manifest is withheld from the agent. If an object is also in another Work, the agent reports that
@@ -40,7 +42,7 @@ pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Man
 /// Gives generated fields the values that the Works have, because KubeFleet's agent doesn't keep them.
 ///
 /// # Errors
-/// See [`adapted`].
+/// See [`manifests_with_live_values`].
 #[doc(hidden)]
 pub fn preserve_generated_values(
     manifests: &[Arc<Manifest>],
@@ -55,16 +57,16 @@ pub fn preserve_generated_values(
             .find(|it| ObjectId::of(&it.0) == ObjectId::of(&manifest.object))?
             .0
             .clone();
-        store_strings(&mut object);
-        Some(Live {
+        move_string_data_to_data(&mut object);
+        Some(LiveCounterpart {
             object,
             is_ours: true,
         })
     };
     let marked = manifests.iter().enumerate().filter_map(|(at, manifest)| {
-        let mut marked = Marked::of(manifest)?;
+        let mut marked = ObjectWithGeneratedFields::of(manifest)?;
         marked.live = placed(manifest);
         Some((at, marked))
     });
-    adapted(manifests, marked.collect_map())
+    manifests_with_live_values(manifests, marked.collect_map())
 }

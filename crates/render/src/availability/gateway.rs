@@ -10,7 +10,7 @@
 use kube_core::DynamicObject;
 use serde_json::Value;
 
-use super::{Availability, UNOBSERVED, cut, items};
+use super::{Availability, UNOBSERVED, items, truncate_message};
 use crate::manifest::ManifestId;
 
 const GROUP: &str = "gateway.networking.k8s.io";
@@ -18,12 +18,15 @@ const GROUP: &str = "gateway.networking.k8s.io";
 const WORKING: [&str; 3] = ["Accepted", "Programmed", "ResolvedRefs"];
 
 /// None for an object of another group, or without anything to go by.
-pub(super) fn assess(id: &ManifestId, live: &DynamicObject) -> Option<Availability> {
+pub(super) fn gateway_api_availability(
+    id: &ManifestId,
+    live: &DynamicObject,
+) -> Option<Availability> {
     if id.group != GROUP {
         return None;
     }
     let (status, generation) = (&live.data["status"], live.metadata.generation);
-    let check = |part: &Value, required: &[&str]| problem(part, required, generation);
+    let check = |part: &Value, required: &[&str]| conditions_problem(part, required, generation);
     let found = match id.kind.as_str() {
         "ReferenceGrant" => None,
         // The published CRDs give these kinds conditions from the start.
@@ -39,22 +42,22 @@ pub(super) fn assess(id: &ManifestId, live: &DynamicObject) -> Option<Availabili
                 })
             })
         }
-        kind if kind.ends_with("Route") => route(id, live)?,
+        kind if kind.ends_with("Route") => route_problem(id, live)?,
         _ => items(status.get("ancestors")?).find_map(|it| check(it, &[])),
     };
     Some(found.map_or(Availability::Available, |why| {
-        Availability::NotYet(cut(&why))
+        Availability::NotYet(truncate_message(&why))
     }))
 }
 
 /// The first problem of a route; none at all if it can't be tracked. Not every mesh reports on a Service's routes.
-fn route(id: &ManifestId, live: &DynamicObject) -> Option<Option<String>> {
+fn route_problem(id: &ManifestId, live: &DynamicObject) -> Option<Option<String>> {
     let mut is_tracked = false;
     for parent in items(&live.data["spec"]["parentRefs"]) {
-        let wanted = Parent::of(parent, id);
+        let wanted = RouteParentRef::of(parent, id);
         let reports = items(&live.data["status"]["parents"]);
         let mut reports = reports
-            .filter(|it| Parent::of(&it["parentRef"], id) == wanted)
+            .filter(|it| RouteParentRef::of(&it["parentRef"], id) == wanted)
             .peekable();
         let name = format!("{} {}/{}", wanted.kind, wanted.namespace, wanted.name);
         if reports.peek().is_none() {
@@ -67,7 +70,8 @@ fn route(id: &ManifestId, live: &DynamicObject) -> Option<Option<String>> {
         }
         is_tracked = true;
         let generation = live.metadata.generation;
-        if let Some(why) = reports.find_map(|it| problem(it, &WORKING[..1], generation)) {
+        if let Some(why) = reports.find_map(|it| conditions_problem(it, &WORKING[..1], generation))
+        {
             return Some(Some(format!("{name}: {why}")));
         }
     }
@@ -76,14 +80,14 @@ fn route(id: &ManifestId, live: &DynamicObject) -> Option<Option<String>> {
 
 /// A reference to a route's parent, with its defaults.
 #[derive(PartialEq, Eq)]
-struct Parent<'a> {
+struct RouteParentRef<'a> {
     kind: &'a str,
     namespace: &'a str,
     name: &'a str,
     section: Option<&'a str>,
 }
 
-impl<'a> Parent<'a> {
+impl<'a> RouteParentRef<'a> {
     fn of(reference: &'a Value, route: &'a ManifestId) -> Self {
         let own = route.namespace.as_deref().unwrap_or_default();
         Self {
@@ -96,7 +100,7 @@ impl<'a> Parent<'a> {
 }
 
 /// Why the conditions of a part of a status don't show that it works.
-fn problem(part: &Value, required: &[&str], generation: Option<i64>) -> Option<String> {
+fn conditions_problem(part: &Value, required: &[&str], generation: Option<i64>) -> Option<String> {
     WORKING.iter().find_map(|type_| {
         let Some(found) = items(&part["conditions"]).find(|it| it["type"] == *type_) else {
             let missing = || format!("its controller has not reported {type_} yet");

@@ -2,7 +2,7 @@
 
 use windlass_api::cause::Cause;
 
-use super::context::{Context, SHORT_WAIT};
+use super::context::{DiagnosisContext, SHORT_WAIT};
 use super::objects::{Container, ContainerStatus, Event, Pod, Probe, Terminated, Waiting};
 use super::{Finding, wording};
 
@@ -14,20 +14,20 @@ const RECOVERED: i64 = 60;
 const STOPPED: [i32; 3] = [0, 137, 143];
 
 /// The container being diagnosed.
-struct Subject<'a> {
+struct DiagnosedContainer<'a> {
     pod: &'a Pod,
     spec: &'a Container,
     status: &'a ContainerStatus,
-    context: &'a Context<'a>,
+    context: &'a DiagnosisContext<'a>,
 }
 
-pub(super) fn finding(
+pub(super) fn diagnose_container(
     pod: &Pod,
     status: &ContainerStatus,
-    context: &Context<'_>,
+    context: &DiagnosisContext<'_>,
 ) -> Option<Finding> {
     let spec = spec_of(pod, status)?;
-    let subject = Subject {
+    let subject = DiagnosedContainer {
         pod,
         spec,
         status,
@@ -35,25 +35,25 @@ pub(super) fn finding(
     };
     let waiting = status.state.waiting.as_ref();
     waiting
-        .and_then(|waiting| not_started(spec, waiting))
-        .or_else(|| subject.restarting())
-        .or_else(|| subject.not_ready())
+        .and_then(|waiting| diagnose_waiting_container(spec, waiting))
+        .or_else(|| subject.diagnose_restarts())
+        .or_else(|| subject.diagnose_readiness_probe())
 }
 
 /// Whether a container's state shows that the Pod has its volumes and its sandbox.
-pub(super) fn is_past_set_up(status: &ContainerStatus) -> bool {
+pub(super) fn has_volumes_and_sandbox(status: &ContainerStatus) -> bool {
     let waits = |it: &Waiting| matches!(&*it.reason, "ContainerCreating" | "PodInitializing");
     !status.state.waiting.as_ref().is_some_and(waits)
 }
 
 /// Finds the exit that failed a Pod that does not restart its containers. Skips sidecars, because they were only
 /// stopped together with the Pod.
-pub(super) fn final_exit(pod: &Pod) -> Option<Finding> {
-    pod.statuses().find_map(|status| {
+pub(super) fn diagnose_final_exit(pod: &Pod) -> Option<Finding> {
+    pod.all_container_statuses().find_map(|status| {
         let spec = spec_of(pod, status).filter(|spec| !is_sidecar(spec))?;
         let exit = status.state.terminated.as_ref();
         let exit = exit.filter(|exit| exit.exit_code != 0)?;
-        Some(abnormal(spec, exit).unwrap_or_else(|| {
+        Some(diagnose_abnormal_exit(spec, exit).unwrap_or_else(|| {
             let (name, code) = (&spec.name, exit.exit_code);
             let text = format!("has a failed Pod: container {name:?} exited with code {code}");
             Finding::new(Cause::CrashLoop, text)
@@ -70,7 +70,7 @@ fn is_sidecar(spec: &Container) -> bool {
     spec.restart_policy == "Always"
 }
 
-fn not_started(spec: &Container, waiting: &Waiting) -> Option<Finding> {
+fn diagnose_waiting_container(spec: &Container, waiting: &Waiting) -> Option<Finding> {
     let (name, reason) = (&spec.name, waiting.reason.as_str());
     let pull = |reason: &str| {
         let text = format!("can't pull image {:?} ({reason})", spec.image);
@@ -92,19 +92,19 @@ fn not_started(spec: &Container, waiting: &Waiting) -> Option<Finding> {
             Finding::new(cause, text)
         }
         // The runtime's message may quote the container's command and environment.
-        "CreateContainerError" => start_failed(spec, reason),
-        "RunContainerError" => start_failed(spec, "StartError"),
+        "CreateContainerError" => start_failure_finding(spec, reason),
+        "RunContainerError" => start_failure_finding(spec, "StartError"),
         _ => return None,
     })
 }
 
-fn start_failed(spec: &Container, reason: &str) -> Finding {
+fn start_failure_finding(spec: &Container, reason: &str) -> Finding {
     let text = format!("can't start container {:?} ({reason})", spec.name);
     Finding::new(Cause::StartFailed, text)
 }
 
 /// Reports an exit that the program did not choose: an OOM kill or a start error.
-fn abnormal(spec: &Container, exit: &Terminated) -> Option<Finding> {
+fn diagnose_abnormal_exit(spec: &Container, exit: &Terminated) -> Option<Finding> {
     match exit.reason.as_str() {
         "OOMKilled" => {
             let limit = spec.resources.limits.get("memory");
@@ -116,19 +116,19 @@ fn abnormal(spec: &Container, exit: &Terminated) -> Option<Finding> {
             let text = format!("runs out of memory: container {name:?} {what} (OOMKilled)");
             Some(Finding::new(Cause::OutOfMemory, text))
         }
-        "StartError" | "ContainerCannotRun" => Some(start_failed(spec, "StartError")),
+        "StartError" | "ContainerCannotRun" => Some(start_failure_finding(spec, "StartError")),
         _ => None,
     }
 }
 
-impl Subject<'_> {
-    fn running_for(&self) -> Option<i64> {
+impl DiagnosedContainer<'_> {
+    fn uptime_seconds(&self) -> Option<i64> {
         let running = self.status.state.running.as_ref()?;
-        Some(self.context.age(running.started_at).unwrap_or(0))
+        Some(self.context.seconds_since(running.started_at).unwrap_or(0))
     }
 
     /// Returns the last exit of a container in a crash loop. The result is the same in each phase of the loop.
-    fn repeated_exit(&self) -> Option<&Terminated> {
+    fn crash_loop_exit(&self) -> Option<&Terminated> {
         let (status, was_restarting) = (self.status, self.context.was_restarting);
         let last = status.last_state.terminated.as_ref();
         if let Some(exit) = &status.state.terminated {
@@ -137,7 +137,7 @@ impl Subject<'_> {
             let is_done = exit.exit_code == 0 && (is_init || self.context.is_job);
             return (!is_done && status.restart_count > 0).then_some(exit);
         }
-        let is_looping = match (self.running_for(), &status.state.waiting) {
+        let is_looping = match (self.uptime_seconds(), &status.state.waiting) {
             (Some(age), _) if status.ready => was_restarting && age < RECOVERED,
             (Some(age), _) => (was_restarting || status.restart_count > 1) && age < BACK_OFF_RESET,
             (None, Some(it)) => was_restarting || it.reason == "CrashLoopBackOff",
@@ -146,17 +146,20 @@ impl Subject<'_> {
         last.filter(|_| is_looping)
     }
 
-    fn restarting(&self) -> Option<Finding> {
-        let exit = self.repeated_exit()?;
+    fn diagnose_restarts(&self) -> Option<Finding> {
+        let exit = self.crash_loop_exit()?;
         let probes = [
             ("liveness", &self.spec.liveness_probe),
             ("startup", &self.spec.startup_probe),
         ];
         let killer = probes.into_iter().find_map(|(kind, probe)| {
             let probe = probe.as_ref()?;
-            let failures: i64 = self.failures(kind).map(Event::occurrences).sum();
+            let failures: i64 = self
+                .probe_failure_events(kind)
+                .map(Event::occurrences)
+                .sum();
             let has_killed = STOPPED.contains(&exit.exit_code) && failures >= probe.threshold();
-            has_killed.then(|| self.probe_failed(kind, probe))
+            has_killed.then(|| self.probe_failure_finding(kind, probe))
         });
         let crash = || {
             let (name, code) = (&self.spec.name, exit.exit_code);
@@ -165,19 +168,23 @@ impl Subject<'_> {
             );
             Finding::new(Cause::CrashLoop, text)
         };
-        Some(abnormal(self.spec, exit).or(killer).unwrap_or_else(crash))
+        Some(
+            diagnose_abnormal_exit(self.spec, exit)
+                .or(killer)
+                .unwrap_or_else(crash),
+        )
     }
 
     /// Reports a failing readiness probe. Skips a container that has not passed its startup probe yet.
-    fn not_ready(&self) -> Option<Finding> {
+    fn diagnose_readiness_probe(&self) -> Option<Finding> {
         let probe = self.spec.readiness_probe.as_ref()?;
-        let is_late = self.running_for()? >= probe.failure_window().max(SHORT_WAIT);
+        let is_late = self.uptime_seconds()? >= probe.failure_window().max(SHORT_WAIT);
         let fails = is_late && !self.status.ready && self.status.started != Some(false);
-        fails.then(|| self.probe_failed("readiness", probe))
+        fails.then(|| self.probe_failure_finding("readiness", probe))
     }
 
     /// Returns the failure events of the container's probe of this kind.
-    fn failures(&self, kind: &str) -> impl Iterator<Item = &Event> {
+    fn probe_failure_events(&self, kind: &str) -> impl Iterator<Item = &Event> {
         let field = format!("{{{}}}", self.spec.name);
         let events = self.context.evidence.events_of(&self.pod.metadata.uid);
         events.iter().filter(move |event| {
@@ -187,9 +194,11 @@ impl Subject<'_> {
         })
     }
 
-    fn probe_failed(&self, kind: &str, probe: &Probe) -> Finding {
+    fn probe_failure_finding(&self, kind: &str, probe: &Probe) -> Finding {
         // Skip the events of exec probes, because they contain the command's output.
-        let events = self.failures(kind).filter(|_| probe.exec.is_none());
+        let events = self
+            .probe_failure_events(kind)
+            .filter(|_| probe.exec.is_none());
         let usual = events.max_by_key(|event| (event.occurrences(), event.last_seen()));
         let result = usual.and_then(|event| wording::probe_result(&event.message));
         let result = result.map_or(String::new(), |result| format!(" ({result})"));

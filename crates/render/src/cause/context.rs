@@ -7,7 +7,7 @@ use super::objects::Pod;
 pub(super) const SHORT_WAIT: i64 = 10;
 
 /// The inputs that are the same for diagnosing each Pod of a workload.
-pub(super) struct Context<'a> {
+pub(super) struct DiagnosisContext<'a> {
     pub evidence: &'a Evidence,
     pub is_job: bool,
     /// The last diagnosis found a container that keeps failing.
@@ -17,14 +17,14 @@ pub(super) struct Context<'a> {
     pub now: Timestamp,
 }
 
-impl Context<'_> {
+impl DiagnosisContext<'_> {
     /// Returns the seconds elapsed since `time`.
-    pub fn age(&self, time: Option<Timestamp>) -> Option<i64> {
+    pub fn seconds_since(&self, time: Option<Timestamp>) -> Option<i64> {
         time.map(|time| self.now.duration_since(time).as_secs())
     }
 
     pub fn has_waited(&self, pod: &Pod, seconds: i64) -> bool {
-        let age = self.age(pod.metadata.creation_timestamp);
+        let age = self.seconds_since(pod.metadata.creation_timestamp);
         age.is_none_or(|age| age >= seconds)
     }
 }

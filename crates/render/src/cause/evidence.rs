@@ -65,7 +65,7 @@ pub struct Evidence {
 }
 
 #[derive(Deserialize)]
-struct Page<T> {
+struct EvidenceListPage<T> {
     metadata: Option<PageMetadata>,
     items: Option<Vec<T>>,
 }
@@ -77,8 +77,11 @@ struct PageMetadata {
 }
 
 /// Passes each item of a page to `add`, and returns the token of the next page.
-fn read<T: DeserializeOwned>(page: &str, add: impl FnMut(T)) -> serde_json::Result<Option<String>> {
-    let page: Page<T> = serde_json::from_str(page)?;
+fn read_list_page<T: DeserializeOwned>(
+    page: &str,
+    add: impl FnMut(T),
+) -> serde_json::Result<Option<String>> {
+    let page: EvidenceListPage<T> = serde_json::from_str(page)?;
     page.items.into_iter().flatten().for_each(add);
     let next = page.metadata.and_then(|metadata| metadata.next);
     Ok(next.filter(|token| !token.is_empty()))
@@ -113,24 +116,26 @@ impl Evidence {
     /// The page is not a list of that kind.
     pub fn add(&mut self, source: Source, page: &str) -> serde_json::Result<Option<String>> {
         match source {
-            Source::ReplicaSets | Source::ControllerRevisions => read(page, |it: Revision| {
-                if let Some(owner) = self.adopt(&it.metadata) {
-                    self.revisions.entry(owner).or_default().push(it);
-                }
-            }),
-            Source::Pods => read(page, |pod: Pod| {
-                if let Some(owner) = self.adopt(&pod.metadata) {
+            Source::ReplicaSets | Source::ControllerRevisions => {
+                read_list_page(page, |it: Revision| {
+                    if let Some(owner) = self.track_if_owned(&it.metadata) {
+                        self.revisions.entry(owner).or_default().push(it);
+                    }
+                })
+            }
+            Source::Pods => read_list_page(page, |pod: Pod| {
+                if let Some(owner) = self.track_if_owned(&pod.metadata) {
                     self.pods.entry(owner).or_default().push(pod);
                 }
             }),
             Source::Claims => {
                 let claims = self.claims.get_or_insert_default();
-                read(page, |claim: Claim| {
+                read_list_page(page, |claim: Claim| {
                     let of = &claim.metadata;
                     claims.insert((of.namespace.clone(), of.name.clone()), claim);
                 })
             }
-            Source::Events => read(page, |event: Event| {
+            Source::Events => read_list_page(page, |event: Event| {
                 let uid = &event.involved_object.uid;
                 if self.uids.contains(uid) {
                     self.events.entry(uid.clone()).or_default().push(event);
@@ -148,14 +153,16 @@ impl Evidence {
     }
 
     /// If the object belongs to one of the workloads, remembers its UID and returns the UID of its controller.
-    fn adopt(&mut self, metadata: &Metadata) -> Option<String> {
-        let owner = metadata.controller().filter(|it| self.uids.contains(*it))?;
+    fn track_if_owned(&mut self, metadata: &Metadata) -> Option<String> {
+        let owner = metadata
+            .controller_uid()
+            .filter(|it| self.uids.contains(*it))?;
         self.uids.insert(metadata.uid.clone());
         Some(owner.to_owned())
     }
 
     /// Returns a kind that the diagnosis needs but the hub may not list. Pods take priority.
-    pub(super) fn denied(&self, workload: &Workload) -> Option<Source> {
+    pub(super) fn forbidden_source(&self, workload: &Workload) -> Option<Source> {
         let mut denied = self.denied.iter().copied();
         let other = denied.find(|source| self.needs(*source, workload));
         self.denied.get(&Source::Pods).copied().or(other)
@@ -181,7 +188,7 @@ impl Evidence {
     }
 
     /// When the workload's controller last created a Pod, of any template.
-    pub(super) fn last_created(&self, workload: &Workload) -> Option<Timestamp> {
+    pub(super) fn last_pod_creation_time(&self, workload: &Workload) -> Option<Timestamp> {
         let pods = self.pods.get(&workload.uid).into_iter().flatten();
         pods.filter_map(|pod| pod.metadata.creation_timestamp).max()
     }

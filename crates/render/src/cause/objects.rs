@@ -20,9 +20,9 @@ partial! {
         name: String,
         namespace: String,
         uid: String,
-        #[serde(deserialize_with = "time")]
+        #[serde(deserialize_with = "deserialize_timestamp")]
         creation_timestamp: Option<Timestamp>,
-        #[serde(deserialize_with = "time")]
+        #[serde(deserialize_with = "deserialize_timestamp")]
         deletion_timestamp: Option<Timestamp>,
         labels: Labels,
         annotations: Annotations,
@@ -118,7 +118,7 @@ partial! {
         message: String,
     }
     Running {
-        #[serde(deserialize_with = "time")]
+        #[serde(deserialize_with = "deserialize_timestamp")]
         started_at: Option<Timestamp>,
     }
     Terminated {
@@ -142,26 +142,28 @@ partial! {
         reason: String,
         message: String,
         count: Option<i32>,
-        #[serde(deserialize_with = "time")]
+        #[serde(deserialize_with = "deserialize_timestamp")]
         last_timestamp: Option<Timestamp>,
-        #[serde(deserialize_with = "time")]
+        #[serde(deserialize_with = "deserialize_timestamp")]
         event_time: Option<Timestamp>,
         series: Option<Series>,
     }
     Series {
         count: i32,
-        #[serde(deserialize_with = "time")]
+        #[serde(deserialize_with = "deserialize_timestamp")]
         last_observed_time: Option<Timestamp>,
     }
 }
 
-fn time<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Timestamp>, D::Error> {
+fn deserialize_timestamp<'de, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Option<Timestamp>, D::Error> {
     let text = Option::<String>::deserialize(from)?;
     Ok(text.and_then(|text| text.parse().ok()))
 }
 
 impl Metadata {
-    pub fn controller(&self) -> Option<&str> {
+    pub fn controller_uid(&self) -> Option<&str> {
         let mut owners = self.owner_references.iter();
         let owner = owners.find(|owner| owner.controller == Some(true))?;
         Some(&owner.uid)
@@ -182,18 +184,18 @@ impl Pod {
         conditions.find(|condition| condition.type_ == type_)
     }
 
-    pub fn holds(&self, type_: &str) -> bool {
+    pub fn is_condition_true(&self, type_: &str) -> bool {
         self.condition(type_)
             .is_some_and(|condition| condition.status == "True")
     }
 
     pub fn is_scheduled(&self) -> bool {
         !self.spec.node_name.is_empty()
-            || self.holds("PodScheduled")
-            || self.statuses().next().is_some()
+            || self.is_condition_true("PodScheduled")
+            || self.all_container_statuses().next().is_some()
     }
 
-    pub fn statuses(&self) -> impl Iterator<Item = &ContainerStatus> {
+    pub fn all_container_statuses(&self) -> impl Iterator<Item = &ContainerStatus> {
         let init = self.status.init_container_statuses.iter();
         init.chain(&self.status.container_statuses)
     }

@@ -3,7 +3,7 @@
 use windlass_api::cause::Cause;
 use windlass_api::text;
 
-use super::context::{Context, SHORT_WAIT};
+use super::context::{DiagnosisContext, SHORT_WAIT};
 use super::objects::{Event, Pod};
 use super::{Finding, container, wording};
 
@@ -14,28 +14,29 @@ const PROVISIONING: i64 = 60;
 /// The kubelet repeats an event within this many seconds while its problem lasts.
 const REPEATED: i64 = 600;
 
-pub(super) fn findings(pod: &Pod, context: &Context<'_>) -> Vec<Finding> {
+pub(super) fn diagnose_pod(pod: &Pod, context: &DiagnosisContext<'_>) -> Vec<Finding> {
     match pod.status.phase.as_str() {
         "Succeeded" => Vec::new(),
-        "Failed" => ended(pod, context).into_iter().collect(),
-        _ if !pod.is_scheduled() => unscheduled(pod, context).into_iter().collect(),
+        "Failed" => diagnose_failed_pod(pod, context).into_iter().collect(),
+        _ if !pod.is_scheduled() => diagnose_unscheduled_pod(pod, context).into_iter().collect(),
         _ => {
             let events = context.evidence.events_of(&pod.metadata.uid).iter();
-            let of_node = events.filter_map(|event| not_set_up(pod, event, context));
-            let statuses = pod.statuses();
-            let of_containers = statuses.filter_map(|it| container::finding(pod, it, context));
+            let of_node = events.filter_map(|event| diagnose_setup_event(pod, event, context));
+            let statuses = pod.all_container_statuses();
+            let of_containers =
+                statuses.filter_map(|it| container::diagnose_container(pod, it, context));
             of_node.chain(of_containers).collect()
         }
     }
 }
 
 /// Reports a failed Pod. Failed Pods remain after they are replaced, so a replaced one is reported only for a Job.
-fn ended(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
+fn diagnose_failed_pod(pod: &Pod, context: &DiagnosisContext<'_>) -> Option<Finding> {
     if !context.is_job && pod.metadata.creation_timestamp < context.newest {
         return None;
     }
     match pod.status.reason.as_str() {
-        "" => container::final_exit(pod),
+        "" => container::diagnose_final_exit(pod),
         reason => {
             let text = format!("has a Pod that its node has rejected or stopped ({reason})");
             Some(Finding::new(Cause::StartFailed, text))
@@ -43,45 +44,49 @@ fn ended(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
     }
 }
 
-fn unscheduled(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
+fn diagnose_unscheduled_pod(pod: &Pod, context: &DiagnosisContext<'_>) -> Option<Finding> {
     let verdict = pod.condition("PodScheduled");
     if !pod.spec.scheduling_gates.is_empty() {
         let gates = pod.spec.scheduling_gates.iter().map(|it| &it.name);
         let text = format!("waits for the scheduling gate {}", text::some_of(gates, 3));
-        return context.has_waited(pod, LONG_WAIT).then(|| waits(text));
+        return context
+            .has_waited(pod, LONG_WAIT)
+            .then(|| scheduling_wait_finding(text));
     }
     let Some(verdict) = verdict.filter(|verdict| verdict.reason == "Unschedulable") else {
-        let claim = unbound(pod, context).filter(|_| context.has_waited(pod, PROVISIONING));
-        return claim.or_else(|| unseen(pod, context));
+        let claim =
+            diagnose_unbound_claim(pod, context).filter(|_| context.has_waited(pod, PROVISIONING));
+        return claim.or_else(|| diagnose_custom_scheduler(pod, context));
     };
-    let why = wording::scheduler(&verdict.message);
+    let why = wording::trim_scheduler_message(&verdict.message);
     let text = format!("can't be scheduled: {why}");
     // A WaitForFirstConsumer claim also stays unbound if the Pod fits on no node, so blame the claim only if the
     // scheduler does.
-    if !wording::blames_claim(&why) {
+    if !wording::is_about_volume_claim(&why) {
         let finding = Finding::new(Cause::Unschedulable, text);
         return context.has_waited(pod, SHORT_WAIT).then_some(finding);
     }
-    let finding = unbound(pod, context).unwrap_or_else(|| Finding::new(Cause::ClaimNotBound, text));
+    let finding = diagnose_unbound_claim(pod, context)
+        .unwrap_or_else(|| Finding::new(Cause::ClaimNotBound, text));
     context.has_waited(pod, LONG_WAIT).then_some(finding)
 }
 
 /// Reports a Pod that asks for another scheduler, which has not reported on it.
-fn unseen(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
+fn diagnose_custom_scheduler(pod: &Pod, context: &DiagnosisContext<'_>) -> Option<Finding> {
     let scheduler = &pod.spec.scheduler_name;
     let is_other = !["", "default-scheduler"].contains(&scheduler.as_str());
     let text = format!("has a Pod that no scheduler has looked at; check that {scheduler:?} runs");
     (is_other && pod.condition("PodScheduled").is_none() && context.has_waited(pod, LONG_WAIT))
-        .then(|| waits(text))
+        .then(|| scheduling_wait_finding(text))
 }
 
 /// A queue may hold a Pod on purpose, so this is not `Unschedulable`, which can start a failover.
-fn waits(text: String) -> Finding {
+fn scheduling_wait_finding(text: String) -> Finding {
     Finding::new(Cause::NotScheduled, text)
 }
 
 /// Reports the Pod's first claim that is missing or not bound.
-fn unbound(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
+fn diagnose_unbound_claim(pod: &Pod, context: &DiagnosisContext<'_>) -> Option<Finding> {
     let mut claims = context.evidence.claims_of(pod)?.into_iter();
     let (name, claim) = claims.find(|(_, it)| it.is_none_or(|it| it.status.phase != "Bound"))?;
     let state = match claim.map(|claim| claim.spec.storage_class_name.as_deref()) {
@@ -95,10 +100,16 @@ fn unbound(pod: &Pod, context: &Context<'_>) -> Option<Finding> {
 
 /// Reports an event about the Pod's volumes or sandbox. Messages from storage drivers and network plugins are not
 /// copied, because they contain identifiers and command output.
-fn not_set_up(pod: &Pod, event: &Event, context: &Context<'_>) -> Option<Finding> {
-    let is_set_up =
-        pod.holds("PodReadyToStartContainers") || pod.statuses().any(container::is_past_set_up);
-    if is_set_up || context.age(event.last_seen()) > Some(REPEATED) {
+fn diagnose_setup_event(
+    pod: &Pod,
+    event: &Event,
+    context: &DiagnosisContext<'_>,
+) -> Option<Finding> {
+    let is_set_up = pod.is_condition_true("PodReadyToStartContainers")
+        || pod
+            .all_container_statuses()
+            .any(container::has_volumes_and_sandbox);
+    if is_set_up || context.seconds_since(event.last_seen()) > Some(REPEATED) {
         return None;
     }
     let reason = event.reason.as_str();
@@ -109,7 +120,7 @@ fn not_set_up(pod: &Pod, event: &Event, context: &Context<'_>) -> Option<Finding
                 let finding = Finding::new(Cause::ConfigMissing, text);
                 return context.has_waited(pod, SHORT_WAIT).then_some(finding);
             }
-            let volume = volume_in(pod, &event.message);
+            let volume = volume_named_in_message(pod, &event.message);
             format!("can't mount {volume} ({reason})")
         }
         "FailedCreatePodSandBox" | "NetworkNotReady" => {
@@ -122,7 +133,7 @@ fn not_set_up(pod: &Pod, event: &Event, context: &Context<'_>) -> Option<Finding
 }
 
 /// Finds the Pod's volume that a message names. Skips the ServiceAccount token volume, whose name differs per Pod.
-fn volume_in(pod: &Pod, message: &str) -> String {
+fn volume_named_in_message(pod: &Pod, message: &str) -> String {
     let volumes = pod.spec.volumes.iter();
     let stable = volumes.filter(|volume| !volume.name.starts_with("kube-api-access-"));
     let mut named = stable.map(|volume| format!("volume {:?}", volume.name));

@@ -6,24 +6,24 @@ use windlass_api::text::fit_middle;
 use crate::availability::WHY_LIMIT;
 
 /// Turns a message into one line of limited length, without a final full stop.
-pub(super) fn line(message: &str) -> String {
+pub(super) fn to_single_line(message: &str) -> String {
     let words: Vec<&str> = message.split_whitespace().collect();
     let mut line = words.join(" ").trim_end_matches('.').to_owned();
     fit_middle(&mut line, WHY_LIMIT);
     line
 }
 
-fn before<'a>(text: &'a str, mark: &str) -> &'a str {
+fn text_before<'a>(text: &'a str, mark: &str) -> &'a str {
     text.split_once(mark).map_or(text, |(start, _)| start)
 }
 
-fn after<'a>(text: &'a str, mark: &str) -> &'a str {
+fn text_after<'a>(text: &'a str, mark: &str) -> &'a str {
     text.split_once(mark).map_or(text, |(_, end)| end)
 }
 
 /// Extracts why admission rejected a Pod. Drops the Pod's name and the current quota usage.
-pub(super) fn rejection(message: &str) -> String {
-    let message = after(after(message, "Error creating: "), " failed error: ");
+pub(super) fn admission_rejection_reason(message: &str) -> String {
+    let message = text_after(text_after(message, "Error creating: "), " failed error: ");
     let named = ["\" is forbidden: ", "\" is invalid: "]
         .iter()
         .find_map(|mark| message.split_once(mark));
@@ -32,42 +32,42 @@ pub(super) fn rejection(message: &str) -> String {
         let (_, limit) = rest.split_once(", limited: ")?;
         Some(format!("{start}, limited: {limit}"))
     });
-    line(quota.as_deref().unwrap_or(why))
+    to_single_line(quota.as_deref().unwrap_or(why))
 }
 
 /// Returns the scheduler's message without the details about preemption and deallocation.
-pub(super) fn scheduler(message: &str) -> String {
-    let message = before(message, " preemption: ");
-    line(before(message, " no new claims to deallocate"))
+pub(super) fn trim_scheduler_message(message: &str) -> String {
+    let message = text_before(message, " preemption: ");
+    to_single_line(text_before(message, " no new claims to deallocate"))
 }
 
 /// Whether the scheduler's message says that the Pod waits for a PersistentVolumeClaim.
-pub(super) fn blames_claim(message: &str) -> bool {
+pub(super) fn is_about_volume_claim(message: &str) -> bool {
     let message = message.to_ascii_lowercase();
     message.contains("persistentvolumeclaim") || message.contains("persistent volumes to bind")
 }
 
 /// The part of a kubelet's message that names a missing Secret, ConfigMap or key.
 pub(super) fn missing_config(message: &str) -> Option<String> {
-    let why = after(message, "\" : ");
+    let why = text_after(message, "\" : ");
     let is_object = ["secret \"", "configmap \""]
         .iter()
         .any(|kind| why.trim_start_matches('[').starts_with(kind));
     let is_missing = is_object && why.contains("\" not found")
         || why.starts_with("couldn't find key ")
         || why.contains("references non-existent ");
-    is_missing.then(|| line(why))
+    is_missing.then(|| to_single_line(why))
 }
 
 /// Why the kubelet rejects a container's configuration, without the Pod's name.
 pub(super) fn config_error(message: &str) -> String {
-    line(before(message, " (pod: "))
+    to_single_line(text_before(message, " (pod: "))
 }
 
 /// Whether an event is about the probe of this kind, such as `liveness`.
 pub(super) fn is_about_probe(message: &str, kind: &str) -> bool {
-    let message = after(message, "(combined from similar events): ");
-    before(message, " probe ").eq_ignore_ascii_case(kind)
+    let message = text_after(message, "(combined from similar events): ");
+    text_before(message, " probe ").eq_ignore_ascii_case(kind)
 }
 
 /// Maps the result of a network probe to a fixed text, because the message may contain the Pod's IP and a response.

@@ -4,8 +4,8 @@ use kube_core::DynamicObject;
 use serde_json::Value;
 
 use crate::availability::{
-    Availability, assess, condition, holds, is_held_by_pause, is_observed, number, refused,
-    updates_on_delete,
+    Availability, assess, find_condition, has_on_delete_strategy, holds, integer_or_zero,
+    is_generation_observed, is_held_by_pause, replica_failure_message,
 };
 use crate::manifest::ManifestId;
 
@@ -54,7 +54,7 @@ impl Workload {
     /// Reads a live object. Returns `None` if it is not a workload, or has no namespace or UID.
     #[must_use]
     pub fn of(id: &ManifestId, live: &DynamicObject) -> Option<Self> {
-        let count = |pointer| number(live, pointer);
+        let count = |pointer| integer_or_zero(live, pointer);
         let (kind, lacks_pods) = match (id.group.as_str(), id.kind.as_str()) {
             ("apps", "Deployment") => (WorkloadKind::Deployment, false),
             ("apps", "StatefulSet") => {
@@ -64,7 +64,7 @@ impl Workload {
                 (WorkloadKind::StatefulSet { revision }, lacks_pods)
             }
             ("apps", "DaemonSet") => {
-                let created = match updates_on_delete(live) {
+                let created = match has_on_delete_strategy(live) {
                     true => count("/status/currentNumberScheduled"),
                     false => count("/status/updatedNumberScheduled"),
                 };
@@ -75,7 +75,7 @@ impl Workload {
             }
             ("batch", "Job") => (
                 WorkloadKind::Job,
-                count("/status/active") < wanted_by_job(live),
+                count("/status/active") < desired_job_pods(live),
             ),
             _ => return None,
         };
@@ -85,18 +85,19 @@ impl Workload {
             _ if kind == WorkloadKind::Job => state_of_job(live, lacks_pods),
             _ => State::Healthy,
         };
-        let stalled = condition(live, "Progressing").filter(|found| found["status"] == "False");
+        let stalled =
+            find_condition(live, "Progressing").filter(|found| found["status"] == "False");
         Some(Self {
             namespace: id.namespace.clone()?,
             uid: live.metadata.uid.clone()?,
             generation: live.metadata.generation,
-            labels: labels(&live.data["spec"]["selector"]["matchLabels"]),
+            labels: format_label_selector(&live.data["spec"]["selector"]["matchLabels"]),
             state,
-            is_observed: kind == WorkloadKind::Job || is_observed(live),
+            is_observed: kind == WorkloadKind::Job || is_generation_observed(live),
             is_held_by_pause: is_held_by_pause(live),
             lacks_pods,
-            rejection: refused(live),
-            failure: stalled.map(stall),
+            rejection: replica_failure_message(live),
+            failure: stalled.map(stalled_rollout_message),
             kind,
         })
     }
@@ -131,10 +132,10 @@ impl Workload {
 }
 
 /// How many Pods a Job wants to run now.
-fn wanted_by_job(live: &DynamicObject) -> i64 {
+fn desired_job_pods(live: &DynamicObject) -> i64 {
     let spec = &live.data["spec"];
     let parallelism = spec["parallelism"].as_i64().unwrap_or(1);
-    let succeeded = number(live, "/status/succeeded");
+    let succeeded = integer_or_zero(live, "/status/succeeded");
     match spec["completions"].as_i64() {
         Some(completions) => parallelism.min(completions - succeeded),
         // A Job without `completions` starts no more Pods after the first success.
@@ -146,7 +147,9 @@ fn wanted_by_job(live: &DynamicObject) -> i64 {
 fn state_of_job(live: &DynamicObject, lacks_pods: bool) -> State {
     if holds(live, "Complete") || live.data["spec"]["suspend"] == true {
         State::Healthy
-    } else if lacks_pods || number(live, "/status/ready") < number(live, "/status/active") {
+    } else if lacks_pods
+        || integer_or_zero(live, "/status/ready") < integer_or_zero(live, "/status/active")
+    {
         State::Waiting
     } else {
         State::Running
@@ -154,12 +157,12 @@ fn state_of_job(live: &DynamicObject, lacks_pods: bool) -> State {
 }
 
 /// Describes a stalled rollout by the condition's reason. The message would only add the name of a ReplicaSet.
-fn stall(condition: &Value) -> String {
+fn stalled_rollout_message(condition: &Value) -> String {
     let reason = condition["reason"].as_str().unwrap_or("unknown reason");
     format!("its rollout makes no progress ({reason})")
 }
 
-fn labels(labels: &Value) -> String {
+fn format_label_selector(labels: &Value) -> String {
     let pairs = labels.as_object().into_iter().flatten();
     let pairs = pairs.filter_map(|(key, value)| Some(format!("{key}={}", value.as_str()?)));
     pairs.collect::<Vec<_>>().join(",")

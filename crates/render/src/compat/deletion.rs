@@ -4,9 +4,11 @@ use jiff::Timestamp;
 use serde_json::Value;
 use windlass_api::ObjectKey;
 
-use crate::data::{Retention, Volumes};
+use crate::data::{AffectedVolumes, DataRetention};
 use crate::deletion::facts::{DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts};
-use crate::deletion::{Cause, CoOwner, Contents, Protection, Rollout, Verdict, Want, verdict};
+use crate::deletion::{
+    Cause, CoOwner, Contents, Protection, Rollout, Verdict, Want, decide_deletion,
+};
 use crate::manifest::ManifestId;
 
 /// The input of [`decide`] for one object.
@@ -92,7 +94,7 @@ impl<'a> Case<'a> {
                 wants: self.wants.to_vec(),
                 is_kept: false,
                 keeps_inherited: false,
-                retention: Retention::Off,
+                retention: DataRetention::Off,
                 is_deleted_on_hub: false,
             },
             owners: OwnerFacts {
@@ -100,7 +102,7 @@ impl<'a> Case<'a> {
                 is_inherited: false,
                 co_owner: self.co_owner.clone(),
             },
-            survey: SurveyFacts::assumed(Volumes::None, self.contents.clone()),
+            survey: SurveyFacts::without_survey(AffectedVolumes::None, self.contents.clone()),
             rollout: self.rollout,
             may_go_first: false,
             has_dependents: self.has_dependents,
@@ -113,6 +115,7 @@ impl<'a> Case<'a> {
 /// Decides what happens to an object that its placement no longer places on a cluster, or can't update there.
 #[must_use]
 pub fn decide(case: &Case<'_>) -> Verdict {
-    case.cause
-        .map_or(Verdict::Release, |cause| verdict(&case.facts(cause)))
+    case.cause.map_or(Verdict::Release, |cause| {
+        decide_deletion(&case.facts(cause))
+    })
 }

@@ -21,9 +21,9 @@ const CAPABILITIES: [&str; 13] = [
 ];
 
 /// Whether this value of a pod security setting gives a Pod more access than the default.
-pub(super) fn exceeds(field: &str, value: &Value) -> bool {
+pub(super) fn exceeds_baseline(field: &str, value: &Value) -> bool {
     match field {
-        "securityContext" => context_exceeds(value),
+        "securityContext" => is_elevated_security_context(value),
         "hostNetwork" | "hostPID" | "hostIPC" => *value == true,
         "hostPort" => value.is_number() && *value != 0,
         // `hostUsers` defaults to true, which is already the more permissive value.
@@ -34,7 +34,7 @@ pub(super) fn exceeds(field: &str, value: &Value) -> bool {
     }
 }
 
-fn context_exceeds(context: &Value) -> bool {
+fn is_elevated_security_context(context: &Value) -> bool {
     let mut added = context["capabilities"]["add"]
         .as_array()
         .into_iter()

@@ -466,7 +466,7 @@ proptest! {
             "metadata": {"name": "x", "namespace": "web"}, "spec": spec});
         let (before, after) = (wrap(&before), wrap(&after));
         if allowing("").change(&before, &after).is_ok() {
-            prop_assert_eq!(settings(&before), settings(&after));
+            prop_assert_eq!(pod_security_settings(&before), pod_security_settings(&after));
         }
         prop_assert!(allowing("").change(&before, &before).is_ok());
     }

@@ -5,9 +5,9 @@
 //!
 //! | a fact is | how a caller says so | effect |
 //! |---|---|---|
-//! | not read from the cluster yet | [`Surveyed::Unknown`], [`Contents::Unknown`] | no deletion that it could prevent |
+//! | not read from the cluster yet | [`SurveyedFact::Unknown`], [`Contents::Unknown`] | no deletion that it could prevent |
 //! | not decided by the hub yet | [`Want::Undecided`] | the object is held |
-//! | out of the caller's reach | [`OwnerFacts::ASSUMED`], [`SurveyFacts::assumed`] | the assumption counts |
+//! | out of the caller's reach | [`OwnerFacts::ASSUMED`], [`SurveyFacts::without_survey`] | the assumption counts |
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -15,7 +15,7 @@ use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
 
 use super::{Cause, CoOwner, Contents, Protection, Rollout, Want, holds_data, is_kept};
-use crate::data::{Retention, Volumes};
+use crate::data::{AffectedVolumes, DataRetention};
 use crate::manifest::ManifestId;
 
 /// Everything that decides whether one object is deleted.
@@ -52,14 +52,14 @@ impl DeletionFacts<'_> {
 
     /// Why the object is released, if that is the verdict.
     #[must_use]
-    pub fn why_released(&self) -> &'static str {
+    pub fn why_orphaned(&self) -> &'static str {
         if self.owners.is_adopted {
             "it existed before, and stays"
         } else if self.is_kept() {
             "an annotation keeps it"
         } else if self.owners.co_owner != CoOwner::Nobody {
             "it has another owner, and stays"
-        } else if self.hub.retention == Retention::Unlimited && self.survey.has_volumes() {
+        } else if self.hub.retention == DataRetention::Unlimited && self.survey.has_volumes() {
             "it holds data, which a move never deletes"
         } else if self.survey.contents == Contents::Staying {
             "it contains a kept object or the claims of a StatefulSet, and stays"
@@ -112,7 +112,7 @@ pub struct HubFacts {
     /// The placement must keep the object if it got it in a handover.
     pub keeps_inherited: bool,
     /// How long the object stays if it would take a bound claim or a volume with it.
-    pub retention: Retention,
+    pub retention: DataRetention,
     /// A person has deleted this very object, or its Namespace, on the hub. Then no retention begins.
     pub is_deleted_on_hub: bool,
 }
@@ -139,7 +139,7 @@ impl OwnerFacts {
 
 /// A fact that costs requests to the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Surveyed<T> {
+pub enum SurveyedFact<T> {
     /// The cluster has not been asked.
     Unknown,
     Known(T),
@@ -150,11 +150,11 @@ pub enum Surveyed<T> {
 #[derive(Clone, Debug)]
 pub struct SurveyFacts {
     /// What the cluster would delete with the object.
-    pub volumes: Surveyed<Volumes>,
+    pub volumes: SurveyedFact<AffectedVolumes>,
     /// The other claims among those, with their UIDs. They only go into the permit.
     pub claims: Vec<(ManifestId, String)>,
     /// The name of an unfinished Pod that the object must wait for.
-    pub used_by: Surveyed<Option<String>>,
+    pub used_by: SurveyedFact<Option<String>>,
     /// The objects inside, if this is a Namespace or CustomResourceDefinition.
     pub contents: Contents,
 }
@@ -162,30 +162,30 @@ pub struct SurveyFacts {
 impl SurveyFacts {
     /// The cluster has not been asked anything.
     pub const UNKNOWN: Self = Self {
-        volumes: Surveyed::Unknown,
+        volumes: SurveyedFact::Unknown,
         claims: Vec::new(),
-        used_by: Surveyed::Unknown,
+        used_by: SurveyedFact::Unknown,
         contents: Contents::Unknown,
     };
 
     /// For a caller that never surveys the cluster: manifests and reports show all volumes and contents, and no Pod
     /// needs the object.
     #[must_use]
-    pub const fn assumed(volumes: Volumes, contents: Contents) -> Self {
+    pub const fn without_survey(volumes: AffectedVolumes, contents: Contents) -> Self {
         Self {
-            volumes: Surveyed::Known(volumes),
+            volumes: SurveyedFact::Known(volumes),
             claims: Vec::new(),
-            used_by: Surveyed::Known(None),
+            used_by: SurveyedFact::Known(None),
             contents,
         }
     }
 
     pub(super) fn has_volumes(&self) -> bool {
-        matches!(self.volumes, Surveyed::Known(it) if it != Volumes::None)
+        matches!(self.volumes, SurveyedFact::Known(it) if it != AffectedVolumes::None)
     }
 
     pub(super) fn has_bound_volumes(&self) -> bool {
-        self.volumes == Surveyed::Known(Volumes::Bound)
+        self.volumes == SurveyedFact::Known(AffectedVolumes::Bound)
     }
 
     /// Whether a fact is unknown that could prevent a deletion with this cause.
@@ -197,6 +197,6 @@ impl SurveyFacts {
             used_by,
             contents: _,
         } = self;
-        *volumes == Surveyed::Unknown || cause.is_pruning() && *used_by == Surveyed::Unknown
+        *volumes == SurveyedFact::Unknown || cause.is_pruning() && *used_by == SurveyedFact::Unknown
     }
 }

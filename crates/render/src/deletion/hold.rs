@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use windlass_api::{ObjectKey, labels};
 
-use crate::data::Retained;
+use crate::data::RetainedObject;
 use crate::manifest::ManifestId;
 
 /// Why an object stays with its placement for now.
@@ -81,7 +81,7 @@ impl Hold {
             Self::InUse(pod) => format!("{id}, which stays while Pod {pod} refers to it"),
             &Self::Retained { since, until } => {
                 let id = id.clone();
-                Retained { id, since, until }.explain()
+                RetainedObject { id, since, until }.explain()
             }
             Self::ForRetained => format!("{id}, which stays as long as retained data needs it"),
             Self::RetainedInside(what) => format!(

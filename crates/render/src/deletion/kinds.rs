@@ -21,7 +21,7 @@ pub fn holds_data(id: &ManifestId, object: &Value) -> bool {
 /// Whether an object contains others that are deleted with it.
 #[must_use]
 pub fn is_container(id: &ManifestId) -> bool {
-    is_definition(id) || id.group.is_empty() && id.kind == "Namespace"
+    is_crd(id) || id.group.is_empty() && id.kind == "Namespace"
 }
 
 /// Whether an object is in this Namespace, or is an instance of this CustomResourceDefinition.
@@ -38,7 +38,7 @@ pub fn contains(container: &ManifestId, object: &Value, id: &ManifestId) -> bool
 /// Whether the object is a CustomResourceDefinition.
 #[doc(hidden)]
 #[must_use]
-pub fn is_definition(id: &ManifestId) -> bool {
+pub fn is_crd(id: &ManifestId) -> bool {
     id.group == "apiextensions.k8s.io" && id.kind == "CustomResourceDefinition"
 }
 
@@ -63,12 +63,12 @@ pub fn is_workload(id: &ManifestId) -> bool {
 /// Whether a Pod that refers to the object can't start without it.
 #[doc(hidden)]
 #[must_use]
-pub fn is_configuration(id: &ManifestId) -> bool {
+pub fn is_pod_dependency(id: &ManifestId) -> bool {
     id.group.is_empty() && matches!(id.kind.as_str(), "ConfigMap" | "Secret" | "ServiceAccount")
 }
 
 /// Whether an object serves users, or is needed by a workload that does.
-pub(super) fn serves(id: &ManifestId) -> bool {
+pub(super) fn is_needed_for_serving(id: &ManifestId) -> bool {
     let is_needed = matches!(
         (id.group.as_str(), id.kind.as_str()),
         ("", "Service" | "Endpoints")
@@ -79,14 +79,14 @@ pub(super) fn serves(id: &ManifestId) -> bool {
             | ("scheduling.k8s.io", "PriorityClass")
             | ("node.k8s.io", "RuntimeClass")
     );
-    (is_workload(id) || is_configuration(id) || is_needed) && !restricts(id)
+    (is_workload(id) || is_pod_dependency(id) || is_needed) && !can_block_other_objects(id)
 }
 
 /// Whether an object can keep others from working, so that a revert must be able to remove it. Of a custom resource,
 /// only the name of its kind or group tells that.
 #[doc(hidden)]
 #[must_use]
-pub fn restricts(id: &ManifestId) -> bool {
+pub fn can_block_other_objects(id: &ManifestId) -> bool {
     const ENDINGS: [&str; 8] = [
         "Policy",
         "PolicyBinding",

@@ -7,27 +7,27 @@ fn object(value: &str) -> Value {
 }
 
 /// `live` is the cluster's value, and the marks that it was applied with.
-fn marked(marks: &Value, hub: &str, live: Option<(&str, &Value)>) -> Marked {
+fn marked(marks: &Value, hub: &str, live: Option<(&str, &Value)>) -> ObjectWithGeneratedFields {
     let live = live.map(|(own, marks)| {
         let mut object = object(own);
         if !marks.is_null() {
             annotate(&mut object, keys::GENERATED, &marks.to_string());
         }
-        Live {
+        LiveCounterpart {
             object,
             is_ours: !marks.is_null(),
         }
     });
-    Marked {
+    ObjectWithGeneratedFields {
         object: object(hub),
         generated: serde_json::from_value(marks.clone()).unwrap(),
         live,
     }
 }
 
-fn after<const N: usize>(mut all: [Marked; N]) -> Result<[String; N], String> {
-    adapt(&mut all)?;
-    Ok(all.map(|it| fields::text(&it.object, "/data/v").unwrap()))
+fn after<const N: usize>(mut all: [ObjectWithGeneratedFields; N]) -> Result<[String; N], String> {
+    preserve_live_values(&mut all)?;
+    Ok(all.map(|it| fields::decoded_text(&it.object, "/data/v").unwrap()))
 }
 
 fn kept(rotation: u64) -> Value {
@@ -157,14 +157,17 @@ fn variable_never_gets_the_value_of_another_one_at_its_position() {
     let pod = |name: &str, value: &str| json!({"env": [{"name": name, "value": value}]});
     for (name, is_accepted) in [("HASH", true), ("OTHER", false)] {
         let source = marked(&kept(0), "hub-value", Some(("own-value", &Value::Null)));
-        let derived = Marked {
+        let derived = ObjectWithGeneratedFields {
             object: pod("HASH", "hub"),
             generated: serde_json::from_value(json!({"derived": {"/env/0/value": "1"}})).unwrap(),
-            live: Some(Live {
+            live: Some(LiveCounterpart {
                 object: pod(name, "own"),
                 is_ours: false,
             }),
         };
-        assert_eq!(adapt(&mut [source, derived]).is_ok(), is_accepted);
+        assert_eq!(
+            preserve_live_values(&mut [source, derived]).is_ok(),
+            is_accepted
+        );
     }
 }

@@ -18,7 +18,7 @@ use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_status::digest::Digest;
 
-use super::{Event, Phase, Trigger};
+use super::{HookEvent, HookPhase, HookTrigger};
 use crate::fields::unannotate;
 use crate::manifest::{Manifest, ManifestId};
 use crate::replicas::divided_field;
@@ -27,14 +27,14 @@ use crate::revision::Revision;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct HookRecord {
-    /// The result of [`content`]; empty in a removal.
+    /// The result of [`manifests_digest`]; empty in a removal.
     pub content: String,
     /// Counts the events, because a cluster can get the same content twice.
     pub serial: u64,
-    pub event: Event,
+    pub event: HookEvent,
     /// None once the event has finished.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub phase: Option<Phase>,
+    pub phase: Option<HookPhase>,
     /// The Jobs and Pods of this phase that have succeeded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub succeeded: Vec<ManifestId>,
@@ -48,7 +48,7 @@ pub struct HookRecord {
 
 /// What a cluster has of a placement before an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Before {
+pub enum PriorInstallState {
     Nothing,
     /// A workload from elsewhere, such as a Helm release or another placement.
     Workload,
@@ -57,16 +57,16 @@ pub enum Before {
 
 /// Which way the hub moves a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Direction {
+pub enum RolloutDirection {
     Forward,
     Back,
 }
 
-impl Direction {
+impl RolloutDirection {
     /// The direction for a cluster that has the first version and gets the second. One that has missed versions may
     /// move forward in a rollback, and needs its migrations then.
     #[must_use]
-    pub fn between(self, versions: Option<(&Revision, &Revision)>) -> Self {
+    pub fn for_revisions(self, versions: Option<(&Revision, &Revision)>) -> Self {
         match versions {
             Some((has, wanted))
                 if has.placement_uid == wanted.placement_uid && has.index < wanted.index =>
@@ -80,7 +80,7 @@ impl Direction {
 
 /// Identifies a cluster's manifests, without their order and without divided replica counts.
 #[must_use]
-pub fn content(manifests: &[Arc<Manifest>]) -> String {
+pub fn manifests_digest(manifests: &[Arc<Manifest>]) -> String {
     let undivided = |manifest: &Arc<Manifest>| {
         let Some(field) = divided_field(&manifest.object) else {
             return manifest.digest;
@@ -105,30 +105,35 @@ impl HookRecord {
     }
 
     #[must_use]
-    pub fn text(&self) -> String {
+    pub fn to_annotation(&self) -> String {
         json!(self).to_string()
     }
 
     /// The event for new content, by the module's table.
     #[must_use]
-    pub fn event_after(last: Option<&Self>, before: Before, direction: Direction) -> Event {
-        let is_installing = last.is_some_and(|it| it.event == Event::Install && it.phase.is_some());
+    pub fn next_event(
+        last: Option<&Self>,
+        before: PriorInstallState,
+        direction: RolloutDirection,
+    ) -> HookEvent {
+        let is_installing =
+            last.is_some_and(|it| it.event == HookEvent::Install && it.phase.is_some());
         match (before, direction) {
-            _ if is_installing => Event::Install,
-            (Before::Nothing, _) => Event::Install,
-            (Before::Version, Direction::Back) => Event::Rollback,
-            (Before::Version | Before::Workload, _) => Event::Upgrade,
+            _ if is_installing => HookEvent::Install,
+            (PriorInstallState::Nothing, _) => HookEvent::Install,
+            (PriorInstallState::Version, RolloutDirection::Back) => HookEvent::Rollback,
+            (PriorInstallState::Version | PriorInstallState::Workload, _) => HookEvent::Upgrade,
         }
     }
 
     /// The record at the start of an event.
     #[must_use]
-    pub fn begin(last: Option<Self>, content: String, event: Event) -> Self {
+    pub fn start_event(last: Option<Self>, content: String, event: HookEvent) -> Self {
         Self {
             content,
             serial: last.as_ref().map_or(1, |it| it.serial.saturating_add(1)),
             event,
-            phase: Some(Phase::Pre),
+            phase: Some(HookPhase::Pre),
             succeeded: Vec::new(),
             started: None,
             on_delete: last.map(|it| it.on_delete).unwrap_or_default(),
@@ -137,29 +142,32 @@ impl HookRecord {
 
     /// The moment whose hooks are next; none once the event has finished.
     #[must_use]
-    pub fn trigger(&self) -> Option<Trigger> {
-        Some(Trigger::new(self.phase?, self.event))
+    pub fn next_trigger(&self) -> Option<HookTrigger> {
+        Some(HookTrigger::new(self.phase?, self.event))
     }
 
     /// The moments that have not finished, in order.
-    pub fn remaining(&self) -> impl Iterator<Item = Trigger> + use<> {
+    pub fn remaining_triggers(&self) -> impl Iterator<Item = HookTrigger> + use<> {
         let (current, event) = (self.phase, self.event);
-        let all = [Phase::Pre, Phase::Post].into_iter();
+        let all = [HookPhase::Pre, HookPhase::Post].into_iter();
         all.filter(move |it| current.is_some_and(|current| *it >= current))
-            .map(move |phase| Trigger::new(phase, event))
+            .map(move |phase| HookTrigger::new(phase, event))
     }
 
     /// Records that all hooks of the current phase have succeeded.
-    pub fn advance(&mut self) {
-        let has_post = self.phase == Some(Phase::Pre) && self.event != Event::Delete;
-        self.phase = has_post.then_some(Phase::Post);
+    pub fn complete_phase(&mut self) {
+        let has_post = self.phase == Some(HookPhase::Pre) && self.event != HookEvent::Delete;
+        self.phase = has_post.then_some(HookPhase::Post);
         (self.succeeded, self.started) = (Vec::new(), None);
     }
 
     /// The annotation of the Jobs and Pods that the current phase creates.
     #[must_use]
-    pub fn mark(&self) -> String {
-        let trigger = self.trigger().map(|it| it.to_string()).unwrap_or_default();
+    pub fn phase_annotation(&self) -> String {
+        let trigger = self
+            .next_trigger()
+            .map(|it| it.to_string())
+            .unwrap_or_default();
         format!("{trigger}/{}/{}", self.serial, self.content)
     }
 }

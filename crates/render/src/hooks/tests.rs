@@ -1,7 +1,7 @@
 use serde_json::json;
 use windlass_api::registry::keys;
 
-use super::record::{Before, Direction, HookRecord, content};
+use super::record::{HookRecord, PriorInstallState, RolloutDirection, manifests_digest};
 use super::*;
 
 fn manifest(kind: &str, annotations: &Value) -> Arc<Manifest> {
@@ -14,7 +14,7 @@ fn manifest(kind: &str, annotations: &Value) -> Arc<Manifest> {
 
 #[test]
 fn kind_and_policy_decide_how_long_a_hook_exists() {
-    use Lifetime::{Permanent, Temporary, UntilNextRun};
+    use HookLifetime::{Permanent, Temporary, UntilNextRun};
     for (kind, events, policy, expected) in [
         ("Job", "pre-install", "", UntilNextRun),
         ("Job", "pre-install", "hook-failed", UntilNextRun),
@@ -40,7 +40,7 @@ fn kind_and_policy_decide_how_long_a_hook_exists() {
         ),
         ("Secret", "pre-delete", "hook-succeeded", Permanent),
     ] {
-        let hook = Hook::in_manifest(&manifest(
+        let hook = Hook::from_manifest(&manifest(
             kind,
             &json!({keys::HOOK: events, keys::HOOK_DELETE_POLICY: policy}),
         ));
@@ -67,7 +67,9 @@ fn hooks_sort_by_weight_and_jobs_come_last() {
             kind,
             &json!({keys::HOOK: "pre-install", keys::HOOK_WEIGHT: weight}),
         );
-        Hook::in_manifest(&manifest).unwrap().position(&manifest.id)
+        Hook::from_manifest(&manifest)
+            .unwrap()
+            .sort_key(&manifest.id)
     });
     assert!(positions.is_sorted_by(|a, b| a < b));
 }
@@ -82,43 +84,67 @@ fn version_with_an_unknown_event_or_too_many_hooks_is_refused() {
         ("", 1, false),
     ] {
         let manifests = vec![manifest("Job", &json!({keys::HOOK: events})); count];
-        assert_eq!(check(&manifests).is_ok(), is_valid, "{events} {count}");
+        assert_eq!(
+            validate_hooks(&manifests).is_ok(),
+            is_valid,
+            "{events} {count}"
+        );
     }
 }
 
 #[test]
 fn each_cluster_decides_its_event() {
-    let installing = HookRecord::begin(None, "a".to_owned(), Event::Install);
+    let installing = HookRecord::start_event(None, "a".to_owned(), HookEvent::Install);
     let installed = HookRecord {
         phase: None,
         ..installing.clone()
     };
     for (last, before, direction, expected) in [
-        (None, Before::Nothing, Direction::Forward, Event::Install),
-        (None, Before::Nothing, Direction::Back, Event::Install),
-        (None, Before::Workload, Direction::Back, Event::Upgrade),
-        (None, Before::Version, Direction::Forward, Event::Upgrade),
+        (
+            None,
+            PriorInstallState::Nothing,
+            RolloutDirection::Forward,
+            HookEvent::Install,
+        ),
+        (
+            None,
+            PriorInstallState::Nothing,
+            RolloutDirection::Back,
+            HookEvent::Install,
+        ),
+        (
+            None,
+            PriorInstallState::Workload,
+            RolloutDirection::Back,
+            HookEvent::Upgrade,
+        ),
+        (
+            None,
+            PriorInstallState::Version,
+            RolloutDirection::Forward,
+            HookEvent::Upgrade,
+        ),
         (
             Some(&installing),
-            Before::Version,
-            Direction::Back,
-            Event::Install,
+            PriorInstallState::Version,
+            RolloutDirection::Back,
+            HookEvent::Install,
         ),
         (
             Some(&installed),
-            Before::Version,
-            Direction::Forward,
-            Event::Upgrade,
+            PriorInstallState::Version,
+            RolloutDirection::Forward,
+            HookEvent::Upgrade,
         ),
         (
             Some(&installed),
-            Before::Version,
-            Direction::Back,
-            Event::Rollback,
+            PriorInstallState::Version,
+            RolloutDirection::Back,
+            HookEvent::Rollback,
         ),
     ] {
         assert_eq!(
-            HookRecord::event_after(last, before, direction),
+            HookRecord::next_event(last, before, direction),
             expected,
             "{before:?} {direction:?}"
         );
@@ -138,10 +164,13 @@ fn order_and_divided_replicas_are_no_new_content() {
     );
     let other = manifest("Secret", &plain);
     assert_eq!(
-        content(&[scaled(1, &divided), Arc::clone(&other)]),
-        content(&[other, scaled(2, &divided)])
+        manifests_digest(&[scaled(1, &divided), Arc::clone(&other)]),
+        manifests_digest(&[other, scaled(2, &divided)])
     );
-    assert_ne!(content(&[scaled(1, &plain)]), content(&[scaled(2, &plain)]));
+    assert_ne!(
+        manifests_digest(&[scaled(1, &plain)]),
+        manifests_digest(&[scaled(2, &plain)])
+    );
 }
 
 #[test]
@@ -151,12 +180,12 @@ fn cluster_that_has_missed_the_target_of_a_rollback_upgrades() {
         ..Default::default()
     };
     for (has, expected) in [
-        (1, Direction::Forward),
-        (2, Direction::Back),
-        (3, Direction::Back),
+        (1, RolloutDirection::Forward),
+        (2, RolloutDirection::Back),
+        (3, RolloutDirection::Back),
     ] {
         assert_eq!(
-            Direction::Back.between(Some((&at(has), &at(2)))),
+            RolloutDirection::Back.for_revisions(Some((&at(has), &at(2)))),
             expected,
             "{has}"
         );

@@ -18,9 +18,13 @@ const FLAT_WITH_DOMAIN: [&str; 7] = [
 ];
 
 /// Suggests the escaped path, and reports if that would fail, too. Returns `None` if no key seems to contain a slash.
-pub(super) fn advice(path: &Pointer, op: JsonPatchOperator, object: &Value) -> Option<String> {
-    let given = super::decoded(path);
-    let keys = meant(&given, object);
+pub(super) fn escaping_advice(
+    path: &Pointer,
+    op: JsonPatchOperator,
+    object: &Value,
+) -> Option<String> {
+    let given = super::decoded_segments(path);
+    let keys = intended_keys(&given, object);
     let key = keys.iter().find(|key| !given.contains(key))?;
     let meant = PointerBuf::from_tokens(keys.iter().map(String::as_str));
     let advice = format!("write the / in the key {key:?} as ~1: {meant}");
@@ -32,15 +36,18 @@ pub(super) fn advice(path: &Pointer, op: JsonPatchOperator, object: &Value) -> O
     Some(if works {
         advice
     } else {
-        format!("{advice}; also, {}", super::explain(&meant, op, object))
+        format!(
+            "{advice}; also, {}",
+            super::explain_patch_failure(&meant, op, object)
+        )
     })
 }
 
 /// Returns the keys of a path, joining the segments that seem to form one key.
-fn meant(mut rest: &[String], object: &Value) -> Vec<String> {
+fn intended_keys(mut rest: &[String], object: &Value) -> Vec<String> {
     let (mut keys, mut here) = (Vec::<String>::new(), object);
     while !rest.is_empty() {
-        let length = key_length(keys.last().map_or("", String::as_str), here, rest);
+        let length = segments_in_next_key(keys.last().map_or("", String::as_str), here, rest);
         let (parts, later) = rest.split_at(length);
         let key = parts.join("/");
         here = match key.parse::<usize>() {
@@ -54,7 +61,7 @@ fn meant(mut rest: &[String], object: &Value) -> Vec<String> {
 }
 
 /// Returns how many segments of `rest` form the next key. `here` is the value of the parent field `field`.
-fn key_length(field: &str, here: &Value, rest: &[String]) -> usize {
+fn segments_in_next_key(field: &str, here: &Value, rest: &[String]) -> usize {
     let has = |length: &usize| here.get(rest[..*length].join("/")).is_some();
     if let Some(length) = (2..=rest.len()).rfind(has) {
         return length;
@@ -89,7 +96,7 @@ mod tests {
                 "policy": {"labels": {"rule": {}}},
             },
         });
-        advice(Pointer::parse(path).unwrap(), op, &object)
+        escaping_advice(Pointer::parse(path).unwrap(), op, &object)
     }
 
     #[test]

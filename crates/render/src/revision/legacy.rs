@@ -7,7 +7,7 @@ use windlass_api::extension::work::{AppliedCounts, AppliedRevision, AppliedVersi
 
 const TAKING: &str = "taking";
 
-pub(super) fn text(version: &AppliedVersion) -> String {
+pub(super) fn format_status_digest(version: &AppliedVersion) -> String {
     let mut parts = vec![version.digest.clone().unwrap_or_default()];
     if let Some(it) = &version.revision {
         parts.push(format!(
@@ -24,7 +24,7 @@ pub(super) fn text(version: &AppliedVersion) -> String {
 }
 
 /// If the index is missing or invalid, the version has no revision.
-pub(super) fn parse(text: &str) -> AppliedVersion {
+pub(super) fn parse_status_digest(text: &str) -> AppliedVersion {
     let mut parts = text.split('/');
     let [
         digest,

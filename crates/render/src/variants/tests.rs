@@ -1,8 +1,8 @@
 use super::*;
 
-fn filling(variable: Variable, text: &str) -> Result<Filling, String> {
+fn filling(variable: ClusterVariable, text: &str) -> Result<PlaceholderValues, String> {
     let labels = [("k".to_owned(), text.to_owned())].into();
-    Filling::of(
+    PlaceholderValues::of(
         &[variable],
         Cluster {
             name: "east",
@@ -22,12 +22,12 @@ fn values_that_could_break_a_file_are_refused() {
         ("a\\b", false),
     ] {
         assert_eq!(
-            filling(Variable::Label("k".into()), text).is_ok(),
+            filling(ClusterVariable::Label("k".into()), text).is_ok(),
             is_valid,
             "{text}"
         );
     }
-    let missing = filling(Variable::Value("k".into()), "a").unwrap_err();
+    let missing = filling(ClusterVariable::Value("k".into()), "a").unwrap_err();
     assert!(
         missing.contains("annotation values.windlass.dev/k"),
         "{missing}"
@@ -36,19 +36,21 @@ fn values_that_could_break_a_file_are_refused() {
 
 #[test]
 fn placeholders_are_filled_in_once_in_strings_keys_and_secrets() {
-    let variable = Variable::Label("k".into());
+    let variable = ClusterVariable::Label("k".into());
     let mark = placeholder(&variable);
     let secret = |text: &str| {
         json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"labels": {text: format!("wlv-{text}{text}")}},
-            "data": {"a": fields::encode(&format!("x={text}")), "binary": "/w=="}})
+            "data": {"a": fields::encode_base64(&format!("x={text}")), "binary": "/w=="}})
     };
     let nested = format!("a{mark}");
     assert_eq!(
-        filling(variable, &nested).unwrap().fill(&secret(&mark)),
+        filling(variable, &nested)
+            .unwrap()
+            .fill_placeholders(&secret(&mark)),
         secret(&nested)
     );
     assert!(may_have_placeholder(
-        &json!({"apiVersion": "v1", "kind": "Secret", "data": {"a": fields::encode(&mark)}})
+        &json!({"apiVersion": "v1", "kind": "Secret", "data": {"a": fields::encode_base64(&mark)}})
     ));
     assert!(!may_have_placeholder(
         &json!({"kind": "ConfigMap", "data": {"a": "b"}})
@@ -65,7 +67,7 @@ fn cluster_without_a_rendered_variant_gets_an_error() {
         rejected: BTreeMap::new(),
     };
     let rule = |name: &str| json!({"name": name, "labelSelector": {"matchLabels": {name: "yes"}}});
-    let table = Table {
+    let table = VariantTable {
         addon: "web".to_owned(),
         rules: serde_json::from_value(json!([rule("a"), rule("b")])).unwrap(),
         variants: vec![
@@ -79,13 +81,16 @@ fn cluster_without_a_rendered_variant_gets_an_error() {
             .map(|it| ((*it).to_owned(), "yes".to_owned()))
             .collect();
         table
-            .choose(Cluster {
+            .choose_variant(Cluster {
                 name: "east",
                 labels: &labels,
             })
             .map(|it| it.variant)
     };
-    assert_eq!(choose(&["b", "a"]), Ok(table.id(&table.variants[0].rules)));
+    assert_eq!(
+        choose(&["b", "a"]),
+        Ok(table.variant_id(&table.variants[0].rules))
+    );
     assert_eq!(choose(&["a"]), Err("variant a has failed: why".to_owned()));
     assert!(choose(&[]).unwrap_err().contains("no variant (no rule)"));
 }

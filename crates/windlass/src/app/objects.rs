@@ -142,7 +142,7 @@ impl App {
         if let Some(namespace) = Some(&key.namespace).filter(|it| filter.is_reserved(it)) {
             return Err(format!(
                 "namespace {namespace} is reserved; {}",
-                windlass_render::way_into(namespace)
+                windlass_render::reserved_namespace_advice(namespace)
             ));
         }
         first_problems(

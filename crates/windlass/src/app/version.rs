@@ -10,7 +10,7 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels};
 use windlass_client::Failure;
 use windlass_client::plan::proposal::simulate_admission;
 use windlass_plan::selection::listed::{AppEnvelopeList, digest, namespace_of};
-use windlass_render::{ObjectId, contents};
+use windlass_render::{ObjectId, manifests_or_self};
 use windlass_views::naming::placement_text;
 
 use super::objects::App;
@@ -49,7 +49,7 @@ impl Version {
             let content = digest(&envelope);
             envelope["metadata"]["labels"] = json!({keys::APP: key.name, keys::CONTENT: content});
             let is_used = |it: &&String| {
-                contents(&envelope).any(|one| namespace_of(&ObjectId::of(one)) == Some(it))
+                manifests_or_self(&envelope).any(|one| namespace_of(&ObjectId::of(one)) == Some(it))
             };
             let reserved =
                 Vec::from_iter(app.reserved.iter().filter(is_used).map(String::as_str)).join(",");
@@ -78,7 +78,7 @@ impl Version {
     }
 
     pub fn objects(&self) -> impl Iterator<Item = &Value> {
-        self.envelopes.iter().flat_map(contents)
+        self.envelopes.iter().flat_map(manifests_or_self)
     }
 
     pub fn is_listed_by(&self, placement: &Placement) -> bool {

@@ -101,7 +101,7 @@ fn variant_inherits_only_from_the_one_that_its_clusters_had() {
         state: VariantState::Rendered,
         ..group.unrendered_variant()
     };
-    let table = Table {
+    let table = VariantTable {
         addon: "app".to_owned(),
         rules: earlier.rules.clone(),
         variants: earlier.groups.iter().map(rendered).collect(),

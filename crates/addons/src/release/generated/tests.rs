@@ -6,7 +6,7 @@ fn secret(password: &str) -> Value {
 
 /// A Secret, and a ConfigMap with each kind of field.
 fn render(password: &str, run: u32) -> Vec<Value> {
-    let data = json!({"url": format!("db://{password}@host"), "encoded": fields::encode(password), "hash": short_digest(&json!(password)),
+    let data = json!({"url": format!("db://{password}@host"), "encoded": fields::encode_base64(password), "hash": short_digest(&json!(password)),
         "salted": format!("$2a$10${run}"), "random": run.to_string(), "fixed": "a"});
     vec![
         secret(password),
@@ -15,7 +15,7 @@ fn render(password: &str, run: u32) -> Vec<Value> {
 }
 
 fn marks(object: &Value) -> Option<[Vec<String>; 3]> {
-    Generated::of(object).map(|it| [it.kept, it.copies, it.derived.into_keys().collect()])
+    GeneratedFields::of(object).map(|it| [it.kept, it.copies, it.derived.into_keys().collect()])
 }
 
 fn evidence<'a>(
@@ -69,7 +69,7 @@ fn runs_show_which_fields_are_kept_copied_or_derived() {
 #[test]
 fn random_secret_stays_only_if_the_chart_may_want_that() {
     let (first, mut previous) = (render("password-1", 1), render("password-0", 0));
-    Generated::default().write_to(&mut previous[0]);
+    GeneratedFields::default().write_to(&mut previous[0]);
     let none = BTreeSet::new();
     for (has_unanswered_lookups, rotation, expected) in [
         (false, 0, "password-2"),
@@ -89,7 +89,7 @@ fn random_secret_stays_only_if_the_chart_may_want_that() {
         let mut objects = render("password-2", 2);
         mark_generated_values(&evidence, &mut objects).unwrap();
         assert_eq!(
-            fields::text(&normalize_string_data(&objects[0]), "/data/password").unwrap(),
+            fields::decoded_text(&normalize_string_data(&objects[0]), "/data/password").unwrap(),
             expected
         );
         assert_eq!(objects[1]["data"]["url"], format!("db://{expected}@host"));
@@ -114,7 +114,7 @@ fn blindly(previous: &[Value], rotation: u64, runs: [Vec<Value>; 2]) -> Result<V
 }
 
 fn password_of(objects: &[Value]) -> String {
-    fields::text(&normalize_string_data(&objects[0]), "/data/password").unwrap()
+    fields::decoded_text(&normalize_string_data(&objects[0]), "/data/password").unwrap()
 }
 
 #[test]
@@ -149,9 +149,9 @@ fn password_from_the_values_does_not_make_a_rotation_due_again() {
 fn new_variant_starts_with_the_highest_rotation_of_the_others() {
     let previous = [2, 1].map(|rotation| {
         let mut object = secret("password");
-        let generated = Generated {
+        let generated = GeneratedFields {
             rotation,
-            ..Generated::default()
+            ..GeneratedFields::default()
         };
         generated.write_to(&mut object);
         object
@@ -191,7 +191,7 @@ fn hash_that_stays_is_refused_only_if_a_given_password_changes() {
         marked.map(|()| objects)
     };
     let mut previous = marked(&[], json!({"adminPassword": "a"})).unwrap();
-    previous[0]["data"]["password"] = json!(fields::encode("password-0"));
+    previous[0]["data"]["password"] = json!(fields::encode_base64("password-0"));
     assert!(marked(&previous, json!({"adminPassword": "a", "host": "b"})).is_ok());
     assert!(marked(&previous, json!({"adminPassword": "b"})).is_err());
 }

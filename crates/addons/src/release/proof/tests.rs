@@ -2,8 +2,8 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 use windlass_render::Cluster;
-use windlass_render::variables::Variable;
-use windlass_render::variants::Filling;
+use windlass_render::variables::ClusterVariable;
+use windlass_render::variants::PlaceholderValues;
 use windlass_status::Digest;
 
 use super::*;
@@ -19,11 +19,11 @@ fn proof(chart: Chart) -> Result<usize, String> {
     };
     let sample = SampleCluster {
         cluster: "007".to_owned(),
-        filling: Filling::of(&[Variable::Name], cluster).unwrap(),
+        filling: PlaceholderValues::of(&[ClusterVariable::Name], cluster).unwrap(),
     };
     let mut group = VariantGroup::default();
-    group.variables = vec![Variable::Name];
-    let [first, result] = [1, 2].map(|run| chart(&placeholder(&Variable::Name), run));
+    group.variables = vec![ClusterVariable::Name];
+    let [first, result] = [1, 2].map(|run| chart(&placeholder(&ClusterVariable::Name), run));
     let checked = PlaceholderVerifier::new(&group, &first, &result).and_then(|mut proof| {
         proof.compare_sample(&sample, &chart("007", 3))?;
         Ok(proof.checksums.len())
@@ -100,7 +100,7 @@ fn chart_must_not_interpret_a_variable() {
                     "a",
                     &json!(format!(
                         "-----BEGIN A-----\n{}\n-----END",
-                        fields::encode(&format!("{run}{v}"))
+                        fields::encode_base64(&format!("{run}{v}"))
                     )),
                 )
             },

@@ -8,7 +8,7 @@ use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_member::demand::Assessment;
 use windlass_plan::removal::{self, causes};
-use windlass_render::data::Retention;
+use windlass_render::data::DataRetention;
 use windlass_render::deletion::Cause;
 use windlass_render::manifest::ManifestId;
 
@@ -16,7 +16,7 @@ use super::HubReferenceLookup;
 use crate::history::ObjectNames;
 
 impl HubReferenceLookup {
-    pub(super) fn retention(&self, cause: Cause) -> Retention {
+    pub(super) fn retention(&self, cause: Cause) -> DataRetention {
         let placement = self.delivery.world.placements.get(&self.placement);
         let length = self.delivery.retention;
         removal::data_retention(cause, placement.as_deref(), &self.binding, length)

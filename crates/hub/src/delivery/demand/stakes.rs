@@ -16,7 +16,7 @@ use windlass_plan::catalog::Catalog;
 use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach};
 use windlass_plan::owner::named_by;
 use windlass_plan::planner::status::selected_before;
-use windlass_render::data::Retention;
+use windlass_render::data::DataRetention;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
@@ -141,7 +141,7 @@ impl HubReferenceLookup {
                 assessment.keeps_inherited = self.is_rolled_back(placement, id, &latest).await?;
                 stake.is_in_latest = !assessment.keeps_inherited;
                 if assessment.keeps_inherited {
-                    assessment.retention = Retention::Unlimited;
+                    assessment.retention = DataRetention::Unlimited;
                 }
             }
             // If only a hub flag excludes the object, the placement still wants it, so a rename must not delete it.

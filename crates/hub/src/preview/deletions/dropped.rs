@@ -20,7 +20,7 @@ use windlass_plan::planner::bindings::apply_strategy;
 use windlass_plan::removal::causes::{self, ObjectVersion};
 use windlass_plan::removal::{self, Fate};
 use windlass_plan::works::agent::DeliveryKind;
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_render::deletion::{Cause, is_job, is_kept};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
@@ -90,7 +90,9 @@ pub(super) fn find_dropped_objects(
             let latest = latest.filter(|content| content.name == *name);
             earlier.contents.get(name).or(latest)
         };
-        if !only_retains(binding) && stored(&binding.spec.resource_snapshot_name).is_none() {
+        if !is_only_retaining_data(binding)
+            && stored(&binding.spec.resource_snapshot_name).is_none()
+        {
             unknown.insert(cluster.clone());
         }
         let versions = snapshots_on_cluster(binding).filter_map(stored);
@@ -152,7 +154,7 @@ pub(super) fn snapshots_on_cluster(binding: &Binding) -> impl Iterator<Item = &S
     let status = binding.status.as_ref();
     let observed = status.and_then(|status| status.observed_resource_snapshot_name.as_ref());
     let observed = observed.filter(|name| !name.is_empty() && *name != wanted);
-    let has_version = !only_retains(binding);
+    let has_version = !is_only_retaining_data(binding);
     [wanted]
         .into_iter()
         .chain(observed)
@@ -300,7 +302,7 @@ fn drops_on_cluster(
             None => taken_back.push(retained.id.clone()),
         }
     }
-    let (status, is_over) = (binding.status.iter(), only_retains(binding));
+    let (status, is_over) = (binding.status.iter(), is_only_retaining_data(binding));
     for leftover in status.flat_map(|status| status.leftover_placements.iter().flatten()) {
         let manifest = placeholder_manifest(&id_of(&leftover.identifier));
         if let Some(cause) = judge.drop_cause(&manifest.id) {

@@ -13,7 +13,9 @@ use windlass_plan::content::Content;
 use windlass_plan::removal::{self, causes};
 use windlass_plan::works::agent::DeliveryKind;
 use windlass_plan::works::retain::contains;
-use windlass_render::data::{DEFAULT_RETENTION, DataRecord, Retained, Retention, Volumes, advice};
+use windlass_render::data::{
+    AffectedVolumes, DEFAULT_RETENTION, DataRecord, DataRetention, RetainedObject, retention_advice,
+};
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
@@ -48,16 +50,16 @@ impl ClusterDataState {
     }
 
     /// The objects that the cluster retains already.
-    pub fn retained(&self) -> &[Retained] {
+    pub fn retained(&self) -> &[RetainedObject] {
         &self.record.retained
     }
 
-    fn find_retained(&self, id: &ManifestId) -> Option<&Retained> {
+    fn find_retained(&self, id: &ManifestId) -> Option<&RetainedObject> {
         let id = id.any_version();
         self.retained().iter().find(|it| it.id.any_version() == id)
     }
 
-    pub fn retention(&self, id: &ManifestId, cause: Cause) -> Retention {
+    pub fn retention(&self, id: &ManifestId, cause: Cause) -> DataRetention {
         let begun = self
             .find_retained(id)
             .map(|it| it.until.duration_since(it.since).unsigned_abs());
@@ -74,7 +76,8 @@ impl ClusterDataState {
         cause: Cause,
         versions: &[&Content],
     ) -> Vec<ManifestId> {
-        if self.record.volumes_of(id) != Volumes::Bound || self.find_retained(id).is_some() {
+        if self.record.volumes_of(id) != AffectedVolumes::Bound || self.find_retained(id).is_some()
+        {
             return Vec::new();
         }
         let mut origins = causes::hub_source_objects(id, cause, self.retention(id, cause));
@@ -87,10 +90,10 @@ impl ClusterDataState {
     }
 
     /// What would be deleted with an object. `staying` are the dropped objects that are not deleted before it.
-    pub fn volumes(&self, manifest: &Manifest, staying: &[&ManifestId]) -> Volumes {
+    pub fn volumes(&self, manifest: &Manifest, staying: &[&ManifestId]) -> AffectedVolumes {
         let of = |id: &ManifestId| {
             self.find_retained(id)
-                .map_or_else(|| self.record.volumes_of(id), |_| Volumes::Bound)
+                .map_or_else(|| self.record.volumes_of(id), |_| AffectedVolumes::Bound)
         };
         let own = of(&manifest.id);
         // Only the apply engine reports what a Namespace holds.
@@ -98,7 +101,7 @@ impl ClusterDataState {
             return own;
         }
         let inside = staying.iter().copied().filter(|id| contains(manifest, id));
-        inside.map(of).fold(own, Volumes::max)
+        inside.map(of).fold(own, AffectedVolumes::max)
     }
 
     /// The facts that the cluster is expected to find at the end of the rollout.
@@ -163,7 +166,7 @@ impl RetentionSpan {
     pub fn explain(self) -> String {
         let until = self.until;
         match self.since {
-            Some(since) => format!("until {until}; {}", advice(since)),
+            Some(since) => format!("until {until}; {}", retention_advice(since)),
             // The time that confirms a deletion is not known before the retention begins.
             None => format!(
                 "until {until} at the earliest; to keep it, place it there again by then, or annotate it on the \

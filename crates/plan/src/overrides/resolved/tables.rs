@@ -10,20 +10,20 @@ use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
 use windlass_render::manifest::Manifest;
-use windlass_render::variants::Table;
+use windlass_render::variants::VariantTable;
 
 use super::Resolved;
 use crate::snapshots::{Groups, annotation};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct SnapshotVariantTables {
-    stored: BTreeMap<String, Vec<Table>>,
+    stored: BTreeMap<String, Vec<VariantTable>>,
     /// Those of the selection, whose snapshot may not exist yet.
-    selected: Vec<Table>,
+    selected: Vec<VariantTable>,
 }
 
 impl SnapshotVariantTables {
-    fn all(&self) -> impl Iterator<Item = &Table> {
+    fn all(&self) -> impl Iterator<Item = &VariantTable> {
         self.stored.values().flatten().chain(&self.selected)
     }
 
@@ -54,7 +54,7 @@ impl Resolved {
                 .iter()
                 .filter_map(|(_, group)| group.master.as_deref())
         };
-        let selected = Table::among(selected.iter());
+        let selected = VariantTable::find_in_envelopes(selected.iter());
         if selected.is_empty()
             && masters().all(|it| annotation(it, keys::ADDON_CLUSTER_VALUES).is_none())
         {
@@ -74,7 +74,7 @@ impl Resolved {
         }
     }
 
-    pub(crate) fn variant_tables(&self, snapshot: &str) -> &[Table] {
+    pub(crate) fn variant_tables(&self, snapshot: &str) -> &[VariantTable] {
         self.tables
             .stored
             .get(snapshot)

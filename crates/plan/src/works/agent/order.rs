@@ -8,10 +8,10 @@ use windlass_api::class::HealthRule;
 use windlass_api::placement::{ApplyStrategy, EnvelopeIdentifier, IgnoredDifferences};
 use windlass_api::work::RemovalMode;
 use windlass_render::deletion::Protection;
-use windlass_render::hooks::record::Direction;
+use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, Source};
 use windlass_render::parent::Parent;
-use windlass_render::revision::{Counts, Known};
+use windlass_render::revision::{Known, ReplicaCountsRevision};
 use windlass_status::digest::Digest;
 
 use super::run_length_encode;
@@ -82,11 +82,11 @@ pub struct Version {
     /// The counts of divided replicas.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub counts: Option<Counts>,
+    pub counts: Option<ReplicaCountsRevision>,
     /// Set if the version has hooks.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub direction: Option<Direction>,
+    pub direction: Option<RolloutDirection>,
     /// Objects may be recreated when an immutable field changes.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

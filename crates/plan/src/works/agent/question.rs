@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use windlass_render::data::Retention;
+use windlass_render::data::DataRetention;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
@@ -80,15 +80,15 @@ pub struct Facts {
     /// How long the object stays if it would take a bound claim or a volume with it.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_off")]
-    pub retention: Retention,
+    pub retention: DataRetention,
     /// A person has deleted this very object, or its Namespace, on the hub.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_deleted_on_hub: bool,
 }
 
-fn is_off(retention: &Retention) -> bool {
-    *retention == Retention::Off
+fn is_off(retention: &DataRetention) -> bool {
+    *retention == DataRetention::Off
 }
 
 #[doc(hidden)]

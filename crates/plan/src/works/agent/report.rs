@@ -136,7 +136,7 @@ impl Deleted {
     /// The records of all claims that a deletion takes with it.
     #[doc(hidden)]
     pub fn for_volume_claims(permit: &Permit) -> impl Iterator<Item = Self> {
-        permit.claims().map(|(id, uid)| Self {
+        permit.deleted_volume_claims().map(|(id, uid)| Self {
             id: id.clone(),
             uid: uid.to_owned(),
             cause: permit.cause(),

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use windlass_render::deletion::is_definition;
+use windlass_render::deletion::is_crd;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
@@ -56,7 +56,7 @@ pub fn layout(
     let all = manifests.iter().enumerate().map(entry);
     let (definitions, others): (Vec<_>, Vec<_>) = all
         .filter(|it| it.manifest.problem.is_none())
-        .partition(|it| is_definition(&it.manifest.id));
+        .partition(|it| is_crd(&it.manifest.id));
     let limit = (bytes_of(&others) / MANY).next_power_of_two();
     let mut packs = split_by_size(&definitions, LARGE_PACK_BYTES);
     packs.extend(split_by_size(

@@ -75,7 +75,7 @@ fn only_large_versions_are_packed() {
 #[test]
 fn definitions_share_a_pack_without_other_objects() {
     let (groups, _) = layout(&app(&[50_000; 20]), size).unwrap();
-    let has_definitions = |it: &&Group| it.manifests.iter().any(|it| is_definition(&it.id));
+    let has_definitions = |it: &&Group| it.manifests.iter().any(|it| is_crd(&it.id));
     let counts = groups
         .iter()
         .filter(has_definitions)

@@ -68,9 +68,13 @@ fn envelopes_and_overrides_reject_the_same_privileged_pod_settings() {
         let (plain, wide) = (workload(&json!({})), workload(&pod));
         let others = allowing("rbac,quota");
         assert!(others.change(&plain, &wide).is_err(), "{pod}");
-        let why = others.enveloped(&wide).unwrap_err();
+        let why = others.check_enveloped_object(&wide).unwrap_err();
         assert!(why.ends_with("placements=pod-security)"), "{why}");
-        assert_eq!(allowing("pod-security").enveloped(&wide), Ok(()), "{pod}");
+        assert_eq!(
+            allowing("pod-security").check_enveloped_object(&wide),
+            Ok(()),
+            "{pod}"
+        );
     }
 }
 
@@ -84,7 +88,11 @@ fn envelope_accepts_restrictive_pod_security_settings() {
         context(&json!({"privileged": false, "seccompProfile": {"type": "RuntimeDefault"}})),
         context(&json!({"capabilities": {"drop": ["ALL"], "add": ["NET_BIND_SERVICE"]}})),
     ] {
-        assert_eq!(allowing("").enveloped(&workload(&pod)), Ok(()), "{pod}");
+        assert_eq!(
+            allowing("").check_enveloped_object(&workload(&pod)),
+            Ok(()),
+            "{pod}"
+        );
     }
 }
 
@@ -92,7 +100,7 @@ fn envelope_accepts_restrictive_pod_security_settings() {
 fn enveloped_custom_resource_with_role_ref_requires_the_rbac_privilege() {
     let mut binding = object("example.com/v1", "Grant", "web");
     binding["roleRef"] = json!({"name": "admin"});
-    let why = allowing("").enveloped(&binding).unwrap_err();
+    let why = allowing("").check_enveloped_object(&binding).unwrap_err();
     assert!(why.starts_with("it sets /roleRef"), "{why}");
-    assert_eq!(allowing("rbac").enveloped(&binding), Ok(()));
+    assert_eq!(allowing("rbac").check_enveloped_object(&binding), Ok(()));
 }

@@ -13,8 +13,8 @@ use windlass_cluster::clock;
 use windlass_hub::preview::{Fate, latest_objects};
 use windlass_plan::identifier::{id_of, identifier_in};
 use windlass_plan::selection::listed::{app_of, digest};
-use windlass_render::contents;
 use windlass_render::deletion::{holds_data, is_workload};
+use windlass_render::manifests_or_self;
 use windlass_status::health::is_custom;
 use windlass_views::table::line;
 
@@ -55,7 +55,7 @@ pub async fn objects(
     let kept = BTreeSet::from_iter(version.objects().map(id));
     let dropped = before
         .iter()
-        .flat_map(contents)
+        .flat_map(manifests_or_self)
         .map(|it| (id(it), it))
         .filter(|it| !kept.contains(&it.0));
     let named = dropped.filter_map(|(id, object)| match holds_data(&id, object) {

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 use windlass_api::addon::extended::VariantState;
 use windlass_api::registry::keys;
-use windlass_render::variables::Variable;
-use windlass_render::variants::{Rule, Table, Variant, placeholder};
+use windlass_render::variables::ClusterVariable;
+use windlass_render::variants::{Variant, VariantRule, VariantTable, placeholder};
 use windlass_status::Digest;
 
 use super::{API, Manifest, when};
@@ -38,25 +38,25 @@ impl Wish {
         }
         let variant = |rules: &[&str]| Variant {
             rules: rules.iter().map(ToString::to_string).collect(),
-            variables: vec![Variable::Name],
+            variables: vec![ClusterVariable::Name],
             state: VariantState::Rendered,
             error: None,
             rejected: [].into(),
         };
         let selector = json!({ "matchLabels": { "stage": STAGES[0] } });
-        let table = Table {
+        let table = VariantTable {
             addon: self.name.to_owned(),
-            rules: vec![Rule {
+            rules: vec![VariantRule {
                 name: "canary".to_owned(),
                 label_selector: serde_json::from_value(selector).ok(),
             }],
             variants: vec![variant(&[]), variant(&["canary"])],
         };
         let config = |variant: &Variant| -> Value {
-            let data = json!({ "data": { "cluster": placeholder(&Variable::Name), "rules": variant.rules.concat() } });
+            let data = json!({ "data": { "cluster": placeholder(&ClusterVariable::Name), "rules": variant.rules.concat() } });
             let mut config = self.object("v1", "ConfigMap", "variant", data);
             config["metadata"]["annotations"] =
-                json!({ keys::ADDON_VARIANTS: table.id(&variant.rules) });
+                json!({ keys::ADDON_VARIANTS: table.variant_id(&variant.rules) });
             config
         };
         let data = json!({ "table": table.to_object(), "a": config(&table.variants[0]), "b": config(&table.variants[1]) });

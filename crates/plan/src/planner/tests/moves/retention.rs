@@ -6,7 +6,7 @@ use kube_core::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::moves::{MOVES_TO, REBALANCE, Route};
 use windlass_api::registry::keys;
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_status::runs::clusters;
 
 use super::world::{RETURN_AFTER, World, parse, pick};
@@ -45,7 +45,10 @@ fn fixed(clusters: &[&str]) -> Value {
 /// The clusters that have the app, each with its index.
 fn running(world: &mut World) -> String {
     let all = world.picture.bindings.clone();
-    world.picture.bindings.retain(|it| !only_retains(it));
+    world
+        .picture
+        .bindings
+        .retain(|it| !is_only_retaining_data(it));
     let copies = world.copies();
     world.picture.bindings = all;
     copies
@@ -66,7 +69,7 @@ fn left_e(strategy: Value, class: Value) -> World {
     will_retain(&mut world, "e");
     world.set_policy(fixed(&["d"]));
     run(&mut world);
-    assert!(only_retains(world.binding("e")));
+    assert!(is_only_retaining_data(world.binding("e")));
     world
 }
 
@@ -169,7 +172,10 @@ fn a_retention_is_reported_and_the_placement_is_ready() {
     let others = OtherClusters::of(&world.picture, &plan, &Default::default()).unwrap();
     assert_eq!(others.needed(&world.picture), Some(["d"].into()));
 
-    world.picture.bindings.retain(|it| !only_retains(it));
+    world
+        .picture
+        .bindings
+        .retain(|it| !is_only_retaining_data(it));
     world.settle();
     assert_eq!(world.condition(RETAINED).0, "");
 }
@@ -240,7 +246,7 @@ fn a_retaining_cluster_can_replace_a_lost_one() {
     will_retain(&mut world, "d");
     world.set_policy(pick(1));
     world.converge();
-    assert!(only_retains(world.binding("d")));
+    assert!(is_only_retaining_data(world.binding("d")));
     world.lose("e");
     assert_eq!(running(&mut world), "d0 e0");
 }
@@ -251,7 +257,7 @@ fn a_budget_does_not_count_a_retaining_cluster() {
     will_retain(&mut world, "c");
     world.set_policy(pick(2));
     world.converge();
-    assert!(only_retains(world.binding("c")));
+    assert!(is_only_retaining_data(world.binding("c")));
     world.set_budget(Some(json!({"maxUnavailable": 1})));
     let verdict = |world: &mut World, cluster: &str| {
         let eviction = json!({"metadata": {"name": "x"}, "spec": {"placementName": "web", "clusterName": cluster}});

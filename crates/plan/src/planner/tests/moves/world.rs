@@ -13,7 +13,7 @@ use windlass_api::moves::REBALANCE;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_api::{ObjectKey, Time};
 use windlass_gates::Class;
-use windlass_render::data::only_retains;
+use windlass_render::data::is_only_retaining_data;
 use windlass_render::manifest::Manifest;
 use windlass_rollout::run::is_over;
 use windlass_status::digest::Digest;
@@ -279,7 +279,7 @@ impl World {
         self.picture.bindings = bindings.after(&self.picture.bindings, now);
         self.picture
             .bindings
-            .retain(|it| it.metadata.deletion_timestamp.is_none() || only_retains(it));
+            .retain(|it| it.metadata.deletion_timestamp.is_none() || is_only_retaining_data(it));
         let placement = Arc::make_mut(&mut self.picture.placement);
         placement.status = plan.status;
         if gated.moves.ends_rebalance {
