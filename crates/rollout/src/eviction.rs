@@ -217,7 +217,7 @@ pub fn plan_evictions(view: &EvictionView<'_>, now: Timestamp) -> EvictionPlan {
         e.metadata.creation_timestamp.as_ref().map(|time| time.0)
     };
     open.stable_sort_by(|a, b| (age(a), &a.metadata.name).cmp(&(age(b), &b.metadata.name)));
-    let mut ledger = Ledger {
+    let mut ledger = EvictionPlanner {
         view,
         now,
         going: view
@@ -249,14 +249,14 @@ pub fn plan_evictions(view: &EvictionView<'_>, now: Timestamp) -> EvictionPlan {
     }
 }
 
-struct Ledger<'a> {
+struct EvictionPlanner<'a> {
     view: &'a EvictionView<'a>,
     now: Timestamp,
     /// UIDs of the bindings whose deletion was requested, in this plan or before.
     going: Vec<&'a str>,
 }
 
-impl<'a> Ledger<'a> {
+impl<'a> EvictionPlanner<'a> {
     fn decide(&mut self, eviction: &ClusterResourcePlacementEviction) -> (Outcome, Why) {
         let (placement, cluster) = (&eviction.spec.placement_name, &eviction.spec.cluster_name);
         if is_restored(eviction) {
@@ -269,13 +269,13 @@ impl<'a> Ledger<'a> {
         }
         let noted = eviction.status.as_ref().and_then(|s| s.evicting.as_deref());
         if let Some(uid) = noted
-            && !self.stands(uid)
+            && !self.is_binding_active(uid)
         {
             let message = execution_message(eviction)
                 .unwrap_or_else(|| format!("Evicted: {placement} from cluster {cluster}"));
             return (Outcome::Executed, Why::new(message, ""));
         }
-        let policy = match self.policy(placement, cluster) {
+        let policy = match self.evictable_policy(placement, cluster) {
             Ok(policy) => policy,
             Err(why) => return (Outcome::Invalid, why),
         };
@@ -307,7 +307,7 @@ impl<'a> Ledger<'a> {
                            targeted by eviction";
             return (Outcome::Executed, Why::new(message, ""));
         }
-        match self.may_go(binding, placement, policy) {
+        match self.check_eviction_allowed(binding, placement, policy) {
             Ok(why) => {
                 self.going.push(binding.uid);
                 (Outcome::Evict(binding.uid.to_owned()), why)
@@ -325,12 +325,16 @@ impl<'a> Ledger<'a> {
     }
 
     /// Whether a binding exists and its deletion was not requested.
-    fn stands(&self, uid: &str) -> bool {
+    fn is_binding_active(&self, uid: &str) -> bool {
         self.view.bindings.iter().any(|b| b.uid == uid) && !self.going.contains(&uid)
     }
 
     /// The placement's policy, or why nothing can be evicted from it.
-    fn policy(&self, placement: &str, cluster: &str) -> Result<Option<&'a PlacementPolicy>, Why> {
+    fn evictable_policy(
+        &self,
+        placement: &str,
+        cluster: &str,
+    ) -> Result<Option<&'a PlacementPolicy>, Why> {
         let policy = match self.view.placement {
             EvictionTarget::Missing => {
                 return Err(Why::new(
@@ -361,7 +365,7 @@ impl<'a> Ledger<'a> {
     }
 
     /// Whether the binding can be evicted, and why.
-    fn may_go(
+    fn check_eviction_allowed(
         &self,
         binding: &EvictionBinding<'_>,
         placement: &str,
@@ -385,7 +389,7 @@ impl<'a> Ledger<'a> {
             let why = "Eviction is allowed, no ClusterResourcePlacementDisruptionBudget specified";
             return Ok(Why::new(why, ""));
         };
-        let left = self.left(budget, placement, policy)?;
+        let left = self.remaining_budget(budget, placement, policy)?;
         let execution_message = |how: &str| {
             format!(
                 "Eviction is {how} by specified ClusterResourcePlacementDisruptionBudget, availablePlacements: {}, \
@@ -400,12 +404,12 @@ impl<'a> Ledger<'a> {
         }
     }
 
-    fn left(
+    fn remaining_budget(
         &self,
         budget: &DisruptionBudgetSpec,
         placement: &str,
         policy: Option<&PlacementPolicy>,
-    ) -> Result<Left, Why> {
+    ) -> Result<RemainingDisruptionBudget, Why> {
         let picks_all = placement_type(policy) == PlacementType::PickAll;
         let share = |value: &IntOrString| matches!(Amount::read(value), Some(Amount::Percent(_)));
         if picks_all
@@ -425,10 +429,10 @@ impl<'a> Ledger<'a> {
             .unwrap_or(0);
         let bindings = self.view.bindings;
         let is_available = |b: &&EvictionBinding<'_>| {
-            !self.going.contains(&b.uid) && serves(b.readiness, self.now)
+            !self.going.contains(&b.uid) && is_available_now(b.readiness, self.now)
         };
-        let available = count(bindings.iter().filter(is_available).count());
-        let total = count(bindings.len());
+        let available = saturating_i64(bindings.iter().filter(is_available).count());
+        let total = saturating_i64(bindings.len());
         // The schema rejects values that are neither a number nor a percentage.
         let scaled = |value: &IntOrString| {
             i64::from(Amount::read(value).map_or(0, |amount| amount.of_total(desired)))
@@ -436,11 +440,11 @@ impl<'a> Ledger<'a> {
         let (number, rule) = match (&budget.max_unavailable, &budget.min_available) {
             (Some(most), _) => {
                 let unavailable = total.max(i64::from(desired)) - available;
-                let rule = format!("maxUnavailable {}", shown(most));
+                let rule = format!("maxUnavailable {}", format_int_or_string(most));
                 (scaled(most) - unavailable, rule)
             }
             (None, Some(fewest)) => {
-                let rule = format!("minAvailable {}", shown(fewest));
+                let rule = format!("minAvailable {}", format_int_or_string(fewest));
                 (available - scaled(fewest), rule)
             }
             (None, None) => (0, "neither maxUnavailable nor minAvailable".to_owned()),
@@ -450,7 +454,7 @@ impl<'a> Ledger<'a> {
         } else {
             format!("{desired} desired, {rule}")
         };
-        Ok(Left {
+        Ok(RemainingDisruptionBudget {
             number,
             available,
             total,
@@ -466,7 +470,7 @@ fn execution_message(eviction: &ClusterResourcePlacementEviction) -> Option<Stri
 }
 
 /// The unused part of a disruption budget.
-struct Left {
+struct RemainingDisruptionBudget {
     number: i64,
     available: i64,
     total: i64,
@@ -474,11 +478,11 @@ struct Left {
     rule: String,
 }
 
-fn count(number: usize) -> i64 {
+fn saturating_i64(number: usize) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }
 
-fn shown(value: &IntOrString) -> String {
+fn format_int_or_string(value: &IntOrString) -> String {
     match value {
         IntOrString::Int(number) => number.to_string(),
         IntOrString::String(text) => text.clone(),
@@ -486,7 +490,7 @@ fn shown(value: &IntOrString) -> String {
 }
 
 /// Whether the placed resources are available now.
-fn serves(readiness: Readiness, now: Timestamp) -> bool {
+fn is_available_now(readiness: Readiness, now: Timestamp) -> bool {
     match readiness {
         Readiness::Ready | Readiness::Withheld => true,
         Readiness::ReadyAt(at) => at <= now,

@@ -9,7 +9,7 @@ use crate::budget::resolve;
 use crate::view::{Readiness, RollingView, RolloutBinding};
 
 /// The remaining availability and surge budgets of a rolling plan.
-pub(crate) struct Ledger<'a> {
+pub(crate) struct RollingUpdateBudget<'a> {
     /// Clusters that are available now: they have a ready live binding, and no binding that is being deleted.
     available: BTreeSet<&'a str>,
     /// Available clusters that may get their new content at any moment, without another permission.
@@ -31,7 +31,7 @@ pub(crate) struct Ledger<'a> {
     now: Timestamp,
 }
 
-impl<'a> Ledger<'a> {
+impl<'a> RollingUpdateBudget<'a> {
     pub(crate) fn new(view: &RollingView<'a>, now: Timestamp) -> Self {
         let max_unavailable = resolve(view.max_unavailable, view.target);
         let max_surge = resolve(view.max_surge, view.target);
@@ -40,22 +40,30 @@ impl<'a> Ledger<'a> {
             bindings.map(|b| b.cluster).collect()
         };
         let leaving = clusters(&|b| b.deleting);
-        let held = clusters(&|b| !b.deleting && may_hold(b));
+        let held = clusters(&|b| !b.deleting && may_have_resources(b));
         let serves = |b: &RolloutBinding<'_>, as_what: &[Readiness]| {
-            !b.deleting && may_hold(b) && as_what.contains(&settled(b, now))
+            !b.deleting && may_have_resources(b) && as_what.contains(&readiness_at(b, now))
         };
         let mut available = clusters(&|b| serves(b, &[Ready, DiffReported, Withheld]));
         available.retain(|cluster| !leaving.contains(cluster));
         let mut withheld = clusters(&|b| serves(b, &[Withheld]));
         withheld.retain(|cluster| available.contains(cluster));
         let refused = clusters(&|b| {
-            b.state == BindingState::Bound && !b.deleting && settled(b, now) == Refused
+            b.state == BindingState::Bound && !b.deleting && readiness_at(b, now) == Refused
         });
         let counted = |cluster: &&&str| leaving.contains(*cluster) || available.contains(*cluster);
         let refused = refused.iter().filter(|c| !counted(c)).count();
-        let moving = view.bindings.iter().filter(|b| is_moving(b, now)).count();
-        let loads = view.bindings.iter().filter(|b| is_load(b, now)).count();
-        Ledger {
+        let moving = view
+            .bindings
+            .iter()
+            .filter(|b| is_in_progress(b, now))
+            .count();
+        let loads = view
+            .bindings
+            .iter()
+            .filter(|b| counts_against_surge(b, now))
+            .count();
+        RollingUpdateBudget {
             target: view.target,
             refused,
             max_unavailable,
@@ -72,7 +80,7 @@ impl<'a> Ledger<'a> {
     }
 
     /// Minimum number of clusters that must stay available.
-    fn floor(&self) -> usize {
+    fn min_available(&self) -> usize {
         self.target
             .saturating_sub(self.refused)
             .saturating_sub(self.max_unavailable)
@@ -80,31 +88,31 @@ impl<'a> Ledger<'a> {
 
     /// The binding's readiness at this moment.
     pub(crate) fn readiness(&self, binding: &RolloutBinding<'_>) -> Readiness {
-        settled(binding, self.now)
+        readiness_at(binding, self.now)
     }
 
     /// Another binding of the same cluster is still being deleted. Its removal would delete the new content, too. The
     /// end of the deletion triggers the next plan.
-    pub(crate) fn is_leaving(&self, cluster: &str) -> bool {
+    pub(crate) fn has_deleting_binding(&self, cluster: &str) -> bool {
         self.leaving.contains(cluster)
     }
 
     /// Whether enough clusters are available, whatever happens to the rest. If so, the rest, including clusters in
     /// progress, number at most maxUnavailable.
-    pub(crate) fn is_floor_kept(&self) -> bool {
-        self.lasting() >= self.floor()
+    pub(crate) fn is_min_available_met(&self) -> bool {
+        self.guaranteed_available() >= self.min_available()
     }
 
     /// Stops counting a cluster as available; `false` if the budget doesn't allow it. A cluster with withheld content
     /// may become unavailable anyway, so it does not affect the others.
-    pub(crate) fn give_up(&mut self, cluster: &str) -> bool {
+    pub(crate) fn try_mark_unavailable(&mut self, cluster: &str) -> bool {
         if !self.available.contains(cluster) {
             return true;
         }
         let suffices = if self.withheld.contains(cluster) {
-            self.available.len() > self.floor()
+            self.available.len() > self.min_available()
         } else {
-            self.lasting() > self.floor()
+            self.guaranteed_available() > self.min_available()
         };
         if suffices {
             self.available.remove(cluster);
@@ -114,13 +122,13 @@ impl<'a> Ledger<'a> {
     }
 
     /// Number of clusters that are available even if all withheld content is rolled out now.
-    fn lasting(&self) -> usize {
+    fn guaranteed_available(&self) -> usize {
         self.available.len().saturating_sub(self.withheld.len())
     }
 
     /// Counts a failed binding that gets another chance. It is in progress, and counts as load again. If it could not
     /// get its earlier content, it may get this one, so its cluster counts again.
-    pub(crate) fn note_second_chance(&mut self, was: Readiness) {
+    pub(crate) fn count_retried_binding(&mut self, was: Readiness) {
         if was == Refused {
             self.refused = self.refused.saturating_sub(1);
         }
@@ -129,14 +137,14 @@ impl<'a> Ledger<'a> {
     }
 
     /// Uses one of the slots for bindings that are not ready.
-    pub(crate) fn take_slot(&mut self) -> bool {
+    pub(crate) fn try_use_not_ready_budget(&mut self) -> bool {
         let free = self.slots > 0;
         self.slots = self.slots.saturating_sub(1);
         free
     }
 
     /// Uses the surge budget for one more cluster. Returns whether the budget allows it.
-    pub(crate) fn add(&mut self, cluster: &'a str) -> bool {
+    pub(crate) fn try_use_surge_budget(&mut self, cluster: &'a str) -> bool {
         if self.additions == 0 || !self.held.insert(cluster) {
             return false;
         }
@@ -148,7 +156,7 @@ impl<'a> Ledger<'a> {
 use Readiness::{DiffReported, Failed, Ready, ReadyAt, Refused, Unreachable, Withheld};
 
 /// The readiness, taking into account that a waiting period may have ended.
-fn settled(binding: &RolloutBinding<'_>, now: Timestamp) -> Readiness {
+fn readiness_at(binding: &RolloutBinding<'_>, now: Timestamp) -> Readiness {
     match binding.readiness {
         ReadyAt(at) if at <= now => Ready,
         other => other,
@@ -156,7 +164,7 @@ fn settled(binding: &RolloutBinding<'_>, now: Timestamp) -> Readiness {
 }
 
 /// Whether the binding may have placed resources on its cluster.
-fn may_hold(binding: &RolloutBinding<'_>) -> bool {
+fn may_have_resources(binding: &RolloutBinding<'_>) -> bool {
     match binding.state {
         BindingState::Scheduled => false,
         BindingState::Unscheduled => binding.previously_bound,
@@ -165,12 +173,12 @@ fn may_hold(binding: &RolloutBinding<'_>) -> bool {
 }
 
 /// Whether the binding has the desired content but is not ready with it yet.
-fn is_moving(binding: &RolloutBinding<'_>, now: Timestamp) -> bool {
+fn is_in_progress(binding: &RolloutBinding<'_>, now: Timestamp) -> bool {
     binding.state == BindingState::Bound
         && !binding.deleting
         && binding.on_target
         && !matches!(
-            settled(binding, now),
+            readiness_at(binding, now),
             Ready | DiffReported | Refused | Readiness::Drifted
         )
 }
@@ -178,10 +186,10 @@ fn is_moving(binding: &RolloutBinding<'_>, now: Timestamp) -> bool {
 /// Whether the binding counts against target + maxSurge. A real failure does not count, so that it can be replaced.
 /// An unreachable cluster that is being removed does not count either: it may never come back, and its replacements
 /// must not wait for it.
-fn is_load(binding: &RolloutBinding<'_>, now: Timestamp) -> bool {
+fn counts_against_surge(binding: &RolloutBinding<'_>, now: Timestamp) -> bool {
     let going = binding.deleting || binding.state == BindingState::Unscheduled;
-    may_hold(binding)
-        && match settled(binding, now) {
+    may_have_resources(binding)
+        && match readiness_at(binding, now) {
             Failed | Refused | DiffReported | Readiness::Drifted => false,
             Unreachable => !going,
             Ready | ReadyAt(_) | Readiness::InProgress | Withheld => true,

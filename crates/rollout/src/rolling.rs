@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 
-use crate::ledger::Ledger;
+use crate::ledger::RollingUpdateBudget;
 use crate::view::{Readiness, RollingView, RolloutBinding};
 
 /// The bindings to change now. Each list is sorted by binding name.
@@ -74,7 +74,7 @@ pub struct RollingPlan {
 pub fn plan_rolling(view: &RollingView<'_>, now: Timestamp) -> RollingPlan {
     let mut bindings: Vec<_> = view.bindings.iter().filter(|b| !b.deleting).collect();
     bindings.stable_sort_by_key(|b| b.name);
-    let mut ledger = Ledger::new(view, now);
+    let mut ledger = RollingUpdateBudget::new(view, now);
     let mut plan = RollingPlan::default();
 
     let update: Vec<_> = bindings
@@ -82,10 +82,10 @@ pub fn plan_rolling(view: &RollingView<'_>, now: Timestamp) -> RollingPlan {
         .copied()
         .filter(|b| b.state == BindingState::Bound && !b.on_target && !b.waits)
         .collect();
-    update_unlimited(&update, &mut ledger, &mut plan);
-    let removals_wait = remove(&bindings, &mut ledger, &mut plan);
+    update_budget_exempt(&update, &mut ledger, &mut plan);
+    let removals_wait = remove_unscheduled(&bindings, &mut ledger, &mut plan);
     update_within_budget(&update, &mut ledger, &mut plan);
-    bind(&bindings, &mut ledger, &mut plan);
+    bind_scheduled(&bindings, &mut ledger, &mut plan);
 
     let chosen: BTreeSet<&str> = plan
         .update
@@ -119,12 +119,15 @@ pub fn plan_rolling(view: &RollingView<'_>, now: Timestamp) -> RollingPlan {
 }
 
 /// Updates the bindings that no budget limits (steps 1 and 2 of [`plan_rolling`]).
-fn update_unlimited<'a>(
+fn update_budget_exempt<'a>(
     candidates: &[&RolloutBinding<'a>],
-    ledger: &mut Ledger<'a>,
+    ledger: &mut RollingUpdateBudget<'a>,
     plan: &mut RollingPlan,
 ) {
-    for binding in candidates.iter().filter(|b| !ledger.is_leaving(b.cluster)) {
+    for binding in candidates
+        .iter()
+        .filter(|b| !ledger.has_deleting_binding(b.cluster))
+    {
         if binding.settings_only {
             plan.update.push(binding.name.to_owned());
         }
@@ -132,17 +135,17 @@ fn update_unlimited<'a>(
     for binding in candidates {
         let was = ledger.readiness(binding);
         let failed = matches!(was, Readiness::Failed | Readiness::Refused);
-        if failed && !binding.settings_only && !ledger.is_leaving(binding.cluster) {
-            ledger.note_second_chance(was);
+        if failed && !binding.settings_only && !ledger.has_deleting_binding(binding.cluster) {
+            ledger.count_retried_binding(was);
             plan.update.push(binding.name.to_owned());
         }
     }
 }
 
 /// Removes unscheduled bindings (steps 3 to 5 of [`plan_rolling`]). Returns whether any binding must wait.
-fn remove<'a>(
+fn remove_unscheduled<'a>(
     bindings: &[&RolloutBinding<'a>],
-    ledger: &mut Ledger<'a>,
+    ledger: &mut RollingUpdateBudget<'a>,
     plan: &mut RollingPlan,
 ) -> bool {
     let mut ready = Vec::new();
@@ -154,10 +157,10 @@ fn remove<'a>(
         let may_go = match ledger.readiness(binding) {
             _ if !binding.previously_bound => true,
             Readiness::Failed | Readiness::Refused | Readiness::InProgress | Readiness::Drifted => {
-                ledger.give_up(binding.cluster)
+                ledger.try_mark_unavailable(binding.cluster)
             }
             Readiness::Unreachable | Readiness::ReadyAt(_) => {
-                ledger.is_floor_kept() && ledger.give_up(binding.cluster)
+                ledger.is_min_available_met() && ledger.try_mark_unavailable(binding.cluster)
             }
             Readiness::Ready | Readiness::DiffReported | Readiness::Withheld => {
                 ready.push(binding);
@@ -171,7 +174,7 @@ fn remove<'a>(
         }
     }
     for binding in ready {
-        if ledger.give_up(binding.cluster) {
+        if ledger.try_mark_unavailable(binding.cluster) {
             plan.remove.push(binding.name.to_owned());
         } else {
             wait = true;
@@ -183,20 +186,24 @@ fn remove<'a>(
 /// Updates outdated bindings within the budget (steps 6 to 8 of [`plan_rolling`]).
 fn update_within_budget<'a>(
     candidates: &[&RolloutBinding<'a>],
-    ledger: &mut Ledger<'a>,
+    ledger: &mut RollingUpdateBudget<'a>,
     plan: &mut RollingPlan,
 ) {
     for step in 6..=8 {
         for binding in candidates {
-            if binding.settings_only || ledger.is_leaving(binding.cluster) {
+            if binding.settings_only || ledger.has_deleting_binding(binding.cluster) {
                 continue;
             }
             let may_go = match (step, ledger.readiness(binding)) {
-                (6, Readiness::InProgress | Readiness::Drifted) => ledger.take_slot(),
-                (7, Readiness::Ready | Readiness::DiffReported | Readiness::Withheld) => {
-                    ledger.give_up(binding.cluster)
+                (6, Readiness::InProgress | Readiness::Drifted) => {
+                    ledger.try_use_not_ready_budget()
                 }
-                (8, Readiness::Unreachable | Readiness::ReadyAt(_)) => ledger.is_floor_kept(),
+                (7, Readiness::Ready | Readiness::DiffReported | Readiness::Withheld) => {
+                    ledger.try_mark_unavailable(binding.cluster)
+                }
+                (8, Readiness::Unreachable | Readiness::ReadyAt(_)) => {
+                    ledger.is_min_available_met()
+                }
                 _ => false,
             };
             if may_go {
@@ -207,7 +214,11 @@ fn update_within_budget<'a>(
 }
 
 /// Binds scheduled bindings within maxSurge (step 9 of [`plan_rolling`]).
-fn bind<'a>(bindings: &[&RolloutBinding<'a>], ledger: &mut Ledger<'a>, plan: &mut RollingPlan) {
+fn bind_scheduled<'a>(
+    bindings: &[&RolloutBinding<'a>],
+    ledger: &mut RollingUpdateBudget<'a>,
+    plan: &mut RollingPlan,
+) {
     let mut candidates: Vec<_> = bindings
         .iter()
         .filter(|b| b.state == BindingState::Scheduled && !b.waits)
@@ -215,7 +226,9 @@ fn bind<'a>(bindings: &[&RolloutBinding<'a>], ledger: &mut Ledger<'a>, plan: &mu
     // The sort is stable, so bindings stay sorted by name within each class.
     candidates.stable_sort_by_key(|b| b.readiness == Readiness::Unreachable);
     for binding in candidates {
-        if !ledger.is_leaving(binding.cluster) && ledger.add(binding.cluster) {
+        if !ledger.has_deleting_binding(binding.cluster)
+            && ledger.try_use_surge_budget(binding.cluster)
+        {
             plan.bind.push(binding.name.to_owned());
         }
     }

@@ -20,7 +20,8 @@ pub fn touches_no_object(old: Option<&ApplyStrategy>, new: Option<&ApplyStrategy
     let (old, new) = (EffectiveApply::of(old), EffectiveApply::of(new));
     let same_force = old.force_conflicts == new.force_conflicts
         || old.type_ != ApplyStrategyType::ServerSideApply;
-    let same_comparison = old.comparison == new.comparison || !compares(old) && !compares(new);
+    let same_comparison = old.comparison == new.comparison
+        || !compares_live_objects(old) && !compares_live_objects(new);
     let same_takeover = old.when_to_take_over == new.when_to_take_over
         || new.when_to_take_over == WhenToTakeOver::Never;
     old.type_ == new.type_
@@ -32,7 +33,7 @@ pub fn touches_no_object(old: Option<&ApplyStrategy>, new: Option<&ApplyStrategy
 }
 
 /// Whether objects on the member are compared with their manifests.
-fn compares(apply: EffectiveApply) -> bool {
+fn compares_live_objects(apply: EffectiveApply) -> bool {
     apply.reports_diff()
         || apply.keeps_drift()
         || apply.when_to_take_over == WhenToTakeOver::IfNoDiff

@@ -12,12 +12,12 @@ use windlass_api::{names, text};
 use windlass_status::runs::{clusters_in, index_used, note};
 
 use super::gates::Wait;
-use super::pass::{NAMED, Pass, Verdict};
+use super::pass::{NAMED, RunReconcile, RunVerdict};
 use super::replacements;
 use super::stage::fail_stage;
-use super::stamp::{self, Stamp};
+use super::stamp::{self, ConditionStamp};
 use super::view::{RunInput, RunPlan, RunView};
-use super::walk::{self, Clusters, Found, is_skipped};
+use super::walk::{self, RunClusters, StageReconcileResult, is_skipped};
 use super::{back, init, relapse, removal, stage, tasks};
 
 /// Maximum length of the list of clusters that have joined.
@@ -35,10 +35,10 @@ pub fn is_initialized(run: &UpdateRun) -> bool {
 #[must_use]
 pub fn is_over(run: &UpdateRun) -> bool {
     run.status.as_ref().is_some_and(|status| {
-        let initialized = stamp::status(&status.conditions, RunCondition::Initialized);
+        let initialized = stamp::condition_status(&status.conditions, RunCondition::Initialized);
         initialized == Some(Status::False)
             || matches!(
-                stamp::status(&status.conditions, RunCondition::Succeeded),
+                stamp::condition_status(&status.conditions, RunCondition::Succeeded),
                 Some(Status::True | Status::False)
             )
     })
@@ -48,14 +48,18 @@ pub fn is_over(run: &UpdateRun) -> bool {
 #[must_use]
 pub fn fail(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
     let mut status = run.status.clone().unwrap_or_default();
-    end(Stamp::of(run, now), &mut status, Err(why.to_owned()));
+    record_run_end(
+        ConditionStamp::of(run, now),
+        &mut status,
+        Err(why.to_owned()),
+    );
     status
 }
 
 /// The status of a run that can't continue yet, for a reason in its placement.
 #[must_use]
 pub fn hold(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
-    let stamp = Stamp::of(run, now);
+    let stamp = ConditionStamp::of(run, now);
     let mut status = run.status.clone().unwrap_or_default();
     let (type_, how, reason) = if !is_initialized(run) {
         let reason = RunReason::UpdateRunInitializing;
@@ -98,18 +102,18 @@ pub fn next_step(view: &RunView<'_>, input: &RunInput<'_>, now: Timestamp) -> Ru
     if !is_initialized(view.run) || is_over(view.run) {
         return plan;
     }
-    let stamp = Stamp::of(view.run, now);
+    let stamp = ConditionStamp::of(view.run, now);
     let mut status = std::mem::take(&mut plan.status);
-    stamp.renew(&mut status);
-    decide(view, input, stamp, &mut status, &mut plan);
+    stamp.update_observed_generations(&mut status);
+    reconcile_run(view, input, stamp, &mut status, &mut plan);
     plan.status = status;
     plan
 }
 
-fn decide(
+fn reconcile_run(
     view: &RunView<'_>,
     input: &RunInput<'_>,
-    stamp: Stamp,
+    stamp: ConditionStamp,
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
 ) {
@@ -120,15 +124,15 @@ fn decide(
         );
         let (list, reason) = (&mut status.conditions, RunReason::UpdateRunSuperseded);
         stamp.set_true(list, RunCondition::Superseded, reason, &message);
-        return end(stamp, status, Err(message));
+        return record_run_end(stamp, status, Err(message));
     }
     if let Some(why) = view.unfit {
-        return end(stamp, status, Err(why.to_owned()));
+        return record_run_end(stamp, status, Err(why.to_owned()));
     }
     if let Some(abort) = &input.abort
         && note(status, condition_types::ABORTED).is_none()
     {
-        stamp.note(
+        stamp.set_custom_condition(
             status,
             condition_types::ABORTED,
             abort.reason,
@@ -146,19 +150,19 @@ fn decide(
         && view.is_settled
         && status.rollback_status.is_none()
         && aborted.is_none()
-        && let Some(why) = changed(view, status)
+        && let Some(why) = change_since_initialization(view, status)
     {
-        return end(stamp, status, Err(why));
+        return record_run_end(stamp, status, Err(why));
     }
     let strategy = view.run.status.as_ref();
     let strategy = strategy.and_then(|status| status.strategy_snapshot.as_ref());
     let Some(index) = index_used(view.run) else {
         let message = "status.resourceSnapshotIndexUsed is not a number; start another run";
-        return end(stamp, status, Err(message.to_owned()));
+        return record_run_end(stamp, status, Err(message.to_owned()));
     };
-    let pass = Pass {
+    let pass = RunReconcile {
         view,
-        clusters: Clusters::new(view, input),
+        clusters: RunClusters::new(view, input),
         stamp,
         snapshot: names::master_snapshot(&view.run.spec.placement_name, index),
         apply: status.applied_strategy.clone().unwrap_or_default(),
@@ -170,47 +174,47 @@ fn decide(
                 .is_some_and(|it| it.reason == reasons::ABORTED_BY_USER),
         skips_tasks: Some(view)
             .filter(|_| input.is_rollback)
-            .and_then(|view| tasks::all_skipped(view, stamp, status, plan)),
+            .and_then(|view| tasks::reason_to_skip_all(view, stamp, status, plan)),
     };
-    let verdict = next(&pass, status, aborted, plan);
-    note_joined(&pass, status, plan);
-    conclude(&pass, status, verdict);
+    let verdict = advance_or_roll_back(&pass, status, aborted, plan);
+    report_joined_clusters(&pass, status, plan);
+    record_run_verdict(&pass, status, verdict);
 }
 
 /// The next step forward, or of the rollback.
-fn next(
-    pass: &Pass<'_>,
+fn advance_or_roll_back(
+    pass: &RunReconcile<'_>,
     status: &mut UpdateRunStatus,
     aborted: Option<String>,
     plan: &mut RunPlan,
-) -> Verdict {
+) -> RunVerdict {
     if status.rollback_status.is_none() {
-        replacements::join(pass, status);
+        replacements::add_to_unfinished_stages(pass, status);
         let verdict = match aborted {
-            Some(why) => Verdict::Exceeded(why, OnExceeded::Rollback),
-            None => match forward(pass, status, plan) {
+            Some(why) => RunVerdict::Exceeded(why, OnExceeded::Rollback),
+            None => match advance_stages(pass, status, plan) {
                 // That would bring back the version that somebody has rejected.
-                Verdict::Exceeded(why, _) if pass.clusters.input.is_rollback => {
-                    Verdict::Failed(why)
+                RunVerdict::Exceeded(why, _) if pass.clusters.input.is_rollback => {
+                    RunVerdict::Failed(why)
                 }
                 other => other,
             },
         };
-        let Verdict::Exceeded(why, OnExceeded::Rollback) = verdict else {
+        let RunVerdict::Exceeded(why, OnExceeded::Rollback) = verdict else {
             return verdict;
         };
-        stage::fail_open(
+        stage::fail_current_stage(
             pass.stamp,
             status.stages_status.get_or_insert_default(),
             &why,
         );
-        back::begin(pass, status, &why);
+        back::start_rollback(pass, status, &why);
     }
-    replacements::join_rollback(pass, status);
-    back::step(pass, status, plan)
+    replacements::add_to_rollback(pass, status);
+    back::advance_rollback(pass, status, plan)
 }
 
-fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
+fn record_run_verdict(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, verdict: RunVerdict) {
     let is_back = status.rollback_status.is_some();
     let going = if is_back {
         RunReason::UpdateRunRollingBack
@@ -218,13 +222,16 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
         RunReason::UpdateRunProgressing
     };
     let doing = if is_back { "Rolling back" } else { "Updating" };
-    let is_updating = matches!(verdict, Verdict::Moving { .. } | Verdict::Stopping { .. });
+    let is_updating = matches!(
+        verdict,
+        RunVerdict::Moving { .. } | RunVerdict::Stopping { .. }
+    );
     let (state, reason, mut message) = match verdict {
-        Verdict::Done => return end(pass.stamp, status, Ok(())),
-        Verdict::Failed(message) | Verdict::Exceeded(message, _) => {
-            return end(pass.stamp, status, Err(message));
+        RunVerdict::Done => return record_run_end(pass.stamp, status, Ok(())),
+        RunVerdict::Failed(message) | RunVerdict::Exceeded(message, _) => {
+            return record_run_end(pass.stamp, status, Err(message));
         }
-        Verdict::Moving { stage, found } if found.stuck.is_empty() => {
+        RunVerdict::Moving { stage, found } if found.stuck.is_empty() => {
             let mut message = format!(
                 "{doing} stage {stage}: {} in progress, {} waiting",
                 text::count(found.under_way, "cluster"),
@@ -240,22 +247,22 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
             }
             (Status::True, going, message)
         }
-        Verdict::Moving { stage, found } => {
+        RunVerdict::Moving { stage, found } => {
             let message = format!(
                 "{doing} stage {stage} takes longer than expected: {}",
-                stuck(&found)
+                stuck_clusters_message(&found)
             );
             (Status::False, RunReason::UpdateRunStuck, message)
         }
-        Verdict::Waiting { stage, waits } => {
+        RunVerdict::Waiting { stage, waits } => {
             let reason = match waits.iter().any(|wait| wait.is_stuck) {
                 true => RunReason::UpdateRunStuck,
                 false => RunReason::UpdateRunWaiting,
             };
-            let message = format!("Stage {stage} waits {}", Wait::list(&waits));
+            let message = format!("Stage {stage} waits {}", Wait::describe_all(&waits));
             (Status::False, reason, message)
         }
-        Verdict::Stopping { stage, found } if found.stuck.is_empty() => {
+        RunVerdict::Stopping { stage, found } if found.stuck.is_empty() => {
             let message = format!(
                 "Stage {stage}: the run stops when {} in progress {} done",
                 text::count(found.under_way, "cluster"),
@@ -263,14 +270,14 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
             );
             (Status::Unknown, RunReason::UpdateRunStopping, message)
         }
-        Verdict::Stopping { stage, found } => {
+        RunVerdict::Stopping { stage, found } => {
             let message = format!(
                 "Stopping in stage {stage} takes longer than expected: {}",
-                stuck(&found)
+                stuck_clusters_message(&found)
             );
             (Status::False, RunReason::UpdateRunStuck, message)
         }
-        Verdict::Stopped(stage) => {
+        RunVerdict::Stopped(stage) => {
             let message = match &pass.clusters.input.gates.failed {
                 Some((_, why)) => {
                     format!("The run is stopped, and {why}; to roll back, set its state to Run")
@@ -297,14 +304,18 @@ fn conclude(pass: &Pass<'_>, status: &mut UpdateRunStatus, verdict: Verdict) {
 }
 
 /// Records the end of a run in its status.
-pub(super) fn end(stamp: Stamp, status: &mut UpdateRunStatus, how: Result<(), String>) {
+pub(super) fn record_run_end(
+    stamp: ConditionStamp,
+    status: &mut UpdateRunStatus,
+    how: Result<(), String>,
+) {
     let (done, reason, message) = match how {
         Ok(()) => {
-            let message = summary(status);
+            let message = success_summary(status);
             (Status::True, RunReason::UpdateRunSucceeded, message)
         }
         Err(message) => {
-            back::break_off(stamp, status, &message);
+            back::abort_rollback(stamp, status, &message);
             for stage in stamp::all_stages(status) {
                 if stamp::find(&stage.conditions, RunCondition::Progressing).is_some()
                     && stamp::find(&stage.conditions, RunCondition::Succeeded).is_none()
@@ -327,7 +338,7 @@ pub(super) fn end(stamp: Stamp, status: &mut UpdateRunStatus, how: Result<(), St
 }
 
 /// The summary of a successful run.
-fn summary(status: &UpdateRunStatus) -> String {
+fn success_summary(status: &UpdateRunStatus) -> String {
     let all = || clusters_in(status);
     let failed = all().filter(|cluster| walk::has_failed(cluster)).count();
     // A cluster that has lost its content again waits for the next run, and is counted there.
@@ -359,7 +370,7 @@ fn summary(status: &UpdateRunStatus) -> String {
     message
 }
 
-fn stuck(found: &Found) -> String {
+fn stuck_clusters_message(found: &StageReconcileResult) -> String {
     let mut stuck: Vec<_> = found.stuck.iter().collect();
     stuck.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
     let named = stuck.into_iter().take(NAMED);
@@ -373,7 +384,7 @@ fn stuck(found: &Found) -> String {
 }
 
 /// Describes what has changed since the run was initialized. In KubeFleet, such a change fails the run.
-fn changed(view: &RunView<'_>, status: &UpdateRunStatus) -> Option<String> {
+fn change_since_initialization(view: &RunView<'_>, status: &UpdateRunStatus) -> Option<String> {
     if status.policy_snapshot_index_used.as_deref() != Some(view.policy_index) {
         return Some(format!(
             "the placement's policy has changed: the run was initialized with policy snapshot {}, the latest \
@@ -390,7 +401,7 @@ fn changed(view: &RunView<'_>, status: &UpdateRunStatus) -> Option<String> {
     }
     let strategy = status.strategy_snapshot.as_ref()?;
     let recorded = status.stages_status.as_deref().unwrap_or_default();
-    match init::assign(strategy, view.members, view.selected) {
+    match init::assign_clusters_to_stages(strategy, view.members, view.selected) {
         Err(why) => Some(why),
         Ok(now) => now.iter().zip(recorded).find_map(|(now, then)| {
             let then_names = then.clusters.iter().map(|c| c.cluster_name.as_str());
@@ -407,7 +418,7 @@ fn changed(view: &RunView<'_>, status: &UpdateRunStatus) -> Option<String> {
 
 /// Clusters that were selected later, skipped clusters that are back, and clusters that have lost their content (by
 /// an eviction).
-fn note_joined(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &RunPlan) {
+fn report_joined_clusters(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, plan: &RunPlan) {
     if !pass.view.is_settled || pass.clusters.input.is_partial {
         return;
     }
@@ -417,12 +428,12 @@ fn note_joined(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &RunPlan) {
         .map(|change| change.binding.as_str())
         .collect();
     let lost = |cluster: &str| {
-        let bare = pass.clusters.bare(cluster);
+        let bare = pass.clusters.binding_without_version(cluster);
         bare.is_some_and(|binding| !moved.contains(binding.name))
     };
     let taking_part: BTreeSet<&str> = clusters_in(status)
         .filter(|cluster| !is_skipped(cluster))
-        .filter(|cluster| walk::is_open(cluster) || !lost(&cluster.cluster_name))
+        .filter(|cluster| walk::is_unfinished(cluster) || !lost(&cluster.cluster_name))
         .map(|cluster| cluster.cluster_name.as_str())
         .collect();
     let joined: Vec<String> = pass
@@ -440,19 +451,25 @@ fn note_joined(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &RunPlan) {
     status.joined_clusters = (!joined.is_empty()).then_some(joined);
 }
 
-fn forward(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) -> Verdict {
-    if let Some(verdict) = stage::revoke(pass, status.stages_status.get_or_insert_default()) {
+fn advance_stages(
+    pass: &RunReconcile<'_>,
+    status: &mut UpdateRunStatus,
+    plan: &mut RunPlan,
+) -> RunVerdict {
+    if let Some(verdict) =
+        stage::fail_stage_with_failed_check(pass, status.stages_status.get_or_insert_default())
+    {
         return verdict;
     }
     let stages = status.stages_status.get_or_insert_default();
-    let relapses = relapse::judge(pass, stages, plan);
+    let relapses = relapse::check_regressions(pass, stages, plan);
     if pass.clusters.has_unavailable()
-        && let Some((why, then)) = stage::too_many(pass, stages.iter())
+        && let Some((why, then)) = stage::find_exceeded_threshold(pass, stages.iter())
     {
-        return Verdict::Exceeded(why, then);
+        return RunVerdict::Exceeded(why, then);
     }
     stage::skip_needless_tasks(pass, stages);
-    let mut verdict = Verdict::Done;
+    let mut verdict = RunVerdict::Done;
     for at in 0..stages.len() {
         let (earlier, rest) = stages.split_at_mut(at);
         let Some(current) = rest.first_mut() else {
@@ -462,27 +479,27 @@ fn forward(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) ->
             continue;
         }
         verdict = match pass.stages.get(at) {
-            Some(config) => stage::step(pass, config, earlier, current, &relapses, plan),
-            None => Verdict::Failed("status.stagedUpdateStrategySnapshot lacks a stage".into()),
+            Some(config) => stage::advance_stage(pass, config, earlier, current, &relapses, plan),
+            None => RunVerdict::Failed("status.stagedUpdateStrategySnapshot lacks a stage".into()),
         };
-        if !matches!(verdict, Verdict::Done) {
+        if !matches!(verdict, RunVerdict::Done) {
             break;
         }
     }
-    if let (Verdict::Done, Some(last)) = (&verdict, stages.last())
+    if let (RunVerdict::Done, Some(last)) = (&verdict, stages.last())
         && !relapses.is_empty()
     {
         let stage = last.stage_name.clone();
         return match pass.may_begin {
-            true => Verdict::Waiting {
+            true => RunVerdict::Waiting {
                 stage,
                 waits: relapses,
             },
-            false => Verdict::Stopped(stage),
+            false => RunVerdict::Stopped(stage),
         };
     }
     match (verdict, &mut status.deletion_stage_status) {
-        (Verdict::Done, Some(stage)) => removal::step(pass, stage, plan),
+        (RunVerdict::Done, Some(stage)) => removal::advance_deletion_stage(pass, stage, plan),
         (verdict, _) => verdict,
     }
 }

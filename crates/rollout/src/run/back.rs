@@ -13,23 +13,25 @@ use windlass_api::run::{
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
 
-use super::pass::{NAMED, Pass, Verdict};
+use super::pass::{NAMED, RunReconcile, RunVerdict};
 use super::room;
-use super::stage::{fail_stage, finish, limit_of, under_way};
-use super::stamp::{self, Stamp};
-use super::view::{RunBinding, RunPlan, is_bound_to, is_fresh};
-use super::walk::{self, Found, Walk, Way};
+use super::stage::{advance_unfinished_stage, concurrency_limit, fail_stage, finish_stage};
+use super::stamp::{self, ConditionStamp};
+use super::view::{RunBinding, RunPlan, has_no_version, is_bound_to};
+use super::walk::{self, StageReconcile, StageReconcileResult, UpdateDirection};
 
 /// Records the start of the rollback.
-pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) {
+pub fn start_rollback(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, why: &str) {
     let stages = status.stages_status.as_deref().unwrap_or_default();
     let goes_back = |it: &&ClusterStatus| {
         it.previous.is_some() || pass.clusters.get(&it.cluster_name).is_left_behind
     };
     let back = stages.iter().rev().filter_map(|stage| {
         let moved = stage.clusters.iter().filter(goes_back);
-        let clusters: Vec<ClusterStatus> =
-            moved.rev().map(|cluster| way_back(pass, cluster)).collect();
+        let clusters: Vec<ClusterStatus> = moved
+            .rev()
+            .map(|cluster| rollback_entry(pass, cluster))
+            .collect();
         (!clusters.is_empty()).then(|| StageStatus {
             stage_name: stage.stage_name.clone(),
             clusters,
@@ -44,14 +46,17 @@ pub fn begin(pass: &Pass<'_>, status: &mut UpdateRunStatus, why: &str) {
 }
 
 /// Whether a cluster of a rollback keeps the run's version, because it had no other.
-fn is_kept(cluster: &ClusterStatus) -> bool {
+fn keeps_run_version(cluster: &ClusterStatus) -> bool {
     let skipped = stamp::find(&cluster.conditions, RunCondition::Skipped);
     skipped.is_some_and(|it| it.reason == RunReason::NothingToGoBackTo.as_str())
 }
 
 /// Names the clusters that keep the run's version, if there are any.
-fn kept<'a>(all: impl Iterator<Item = &'a ClusterStatus>) -> Option<String> {
-    let names = Vec::from_iter(all.filter(|it| is_kept(it)).map(|it| &it.cluster_name));
+fn kept_clusters_message<'a>(all: impl Iterator<Item = &'a ClusterStatus>) -> Option<String> {
+    let names = Vec::from_iter(
+        all.filter(|it| keeps_run_version(it))
+            .map(|it| &it.cluster_name),
+    );
     let count = names.len();
     (count > 0).then(|| {
         format!(
@@ -64,7 +69,7 @@ fn kept<'a>(all: impl Iterator<Item = &'a ClusterStatus>) -> Option<String> {
     })
 }
 
-pub fn way_back(pass: &Pass<'_>, cluster: &ClusterStatus) -> ClusterStatus {
+pub fn rollback_entry(pass: &RunReconcile<'_>, cluster: &ClusterStatus) -> ClusterStatus {
     let own = pass.clusters.get(&cluster.cluster_name);
     let ran = own.rollback_version.as_deref();
     let previous = ran
@@ -92,14 +97,14 @@ pub fn way_back(pass: &Pass<'_>, cluster: &ClusterStatus) -> ClusterStatus {
 }
 
 /// The previous and the current version of each cluster.
-struct Back<'a> {
-    pass: &'a Pass<'a>,
+struct RollbackDirection<'a> {
+    pass: &'a RunReconcile<'a>,
     /// The run's own records of the clusters in the rollback.
     there: BTreeMap<&'a str, &'a ClusterStatus>,
 }
 
-impl<'a> Back<'a> {
-    fn new(pass: &'a Pass<'a>, stages: &'a [StageStatus]) -> Self {
+impl<'a> RollbackDirection<'a> {
+    fn new(pass: &'a RunReconcile<'a>, stages: &'a [StageStatus]) -> Self {
         let clusters = stages.iter().flat_map(|stage| &stage.clusters);
         let moved = clusters.filter(|cluster| cluster.previous.is_some());
         Self {
@@ -108,15 +113,15 @@ impl<'a> Back<'a> {
         }
     }
 
-    fn is_from(&self, cluster: &ClusterStatus, has: &BindingSpec) -> bool {
+    fn can_roll_back_from(&self, cluster: &ClusterStatus, has: &BindingSpec) -> bool {
         let there = self.there.get(cluster.cluster_name.as_str());
-        is_fresh(has)
+        has_no_version(has)
             || self.pass.clusters.get(&cluster.cluster_name).is_left_behind
             || there.is_some_and(|there| is_bound_to(has, self.pass.assignment(there)))
     }
 }
 
-impl Way for Back<'_> {
+impl UpdateDirection for RollbackDirection<'_> {
     fn version<'b>(&'b self, cluster: &'b ClusterStatus) -> Assignment<'b> {
         let there = self.there.get(cluster.cluster_name.as_str());
         let previous = there.and_then(|there| there.previous.as_ref());
@@ -130,25 +135,29 @@ impl Way for Back<'_> {
     }
 
     fn begin(&self, cluster: &mut ClusterStatus, has: &BindingSpec) -> Result<(), &'static str> {
-        if self.is_from(cluster, has) {
+        if self.can_roll_back_from(cluster, has) {
             return Ok(());
         }
         Err("Somebody else has changed the cluster's binding since then, so it stays as it is")
     }
 
     fn is_unwritten(&self, cluster: &ClusterStatus, binding: &RunBinding<'_>) -> bool {
-        self.is_from(cluster, binding.spec)
+        self.can_roll_back_from(cluster, binding.spec)
     }
 }
 
 /// The next step of the rollback.
-pub fn step(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) -> Verdict {
+pub fn advance_rollback(
+    pass: &RunReconcile<'_>,
+    status: &mut UpdateRunStatus,
+    plan: &mut RunPlan,
+) -> RunVerdict {
     let why = stamp::find(&status.conditions, RunCondition::RolledBack)
         .map(|condition| condition.message.clone())
         .unwrap_or_default();
     let stages = status.stages_status.as_deref().unwrap_or_default();
-    let back = Back::new(pass, stages);
-    let mut verdict = Verdict::Done;
+    let back = RollbackDirection::new(pass, stages);
+    let mut verdict = RunVerdict::Done;
     let mut cut_off = None;
     for stage in status.rollback_status.iter_mut().flatten() {
         if !stamp::is(&stage.conditions, RunCondition::Succeeded) {
@@ -156,24 +165,24 @@ pub fn step(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) -
                 .iter()
                 .find(|there| there.stage_name == stage.stage_name)
                 .map_or(0, |there| there.clusters.len());
-            verdict = one(&back, size, stage, plan);
+            verdict = roll_back_stage(&back, size, stage, plan);
         }
-        if let Verdict::Moving { found, .. } = &verdict
+        if let RunVerdict::Moving { found, .. } = &verdict
             && found.unfinished == found.unreachable
         {
-            let waits = std::mem::replace(&mut verdict, Verdict::Done);
+            let waits = std::mem::replace(&mut verdict, RunVerdict::Done);
             cut_off.get_or_insert(waits);
         }
-        if !matches!(verdict, Verdict::Done) {
+        if !matches!(verdict, RunVerdict::Done) {
             break;
         }
     }
-    if let (Verdict::Done, Some(waits)) = (&verdict, cut_off) {
+    if let (RunVerdict::Done, Some(waits)) = (&verdict, cut_off) {
         return waits;
     }
     let (how, reason, message) = match verdict {
-        Verdict::Done => result(status, &why),
-        Verdict::Failed(problem) => (
+        RunVerdict::Done => rolled_back_condition(status, &why),
+        RunVerdict::Failed(problem) => (
             Status::False,
             RunReason::UpdateRunRollbackFailed,
             format!("{why}; the rollback failed, too: {problem}"),
@@ -183,15 +192,15 @@ pub fn step(pass: &Pass<'_>, status: &mut UpdateRunStatus, plan: &mut RunPlan) -
     let list = &mut status.conditions;
     pass.stamp
         .set(list, RunCondition::RolledBack, how, reason, &message);
-    Verdict::Failed(message)
+    RunVerdict::Failed(message)
 }
 
 /// The condition `RolledBack` of a finished rollback. It is True only if no cluster keeps the run's version for lack of another.
-fn result(status: &UpdateRunStatus, why: &str) -> (Status, RunReason, String) {
+fn rolled_back_condition(status: &UpdateRunStatus, why: &str) -> (Status, RunReason, String) {
     let stages = status.rollback_status.iter().flatten();
     let all = stages.flat_map(|stage| &stage.clusters);
-    let outcome = (!all.clone().all(is_kept)).then(|| outcome(status));
-    let message = match (outcome, kept(all)) {
+    let outcome = (!all.clone().all(keeps_run_version)).then(|| rollback_summary(status));
+    let message = match (outcome, kept_clusters_message(all)) {
         (Some(outcome), None) => {
             let message = format!("{why}; {outcome}");
             return (Status::True, RunReason::UpdateRunRolledBack, message);
@@ -204,11 +213,11 @@ fn result(status: &UpdateRunStatus, why: &str) -> (Status, RunReason, String) {
 }
 
 /// What has become of the clusters that had another version.
-fn outcome(status: &UpdateRunStatus) -> String {
+fn rollback_summary(status: &UpdateRunStatus) -> String {
     let stages = status.rollback_status.iter().flatten();
     let all = stages
         .flat_map(|stage| &stage.clusters)
-        .filter(|it| !is_kept(it));
+        .filter(|it| !keeps_run_version(it));
     let (skipped, back): (Vec<_>, Vec<_>) = all.partition(|cluster| walk::is_skipped(cluster));
     let mut text = format!(
         "{} {} previous version again",
@@ -227,7 +236,7 @@ fn outcome(status: &UpdateRunStatus) -> String {
 }
 
 /// Ends an unfinished rollback, because the run ends.
-pub fn break_off(stamp: Stamp, status: &mut UpdateRunStatus, why: &str) {
+pub fn abort_rollback(stamp: ConditionStamp, status: &mut UpdateRunStatus, why: &str) {
     let list = &mut status.conditions;
     let Some(open) = stamp::find(list, RunCondition::RolledBack)
         .filter(|condition| condition.status == Status::Unknown.as_str())
@@ -241,7 +250,12 @@ pub fn break_off(stamp: Stamp, status: &mut UpdateRunStatus, why: &str) {
 }
 
 /// The next step of the rollback in one stage with `size` clusters.
-fn one(back: &Back<'_>, size: usize, stage: &mut StageStatus, plan: &mut RunPlan) -> Verdict {
+fn roll_back_stage(
+    back: &RollbackDirection<'_>,
+    size: usize,
+    stage: &mut StageStatus,
+    plan: &mut RunPlan,
+) -> RunVerdict {
     let pass = back.pass;
     let mut configs = pass.stages.iter();
     let config = configs.find(|config| config.name == stage.stage_name);
@@ -249,34 +263,34 @@ fn one(back: &Back<'_>, size: usize, stage: &mut StageStatus, plan: &mut RunPlan
         count: Some(vec![FailureKind::ApplyFailed, FailureKind::Timeout]),
         ..FailureThreshold::default()
     };
-    let walk = Walk {
+    let walk = StageReconcile {
         clusters: &pass.clusters,
         stamp: pass.stamp,
         limit: config
-            .and_then(|config| limit_of(config, size))
+            .and_then(|config| concurrency_limit(config, size))
             .unwrap_or(1),
         may_begin: pass.may_begin,
         is_forward: false,
         threshold: Some(&failures),
-        longest: room::message_of(pass.total),
+        longest: room::max_cluster_message_size(pass.total),
         waits: &[],
     };
-    let mut found = walk::go_on(&walk, back, stage, plan);
-    if let Some(why) = problem(stage, &found) {
+    let mut found = walk::check_started_clusters(&walk, back, stage, plan);
+    if let Some(why) = rollback_blocker(stage, &found) {
         plan.moves.clear();
         fail_stage(pass.stamp, stage, &why);
-        return Verdict::Failed(format!("stage {}, {why}", stage.stage_name));
+        return RunVerdict::Failed(format!("stage {}, {why}", stage.stage_name));
     }
-    walk::begin(&walk, back, stage, plan, &mut found);
+    walk::start_next_clusters(&walk, back, stage, plan, &mut found);
     if found.unfinished == 0 {
-        finish(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
-        return Verdict::Done;
+        finish_stage(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
+        return RunVerdict::Done;
     }
-    under_way(pass, stage, found, "Clusters are being rolled back")
+    advance_unfinished_stage(pass, stage, found, "Clusters are being rolled back")
 }
 
 /// Why the rollback can't continue, if it can't.
-fn problem(stage: &StageStatus, found: &Found) -> Option<String> {
+fn rollback_blocker(stage: &StageStatus, found: &StageReconcileResult) -> Option<String> {
     if let Some((cluster, why)) = &found.changed {
         return Some(format!("cluster {cluster}: {why}"));
     }

@@ -64,7 +64,7 @@ impl Wait {
     }
 
     /// Completes a sentence that ends with "waits".
-    pub(super) fn list(waits: &[Self]) -> String {
+    pub(super) fn describe_all(waits: &[Self]) -> String {
         let mut parts: Vec<&str> = waits.iter().map(|wait| wait.for_what.as_str()).collect();
         parts.dedup();
         parts.join(" and ")
@@ -73,11 +73,11 @@ impl Wait {
 
 impl RunGates {
     /// Why a stage whose clusters have all finished can never pass its checks.
-    pub(super) fn unmeasurable(&self, stage: &StageStatus) -> Option<String> {
+    pub(super) fn why_unmeasurable(&self, stage: &StageStatus) -> Option<String> {
         let is_named = *self.checked.get(&stage.stage_name)?;
         let results = stage.clusters.iter();
-        let results =
-            results.filter_map(|it| stamp::status(&it.conditions, RunCondition::Succeeded));
+        let results = results
+            .filter_map(|it| stamp::condition_status(&it.conditions, RunCondition::Succeeded));
         let results: Vec<Status> = results.collect();
         (!results.contains(&Status::True) && (is_named || !results.is_empty())).then(|| {
             format!(
@@ -88,11 +88,15 @@ impl RunGates {
     }
 
     /// The checks that hold back the current stage.
-    pub(super) fn checks_for(&self, earlier: &[StageStatus], current: &StageStatus) -> Vec<Wait> {
+    pub(super) fn blocking_checks(
+        &self,
+        earlier: &[StageStatus],
+        current: &StageStatus,
+    ) -> Vec<Wait> {
         if self.checks.is_empty() {
             return Vec::new();
         }
-        let stages = measured(earlier, current).into_iter();
+        let stages = stages_to_measure(earlier, current).into_iter();
         let waits = stages.filter_map(|stage| match available_since(stage) {
             Some(_) => self.checks.get(&stage.stage_name),
             None => self.early_checks.get(&stage.stage_name),
@@ -110,27 +114,31 @@ pub fn measured_stages(status: &UpdateRunStatus) -> Vec<&StageStatus> {
     let at = stages.iter().position(is_current);
     let at = at.filter(|_| !has_ended && status.rollback_status.is_none());
     match at.map(|at| stages.split_at(at)) {
-        Some((earlier, [current, ..])) => measured(earlier, current),
+        Some((earlier, [current, ..])) => stages_to_measure(earlier, current),
         _ => Vec::new(),
     }
 }
 
-fn measured<'a>(earlier: &'a [StageStatus], current: &'a StageStatus) -> Vec<&'a StageStatus> {
+fn stages_to_measure<'a>(
+    earlier: &'a [StageStatus],
+    current: &'a StageStatus,
+) -> Vec<&'a StageStatus> {
     let mut stages: Vec<&StageStatus> = earlier.iter().chain([current]).collect();
-    let is_written = |cluster: &ClusterStatus| is_changed(cluster) && !waits_for_write(cluster);
+    let is_written =
+        |cluster: &ClusterStatus| is_changed(cluster) && !is_binding_write_pending(cluster);
     let has_changed = |stage: &&StageStatus| stage.clusters.iter().any(is_written);
     let first = stages.iter().rposition(has_changed).unwrap_or(0);
     stages.drain(..first);
     stages.retain(|stage| {
         available_since(stage)
-            .or_else(|| first_change(stage))
+            .or_else(|| first_change_available_at(stage))
             .is_some()
     });
     stages
 }
 
 /// Whether the status says that the run has started a cluster, but has not written its binding.
-pub(super) fn waits_for_write(cluster: &ClusterStatus) -> bool {
+pub(super) fn is_binding_write_pending(cluster: &ClusterStatus) -> bool {
     let in_reach = stamp::find(&cluster.conditions, RunCondition::InReach);
     in_reach.is_some_and(|it| it.reason == RunReason::BindingUnwritten.as_str())
 }
@@ -141,7 +149,7 @@ pub fn available_since(stage: &StageStatus) -> Option<Timestamp> {
     let mut last = None;
     for cluster in &stage.clusters {
         if !stamp::is(&cluster.conditions, RunCondition::Skipped) {
-            let finished = stamp::since(&cluster.conditions, RunCondition::Succeeded)?;
+            let finished = stamp::transition_time(&cluster.conditions, RunCondition::Succeeded)?;
             last = last.max(Some(finished));
         }
     }
@@ -151,9 +159,9 @@ pub fn available_since(stage: &StageStatus) -> Option<Timestamp> {
 /// When the first changed cluster of a stage became available.
 #[doc(hidden)]
 #[must_use]
-pub fn first_change(stage: &StageStatus) -> Option<Timestamp> {
+pub fn first_change_available_at(stage: &StageStatus) -> Option<Timestamp> {
     let changed = stage.clusters.iter().filter(|it| is_changed(it));
     let done = changed.filter(|it| stamp::is(&it.conditions, RunCondition::Succeeded));
-    done.filter_map(|it| stamp::since(&it.conditions, RunCondition::Succeeded))
+    done.filter_map(|it| stamp::transition_time(&it.conditions, RunCondition::Succeeded))
         .min()
 }

@@ -18,7 +18,7 @@ use super::{is_initialized, is_over, stamp};
 /// can't be determined later.
 #[must_use]
 pub fn superseded<'a>(runs: &[&'a UpdateRun]) -> Vec<(&'a str, &'a str)> {
-    let mut open = contenders(runs);
+    let mut open = competing_runs(runs);
     let Some(holder) = open.pop() else {
         return Vec::new();
     };
@@ -31,30 +31,30 @@ pub fn superseded<'a>(runs: &[&'a UpdateRun]) -> Vec<(&'a str, &'a str)> {
 /// The run that controls the placement, if there is one.
 #[must_use]
 pub fn holder<'a>(runs: &[&'a UpdateRun]) -> Option<&'a UpdateRun> {
-    contenders(runs).pop()
+    competing_runs(runs).pop()
 }
 
 /// The runs that compete for control of their placement. The last one wins.
-fn contenders<'a>(runs: &[&'a UpdateRun]) -> Vec<&'a UpdateRun> {
+fn competing_runs<'a>(runs: &[&'a UpdateRun]) -> Vec<&'a UpdateRun> {
     let should_run = |run: &UpdateRun| run.spec.state == Some(RunState::Run);
     let mut open: Vec<&UpdateRun> = runs
         .iter()
         .copied()
         .filter(|run| run.metadata.deletion_timestamp.is_none())
         .filter(|run| is_initialized(run) && !is_over(run))
-        .filter(|run| is_begun(run) || should_run(run))
+        .filter(|run| has_started(run) || should_run(run))
         .collect();
     // A started run that is stopped yields only to a run with state Run.
     open.stable_sort_by_key(|run| {
         let created = run.metadata.creation_timestamp.as_ref().map(|time| time.0);
         let name = run.metadata.name.clone();
-        (should_run(run), !is_begun(run), created, name)
+        (should_run(run), !has_started(run), created, name)
     });
     open
 }
 
 /// Whether a run has changed anything, or is waiting to do so. A run that was stopped before that has not started.
-fn is_begun(run: &UpdateRun) -> bool {
+fn has_started(run: &UpdateRun) -> bool {
     let Some(status) = &run.status else {
         return false;
     };

@@ -16,10 +16,10 @@ use windlass_scheduler::selector::Selector;
 use windlass_status::duration;
 
 use super::room;
-use super::stage::limit_of;
-use super::stamp::Stamp;
+use super::stage::concurrency_limit;
+use super::stamp::ConditionStamp;
 use super::tasks::request_name;
-use super::view::{Member, RunBinding, is_fresh};
+use super::view::{Member, RunBinding, has_no_version};
 
 /// Maximum number of clusters that a message names.
 const NAMED: usize = 10;
@@ -87,14 +87,14 @@ impl Init {
 #[must_use]
 pub fn refuse(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
     let reason = RunReason::UpdateRunInitializedFailed;
-    with_initialized(run, Status::False, reason, why, now)
+    with_initialized_condition(run, Status::False, reason, why, now)
 }
 
 /// The status of a run that must wait before it can be initialized, for that reason.
 #[must_use]
 pub fn wait(run: &UpdateRun, why: &str, now: Timestamp) -> UpdateRunStatus {
     let reason = RunReason::UpdateRunInitializing;
-    with_initialized(run, Status::Unknown, reason, why, now)
+    with_initialized_condition(run, Status::Unknown, reason, why, now)
 }
 
 /// Initializes a run. If its author must fix something, the run fails, as in KubeFleet. If something will exist in a
@@ -107,7 +107,7 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
     if let Some(waits) = view.waits {
         return Init::Waits(Box::new(wait(view.run, waits, now)));
     }
-    match begun(view) {
+    match initial_status(view) {
         Err(why) => Init::Status(Box::new(refuse(view.run, &why, now))),
         Ok(status) => {
             let clusters = status.policy_observed_cluster_count.unwrap_or_default();
@@ -123,7 +123,7 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
             );
             let reason = RunReason::UpdateRunInitializedSuccessfully;
             let UpdateRunStatus { conditions, .. } =
-                with_initialized(view.run, Status::True, reason, &message, now);
+                with_initialized_condition(view.run, Status::True, reason, &message, now);
             Init::Status(Box::new(UpdateRunStatus {
                 conditions,
                 ..status
@@ -133,7 +133,7 @@ pub fn init(view: &InitView<'_>, now: Timestamp) -> Init {
 }
 
 /// The stored status of a run with a new condition Initialized.
-fn with_initialized(
+fn with_initialized_condition(
     run: &UpdateRun,
     how: Status,
     reason: RunReason,
@@ -142,11 +142,11 @@ fn with_initialized(
 ) -> UpdateRunStatus {
     let mut status = run.status.clone().unwrap_or_default();
     let list = &mut status.conditions;
-    Stamp::of(run, now).set(list, RunCondition::Initialized, how, reason, message);
+    ConditionStamp::of(run, now).set(list, RunCondition::Initialized, how, reason, message);
     status
 }
 
-fn begun(view: &InitView<'_>) -> Result<UpdateRunStatus, String> {
+fn initial_status(view: &InitView<'_>) -> Result<UpdateRunStatus, String> {
     let run = view.run.metadata.name.as_deref().unwrap_or_default();
     if let Some(why) = view.unfulfilled {
         return Err(format!(
@@ -159,21 +159,21 @@ fn begun(view: &InitView<'_>) -> Result<UpdateRunStatus, String> {
             view.run.spec.staged_rollout_strategy_name
         )
     })?;
-    check(strategy)?;
-    let removed = removed(view);
+    validate_strategy(strategy)?;
+    let removed = clusters_to_remove(view);
     if view.selected.is_empty() && removed.is_empty() {
         return Err("the placement has no cluster".to_owned());
     }
     let index = match view.snapshot {
         Snapshot::Found(index) => index,
-        Snapshot::Missing(known) => return Err(missing(view.run, known)),
+        Snapshot::Missing(known) => return Err(missing_snapshot_message(view.run, known)),
     };
-    let assigned = assign(strategy, view.members, view.selected)?;
+    let assigned = assign_clusters_to_stages(strategy, view.members, view.selected)?;
     let stages: Vec<StageStatus> = strategy
         .stages
         .iter()
         .zip(&assigned)
-        .map(|(config, clusters)| stage(view, run, config, clusters))
+        .map(|(config, clusters)| initial_stage_status(view, run, config, clusters))
         .collect();
     let status = UpdateRunStatus {
         policy_snapshot_index_used: Some(view.policy_index.to_owned()),
@@ -184,14 +184,14 @@ fn begun(view: &InitView<'_>) -> Result<UpdateRunStatus, String> {
         stages_status: Some(stages),
         deletion_stage_status: Some(StageStatus {
             stage_name: DELETION_STAGE.to_owned(),
-            clusters: removed.into_iter().map(named).collect(),
+            clusters: removed.into_iter().map(new_cluster_status).collect(),
             ..StageStatus::default()
         }),
         ..UpdateRunStatus::default()
     };
     let bindings = view.bindings.iter();
     let has = bindings.map(|binding| (binding.spec.target_cluster.as_str(), binding.spec));
-    if room::is_enough(view.run, &status, &has.collect_map()) {
+    if room::fits_in_one_object(view.run, &status, &has.collect_map()) {
         return Ok(status);
     }
     Err(format!(
@@ -200,7 +200,7 @@ fn begun(view: &InitView<'_>) -> Result<UpdateRunStatus, String> {
     ))
 }
 
-fn named(cluster: &str) -> ClusterStatus {
+fn new_cluster_status(cluster: &str) -> ClusterStatus {
     ClusterStatus {
         cluster_name: cluster.to_owned(),
         ..ClusterStatus::default()
@@ -209,12 +209,12 @@ fn named(cluster: &str) -> ClusterStatus {
 
 /// Clusters that still have resources that are no longer placed there, by name. Right after a change of the policy,
 /// their bindings do not show that yet.
-fn removed<'a>(view: &InitView<'a>) -> BTreeSet<&'a str> {
+fn clusters_to_remove<'a>(view: &InitView<'a>) -> BTreeSet<&'a str> {
     let members: BTreeSet<&str> = view.members.iter().map(|member| member.name).collect();
     let unwanted = view.bindings.iter().filter(|binding| {
         let cluster = binding.spec.target_cluster.as_str();
         !binding.deleting
-            && !is_fresh(binding.spec)
+            && !has_no_version(binding.spec)
             && members.contains(cluster)
             && !view.selected.contains(cluster)
     });
@@ -223,7 +223,7 @@ fn removed<'a>(view: &InitView<'a>) -> BTreeSet<&'a str> {
         .collect()
 }
 
-fn missing(run: &UpdateRun, known: &[u64]) -> String {
+fn missing_snapshot_message(run: &UpdateRun, known: &[u64]) -> String {
     match run.spec.resource_snapshot_index.as_deref() {
         None | Some("") => "the placement has no resource snapshot yet".to_owned(),
         Some(text) if text.parse::<u64>().is_err() => {
@@ -242,13 +242,18 @@ fn missing(run: &UpdateRun, known: &[u64]) -> String {
     }
 }
 
-fn stage(view: &InitView<'_>, run: &str, config: &StageConfig, clusters: &[&str]) -> StageStatus {
+fn initial_stage_status(
+    view: &InitView<'_>,
+    run: &str,
+    config: &StageConfig,
+    clusters: &[&str],
+) -> StageStatus {
     let clusters = clusters.iter().map(|name| {
         let (cluster, namespaced) = (view.overrides)(name);
         ClusterStatus {
             cluster_resource_override_snapshots: cluster,
             resource_override_snapshots: namespaced,
-            ..named(name)
+            ..new_cluster_status(name)
         }
     });
     let tasks = |tasks: &Option<Vec<StageTask>>, before| {
@@ -271,14 +276,14 @@ fn stage(view: &InitView<'_>, run: &str, config: &StageConfig, clusters: &[&str]
 }
 
 /// Validates a strategy, and returns its first error.
-fn check(strategy: &UpdateStrategySpec) -> Result<(), String> {
+fn validate_strategy(strategy: &UpdateStrategySpec) -> Result<(), String> {
     let mut names = BTreeSet::new();
     for stage in &strategy.stages {
         let at = |what: String| format!("stage {}: {what}", stage.name);
         if !names.insert(&stage.name) {
             return Err(at("another stage has the same name".to_owned()));
         }
-        if limit_of(stage, 100).is_none() {
+        if concurrency_limit(stage, 100).is_none() {
             return Err(at(
                 "maxConcurrency is neither a number nor a percentage".to_owned()
             ));
@@ -307,7 +312,7 @@ fn check(strategy: &UpdateStrategySpec) -> Result<(), String> {
 ///
 /// # Errors
 /// An invalid selector, a cluster in two stages or in none, or a label that is not a whole number.
-pub(super) fn assign<'a>(
+pub(super) fn assign_clusters_to_stages<'a>(
     strategy: &UpdateStrategySpec,
     members: &[Member<'a>],
     selected: &BTreeSet<&str>,
@@ -333,7 +338,7 @@ pub(super) fn assign<'a>(
                         member.name, stage.name
                     ));
                 }
-                clusters.push((rank(stage, member)?, member.name));
+                clusters.push((sorting_label_value(stage, member)?, member.name));
             }
         }
         clusters.sort_unstable();
@@ -359,7 +364,7 @@ pub(super) fn assign<'a>(
 }
 
 /// The position of a cluster according to the sorting label.
-fn rank(stage: &StageConfig, member: &Member<'_>) -> Result<i64, String> {
+fn sorting_label_value(stage: &StageConfig, member: &Member<'_>) -> Result<i64, String> {
     let Some(key) = stage
         .sorting_label_key
         .as_deref()

@@ -29,15 +29,15 @@ mod view;
 mod walk;
 
 pub use advance::{fail, hold, is_initialized, is_over, next_step};
-pub use gates::{RunGates, Wait, available_since, first_change, measured_stages};
+pub use gates::{RunGates, Wait, available_since, first_change_available_at, measured_stages};
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};
 pub use room::may_be_compressed;
 #[doc(hidden)]
-pub use stamp::Stamp;
+pub use stamp::ConditionStamp;
 pub use view::{
-    Abort, Ask, Member, Move, RunBinding, RunCluster, RunInput, RunPlan, RunView, Target,
-    Unavailable, version_of,
+    Ask, ClusterUnavailability, Member, Move, RunAbortReason, RunBinding, RunCluster, RunInput,
+    RunPlan, RunView, Target, version_of,
 };
 
 pub use crate::compat::run::{Exceptions, Gates, advance, advance_with};

@@ -5,23 +5,29 @@ use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig
 use windlass_status::assignment::Assignment;
 
 use super::gates::Wait;
-use super::stamp::Stamp;
+use super::stamp::ConditionStamp;
 use super::view::RunView;
-use super::walk::{Clusters, Found};
+use super::walk::{RunClusters, StageReconcileResult};
 
 /// Maximum number of clusters that a message names.
 pub(super) const NAMED: usize = 3;
 
 /// The result of a pass for the whole run.
-pub(super) enum Verdict {
+pub(super) enum RunVerdict {
     /// This step has finished.
     Done,
     /// Clusters of a stage are in progress.
-    Moving { stage: String, found: Found },
+    Moving {
+        stage: String,
+        found: StageReconcileResult,
+    },
     /// The run waits for tasks or gates of a stage.
     Waiting { stage: String, waits: Vec<Wait> },
     /// The run waits for the clusters in progress, and is then stopped.
-    Stopping { stage: String, found: Found },
+    Stopping {
+        stage: String,
+        found: StageReconcileResult,
+    },
     /// The run is stopped.
     Stopped(String),
     /// The run fails.
@@ -31,10 +37,10 @@ pub(super) enum Verdict {
 }
 
 /// The inputs that stay constant during one reconcile of a run.
-pub(super) struct Pass<'a> {
+pub(super) struct RunReconcile<'a> {
     pub view: &'a RunView<'a>,
-    pub clusters: Clusters<'a>,
-    pub stamp: Stamp,
+    pub clusters: RunClusters<'a>,
+    pub stamp: ConditionStamp,
     /// Name of the resource snapshot that is rolled out.
     pub snapshot: String,
     pub apply: ApplyStrategy,
@@ -46,7 +52,7 @@ pub(super) struct Pass<'a> {
     pub skips_tasks: Option<String>,
 }
 
-impl Pass<'_> {
+impl RunReconcile<'_> {
     /// The thresholds for the whole run: its own, and that of the class.
     pub fn thresholds(&self) -> impl Iterator<Item = &FailureThreshold> {
         let own = self.view.run.spec.failure_threshold.iter();

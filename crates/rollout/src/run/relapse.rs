@@ -12,21 +12,32 @@ use windlass_status::duration;
 use windlass_status::ready::Readiness;
 
 use super::gates::Wait;
-use super::pass::{NAMED, Pass};
+use super::pass::{NAMED, RunReconcile};
 use super::room;
-use super::threshold::{SETTLES, counts, is_final, pending_message, unavailable_after};
+use super::threshold::{
+    SETTLES, counts_failure_kind, is_terminal_failure, pending_message, unavailability_timeout,
+};
 use super::view::{RunBinding, RunPlan, is_bound_to};
-use super::walk::{self, Place};
+use super::walk::{self, RunParticipation};
 
 /// Fails the clusters that have been unavailable for too long. Returns the waits for the other unavailable ones.
-pub(super) fn judge(pass: &Pass<'_>, stages: &mut [StageStatus], plan: &mut RunPlan) -> Vec<Wait> {
+pub(super) fn check_regressions(
+    pass: &RunReconcile<'_>,
+    stages: &mut [StageStatus],
+    plan: &mut RunPlan,
+) -> Vec<Wait> {
     if !pass.clusters.has_unavailable() {
         return Vec::new();
     }
     let mut waits = Vec::new();
     for (stage, config) in stages.iter_mut().zip(pass.stages) {
         for cluster in stage.clusters.iter_mut().filter(|it| walk::is_done(it)) {
-            waits.extend(one(pass, pass.threshold_of(config), cluster, plan));
+            waits.extend(check_cluster_regression(
+                pass,
+                pass.threshold_of(config),
+                cluster,
+                plan,
+            ));
         }
     }
     waits.sort_by_key(|wait| !wait.is_stuck);
@@ -37,8 +48,8 @@ pub(super) fn judge(pass: &Pass<'_>, stages: &mut [StageStatus], plan: &mut RunP
     waits
 }
 
-fn one(
-    pass: &Pass<'_>,
+fn check_cluster_regression(
+    pass: &RunReconcile<'_>,
     threshold: Option<&FailureThreshold>,
     cluster: &mut ClusterStatus,
     plan: &mut RunPlan,
@@ -46,7 +57,7 @@ fn one(
     let name = cluster.cluster_name.as_str();
     let own = pass.clusters.get(name);
     let unavailable = own.unavailable?;
-    let Place::Bound(binding) = pass.clusters.place(name) else {
+    let RunParticipation::Bound(binding) = pass.clusters.participation(name) else {
         return None;
     };
     if own.is_absent || !is_bound_to(binding.spec, pass.assignment(cluster)) {
@@ -64,35 +75,42 @@ fn one(
             _ => Wait::expected(what),
         });
     };
-    if let Some((at, message)) = threshold.and_then(|it| failure(binding, it, since)) {
+    if let Some((at, message)) =
+        threshold.and_then(|it| failure_time_and_reason(binding, it, since))
+    {
         if at <= now {
-            walk::fail(pass.stamp, room::message_of(pass.total), cluster, &message);
+            walk::fail(
+                pass.stamp,
+                room::max_cluster_message_size(pass.total),
+                cluster,
+                &message,
+            );
             return None;
         }
-        plan.wake(at);
+        plan.requeue_at(at);
     }
     let stuck_at = walk::stuck_at(since);
     if stuck_at <= now {
         return Some(Wait::stuck(what));
     }
-    plan.wake(stuck_at);
+    plan.requeue_at(stuck_at);
     Some(Wait::expected(what))
 }
 
 /// When the cluster counts as failed, and why; none if the threshold doesn't count this kind of failure.
-fn failure(
+fn failure_time_and_reason(
     binding: &RunBinding<'_>,
     threshold: &FailureThreshold,
     since: Timestamp,
 ) -> Option<(Timestamp, String)> {
     let is_unapplied = binding.readiness != Readiness::InProgress;
-    if !(counts(threshold, FailureKind::Unavailable)
-        || is_unapplied && counts(threshold, FailureKind::ApplyFailed))
+    if !(counts_failure_kind(threshold, FailureKind::Unavailable)
+        || is_unapplied && counts_failure_kind(threshold, FailureKind::ApplyFailed))
     {
         return None;
     }
-    let (length, why) = (unavailable_after(threshold), pending_message(binding));
-    let (length, message) = match binding.why.is_some_and(is_final) {
+    let (length, why) = (unavailability_timeout(threshold), pending_message(binding));
+    let (length, message) = match binding.why.is_some_and(is_terminal_failure) {
         true => (SETTLES, why.to_owned()),
         false => (
             length,

@@ -5,44 +5,54 @@ use std::collections::BTreeMap;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::{ClusterStatus, StageStatus};
 
-use super::pass::{Pass, Verdict};
-use super::stage::{finish, mark_stopped, under_way};
+use super::pass::{RunReconcile, RunVerdict};
+use super::stage::{advance_unfinished_stage, finish_stage, mark_stopped};
 use super::stamp;
 use super::view::{RunBinding, RunPlan};
-use super::walk::{Found, is_open, is_started, note_time, start};
+use super::walk::{
+    StageReconcileResult, is_started, is_unfinished, mark_started, report_stuck_or_requeue,
+};
 
 /// The next step of the deletion stage. If the run is stopped before the stage begins, the stop is complete at once.
-pub fn step(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Verdict {
+pub fn advance_deletion_stage(
+    pass: &RunReconcile<'_>,
+    stage: &mut StageStatus,
+    plan: &mut RunPlan,
+) -> RunVerdict {
     if stamp::is(&stage.conditions, RunCondition::Succeeded) {
-        return Verdict::Done;
+        return RunVerdict::Done;
     }
     if stage.clusters.is_empty() {
-        finish(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
-        return Verdict::Done;
+        finish_stage(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
+        return RunVerdict::Done;
     }
     // Remove nothing while the selection is unknown.
     let found = if pass.view.is_settled {
-        remove(pass, stage, plan)
+        remove_bindings(pass, stage, plan)
     } else {
-        Found {
-            unfinished: stage.clusters.iter().filter(|c| is_open(c)).count(),
-            ..Found::default()
+        StageReconcileResult {
+            unfinished: stage.clusters.iter().filter(|c| is_unfinished(c)).count(),
+            ..StageReconcileResult::default()
         }
     };
     match (found.unfinished, pass.may_begin) {
         (0, true) => {
-            finish(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
-            Verdict::Done
+            finish_stage(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
+            RunVerdict::Done
         }
         (0, false) => mark_stopped(pass.stamp, stage),
         _ => {
             let doing = "Resources that are no longer placed are being removed";
-            under_way(pass, stage, found, doing)
+            advance_unfinished_stage(pass, stage, found, doing)
         }
     }
 }
 
-fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found {
+fn remove_bindings(
+    pass: &RunReconcile<'_>,
+    stage: &mut StageStatus,
+    plan: &mut RunPlan,
+) -> StageReconcileResult {
     let mut doomed: BTreeMap<&str, Vec<&RunBinding<'_>>> = BTreeMap::new();
     for binding in pass.view.bindings {
         let cluster = binding.spec.target_cluster.as_str();
@@ -51,8 +61,12 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
             doomed.entry(cluster).or_default().push(binding);
         }
     }
-    let mut found = Found::default();
-    for cluster in stage.clusters.iter_mut().filter(|cluster| is_open(cluster)) {
+    let mut found = StageReconcileResult::default();
+    for cluster in stage
+        .clusters
+        .iter_mut()
+        .filter(|cluster| is_unfinished(cluster))
+    {
         let own = pass.clusters.get(&cluster.cluster_name);
         if own.is_protected {
             let message =
@@ -64,7 +78,7 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
             continue;
         }
         let Some(bindings) = doomed.get(cluster.cluster_name.as_str()) else {
-            close(pass, cluster);
+            finish_cluster_entry(pass, cluster);
             continue;
         };
         found.unfinished += 1;
@@ -76,17 +90,17 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
                 found.held = closed.into_iter().collect();
                 continue;
             }
-            start(pass.stamp, cluster);
+            mark_started(pass.stamp, cluster);
             let now = windlass_status::conditions::time(pass.stamp.now);
             stage.start_time.get_or_insert(now);
         }
         found.under_way += 1;
         if own.is_draining {
             let why = "other clusters have not taken over its replicas";
-            note_time(pass.stamp, cluster, why, plan, &mut found);
+            report_stuck_or_requeue(pass.stamp, cluster, why, plan, &mut found);
             continue;
         }
-        note_time(
+        report_stuck_or_requeue(
             pass.stamp,
             cluster,
             "its removal has not finished",
@@ -101,7 +115,7 @@ fn remove(pass: &Pass<'_>, stage: &mut StageStatus, plan: &mut RunPlan) -> Found
 }
 
 /// Finishes the entry of a cluster that has no binding left to delete.
-fn close(pass: &Pass<'_>, cluster: &mut ClusterStatus) {
+fn finish_cluster_entry(pass: &RunReconcile<'_>, cluster: &mut ClusterStatus) {
     let (type_, reason, message) = if pass.clusters.is_bound(&cluster.cluster_name) {
         (
             RunCondition::Skipped,

@@ -6,29 +6,32 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_status::runs::clusters_in;
 
-use super::pass::Pass;
-use super::walk::{Place, is_started};
+use super::pass::RunReconcile;
+use super::walk::{RunParticipation, is_started};
 use super::{back, stamp};
 
 /// Adds the replacements to the stages that have not succeeded. The run updates and checks them there.
-pub(super) fn join(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
-    let mut listed = listed(pass, status);
+pub(super) fn add_to_unfinished_stages(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
+    let mut listed = clusters_in_run(pass, status);
     let stages = status.stages_status.iter_mut().flatten();
     for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
-        add(pass, stage, &mut listed, &|_| true);
-        reopen(pass, stage);
+        insert_replacements(pass, stage, &mut listed, &|_| true);
+        reopen_recovered_clusters(pass, stage);
     }
 }
 
 /// Takes back the clusters that were skipped after a failover, and can do their work again.
-fn reopen(pass: &Pass<'_>, stage: &mut StageStatus) {
+fn reopen_recovered_clusters(pass: &RunReconcile<'_>, stage: &mut StageStatus) {
     for entry in &mut stage.clusters {
         let skipped = stamp::find(&entry.conditions, RunCondition::Skipped);
         if skipped.is_some_and(|it| it.reason == RunReason::ClusterUnreachable.as_str())
             && !pass.clusters.get(&entry.cluster_name).is_absent
-            && matches!(pass.clusters.place(&entry.cluster_name), Place::Bound(_))
+            && matches!(
+                pass.clusters.participation(&entry.cluster_name),
+                RunParticipation::Bound(_)
+            )
         {
-            stamp::remove(&mut entry.conditions, RunCondition::Skipped);
+            stamp::remove_condition(&mut entry.conditions, RunCondition::Skipped);
             // The outage must not count against the cluster's time.
             if is_started(entry) {
                 let (list, reason) = (&mut entry.conditions, RunReason::ClusterUnreachable);
@@ -40,14 +43,14 @@ fn reopen(pass: &Pass<'_>, stage: &mut StageStatus) {
 }
 
 /// Adds the replacements that have taken the run's version from a cluster, so that the rollback reaches them.
-pub(super) fn join_rollback(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
+pub(super) fn add_to_rollback(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
     let stages = status.rollback_status.iter_mut().flatten();
     for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
-        reopen(pass, stage);
+        reopen_recovered_clusters(pass, stage);
     }
-    let mut listed = listed(pass, status);
+    let mut listed = clusters_in_run(pass, status);
     for stage in status.stages_status.iter_mut().flatten() {
-        let added = add(pass, stage, &mut listed, &|it| it.previous.is_some());
+        let added = insert_replacements(pass, stage, &mut listed, &|it| it.previous.is_some());
         for entry in &mut stage.clusters {
             if !added.contains(&entry.cluster_name) {
                 continue;
@@ -62,22 +65,24 @@ pub(super) fn join_rollback(pass: &Pass<'_>, status: &mut UpdateRunStatus) {
             );
             let mut stages = status.rollback_status.iter_mut().flatten();
             if let Some(stage) = stages.find(|it| it.stage_name == stage.stage_name) {
-                stage.clusters.push(back::way_back(pass, entry));
-                stamp::remove(&mut stage.conditions, RunCondition::Succeeded);
+                stage.clusters.push(back::rollback_entry(pass, entry));
+                stamp::remove_condition(&mut stage.conditions, RunCondition::Succeeded);
             }
         }
     }
 }
 
 /// The entries for replacements, each after the name of the cluster that it replaces.
-fn entries<'a>(pass: &Pass<'a>) -> impl Iterator<Item = (&'a str, &'a ClusterStatus)> {
+fn replacement_entries<'a>(
+    pass: &RunReconcile<'a>,
+) -> impl Iterator<Item = (&'a str, &'a ClusterStatus)> {
     let all = pass.clusters.input.clusters.iter();
     all.filter_map(|(name, it)| Some((*name, it.replacement.as_deref()?)))
 }
 
 /// The clusters of a run. Without replacements, nothing needs them.
-fn listed(pass: &Pass<'_>, status: &UpdateRunStatus) -> BTreeSet<String> {
-    if entries(pass).next().is_none() {
+fn clusters_in_run(pass: &RunReconcile<'_>, status: &UpdateRunStatus) -> BTreeSet<String> {
+    if replacement_entries(pass).next().is_none() {
         return BTreeSet::new();
     }
     clusters_in(status)
@@ -86,14 +91,14 @@ fn listed(pass: &Pass<'_>, status: &UpdateRunStatus) -> BTreeSet<String> {
 }
 
 /// Inserts each replacement after the cluster that it replaces. Returns their names.
-fn add(
-    pass: &Pass<'_>,
+fn insert_replacements(
+    pass: &RunReconcile<'_>,
     stage: &mut StageStatus,
     listed: &mut BTreeSet<String>,
     is_wanted: &dyn Fn(&ClusterStatus) -> bool,
 ) -> Vec<String> {
     let mut added = Vec::new();
-    for (lost, entry) in entries(pass) {
+    for (lost, entry) in replacement_entries(pass) {
         let at = stage.clusters.iter().position(|it| it.cluster_name == lost);
         if let Some(at) = at.filter(|_| is_wanted(entry))
             && listed.insert(entry.cluster_name.clone())

@@ -15,7 +15,7 @@ use windlass_api::run::{
 use windlass_api::scoped::UpdateRun;
 use windlass_status::runs::stages;
 
-use super::stamp::{List, Stamp};
+use super::stamp::{ConditionStamp, RunConditionList};
 use super::view::version_of;
 
 /// Maximum number of clusters, including those that the run removes. Each step rewrites all their entries.
@@ -33,20 +33,21 @@ const VARIETY: usize = 24;
 const SMALL: usize = 100_000;
 
 /// Maximum length of a message about one cluster in a run with `total` clusters, in bytes of JSON.
-pub fn message_of(total: usize) -> usize {
+pub fn max_cluster_message_size(total: usize) -> usize {
     (MESSAGES / total.max(1)).clamp(32, 256)
 }
 
 /// Whether a run's status has room for all possible results of its clusters. `has` returns what the cluster of that
 /// name asks for now.
-pub fn is_enough(
+pub fn fits_in_one_object(
     run: &UpdateRun,
     status: &UpdateRunStatus,
     has: &BTreeMap<&str, &BindingSpec>,
 ) -> bool {
-    let entries = [at_the_end(status, has)];
+    let entries = [final_cluster_entries(status, has)];
     let clusters = entries[0].len();
-    let needed = || directions(run, status) * (compressed_size(&entries) + VARIETY * clusters);
+    let needed =
+        || max_entries_per_cluster(run, status) * (compressed_size(&entries) + VARIETY * clusters);
     clusters <= CLUSTERS && (stored_size(&entries) <= SMALL || needed() <= ENTRIES)
 }
 
@@ -58,13 +59,17 @@ pub fn may_be_compressed(
     status: &UpdateRunStatus,
     has: &BTreeMap<&str, &BindingSpec>,
 ) -> bool {
-    directions(run, status) * stored_size(&at_the_end(status, has)) > PLAIN_ENTRIES
+    max_entries_per_cluster(run, status) * stored_size(&final_cluster_entries(status, has))
+        > PLAIN_ENTRIES
 }
 
 /// The entries of all clusters after their update.
-fn at_the_end(status: &UpdateRunStatus, has: &BTreeMap<&str, &BindingSpec>) -> Vec<ClusterStatus> {
+fn final_cluster_entries(
+    status: &UpdateRunStatus,
+    has: &BTreeMap<&str, &BindingSpec>,
+) -> Vec<ClusterStatus> {
     let apply = status.applied_strategy.clone().unwrap_or_default();
-    let conditions = finished();
+    let conditions = updated_cluster_conditions();
     let updated = |cluster: &ClusterStatus| ClusterStatus {
         previous: has
             .get(&*cluster.cluster_name)
@@ -79,13 +84,13 @@ fn at_the_end(status: &UpdateRunStatus, has: &BTreeMap<&str, &BindingSpec>) -> V
 }
 
 /// How many entries a cluster may get. An entry in a rollback has at most the same content.
-fn directions(run: &UpdateRun, status: &UpdateRunStatus) -> usize {
-    if may_return(run, status) { 2 } else { 1 }
+fn max_entries_per_cluster(run: &UpdateRun, status: &UpdateRunStatus) -> usize {
+    if may_roll_back(run, status) { 2 } else { 1 }
 }
 
 /// The conditions of a cluster that was updated.
-fn finished() -> List {
-    let stamp = Stamp {
+fn updated_cluster_conditions() -> RunConditionList {
+    let stamp = ConditionStamp {
         generation: Some(1),
         now: Timestamp::UNIX_EPOCH,
     };
@@ -100,7 +105,7 @@ fn finished() -> List {
 }
 
 /// Whether clusters may be rolled back.
-fn may_return(run: &UpdateRun, status: &UpdateRunStatus) -> bool {
+fn may_roll_back(run: &UpdateRun, status: &UpdateRunStatus) -> bool {
     let strategy = status.strategy_snapshot.iter();
     let stages = strategy.flat_map(|strategy| &strategy.stages);
     let mut thresholds = stages

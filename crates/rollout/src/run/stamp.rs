@@ -9,19 +9,19 @@ use windlass_status::conditions::{self, NewCondition};
 pub use windlass_status::runs::{find, is};
 
 /// A list of conditions, as in the API.
-pub type List = Option<Vec<Condition>>;
+pub type RunConditionList = Option<Vec<Condition>>;
 
 /// The generation and time for conditions.
 #[doc(hidden)]
 #[derive(Clone, Copy)]
-pub struct Stamp {
+pub struct ConditionStamp {
     /// Generation of the run.
     pub generation: Option<i64>,
     /// The current time.
     pub now: Timestamp,
 }
 
-impl Stamp {
+impl ConditionStamp {
     #[must_use]
     pub fn of(run: &UpdateRun, now: Timestamp) -> Self {
         let generation = run.metadata.generation;
@@ -29,14 +29,20 @@ impl Stamp {
     }
 
     /// Sets a condition to True.
-    pub fn set_true(self, list: &mut List, type_: RunCondition, reason: RunReason, message: &str) {
+    pub fn set_true(
+        self,
+        list: &mut RunConditionList,
+        type_: RunCondition,
+        reason: RunReason,
+        message: &str,
+    ) {
         self.set(list, type_, Status::True, reason, message);
     }
 
     /// Sets a condition.
     pub fn set(
         self,
-        list: &mut List,
+        list: &mut RunConditionList,
         type_: RunCondition,
         status: Status,
         reason: RunReason,
@@ -54,7 +60,13 @@ impl Stamp {
 
     /// Sets one of our own conditions of a run to True. A new one goes before the last condition, because `kubectl get`
     /// shows that.
-    pub fn note(self, status: &mut UpdateRunStatus, type_: &str, reason: &str, message: &str) {
+    pub fn set_custom_condition(
+        self,
+        status: &mut UpdateRunStatus,
+        type_: &str,
+        reason: &str,
+        message: &str,
+    ) {
         let list = status.conditions.get_or_insert_default();
         let new = NewCondition {
             type_,
@@ -71,8 +83,8 @@ impl Stamp {
     }
 
     /// Every condition gets the current generation, because a change of the run's state undoes nothing.
-    pub fn renew(self, status: &mut UpdateRunStatus) {
-        let renew = |list: &mut List| {
+    pub fn update_observed_generations(self, status: &mut UpdateRunStatus) {
+        let renew = |list: &mut RunConditionList| {
             for condition in list.iter_mut().flatten() {
                 condition.observed_generation = self.generation;
             }
@@ -99,18 +111,18 @@ pub fn all_stages(status: &mut UpdateRunStatus) -> impl Iterator<Item = &mut Sta
 }
 
 /// Removes a condition.
-pub fn remove(list: &mut List, type_: RunCondition) {
+pub fn remove_condition(list: &mut RunConditionList, type_: RunCondition) {
     if let Some(list) = list {
         conditions::remove(list, type_.as_str());
     }
 }
 
 /// The status of the condition of a type.
-pub fn status(list: &List, type_: RunCondition) -> Option<Status> {
+pub fn condition_status(list: &RunConditionList, type_: RunCondition) -> Option<Status> {
     find(list, type_).map(conditions::status)
 }
 
 /// When the condition of a type last changed its status.
-pub fn since(list: &List, type_: RunCondition) -> Option<Timestamp> {
+pub fn transition_time(list: &RunConditionList, type_: RunCondition) -> Option<Timestamp> {
     find(list, type_).map(|condition| condition.last_transition_time.0)
 }

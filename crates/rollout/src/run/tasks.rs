@@ -9,14 +9,14 @@ use windlass_api::scoped::ApprovalRequest;
 use windlass_status::duration;
 use windlass_status::runs::note;
 
-use super::stamp::{self, Stamp};
+use super::stamp::{self, ConditionStamp};
 use super::view::{Ask, RunPlan, RunView};
 
 /// Why a rollback skips all its tasks; none unless a user has asked for that, and an approver has agreed. An approval
 /// request lets the API server check the rights.
-pub fn all_skipped(
+pub fn reason_to_skip_all(
     view: &RunView<'_>,
-    stamp: Stamp,
+    stamp: ConditionStamp,
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
 ) -> Option<String> {
@@ -34,13 +34,13 @@ pub fn all_skipped(
             .map(rollback_now_request_name),
         conditions: None,
     };
-    approval(view, stamp, &mut task, NOW_STAGE, true, plan).ok()?;
+    check_approval(view, stamp, &mut task, NOW_STAGE, true, plan).ok()?;
     let approved = stamp::find(&task.conditions, RunCondition::ApprovalRequestApproved)?;
     let message = format!(
         "The rollback skips waiting times and approvals. {}",
         approved.message
     );
-    stamp.note(
+    stamp.set_custom_condition(
         status,
         condition_types::TASKS_SKIPPED,
         &approved.reason,
@@ -50,7 +50,11 @@ pub fn all_skipped(
 }
 
 /// Marks the tasks that are not done as skipped.
-pub fn skip(stamp: Stamp, tasks: &mut Option<Vec<TaskStatus>>, why: &str) {
+pub fn skip_unfinished_tasks(
+    stamp: ConditionStamp,
+    tasks: &mut Option<Vec<TaskStatus>>,
+    why: &str,
+) {
     for task in tasks.iter_mut().flatten().filter(|it| !is_skipped(it)) {
         let done = [
             RunCondition::ApprovalRequestApproved,
@@ -64,24 +68,24 @@ pub fn skip(stamp: Stamp, tasks: &mut Option<Vec<TaskStatus>>, why: &str) {
 }
 
 /// Checks the tasks before a stage. Returns what the stage still waits for; empty if nothing.
-pub fn before(
+pub fn check_before_stage_tasks(
     view: &RunView<'_>,
-    stamp: Stamp,
+    stamp: ConditionStamp,
     stage: &mut StageStatus,
     plan: &mut RunPlan,
 ) -> Result<Vec<String>, String> {
     let mut waits = Vec::new();
     let name = stage.stage_name.clone();
     for task in stage.before_stage_task_status.iter_mut().flatten() {
-        waits.extend(approval(view, stamp, task, &name, true, plan)?);
+        waits.extend(check_approval(view, stamp, task, &name, true, plan)?);
     }
     Ok(waits)
 }
 
 /// Checks the tasks after a stage whose last cluster finished at `finished`.
-pub fn after(
+pub fn check_after_stage_tasks(
     view: &RunView<'_>,
-    stamp: Stamp,
+    stamp: ConditionStamp,
     config: &StageConfig,
     stage: &mut StageStatus,
     finished: Timestamp,
@@ -92,17 +96,19 @@ pub fn after(
     for task in stage.after_stage_task_status.iter_mut().flatten() {
         match task.type_ {
             TaskType::Approval => {
-                waits.extend(approval(view, stamp, task, &name, false, plan)?);
+                waits.extend(check_approval(view, stamp, task, &name, false, plan)?);
             }
-            TaskType::TimedWait => waits.extend(wait(stamp, config, task, finished, plan)),
+            TaskType::TimedWait => {
+                waits.extend(check_timed_wait(stamp, config, task, finished, plan))
+            }
         }
     }
     Ok(waits)
 }
 
 /// Checks a timed wait, which starts when the stage's last cluster finishes. Neither a stop nor a restart extends it.
-fn wait(
-    stamp: Stamp,
+fn check_timed_wait(
+    stamp: ConditionStamp,
     config: &StageConfig,
     task: &mut TaskStatus,
     finished: Timestamp,
@@ -119,7 +125,7 @@ fn wait(
     let length = text.and_then(duration::parse).unwrap_or_default();
     let until = finished.checked_add(length).unwrap_or(Timestamp::MAX);
     if until > stamp.now {
-        plan.wake(until);
+        plan.requeue_at(until);
         let until = Timestamp::from_second(until.as_second()).unwrap_or(until);
         return Some(format!("until {until} ({})", duration::show(length)));
     }
@@ -133,9 +139,9 @@ fn wait(
     None
 }
 
-fn approval(
+fn check_approval(
     view: &RunView<'_>,
-    stamp: Stamp,
+    stamp: ConditionStamp,
     task: &mut TaskStatus,
     stage: &str,
     before: bool,
@@ -160,7 +166,7 @@ fn approval(
             stage: stage.to_owned(),
             before,
         }),
-        Some(request) if is_of_another(view, request) => {
+        Some(request) if is_from_earlier_run(view, request) => {
             if request.metadata.deletion_timestamp.is_none() {
                 plan.discard.push(name);
             }
@@ -175,7 +181,7 @@ fn approval(
                     spec.target_stage, spec.parent_stage_rollout
                 ));
             }
-            if let Some(accepted) = answer(request) {
+            if let Some(accepted) = approval_state(request) {
                 if !accepted {
                     plan.accept.push(name.clone());
                 }
@@ -211,7 +217,7 @@ pub(super) fn request_name(run: &str, stage: &str, before: bool) -> String {
 }
 
 /// Whether the request belongs to an earlier run of the same name, whose approvals don't count for this run.
-fn is_of_another(view: &RunView<'_>, request: &ApprovalRequest) -> bool {
+fn is_from_earlier_run(view: &RunView<'_>, request: &ApprovalRequest) -> bool {
     let owners = request.metadata.owner_references.as_deref();
     let created = |time: &Option<windlass_api::Time>| time.as_ref().map(|time| time.0);
     match owners.unwrap_or_default() {
@@ -226,7 +232,7 @@ fn is_of_another(view: &RunView<'_>, request: &ApprovalRequest) -> bool {
 }
 
 /// Whether a request is approved, and if so, whether the approval was accepted, which can't be undone.
-fn answer(request: &ApprovalRequest) -> Option<bool> {
+fn approval_state(request: &ApprovalRequest) -> Option<bool> {
     let conditions = &request.status.as_ref()?.conditions;
     let holds = |type_| {
         stamp::find(conditions, type_).is_some_and(|condition| {
@@ -245,7 +251,8 @@ fn answer(request: &ApprovalRequest) -> Option<bool> {
 fn approval_message(request: &ApprovalRequest) -> String {
     let status = request.status.as_ref();
     let by = status.and_then(|status| status.approved_by.as_deref());
-    let at = status.and_then(|status| stamp::since(&status.conditions, RunCondition::Approved));
+    let at = status
+        .and_then(|status| stamp::transition_time(&status.conditions, RunCondition::Approved));
     let at = at.map(|at| format!(" at {at}")).unwrap_or_default();
     match by.filter(|by| !by.is_empty()) {
         Some(by) => format!("Approved by {by}{at}"),

@@ -20,7 +20,7 @@ pub(super) const SETTLES: SignedDuration = SignedDuration::from_secs(5);
 
 /// The state of a cluster with the run's version.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Judgement {
+pub enum ClusterUpdateState {
     /// The cluster is ready with the run's version.
     Done,
     /// The cluster has failed, for the given reason.
@@ -31,16 +31,16 @@ pub enum Judgement {
 
 /// Assesses a cluster that has had the run's version since `since` and was reachable. Without a threshold, nothing
 /// counts as failed.
-pub fn judge(
+pub fn assess_cluster_update(
     binding: &RunBinding<'_>,
     threshold: Option<&FailureThreshold>,
     since: Timestamp,
     now: Timestamp,
-) -> Judgement {
+) -> ClusterUpdateState {
     let kind = match binding.readiness {
         // A cluster whose availability can't be tracked counts as done at once.
-        Readiness::Ready | Readiness::ReadyAt(_) => return Judgement::Done,
-        Readiness::Unreachable => return Judgement::Going(None),
+        Readiness::Ready | Readiness::ReadyAt(_) => return ClusterUpdateState::Done,
+        Readiness::Unreachable => return ClusterUpdateState::Going(None),
         Readiness::InProgress => FailureKind::Unavailable,
         Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld => {
             if binding
@@ -54,35 +54,35 @@ pub fn judge(
         }
     };
     let Some(threshold) = threshold else {
-        return Judgement::Going(None);
+        return ClusterUpdateState::Going(None);
     };
-    let counts = |kind| counts(threshold, kind);
+    let counts = |kind| counts_failure_kind(threshold, kind);
     let late = counts(FailureKind::Unavailable);
     if kind != FailureKind::Unavailable && counts(kind) {
-        let settled = settled_at(binding, kind, since);
+        let settled = failure_grace_end(binding, kind, since);
         if settled > now {
-            return Judgement::Going(Some(settled));
+            return ClusterUpdateState::Going(Some(settled));
         }
-        return Judgement::Failed(pending_message(binding).to_owned());
+        return ClusterUpdateState::Failed(pending_message(binding).to_owned());
     }
     if !late {
-        return Judgement::Going(None);
+        return ClusterUpdateState::Going(None);
     }
     // Most rules report a failure for states that pass, such as a start. Only the author knows if this one doesn't.
-    let failure = binding.why.filter(|why| is_final(why));
+    let failure = binding.why.filter(|why| is_terminal_failure(why));
     if let Some(failure) = failure {
         let began = failure.last_transition_time.0.max(since);
         return match began.checked_add(SETTLES).unwrap_or(Timestamp::MAX) {
-            settled if settled > now => Judgement::Going(Some(settled)),
-            _ => Judgement::Failed(failure.message.clone()),
+            settled if settled > now => ClusterUpdateState::Going(Some(settled)),
+            _ => ClusterUpdateState::Failed(failure.message.clone()),
         };
     }
-    let after = unavailable_after(threshold);
+    let after = unavailability_timeout(threshold);
     let at = since.checked_add(after).unwrap_or(Timestamp::MAX);
     if at > now {
-        return Judgement::Going(Some(at));
+        return ClusterUpdateState::Going(Some(at));
     }
-    Judgement::Failed(format!(
+    ClusterUpdateState::Failed(format!(
         "not available {} after it was updated: {}",
         duration::show(after),
         pending_message(binding)
@@ -90,26 +90,26 @@ pub fn judge(
 }
 
 /// Whether a threshold counts failures of a kind.
-pub fn counts(threshold: &FailureThreshold, kind: FailureKind) -> bool {
+pub fn counts_failure_kind(threshold: &FailureThreshold, kind: FailureKind) -> bool {
     let listed = threshold.count.as_ref();
     listed.is_none_or(|listed| listed.contains(&kind))
 }
 
 /// How long a cluster may be unavailable.
-pub fn unavailable_after(threshold: &FailureThreshold) -> SignedDuration {
+pub fn unavailability_timeout(threshold: &FailureThreshold) -> SignedDuration {
     let text = threshold.unavailable_after.as_deref();
     text.and_then(duration::parse).unwrap_or(UNAVAILABLE_AFTER)
 }
 
 /// Whether a health rule reports a failure from which the object will not recover.
-pub fn is_final(why: &Condition) -> bool {
+pub fn is_terminal_failure(why: &Condition) -> bool {
     why.type_ == health_rules::FAILED && why.reason == reasons::FINAL_FAILURE
 }
 
 /// When a failure starts to count. After a single lost answer, the hub retries within a second or two. This must not
 /// end a run or a rollback. If the cluster had already failed with the previous version, the failure has lasted for
 /// long, so it counts from when the run started with the cluster.
-fn settled_at(binding: &RunBinding<'_>, kind: FailureKind, begun: Timestamp) -> Timestamp {
+fn failure_grace_end(binding: &RunBinding<'_>, kind: FailureKind, begun: Timestamp) -> Timestamp {
     let Some(why) = binding.why.filter(|_| kind == FailureKind::ApplyFailed) else {
         return Timestamp::MIN;
     };
@@ -130,18 +130,22 @@ pub fn pending_message<'a>(binding: &RunBinding<'a>) -> &'a str {
 }
 
 /// The action to take if `failed` of `total` clusters have failed; none if the threshold allows that many.
-pub fn exceeded(threshold: &FailureThreshold, failed: usize, total: usize) -> Option<OnExceeded> {
-    (failed > allowed(&threshold.max_failures, total))
+pub fn action_if_exceeded(
+    threshold: &FailureThreshold,
+    failed: usize,
+    total: usize,
+) -> Option<OnExceeded> {
+    (failed > allowed_failures(&threshold.max_failures, total))
         .then(|| threshold.on_exceeded.unwrap_or_default())
 }
 
 /// How many of `total` may fail. A percentage is rounded down.
-pub fn allowed(field: &IntOrString, total: usize) -> usize {
-    share(field, total).unwrap_or(0)
+pub fn allowed_failures(field: &IntOrString, total: usize) -> usize {
+    resolve_int_or_percent(field, total).unwrap_or(0)
 }
 
 /// A number, or a percentage of `total` rounded down; none if it is neither, or a number as text.
-pub fn share(field: &IntOrString, total: usize) -> Option<usize> {
+pub fn resolve_int_or_percent(field: &IntOrString, total: usize) -> Option<usize> {
     if matches!(field, IntOrString::String(text) if !text.ends_with('%')) {
         return None;
     }

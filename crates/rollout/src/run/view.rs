@@ -56,7 +56,7 @@ pub struct RunInput<'a> {
     pub threshold: Option<FailureThreshold>,
     /// Why the run ends early, and takes its clusters back.
     #[doc(hidden)]
-    pub abort: Option<Abort>,
+    pub abort: Option<RunAbortReason>,
     /// The run brings back an earlier version, so it needs no task that guards nothing, and never undoes itself.
     #[doc(hidden)]
     pub is_rollback: bool,
@@ -88,7 +88,7 @@ pub struct RunCluster {
     /// An earlier run has left it on a version that never succeeded. A rollback includes it.
     pub is_left_behind: bool,
     /// Set if it is not available. If the run has finished it, it holds the run.
-    pub unavailable: Option<Unavailable>,
+    pub unavailable: Option<ClusterUnavailability>,
     /// Another cluster has taken over its work. The run skips it.
     pub is_replaced: bool,
     /// The entry for that other cluster, if the run doesn't have one yet.
@@ -129,7 +129,7 @@ impl RunCluster {
 /// A cluster that is not available.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Unavailable {
+pub struct ClusterUnavailability {
     /// Since when it has been so, and reachable, without interruption. None while the hub has no current report.
     pub since: Option<Timestamp>,
 }
@@ -137,7 +137,7 @@ pub struct Unavailable {
 /// Why a run ends early although nothing has failed.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
-pub struct Abort {
+pub struct RunAbortReason {
     /// The reason of the run's condition Aborted.
     pub reason: &'static str,
     pub message: String,
@@ -210,7 +210,7 @@ pub(super) fn is_bound_to(spec: &BindingSpec, assignment: Assignment<'_>) -> boo
 }
 
 /// Whether a binding never had a version, because it is new or was recreated.
-pub(super) fn is_fresh(spec: &BindingSpec) -> bool {
+pub(super) fn has_no_version(spec: &BindingSpec) -> bool {
     spec.resource_snapshot_name.is_empty()
 }
 
@@ -241,7 +241,7 @@ pub struct RunPlan {
 
 impl RunPlan {
     /// Schedules the next reconcile for `at`, unless an earlier one is scheduled.
-    pub(super) fn wake(&mut self, at: Timestamp) {
+    pub(super) fn requeue_at(&mut self, at: Timestamp) {
         self.wake_at = Some(self.wake_at.map_or(at, |known| known.min(at)));
     }
 }

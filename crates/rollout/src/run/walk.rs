@@ -13,10 +13,10 @@ use windlass_status::assignment::Assignment;
 use windlass_status::ready::Readiness;
 
 use super::gates::Wait;
-use super::stamp::{self, Stamp};
-use super::threshold::{Judgement, judge, pending_message};
+use super::stamp::{self, ConditionStamp};
+use super::threshold::{ClusterUpdateState, assess_cluster_update, pending_message};
 use super::view::{
-    Move, RunBinding, RunCluster, RunInput, RunPlan, RunView, is_bound_to, is_fresh,
+    Move, RunBinding, RunCluster, RunInput, RunPlan, RunView, has_no_version, is_bound_to,
 };
 
 /// A cluster that is in progress for longer than this is reported as stuck.
@@ -25,7 +25,7 @@ const STUCK_AFTER: SignedDuration = SignedDuration::from_mins(5);
 const TRIED_AGAIN: SignedDuration = SignedDuration::from_secs(65);
 
 /// The clusters of a placement, for a run.
-pub struct Clusters<'a> {
+pub struct RunClusters<'a> {
     bindings: BTreeMap<&'a str, &'a RunBinding<'a>>,
     members: BTreeSet<&'a str>,
     selected: &'a BTreeSet<&'a str>,
@@ -34,7 +34,7 @@ pub struct Clusters<'a> {
 }
 
 /// Whether a cluster takes part in a run, and with which binding.
-pub enum Place<'a> {
+pub enum RunParticipation<'a> {
     /// The cluster has a binding.
     Bound(&'a RunBinding<'a>),
     /// The cluster will get a binding.
@@ -43,7 +43,7 @@ pub enum Place<'a> {
     Out(RunReason, &'static str),
 }
 
-impl<'a> Clusters<'a> {
+impl<'a> RunClusters<'a> {
     /// Reads a view. If a cluster has two bindings, the one that is rolled out counts, whatever their order.
     pub fn new(view: &RunView<'a>, input: &'a RunInput<'a>) -> Self {
         let mut bindings: BTreeMap<&str, &RunBinding<'a>> = BTreeMap::new();
@@ -87,26 +87,28 @@ impl<'a> Clusters<'a> {
     }
 
     /// Looks up whether a cluster takes part in the run.
-    pub fn place(&self, cluster: &str) -> Place<'a> {
+    pub fn participation(&self, cluster: &str) -> RunParticipation<'a> {
         if !self.is_member(cluster) {
-            return Place::Out(
+            return RunParticipation::Out(
                 RunReason::ClusterLeft,
                 "The cluster has left the fleet, or is leaving it",
             );
         }
         if self.is_settled && !self.selected.contains(cluster) {
-            return Place::Out(
+            return RunParticipation::Out(
                 RunReason::ClusterNotSelected,
                 "The placement no longer selects the cluster",
             );
         }
         if self.get(cluster).is_replaced {
             let message = "Another cluster replaces this one, and is updated instead";
-            return Place::Out(RunReason::ClusterUnreachable, message);
+            return RunParticipation::Out(RunReason::ClusterUnreachable, message);
         }
         self.bindings
             .get(cluster)
-            .map_or(Place::Coming, |binding| Place::Bound(binding))
+            .map_or(RunParticipation::Coming, |binding| {
+                RunParticipation::Bound(binding)
+            })
     }
 
     /// Whether a cluster is in the fleet and not leaving.
@@ -115,9 +117,9 @@ impl<'a> Clusters<'a> {
     }
 
     /// The binding of a cluster, if it does not ask for a version yet.
-    pub fn bare(&self, cluster: &str) -> Option<&'a RunBinding<'a>> {
+    pub fn binding_without_version(&self, cluster: &str) -> Option<&'a RunBinding<'a>> {
         let binding = self.bindings.get(cluster).copied();
-        binding.filter(|binding| is_fresh(binding.spec))
+        binding.filter(|binding| has_no_version(binding.spec))
     }
 
     /// Whether a cluster has a binding that will stay.
@@ -128,11 +130,11 @@ impl<'a> Clusters<'a> {
 
 /// The parameters of one pass over the clusters of a stage.
 #[derive(Clone, Copy)]
-pub struct Walk<'a> {
+pub struct StageReconcile<'a> {
     /// The clusters of the placement.
-    pub clusters: &'a Clusters<'a>,
+    pub clusters: &'a RunClusters<'a>,
     /// The generation and time for conditions.
-    pub stamp: Stamp,
+    pub stamp: ConditionStamp,
     /// How many clusters may be in progress at the same time.
     pub limit: usize,
     /// Whether another cluster may start.
@@ -148,20 +150,22 @@ pub struct Walk<'a> {
     pub waits: &'a [Wait],
 }
 
-impl<'a> Walk<'a> {
-    /// As [`Clusters::place`], in the direction of this pass.
-    fn place(&self, cluster: &str) -> Place<'a> {
-        match self.clusters.place(cluster) {
-            Place::Bound(_) if self.is_forward && self.clusters.get(cluster).is_absent => {
+impl<'a> StageReconcile<'a> {
+    /// As [`RunClusters::participation`], in the direction of this pass.
+    fn participation(&self, cluster: &str) -> RunParticipation<'a> {
+        match self.clusters.participation(cluster) {
+            RunParticipation::Bound(_)
+                if self.is_forward && self.clusters.get(cluster).is_absent =>
+            {
                 let message = "The cluster is unhealthy, and the other clusters run its replicas";
-                Place::Out(RunReason::ClusterUnreachable, message)
+                RunParticipation::Out(RunReason::ClusterUnreachable, message)
             }
             other => other,
         }
     }
 
     /// Whether a gate keeps a cluster's binding from changing now. If so, adds the cluster to the result.
-    fn holds(&self, cluster: &ClusterStatus, found: &mut Found) -> bool {
+    fn hold_if_gated(&self, cluster: &ClusterStatus, found: &mut StageReconcileResult) -> bool {
         let own = self
             .clusters
             .get(&cluster.cluster_name)
@@ -180,7 +184,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Whether a cluster's binding must be written because of labels, whichever snapshots it names.
-    fn is_relabelled(&self, cluster: &ClusterStatus) -> bool {
+    fn has_label_change(&self, cluster: &ClusterStatus) -> bool {
         let cluster = self.clusters.get(&cluster.cluster_name);
         match self.is_forward {
             true => cluster.is_relabelled,
@@ -190,7 +194,7 @@ impl<'a> Walk<'a> {
 }
 
 /// The direction in which clusters are updated: forward, or back in a rollback.
-pub trait Way {
+pub trait UpdateDirection {
     /// The version that a cluster should get.
     fn version<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a>;
     /// Starts a cluster whose binding currently has the spec `has`. Returns the reason if that is not allowed.
@@ -202,7 +206,7 @@ pub trait Way {
 
 /// The result of one pass over the clusters of a stage.
 #[derive(Debug, Default)]
-pub struct Found {
+pub struct StageReconcileResult {
     /// Clusters that have neither finished nor failed, and were not skipped.
     pub unfinished: usize,
     /// Unfinished clusters that were started.
@@ -223,40 +227,49 @@ pub struct Found {
 
 /// Records in the status which started clusters have an unwritten binding. The checks of earlier stages apply until a
 /// binding is written, so call this before you look them up.
-pub fn note_unwritten(walk: &Walk<'_>, way: &dyn Way, stage: &mut StageStatus) {
+pub fn mark_unwritten_bindings(
+    walk: &StageReconcile<'_>,
+    way: &dyn UpdateDirection,
+    stage: &mut StageStatus,
+) {
     let clusters = stage.clusters.iter_mut();
-    for cluster in clusters.filter(|it| is_open(it) && is_started(it)) {
-        let Place::Bound(binding) = walk.place(&cluster.cluster_name) else {
+    for cluster in clusters.filter(|it| is_unfinished(it) && is_started(it)) {
+        let RunParticipation::Bound(binding) = walk.participation(&cluster.cluster_name) else {
             continue;
         };
         if !lacks_version(walk, way, cluster, binding) {
-            if super::gates::waits_for_write(cluster) {
-                in_reach(walk, cluster, out_of_reach(binding));
+            if super::gates::is_binding_write_pending(cluster) {
+                set_in_reach_condition(walk, cluster, unreachable_reason(binding));
             }
         } else if way.is_unwritten(cluster, binding) {
-            in_reach(walk, cluster, Some(RunReason::BindingUnwritten));
+            set_in_reach_condition(walk, cluster, Some(RunReason::BindingUnwritten));
         }
     }
 }
 
 /// Whether the binding of a started cluster does not ask for its version.
 fn lacks_version(
-    walk: &Walk<'_>,
-    way: &dyn Way,
+    walk: &StageReconcile<'_>,
+    way: &dyn UpdateDirection,
     cluster: &ClusterStatus,
     binding: &RunBinding<'_>,
 ) -> bool {
     // If the run has started a cluster without a change, a label that changes later waits for the next run.
     let is_change = !walk.is_forward || cluster.previous.is_some();
-    !is_bound_to(binding.spec, way.version(cluster)) || is_change && walk.is_relabelled(cluster)
+    !is_bound_to(binding.spec, way.version(cluster)) || is_change && walk.has_label_change(cluster)
 }
 
 /// Checks the clusters of a stage that were started.
-pub fn go_on(walk: &Walk<'_>, way: &dyn Way, stage: &mut StageStatus, plan: &mut RunPlan) -> Found {
-    let mut found = Found::default();
+pub fn check_started_clusters(
+    walk: &StageReconcile<'_>,
+    way: &dyn UpdateDirection,
+    stage: &mut StageStatus,
+    plan: &mut RunPlan,
+) -> StageReconcileResult {
+    let mut found = StageReconcileResult::default();
     for cluster in &mut stage.clusters {
-        if is_open(cluster) && is_started(cluster) {
-            follow(walk, way, cluster, plan, &mut found);
+        if is_unfinished(cluster) && is_started(cluster) {
+            check_cluster_progress(walk, way, cluster, plan, &mut found);
         }
     }
     let failed = stage.clusters.iter().filter(|cluster| has_failed(cluster));
@@ -264,18 +277,18 @@ pub fn go_on(walk: &Walk<'_>, way: &dyn Way, stage: &mut StageStatus, plan: &mut
     found
 }
 
-/// Starts as many other clusters as may be in progress, in order. Call it after [`go_on`]: every started cluster uses
+/// Starts as many other clusters as may be in progress, in order. Call it after [`check_started_clusters`]: every started cluster uses
 /// a place, wherever it is in the order, and its result may end the run.
-pub fn begin(
-    walk: &Walk<'_>,
-    way: &dyn Way,
+pub fn start_next_clusters(
+    walk: &StageReconcile<'_>,
+    way: &dyn UpdateDirection,
     stage: &mut StageStatus,
     plan: &mut RunPlan,
-    found: &mut Found,
+    found: &mut StageReconcileResult,
 ) {
     for cluster in &mut stage.clusters {
-        if is_open(cluster) && !is_started(cluster) {
-            begin_with(walk, way, cluster, plan, found);
+        if is_unfinished(cluster) && !is_started(cluster) {
+            start_cluster(walk, way, cluster, plan, found);
             if is_started(cluster) {
                 let now = windlass_status::conditions::time(walk.stamp.now);
                 stage.start_time.get_or_insert(now);
@@ -285,22 +298,24 @@ pub fn begin(
 }
 
 /// Checks the progress of a cluster that was already started.
-fn follow(
-    walk: &Walk<'_>,
-    way: &dyn Way,
+fn check_cluster_progress(
+    walk: &StageReconcile<'_>,
+    way: &dyn UpdateDirection,
     cluster: &mut ClusterStatus,
     plan: &mut RunPlan,
-    found: &mut Found,
+    found: &mut StageReconcileResult,
 ) {
-    let binding = match walk.place(&cluster.cluster_name) {
-        Place::Out(reason, message) => return skip(walk, cluster, reason, message),
-        Place::Coming => {
+    let binding = match walk.participation(&cluster.cluster_name) {
+        RunParticipation::Out(reason, message) => {
+            return mark_skipped(walk, cluster, reason, message);
+        }
+        RunParticipation::Coming => {
             found.unfinished += 1;
             found.under_way += 1;
-            in_reach(walk, cluster, Some(RunReason::BindingMissing));
-            return note_time(walk.stamp, cluster, "it has no binding", plan, found);
+            set_in_reach_condition(walk, cluster, Some(RunReason::BindingMissing));
+            return report_stuck_or_requeue(walk.stamp, cluster, "it has no binding", plan, found);
         }
-        Place::Bound(binding) => binding,
+        RunParticipation::Bound(binding) => binding,
     };
     if lacks_version(walk, way, cluster, binding) {
         if !way.is_unwritten(cluster, binding) {
@@ -315,56 +330,56 @@ fn follow(
             return;
         }
         let change = Move::new(binding, way.version(cluster));
-        in_reach(walk, cluster, Some(RunReason::BindingUnwritten));
+        set_in_reach_condition(walk, cluster, Some(RunReason::BindingUnwritten));
         // The hub may have been down since it recorded the start.
-        if walk.holds(cluster, found) {
+        if walk.hold_if_gated(cluster, found) {
             return;
         }
         plan.moves.push(change);
         found.unfinished += 1;
         found.under_way += 1;
         let why = "its binding has not been written yet";
-        return note_time(walk.stamp, cluster, why, plan, found);
+        return report_stuck_or_requeue(walk.stamp, cluster, why, plan, found);
     }
     if binding.unheard {
         found.unfinished += 1;
         found.under_way += 1;
         let why = "it has not reported since the hub started";
-        return note_time(walk.stamp, cluster, why, plan, found);
+        return report_stuck_or_requeue(walk.stamp, cluster, why, plan, found);
     }
-    let since = in_reach(walk, cluster, out_of_reach(binding));
-    let mut judged = judge(binding, walk.threshold, since, walk.stamp.now);
+    let since = set_in_reach_condition(walk, cluster, unreachable_reason(binding));
+    let mut judged = assess_cluster_update(binding, walk.threshold, since, walk.stamp.now);
     if walk.is_forward {
-        judged = give_time(cluster, judged, since, walk.stamp.now);
+        judged = apply_retry_grace_period(cluster, judged, since, walk.stamp.now);
     }
     match judged {
-        Judgement::Done => succeed(walk, cluster),
-        Judgement::Failed(why) => fail(walk.stamp, walk.longest, cluster, &why),
-        Judgement::Going(at) => {
+        ClusterUpdateState::Done => mark_succeeded(walk, cluster),
+        ClusterUpdateState::Failed(why) => fail(walk.stamp, walk.longest, cluster, &why),
+        ClusterUpdateState::Going(at) => {
             found.unfinished += 1;
             if walk.is_forward || binding.readiness != Readiness::Unreachable {
                 found.under_way += 1;
             } else {
                 found.unreachable += 1;
             }
-            at.into_iter().for_each(|at| plan.wake(at));
-            note_time(walk.stamp, cluster, pending_message(binding), plan, found);
+            at.into_iter().for_each(|at| plan.requeue_at(at));
+            report_stuck_or_requeue(walk.stamp, cluster, pending_message(binding), plan, found);
         }
     }
 }
 
 /// If a cluster already failed with the version before the run, it is retried within a minute. An earlier message
 /// says nothing about the run.
-fn give_time(
+fn apply_retry_grace_period(
     cluster: &ClusterStatus,
-    judged: Judgement,
+    judged: ClusterUpdateState,
     since: Timestamp,
     now: Timestamp,
-) -> Judgement {
+) -> ClusterUpdateState {
     let until = since.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX);
     match judged {
-        Judgement::Failed(_) if cluster.previous.is_none() && until > now => {
-            Judgement::Going(Some(until))
+        ClusterUpdateState::Failed(_) if cluster.previous.is_none() && until > now => {
+            ClusterUpdateState::Going(Some(until))
         }
         other => other,
     }
@@ -372,44 +387,53 @@ fn give_time(
 
 /// Sets InReach, which says whether a cluster can get the run's version. Returns since when it can, because earlier
 /// time does not count against the cluster.
-fn in_reach(walk: &Walk<'_>, cluster: &mut ClusterStatus, out: Option<RunReason>) -> Timestamp {
+fn set_in_reach_condition(
+    walk: &StageReconcile<'_>,
+    cluster: &mut ClusterStatus,
+    out: Option<RunReason>,
+) -> Timestamp {
     let list = &mut cluster.conditions;
-    let begun = stamp::since(list, RunCondition::Started).unwrap_or(walk.stamp.now);
+    let begun = stamp::transition_time(list, RunCondition::Started).unwrap_or(walk.stamp.now);
     let (how, reason) = match out {
         Some(reason) => (Status::False, reason),
         None if stamp::find(list, RunCondition::InReach).is_none() => return begun,
         None => (Status::True, RunReason::ClusterInReach),
     };
     walk.stamp.set(list, RunCondition::InReach, how, reason, "");
-    stamp::since(list, RunCondition::InReach).map_or(begun, |since| since.max(begun))
+    stamp::transition_time(list, RunCondition::InReach).map_or(begun, |since| since.max(begun))
 }
 
-fn out_of_reach(binding: &RunBinding<'_>) -> Option<RunReason> {
+fn unreachable_reason(binding: &RunBinding<'_>) -> Option<RunReason> {
     (binding.readiness == Readiness::Unreachable).then_some(RunReason::ClusterUnreachable)
 }
 
 /// Starts a cluster that was not started yet.
-fn begin_with(
-    walk: &Walk<'_>,
-    way: &dyn Way,
+fn start_cluster(
+    walk: &StageReconcile<'_>,
+    way: &dyn UpdateDirection,
     cluster: &mut ClusterStatus,
     plan: &mut RunPlan,
-    found: &mut Found,
+    found: &mut StageReconcileResult,
 ) {
-    let binding = match walk.place(&cluster.cluster_name) {
-        Place::Out(reason, message) => return skip(walk, cluster, reason, message),
-        Place::Coming => {
+    let binding = match walk.participation(&cluster.cluster_name) {
+        RunParticipation::Out(reason, message) => {
+            return mark_skipped(walk, cluster, reason, message);
+        }
+        RunParticipation::Coming => {
             found.unfinished += 1;
             found.coming.push(cluster.cluster_name.clone());
             return;
         }
-        Place::Bound(binding) => binding,
+        RunParticipation::Bound(binding) => binding,
     };
-    let has = is_bound_to(binding.spec, way.version(cluster)) && !walk.is_relabelled(cluster);
+    let has = is_bound_to(binding.spec, way.version(cluster)) && !walk.has_label_change(cluster);
     let now = walk.stamp.now;
-    if has && walk.may_begin && judge(binding, None, now, now) == Judgement::Done {
-        start(walk.stamp, cluster);
-        return succeed(walk, cluster);
+    if has
+        && walk.may_begin
+        && assess_cluster_update(binding, None, now, now) == ClusterUpdateState::Done
+    {
+        mark_started(walk.stamp, cluster);
+        return mark_succeeded(walk, cluster);
     }
     if !walk.is_forward && binding.readiness == Readiness::Unreachable {
         found.unfinished += 1;
@@ -421,45 +445,46 @@ fn begin_with(
         return;
     }
     if !has {
-        if walk.holds(cluster, found) {
+        if walk.hold_if_gated(cluster, found) {
             return;
         }
         if let Err(why) = way.begin(cluster, binding.spec) {
-            return skip(walk, cluster, RunReason::ClusterChangedByOthers, why);
+            return mark_skipped(walk, cluster, RunReason::ClusterChangedByOthers, why);
         }
         plan.moves.push(Move::new(binding, way.version(cluster)));
     } else if let Readiness::Failed(_) = binding.readiness {
         // The cluster has already failed with this version, and may not report again.
-        plan.wake(now.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX));
+        plan.requeue_at(now.checked_add(TRIED_AGAIN).unwrap_or(Timestamp::MAX));
     }
-    start(walk.stamp, cluster);
+    mark_started(walk.stamp, cluster);
     if !has && walk.is_forward && walk.clusters.get(&cluster.cluster_name).is_unchanged {
         let mut list = cluster.conditions.iter_mut().flatten();
         if let Some(started) = list.find(|it| it.type_ == RunCondition::Started.as_str()) {
             reasons::CLUSTER_HAS_SAME_CONTENT.clone_into(&mut started.reason);
         }
     }
-    in_reach(walk, cluster, out_of_reach(binding));
+    set_in_reach_condition(walk, cluster, unreachable_reason(binding));
     found.unfinished += 1;
     found.under_way += 1;
-    plan.wake(stuck_at(now));
+    plan.requeue_at(stuck_at(now));
 }
 
 /// Reports a cluster as stuck, or schedules a check for when it would be.
-pub fn note_time(
-    stamp: Stamp,
+pub fn report_stuck_or_requeue(
+    stamp: ConditionStamp,
     cluster: &ClusterStatus,
     why: &str,
     plan: &mut RunPlan,
-    found: &mut Found,
+    found: &mut StageReconcileResult,
 ) {
-    let since = stamp::since(&cluster.conditions, RunCondition::Started).unwrap_or(stamp.now);
+    let since =
+        stamp::transition_time(&cluster.conditions, RunCondition::Started).unwrap_or(stamp.now);
     let at = stuck_at(since);
     if at <= stamp.now {
         let stuck = (cluster.cluster_name.clone(), why.to_owned());
         found.stuck.push(stuck);
     } else {
-        plan.wake(at);
+        plan.requeue_at(at);
     }
 }
 
@@ -473,7 +498,7 @@ pub fn is_started(cluster: &ClusterStatus) -> bool {
 }
 
 /// Whether a cluster has neither finished nor failed, and was not skipped.
-pub fn is_open(cluster: &ClusterStatus) -> bool {
+pub fn is_unfinished(cluster: &ClusterStatus) -> bool {
     stamp::find(&cluster.conditions, RunCondition::Succeeded).is_none() && !is_skipped(cluster)
 }
 
@@ -489,54 +514,60 @@ pub fn is_done(cluster: &ClusterStatus) -> bool {
 
 /// Whether a cluster has failed.
 pub fn has_failed(cluster: &ClusterStatus) -> bool {
-    stamp::status(&cluster.conditions, RunCondition::Succeeded) == Some(Status::False)
+    stamp::condition_status(&cluster.conditions, RunCondition::Succeeded) == Some(Status::False)
 }
 
 /// When a cluster finished, failed or was skipped.
 pub fn finished_at(cluster: &ClusterStatus) -> Option<Timestamp> {
-    stamp::since(&cluster.conditions, RunCondition::Succeeded)
-        .max(stamp::since(&cluster.conditions, RunCondition::Skipped))
+    stamp::transition_time(&cluster.conditions, RunCondition::Succeeded).max(
+        stamp::transition_time(&cluster.conditions, RunCondition::Skipped),
+    )
 }
 
-pub fn start(stamp: Stamp, cluster: &mut ClusterStatus) {
+pub fn mark_started(stamp: ConditionStamp, cluster: &mut ClusterStatus) {
     let reason = RunReason::ClusterUpdatingStarted;
     stamp.set_true(&mut cluster.conditions, RunCondition::Started, reason, "");
 }
 
-fn succeed(walk: &Walk<'_>, cluster: &mut ClusterStatus) {
+fn mark_succeeded(walk: &StageReconcile<'_>, cluster: &mut ClusterStatus) {
     let (list, reason) = (&mut cluster.conditions, RunReason::ClusterUpdatingSucceeded);
-    stamp::remove(list, RunCondition::InReach);
+    stamp::remove_condition(list, RunCondition::InReach);
     let message = match walk.is_forward && walk.clusters.get(&cluster.cluster_name).lacks_replicas {
         true => "The cluster has no replicas of a divided workload, so it has not tested it",
         false => "",
     };
-    let message = short(message, walk.longest);
+    let message = truncate_middle(message, walk.longest);
     walk.stamp
         .set_true(list, RunCondition::Succeeded, reason, &message);
 }
 
 /// Records the failure of a cluster, with a message of at most `longest` bytes.
-pub fn fail(stamp: Stamp, longest: usize, cluster: &mut ClusterStatus, why: &str) {
-    stamp::remove(&mut cluster.conditions, RunCondition::InReach);
+pub fn fail(stamp: ConditionStamp, longest: usize, cluster: &mut ClusterStatus, why: &str) {
+    stamp::remove_condition(&mut cluster.conditions, RunCondition::InReach);
     stamp.set(
         &mut cluster.conditions,
         RunCondition::Succeeded,
         Status::False,
         RunReason::ClusterUpdatingFailed,
-        short(why, longest),
+        truncate_middle(why, longest),
     );
 }
 
 /// Skips a cluster.
-fn skip(walk: &Walk<'_>, cluster: &mut ClusterStatus, reason: RunReason, message: &str) {
+fn mark_skipped(
+    walk: &StageReconcile<'_>,
+    cluster: &mut ClusterStatus,
+    reason: RunReason,
+    message: &str,
+) {
     let list = &mut cluster.conditions;
-    stamp::remove(list, RunCondition::InReach);
+    stamp::remove_condition(list, RunCondition::InReach);
     walk.stamp
         .set_true(list, RunCondition::Skipped, reason, message);
 }
 
 /// Removes the middle of a text, so that it has at most `longest` bytes in JSON.
-fn short(why: &str, longest: usize) -> String {
+fn truncate_middle(why: &str, longest: usize) -> String {
     let mut bytes = longest;
     loop {
         let shortened = text::shortened(why, bytes);

@@ -16,7 +16,9 @@ use windlass_api::scoped::{MetricCheck, Scope, UpdateRun};
 use windlass_gates::Class;
 use windlass_gates::check::{Check, STUCK_AFTER, StageCoverage, Standing};
 use windlass_gates::windows::Closed;
-use windlass_rollout::run::{RunGates, Wait, available_since, first_change, measured_stages};
+use windlass_rollout::run::{
+    RunGates, Wait, available_since, first_change_available_at, measured_stages,
+};
 use windlass_status::runs;
 
 use super::measured::{
@@ -38,7 +40,8 @@ const TOGETHER: SignedDuration = SignedDuration::from_secs(5);
 /// When the first measurement of a stage is due, if all its clusters have started and only some have finished.
 fn early_measurement_time(stage: &StageStatus) -> Option<Timestamp> {
     let has_started = stage.clusters.iter().all(|it| it.conditions.is_some());
-    let first = first_change(stage).filter(|_| has_started && available_since(stage).is_none());
+    let first = first_change_available_at(stage)
+        .filter(|_| has_started && available_since(stage).is_none());
     first?.checked_add(TOGETHER).ok()
 }
 
@@ -189,7 +192,7 @@ impl<'a> GatedRun<'a> {
                     continue;
                 }
                 let available = available_since(stage);
-                let early = StageCoverage::Early(first_change(stage).unwrap_or(now));
+                let early = StageCoverage::Early(first_change_available_at(stage).unwrap_or(now));
                 let early =
                     Some(early).filter(|_| effect == StageEffect::Changed && available.is_none());
                 let complete = StageCoverage::Complete(available.unwrap_or(now));

@@ -9,7 +9,9 @@ use windlass_api::decisions::by_user_suffix;
 use windlass_api::registry::{keys, reasons};
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
-use windlass_rollout::run::{Abort, RunBinding, RunCluster, RunInput, RunView, Unavailable};
+use windlass_rollout::run::{
+    ClusterUnavailability, RunAbortReason, RunBinding, RunCluster, RunInput, RunView,
+};
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::{Readiness, only_drifted};
 use windlass_status::runs::clusters;
@@ -145,14 +147,14 @@ impl RunClusterReader<'_> {
     }
 }
 
-fn abort_reason(context: &PlanContext<'_>, run: &UpdateRun) -> Option<Abort> {
+fn abort_reason(context: &PlanContext<'_>, run: &UpdateRun) -> Option<RunAbortReason> {
     if let Some(user) = run.annotations().get(keys::ABORT_BY) {
-        return Some(Abort {
+        return Some(RunAbortReason {
             reason: reasons::ABORTED_BY_USER,
             message: format!("the run was aborted{}", by_user_suffix(Some(user))),
         });
     }
-    (wanted::run_disposition(context, run) == RunDisposition::Withdrawn).then(|| Abort {
+    (wanted::run_disposition(context, run) == RunDisposition::Withdrawn).then(|| RunAbortReason {
         reason: reasons::VERSION_WITHDRAWN,
         message: match wanted::is_latest_due_for_run(context) {
             true => "the version was reverted on the hub".to_owned(),
@@ -177,7 +179,7 @@ fn cluster_unavailability(
     context: &PlanContext<'_>,
     stored: &StoredBinding<'_>,
     binding: &RunBinding<'_>,
-) -> Option<Unavailable> {
+) -> Option<ClusterUnavailability> {
     let bad = binding
         .why
         .filter(|it| it.status != Status::Unknown.as_str());
@@ -193,5 +195,5 @@ fn cluster_unavailability(
             bad.and_then(|it| reachable.max(Some(it.last_transition_time.0)))
         }
     };
-    Some(Unavailable { since })
+    Some(ClusterUnavailability { since })
 }

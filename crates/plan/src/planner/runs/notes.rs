@@ -9,7 +9,7 @@ use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::run::{ClusterStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_render::Cluster;
-use windlass_rollout::run::Stamp;
+use windlass_rollout::run::ConditionStamp;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions;
 use windlass_status::runs::{clusters_in, index_used, note, stages, tasks};
@@ -54,7 +54,7 @@ pub(super) fn report_image_changes(
     if !is_known && !new.is_empty() {
         message += "; the hub has no record of the earlier images";
     }
-    Stamp::of(run, context.picture.now).note(
+    ConditionStamp::of(run, context.picture.now).set_custom_condition(
         status,
         condition_types::CHANGES,
         reasons::IMAGES,
@@ -148,7 +148,7 @@ pub(super) fn report_newer_version(
     };
     if waits && status.rollback_status.is_none() && !is_rollback(run, &picture.bindings) {
         let message = wanted::newer_version_message(context);
-        Stamp::of(run, picture.now).note(
+        ConditionStamp::of(run, picture.now).set_custom_condition(
             status,
             condition_types::NEWER_VERSION,
             reasons::WAITING,

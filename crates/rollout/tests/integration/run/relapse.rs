@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use windlass_api::conditions::RunCondition::{Progressing, RolledBack, Succeeded};
-use windlass_rollout::run::{Unavailable, is_over};
+use windlass_rollout::run::{ClusterUnavailability, is_over};
 
 use super::fleet::{Fleet, NEW};
 
@@ -26,7 +26,7 @@ impl Fleet {
     fn relapses(&mut self, cluster: &'static str) {
         self.hangs(cluster, "0 of 2");
         let since = Some(self.now);
-        self.input.cluster_mut(cluster).unavailable = Some(Unavailable { since });
+        self.input.cluster_mut(cluster).unavailable = Some(ClusterUnavailability { since });
     }
 
     fn recovers(&mut self, cluster: &'static str) {
