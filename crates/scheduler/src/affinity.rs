@@ -6,7 +6,7 @@ use windlass_api::placement::{
 };
 use windlass_api::quantity::Quantity;
 
-use crate::property::{Property, Test, contradiction};
+use crate::property::{Property, PropertyRequirement, find_contradiction};
 use crate::selector::Selector;
 use crate::view::ClusterView;
 
@@ -15,12 +15,12 @@ fn cluster_affinity(policy: Option<&PlacementPolicy>) -> Option<&ClusterAffinity
 }
 
 /// An affinity term with validated selectors.
-struct Term<'a> {
+struct AffinityTerm<'a> {
     labels: Option<Selector<'a>>,
-    tests: Vec<Test<'a>>,
+    tests: Vec<PropertyRequirement<'a>>,
 }
 
-impl<'a> Term<'a> {
+impl<'a> AffinityTerm<'a> {
     fn new(term: &'a ClusterSelectorTerm) -> Result<Self, String> {
         let labels = term
             .label_selector
@@ -28,16 +28,16 @@ impl<'a> Term<'a> {
             .map(Selector::new)
             .transpose()
             .map_err(|error| error.to_string())?;
-        let tests: Vec<Test<'_>> = term
+        let tests: Vec<PropertyRequirement<'_>> = term
             .property_selector
             .iter()
             .flat_map(|selector| &selector.match_expressions)
-            .map(Test::new)
+            .map(PropertyRequirement::new)
             .collect::<Result<_, _>>()?;
-        if let Some(why) = contradiction(&tests) {
+        if let Some(why) = find_contradiction(&tests) {
             return Err(why);
         }
-        Ok(Term { labels, tests })
+        Ok(AffinityTerm { labels, tests })
     }
 
     /// Whether the cluster matches the term's label selector and all its property tests.
@@ -50,7 +50,7 @@ impl<'a> Term<'a> {
             return Ok(false);
         }
         for test in &self.tests {
-            if !test.holds(cluster)? {
+            if !test.matches_cluster(cluster)? {
                 return Ok(false);
             }
         }
@@ -59,11 +59,11 @@ impl<'a> Term<'a> {
 }
 
 /// The terms of which a cluster must match at least one.
-pub(crate) struct Required<'a> {
-    terms: Vec<Result<Term<'a>, String>>,
+pub(crate) struct RequiredAffinity<'a> {
+    terms: Vec<Result<AffinityTerm<'a>, String>>,
 }
 
-impl<'a> Required<'a> {
+impl<'a> RequiredAffinity<'a> {
     pub(crate) fn new(policy: Option<&'a PlacementPolicy>) -> Self {
         let terms = cluster_affinity(policy)
             .and_then(|a| {
@@ -71,8 +71,8 @@ impl<'a> Required<'a> {
                     .as_ref()
             })
             .map_or(&[][..], |selector| &selector.cluster_selector_terms);
-        Required {
-            terms: terms.iter().map(Term::new).collect(),
+        RequiredAffinity {
+            terms: terms.iter().map(AffinityTerm::new).collect(),
         }
     }
 
@@ -115,7 +115,7 @@ impl<'a> Required<'a> {
 }
 
 /// The weighted preferences, with the facts about the whole fleet that they need.
-pub(crate) struct Preferred<'a> {
+pub(crate) struct PreferredAffinity<'a> {
     weighted_terms: Vec<WeightedTerm<'a>>,
     /// Preferences that can't be evaluated, with the reason.
     pub(crate) errors: Vec<String>,
@@ -123,18 +123,18 @@ pub(crate) struct Preferred<'a> {
 
 struct WeightedTerm<'a> {
     weight: i32,
-    term: Term<'a>,
-    sorter: Option<Sorter<'a>>,
+    term: AffinityTerm<'a>,
+    sorter: Option<PropertyScorer<'a>>,
 }
 
-struct Sorter<'a> {
+struct PropertyScorer<'a> {
     property: Property<'a>,
     order: PropertySortOrder,
     /// Smallest and largest value in the fleet.
     range: Option<(Quantity, Quantity)>,
 }
 
-impl<'a> Preferred<'a> {
+impl<'a> PreferredAffinity<'a> {
     pub(crate) fn new(
         policy: Option<&'a PlacementPolicy>,
         clusters: &[&'a ClusterView<'a>],
@@ -146,7 +146,7 @@ impl<'a> Preferred<'a> {
             })
             .unwrap_or_default();
         // A preference that can't be evaluated adds nothing for any cluster.
-        let mut preferred = Preferred {
+        let mut preferred = PreferredAffinity {
             weighted_terms: Vec::new(),
             errors: Vec::new(),
         };
@@ -179,8 +179,8 @@ impl<'a> WeightedTerm<'a> {
             None => None,
             Some(sorter) => {
                 let property = Property::parse(&sorter.name)?;
-                let values = || clusters.iter().filter_map(|c| value(property, c));
-                Some(Sorter {
+                let values = || clusters.iter().filter_map(|c| property_value(property, c));
+                Some(PropertyScorer {
                     property,
                     order: sorter.sort_order,
                     range: values().min().zip(values().max()),
@@ -189,7 +189,7 @@ impl<'a> WeightedTerm<'a> {
         };
         Ok(WeightedTerm {
             weight: weighted.weight,
-            term: Term::new(&weighted.preference)?,
+            term: AffinityTerm::new(&weighted.preference)?,
             sorter,
         })
     }
@@ -200,16 +200,17 @@ impl<'a> WeightedTerm<'a> {
         }
         match &self.sorter {
             None => self.weight,
-            Some(sorter) => sorter.share(cluster, self.weight),
+            Some(sorter) => sorter.proportional_weight(cluster, self.weight),
         }
     }
 }
 
-impl Sorter<'_> {
+impl PropertyScorer<'_> {
     /// The part of `weight` that corresponds to the cluster's position between the smallest and the largest value;
     /// zero if the property is missing, unreadable, or the same everywhere.
-    fn share(&self, cluster: &ClusterView<'_>, weight: i32) -> i32 {
-        let (Some((min, max)), Some(value)) = (self.range, value(self.property, cluster)) else {
+    fn proportional_weight(&self, cluster: &ClusterView<'_>, weight: i32) -> i32 {
+        let (Some((min, max)), Some(value)) = (self.range, property_value(self.property, cluster))
+        else {
             return 0;
         };
         let span = max.nanos().saturating_sub(min.nanos());
@@ -225,8 +226,8 @@ impl Sorter<'_> {
 }
 
 /// A value that can be ranked. An unreadable one counts as missing.
-fn value(property: Property<'_>, cluster: &ClusterView<'_>) -> Option<Quantity> {
-    property.of(cluster).ok().flatten()
+fn property_value(property: Property<'_>, cluster: &ClusterView<'_>) -> Option<Quantity> {
+    property.value_for_cluster(cluster).ok().flatten()
 }
 
 /// `numerator / denominator` for a positive denominator, with halves rounded away from zero.

@@ -7,14 +7,14 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::{PlacementPolicy, Toleration};
 
-use crate::affinity::Required;
+use crate::affinity::RequiredAffinity;
 use crate::eligibility::{self, Ineligible};
 use crate::reason;
 use crate::taint;
 use crate::view::{ClusterView, ExistingBinding, Namespaces, SchedulingView};
 
 /// The scheduling input, sorted and indexed.
-pub(crate) struct Context<'a> {
+pub(crate) struct SchedulingContext<'a> {
     pub(crate) policy: Option<&'a PlacementPolicy>,
     /// All clusters, sorted by name.
     pub(crate) clusters: Vec<&'a ClusterView<'a>>,
@@ -22,14 +22,14 @@ pub(crate) struct Context<'a> {
     selected: BTreeMap<&'a str, &'a ExistingBinding<'a>>,
     /// The clusters that the placement has given up, and whose removal has not begun.
     deselected: BTreeSet<&'a str>,
-    pub(crate) required: Required<'a>,
+    pub(crate) required: RequiredAffinity<'a>,
     tolerations: &'a [Toleration],
     namespace: Option<&'a str>,
     now: Timestamp,
 }
 
 /// The result of the filters for a cluster.
-pub(crate) enum Fit {
+pub(crate) enum FilterResult {
     /// The cluster can get the placement. Without a new heartbeat, that lasts until this time.
     Fits(Timestamp),
     /// Only a temporary problem keeps the cluster from getting the placement.
@@ -38,17 +38,17 @@ pub(crate) enum Fit {
     Unfit(String),
 }
 
-impl<'a> Context<'a> {
+impl<'a> SchedulingContext<'a> {
     pub(crate) fn new(view: &SchedulingView<'a>, now: Timestamp) -> Self {
         let mut clusters: Vec<_> = view.clusters.iter().collect();
         clusters.stable_sort_by_key(|c| c.name);
         clusters.dedup_by_key(|c| c.name);
-        let mut context = Context {
+        let mut context = SchedulingContext {
             policy: view.policy,
             clusters,
             selected: BTreeMap::new(),
             deselected: BTreeSet::new(),
-            required: Required::new(view.policy),
+            required: RequiredAffinity::new(view.policy),
             tolerations: view
                 .policy
                 .and_then(|p| p.tolerations.as_deref())
@@ -56,9 +56,12 @@ impl<'a> Context<'a> {
             namespace: view.namespace,
             now,
         };
-        let deselected = view.existing.iter().filter(|b| !b.deleting && !selects(b));
+        let deselected = view
+            .existing
+            .iter()
+            .filter(|b| !b.deleting && !selects_its_cluster(b));
         context.deselected.extend(deselected.map(|b| b.cluster));
-        for binding in view.existing.iter().filter(|b| selects(b)) {
+        for binding in view.existing.iter().filter(|b| selects_its_cluster(b)) {
             if context
                 .cluster(binding.cluster)
                 .is_some_and(|c| !c.deleting)
@@ -69,7 +72,7 @@ impl<'a> Context<'a> {
                     .and_modify(|known| {
                         // If a cluster has two live bindings, another writer has created one. The one in the more
                         // advanced state counts.
-                        if firmness(binding) > firmness(known) {
+                        if binding_precedence(binding) > binding_precedence(known) {
                             *known = binding;
                         }
                     })
@@ -85,7 +88,7 @@ impl<'a> Context<'a> {
     }
 
     /// The binding that selects a cluster, under the latest policy or an earlier one.
-    pub(crate) fn selecting(&self, cluster: &str) -> Option<&'a ExistingBinding<'a>> {
+    pub(crate) fn selecting_binding(&self, cluster: &str) -> Option<&'a ExistingBinding<'a>> {
         self.selected.get(cluster).copied()
     }
 
@@ -95,13 +98,14 @@ impl<'a> Context<'a> {
     }
 
     /// Bindings that select a cluster under the latest policy, by cluster.
-    pub(crate) fn present(&self) -> impl Iterator<Item = &'a ExistingBinding<'a>> {
+    pub(crate) fn current_policy_bindings(&self) -> impl Iterator<Item = &'a ExistingBinding<'a>> {
         self.selected.values().copied().filter(|b| b.current_policy)
     }
 
     /// Whether an earlier policy selected the cluster.
-    pub(crate) fn is_obsolete(&self, cluster: &str) -> bool {
-        self.selecting(cluster).is_some_and(|b| !b.current_policy)
+    pub(crate) fn has_obsolete_binding(&self, cluster: &str) -> bool {
+        self.selecting_binding(cluster)
+            .is_some_and(|b| !b.current_policy)
     }
 
     pub(crate) fn eligibility(&self, cluster: &ClusterView<'_>) -> Result<Timestamp, Ineligible> {
@@ -112,44 +116,50 @@ impl<'a> Context<'a> {
     /// spread depends on the other selected clusters, and is checked separately.)
     ///
     /// A problem counts as temporary only if there is no permanent one as well.
-    pub(crate) fn fit(&self, cluster: &ClusterView<'_>) -> Fit {
+    pub(crate) fn run_filters(&self, cluster: &ClusterView<'_>) -> FilterResult {
         if let Err(why) = self.required.check(cluster) {
-            return Fit::Unfit(why);
+            return FilterResult::Unfit(why);
         }
         let taint = taint::first_untolerated(cluster.taints, self.tolerations);
-        let home = self.home(cluster);
-        let lasting = taint.is_some() || home == Home::Absent;
+        let home = self.namespace_presence(cluster);
+        let lasting = taint.is_some() || home == NamespacePresence::Absent;
         match self.eligibility(cluster) {
-            Err(why) if why.is_passing() && !lasting => Fit::Paused(why.to_string()),
-            Err(why) => Fit::Unfit(why.to_string()),
+            Err(why) if why.is_passing() && !lasting => FilterResult::Paused(why.to_string()),
+            Err(why) => FilterResult::Unfit(why.to_string()),
             Ok(until) => match (home, taint) {
-                (Home::Absent, _) => {
-                    Fit::Unfit(reason::namespace_absent(self.namespace.unwrap_or_default()))
+                (NamespacePresence::Absent, _) => FilterResult::Unfit(
+                    reason::missing_namespace_message(self.namespace.unwrap_or_default()),
+                ),
+                (NamespacePresence::Unknown, None) => {
+                    FilterResult::Paused(reason::NAMESPACES_MISSING.to_owned())
                 }
-                (Home::Unknown, None) => Fit::Paused(reason::NAMESPACES_MISSING.to_owned()),
-                (Home::Unknown, Some(_)) => Fit::Unfit(reason::NAMESPACES_MISSING.to_owned()),
-                (Home::Present, Some(taint)) => Fit::Unfit(reason::taint(taint)),
-                (Home::Present, None) => Fit::Fits(until),
+                (NamespacePresence::Unknown, Some(_)) => {
+                    FilterResult::Unfit(reason::NAMESPACES_MISSING.to_owned())
+                }
+                (NamespacePresence::Present, Some(taint)) => {
+                    FilterResult::Unfit(reason::untolerated_taint_message(taint))
+                }
+                (NamespacePresence::Present, None) => FilterResult::Fits(until),
             },
         }
     }
 
     /// Whether the cluster has the namespace of a namespaced placement, as far as it reports that.
-    fn home(&self, cluster: &ClusterView<'_>) -> Home {
+    fn namespace_presence(&self, cluster: &ClusterView<'_>) -> NamespacePresence {
         let Some(namespace) = self.namespace else {
-            return Home::Present;
+            return NamespacePresence::Present;
         };
         match cluster.namespaces {
-            Namespaces::NotCollected => Home::Present,
-            Namespaces::Missing => Home::Unknown,
-            Namespaces::Known(all) if all.contains_key(namespace) => Home::Present,
-            Namespaces::Known(_) => Home::Absent,
+            Namespaces::NotCollected => NamespacePresence::Present,
+            Namespaces::Missing => NamespacePresence::Unknown,
+            Namespaces::Known(all) if all.contains_key(namespace) => NamespacePresence::Present,
+            Namespaces::Known(_) => NamespacePresence::Absent,
         }
     }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Home {
+enum NamespacePresence {
     Present,
     Unknown,
     Absent,
@@ -157,13 +167,13 @@ enum Home {
 
 /// Whether a binding selects its cluster. An unknown state counts as selected, because removing the resources would
 /// be worse.
-fn selects(binding: &ExistingBinding<'_>) -> bool {
+fn selects_its_cluster(binding: &ExistingBinding<'_>) -> bool {
     !binding.deleting && binding.state != BindingState::Unscheduled
 }
 
-type Firmness = (bool, bool, Option<(Option<i32>, Option<i32>)>);
+type BindingPrecedence = (bool, bool, Option<(Option<i32>, Option<i32>)>);
 
-fn firmness(binding: &ExistingBinding<'_>) -> Firmness {
+fn binding_precedence(binding: &ExistingBinding<'_>) -> BindingPrecedence {
     (
         binding.current_policy,
         binding.state == BindingState::Bound,

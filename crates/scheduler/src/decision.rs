@@ -51,7 +51,7 @@ impl Schedule {
     pub(crate) fn new(
         mut selected: Vec<ClusterDecision>,
         unselected: Vec<ClusterDecision>,
-        fulfilment: Fulfilment,
+        fulfilment: PolicyFulfilment,
     ) -> Self {
         selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
         Schedule {
@@ -66,18 +66,18 @@ impl Schedule {
 }
 
 /// Whether a policy has all the clusters that it asks for, and the message that says so.
-pub(crate) struct Fulfilment {
+pub(crate) struct PolicyFulfilment {
     pub is_fulfilled: bool,
     pub message: String,
 }
 
-impl Fulfilment {
+impl PolicyFulfilment {
     pub fn of(found: usize, wanted: usize) -> Self {
         let is_fulfilled = found == wanted;
         let message = if is_fulfilled {
-            reason::fulfilled(found)
+            reason::fulfilled_message(found)
         } else {
-            reason::unfulfilled(found, wanted)
+            reason::unfulfilled_message(found, wanted)
         };
         Self {
             is_fulfilled,

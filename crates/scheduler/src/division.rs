@@ -101,7 +101,7 @@ pub struct Division {
     pub unplaced: u32,
 }
 
-struct Claim<'a> {
+struct ReplicaAllocation<'a> {
     /// The hash and the name, which break ties.
     lot: (u64, &'a str),
     quota: Quota,
@@ -111,19 +111,19 @@ struct Claim<'a> {
 /// Divides `total` among clusters with distinct names. The time grows with the logarithm of the total.
 #[must_use]
 pub fn divide(workload: &str, total: u32, clusters: &[(&str, Quota)]) -> Division {
-    let claims = clusters.iter().map(|(cluster, quota)| Claim {
-        lot: (lot(workload, cluster), cluster),
+    let claims = clusters.iter().map(|(cluster, quota)| ReplicaAllocation {
+        lot: (tie_break_hash(workload, cluster), cluster),
         quota: *quota,
         count: 0,
     });
-    let mut claims: Vec<Claim<'_>> = claims.collect();
-    let mut left = give_minimums(total, &mut claims);
-    let mut tiers: BTreeMap<u32, Vec<&mut Claim<'_>>> = BTreeMap::new();
+    let mut claims: Vec<ReplicaAllocation<'_>> = claims.collect();
+    let mut left = allocate_minimums(total, &mut claims);
+    let mut tiers: BTreeMap<u32, Vec<&mut ReplicaAllocation<'_>>> = BTreeMap::new();
     for claim in claims.iter_mut().filter(|claim| claim.quota.weight > 0) {
         tiers.entry(claim.quota.tier).or_default().push(claim);
     }
     for tier in tiers.values_mut() {
-        left = give_by_weight(left, tier);
+        left = allocate_by_weight(left, tier);
     }
     Division {
         counts: claims.iter().map(|claim| claim.count).collect(),
@@ -131,31 +131,31 @@ pub fn divide(workload: &str, total: u32, clusters: &[(&str, Quota)]) -> Divisio
     }
 }
 
-fn give_minimums(total: u32, claims: &mut [Claim<'_>]) -> u32 {
-    let least = |claim: &Claim<'_>| claim.quota.min.min(claim.quota.max);
+fn allocate_minimums(total: u32, claims: &mut [ReplicaAllocation<'_>]) -> u32 {
+    let least = |claim: &ReplicaAllocation<'_>| claim.quota.min.min(claim.quota.max);
     let turns = claims.iter().map(least).max().unwrap_or(0);
-    let level = |claim: &Claim<'_>, turn: u128| saturated(turn).min(least(claim));
-    let order = |a: &Claim<'_>, b: &Claim<'_>| {
-        let rank = |claim: &Claim<'_>| (claim.quota.tier, Reverse(claim.quota.weight));
+    let level = |claim: &ReplicaAllocation<'_>, turn: u128| saturating_u32(turn).min(least(claim));
+    let order = |a: &ReplicaAllocation<'_>, b: &ReplicaAllocation<'_>| {
+        let rank = |claim: &ReplicaAllocation<'_>| (claim.quota.tier, Reverse(claim.quota.weight));
         rank(a).cmp(&rank(b)).then(a.lot.cmp(&b.lot))
     };
     let mut claims: Vec<_> = claims.iter_mut().collect();
-    fill(&mut claims, total, turns.into(), &level, &order)
+    distribute_replicas(&mut claims, total, turns.into(), &level, &order)
 }
 
 /// At step `s`, a cluster has every replica whose priority is at least 2^`bits` / `s`. No weight exceeds 2^`bits`, so
 /// one step adds at most one replica to each cluster.
-fn give_by_weight(left: u32, claims: &mut [&mut Claim<'_>]) -> u32 {
+fn allocate_by_weight(left: u32, claims: &mut [&mut ReplicaAllocation<'_>]) -> u32 {
     let heaviest = claims.iter().map(|claim| claim.quota.weight).max();
     let bits = u32::BITS - heaviest.unwrap_or(0).leading_zeros();
-    let level = |claim: &Claim<'_>, step: u128| {
+    let level = |claim: &ReplicaAllocation<'_>, step: u128| {
         let odd = (step * u128::from(claim.quota.weight)) >> bits;
-        saturated(odd.div_ceil(2))
+        saturating_u32(odd.div_ceil(2))
             .min(claim.quota.max)
             .max(claim.count)
     };
-    let order = |a: &Claim<'_>, b: &Claim<'_>| {
-        let cross = |one: &Claim<'_>, other: &Claim<'_>| {
+    let order = |a: &ReplicaAllocation<'_>, b: &ReplicaAllocation<'_>| {
+        let cross = |one: &ReplicaAllocation<'_>, other: &ReplicaAllocation<'_>| {
             u128::from(one.quota.weight) * (2 * u128::from(other.count) + 1)
         };
         let by_priority = cross(b, a).cmp(&cross(a, b));
@@ -166,23 +166,23 @@ fn give_by_weight(left: u32, claims: &mut [&mut Claim<'_>]) -> u32 {
     // At this step, even a cluster with weight 1 has room for all that is left.
     let most = claims.iter().map(|claim| claim.count).max().unwrap_or(0);
     let last = (2 * (u128::from(most) + u128::from(left))) << bits;
-    fill(claims, left, last, &level, &order)
+    distribute_replicas(claims, left, last, &level, &order)
 }
 
 /// Hands out up to `left` replicas, and returns how many remain. `level` is a cluster's count at a step from 0 to
 /// `last`; it starts at the current count, and rises by at most one per step. A binary search finds the last step that
 /// can be completed, and `order` decides within the next one.
-fn fill(
-    claims: &mut [&mut Claim<'_>],
+fn distribute_replicas(
+    claims: &mut [&mut ReplicaAllocation<'_>],
     left: u32,
     last: u128,
-    level: &dyn Fn(&Claim<'_>, u128) -> u32,
-    order: &dyn Fn(&Claim<'_>, &Claim<'_>) -> Ordering,
+    level: &dyn Fn(&ReplicaAllocation<'_>, u128) -> u32,
+    order: &dyn Fn(&ReplicaAllocation<'_>, &ReplicaAllocation<'_>) -> Ordering,
 ) -> u32 {
     if left == 0 {
         return 0;
     }
-    let remaining = |claims: &[&mut Claim<'_>], step| {
+    let remaining = |claims: &[&mut ReplicaAllocation<'_>], step| {
         let mut claims = claims.iter();
         claims.try_fold(left, |left, claim| {
             left.checked_sub(level(claim, step) - claim.count)
@@ -199,7 +199,8 @@ fn fill(
     for claim in &mut *claims {
         claim.count = level(claim, step);
     }
-    let rises = |claim: &&mut &mut Claim<'_>| rest > 0 && level(claim, step + 1) > claim.count;
+    let rises =
+        |claim: &&mut &mut ReplicaAllocation<'_>| rest > 0 && level(claim, step + 1) > claim.count;
     let mut next: Vec<_> = claims.iter_mut().filter(rises).collect();
     next.stable_sort_by(|a, b| order(a, b));
     for claim in next {
@@ -210,12 +211,12 @@ fn fill(
     rest
 }
 
-fn saturated(number: u128) -> u32 {
+fn saturating_u32(number: u128) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
 /// FNV-1a, with a final mix so that the last byte affects the high bits. Changing it would move replicas in an upgrade.
-fn lot(workload: &str, cluster: &str) -> u64 {
+fn tie_break_hash(workload: &str, cluster: &str) -> u64 {
     let bytes = workload.bytes().chain([0]).chain(cluster.bytes());
     let hash = bytes.fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)

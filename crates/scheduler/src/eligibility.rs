@@ -66,7 +66,7 @@ pub fn check(cluster: &ClusterView<'_>, now: Timestamp) -> Result<Timestamp, Ine
     let Some(heartbeat) = membership.last_heartbeat else {
         return Err(Ineligible::NoRecentHeartbeat);
     };
-    let heartbeat_until = after(heartbeat, HEARTBEAT_TOLERANCE);
+    let heartbeat_until = saturating_add_duration(heartbeat, HEARTBEAT_TOLERANCE);
     if now > heartbeat_until {
         return Err(Ineligible::NoRecentHeartbeat);
     }
@@ -79,7 +79,7 @@ pub fn check(cluster: &ClusterView<'_>, now: Timestamp) -> Result<Timestamp, Ine
     if health.healthy {
         return Ok(heartbeat_until);
     }
-    let unhealthy_until = after(health.since, UNHEALTHY_TOLERANCE);
+    let unhealthy_until = saturating_add_duration(health.since, UNHEALTHY_TOLERANCE);
     if now > unhealthy_until {
         return Err(Ineligible::UnhealthyTooLong);
     }
@@ -93,6 +93,6 @@ pub fn may_become_eligible(cluster: &ClusterView<'_>, now: Timestamp) -> bool {
 }
 
 /// `time + duration`, but at most the latest possible time.
-pub(crate) fn after(time: Timestamp, duration: SignedDuration) -> Timestamp {
+pub(crate) fn saturating_add_duration(time: Timestamp, duration: SignedDuration) -> Timestamp {
     time.checked_add(duration).unwrap_or(Timestamp::MAX)
 }

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use windlass_api::collections::StableSort;
 
-use crate::spread::{Signature, Spread};
+use crate::spread::{TopologyDomains, TopologySpread};
 
 /// A cluster that may be selected.
-pub(crate) struct Candidate<'a> {
-    pub(crate) rank: Rank<'a>,
+pub(crate) struct SchedulingCandidate<'a> {
+    pub(crate) rank: CandidateRank<'a>,
     /// Until when the cluster stays eligible without another heartbeat.
     pub(crate) until: Timestamp,
     /// Why the cluster is not eligible, if it is not.
@@ -18,7 +18,7 @@ pub(crate) struct Candidate<'a> {
 
 /// The order among clusters with the same spread: the last one is the best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Rank<'a> {
+pub(crate) struct CandidateRank<'a> {
     /// The affinity score: the sum over the preferred terms.
     pub(crate) affinity: i32,
     /// An earlier policy selected the cluster, so keeping it moves nothing.
@@ -28,15 +28,15 @@ pub(crate) struct Rank<'a> {
 }
 
 /// Candidates with the same signature. Their spread is always the same, whatever is selected.
-struct Group<'a> {
-    signature: Signature,
+struct CandidateGroup<'a> {
+    signature: TopologyDomains,
     /// The group's candidates, with the best one last.
-    candidates: Vec<Candidate<'a>>,
+    candidates: Vec<SchedulingCandidate<'a>>,
 }
 
 /// How a domain is represented in the key of a bucket.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Cell {
+enum BucketKeyPart {
     /// The cluster does not have the label.
     Lacking,
     /// For a constraint with few domains: the domain itself.
@@ -48,25 +48,29 @@ enum Cell {
 
 /// Groups with the same spread score. The key contains what the score depends on. So there are far fewer buckets than
 /// clusters, even if a label has a different value on each cluster.
-type Key = Vec<Cell>;
+type BucketKey = Vec<BucketKeyPart>;
 
 /// Groups the candidates into buckets with equal spread scores, so that a pick checks only the best of each bucket.
-pub(crate) struct Pool<'a> {
-    groups: Vec<Group<'a>>,
-    buckets: BTreeMap<Key, BTreeSet<(Rank<'a>, usize)>>,
+pub(crate) struct CandidatePool<'a> {
+    groups: Vec<CandidateGroup<'a>>,
+    buckets: BTreeMap<BucketKey, BTreeSet<(CandidateRank<'a>, usize)>>,
     /// For each constraint that is represented by the number of clusters: the groups of each domain.
     by_domain: Vec<Option<Vec<Vec<usize>>>>,
 }
 
-impl<'a> Pool<'a> {
-    pub(crate) fn new(candidates: Vec<(Signature, Candidate<'a>)>, spread: &Spread<'_>) -> Self {
-        let sizes = spread.sizes();
-        let many = many_domains(&sizes, candidates.len());
-        let mut by_signature: BTreeMap<Signature, Vec<Candidate<'a>>> = BTreeMap::new();
+impl<'a> CandidatePool<'a> {
+    pub(crate) fn new(
+        candidates: Vec<(TopologyDomains, SchedulingCandidate<'a>)>,
+        spread: &TopologySpread<'_>,
+    ) -> Self {
+        let sizes = spread.domains_per_constraint();
+        let many = constraints_keyed_by_count(&sizes, candidates.len());
+        let mut by_signature: BTreeMap<TopologyDomains, Vec<SchedulingCandidate<'a>>> =
+            BTreeMap::new();
         for (signature, candidate) in candidates {
             by_signature.entry(signature).or_default().push(candidate);
         }
-        let mut pool = Pool {
+        let mut pool = CandidatePool {
             groups: Vec::new(),
             buckets: BTreeMap::new(),
             by_domain: many
@@ -84,18 +88,21 @@ impl<'a> Pool<'a> {
                     list.push(number);
                 }
             }
-            pool.groups.push(Group {
+            pool.groups.push(CandidateGroup {
                 signature,
                 candidates,
             });
-            pool.enter(number, spread);
+            pool.add_to_bucket(number, spread);
         }
         pool
     }
 
     /// Takes the best candidate that breaks no hard constraint, and counts it in `spread`. Returns its spread score.
     /// The order is: spread score, affinity score, selected under an earlier policy, larger name.
-    pub(crate) fn take_best(&mut self, spread: &mut Spread<'_>) -> Option<(Candidate<'a>, i32)> {
+    pub(crate) fn take_best(
+        &mut self,
+        spread: &mut TopologySpread<'_>,
+    ) -> Option<(SchedulingCandidate<'a>, i32)> {
         let (_, number, score) = self
             .buckets
             .values()
@@ -116,31 +123,33 @@ impl<'a> Pool<'a> {
             .chain([number])
             .collect();
         for group in &moved {
-            self.leave(*group, spread);
+            self.remove_from_bucket(*group, spread);
         }
         let candidate = self.groups.get_mut(number)?.candidates.pop();
         spread.add(&signature);
         for group in moved {
-            self.enter(group, spread);
+            self.add_to_bucket(group, spread);
         }
         Some((candidate?, score))
     }
 
     /// The remaining candidates.
-    pub(crate) fn rest(self) -> impl Iterator<Item = (Signature, Vec<Candidate<'a>>)> {
+    pub(crate) fn into_remaining(
+        self,
+    ) -> impl Iterator<Item = (TopologyDomains, Vec<SchedulingCandidate<'a>>)> {
         self.groups
             .into_iter()
             .map(|group| (group.signature, group.candidates))
     }
 
-    fn enter(&mut self, number: usize, spread: &Spread<'_>) {
-        if let Some((key, entry)) = self.place(number, spread) {
+    fn add_to_bucket(&mut self, number: usize, spread: &TopologySpread<'_>) {
+        if let Some((key, entry)) = self.bucket_key_and_entry(number, spread) {
             self.buckets.entry(key).or_default().insert(entry);
         }
     }
 
-    fn leave(&mut self, number: usize, spread: &Spread<'_>) {
-        if let Some((key, entry)) = self.place(number, spread)
+    fn remove_from_bucket(&mut self, number: usize, spread: &TopologySpread<'_>) {
+        if let Some((key, entry)) = self.bucket_key_and_entry(number, spread)
             && let Some(bucket) = self.buckets.get_mut(&key)
         {
             bucket.remove(&entry);
@@ -151,15 +160,21 @@ impl<'a> Pool<'a> {
     }
 
     /// The bucket of a group, and its entry there; none if the group is empty.
-    fn place(&self, number: usize, spread: &Spread<'_>) -> Option<(Key, (Rank<'a>, usize))> {
+    fn bucket_key_and_entry(
+        &self,
+        number: usize,
+        spread: &TopologySpread<'_>,
+    ) -> Option<(BucketKey, (CandidateRank<'a>, usize))> {
         let group = self.groups.get(number)?;
         let best = group.candidates.last()?;
         let cells = group.signature.iter().zip(&self.by_domain).enumerate();
         let key = cells
             .map(|(constraint, (domain, many))| match (domain, many) {
-                (None, _) => Cell::Lacking,
-                (Some(domain), None) => Cell::Domain(*domain),
-                (Some(domain), Some(_)) => Cell::Holds(spread.count(constraint, *domain)),
+                (None, _) => BucketKeyPart::Lacking,
+                (Some(domain), None) => BucketKeyPart::Domain(*domain),
+                (Some(domain), Some(_)) => {
+                    BucketKeyPart::Holds(spread.clusters_in_domain(constraint, *domain))
+                }
             })
             .collect();
         Some((key, (best.rank, number)))
@@ -169,7 +184,7 @@ impl<'a> Pool<'a> {
 /// Which constraints are represented by the number of clusters in their domains: all except the smallest ones, whose
 /// domains together make at most about √n buckets. Selecting a cluster changes the bucket of all clusters in its
 /// domain. The other constraints have so many domains that this affects only few clusters.
-fn many_domains(sizes: &[usize], candidates: usize) -> Vec<bool> {
+fn constraints_keyed_by_count(sizes: &[usize], candidates: usize) -> Vec<bool> {
     const FEWEST: usize = 16;
     let limit = candidates.isqrt().max(FEWEST);
     let mut order: Vec<usize> = (0..sizes.len()).collect();

@@ -40,12 +40,19 @@ impl<'a> Property<'a> {
     }
 
     /// The cluster's value; `Ok(None)` if it has none.
-    pub(crate) fn of(self, cluster: &ClusterView<'_>) -> Result<Option<Quantity>, String> {
+    pub(crate) fn value_for_cluster(
+        self,
+        cluster: &ClusterView<'_>,
+    ) -> Result<Option<Quantity>, String> {
         let usage = cluster.usage;
         let text = match self {
-            Self::Total(name) => amount(usage.and_then(|u| u.capacity.as_ref()), name),
-            Self::Allocatable(name) => amount(usage.and_then(|u| u.allocatable.as_ref()), name),
-            Self::Available(name) => amount(usage.and_then(|u| u.available.as_ref()), name),
+            Self::Total(name) => resource_quantity(usage.and_then(|u| u.capacity.as_ref()), name),
+            Self::Allocatable(name) => {
+                resource_quantity(usage.and_then(|u| u.allocatable.as_ref()), name)
+            }
+            Self::Available(name) => {
+                resource_quantity(usage.and_then(|u| u.available.as_ref()), name)
+            }
             Self::Custom(name) => cluster.properties.get(name).map(|p| p.value.as_str()),
         };
         text.map(Quantity::parse)
@@ -54,13 +61,16 @@ impl<'a> Property<'a> {
     }
 }
 
-fn amount<'a>(all: Option<&'a BTreeMap<String, Text>>, resource: &str) -> Option<&'a str> {
+fn resource_quantity<'a>(
+    all: Option<&'a BTreeMap<String, Text>>,
+    resource: &str,
+) -> Option<&'a str> {
     all?.get(resource).map(|Text(text)| text.as_str())
 }
 
 /// A comparison with a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Comparison {
+enum ComparisonOperator {
     Gt,
     Ge,
     Eq,
@@ -71,27 +81,27 @@ enum Comparison {
 
 /// A validated requirement of a property selector.
 #[derive(Clone, Debug)]
-pub(crate) struct Test<'a> {
+pub(crate) struct PropertyRequirement<'a> {
     name: &'a str,
     property: Property<'a>,
-    comparison: Comparison,
+    comparison: ComparisonOperator,
     value: Quantity,
     /// The operator as written in the policy.
     operator: &'a str,
     text: &'a str,
 }
 
-impl<'a> Test<'a> {
+impl<'a> PropertyRequirement<'a> {
     pub(crate) fn new(requirement: &'a PropertySelectorRequirement) -> Result<Self, String> {
         let name = requirement.name.as_str();
         let property = Property::parse(name)?;
         let comparison = match requirement.operator.as_str() {
-            "Gt" => Comparison::Gt,
-            "Ge" => Comparison::Ge,
-            "Eq" => Comparison::Eq,
-            "Ne" => Comparison::Ne,
-            "Lt" => Comparison::Lt,
-            "Le" => Comparison::Le,
+            "Gt" => ComparisonOperator::Gt,
+            "Ge" => ComparisonOperator::Ge,
+            "Eq" => ComparisonOperator::Eq,
+            "Ne" => ComparisonOperator::Ne,
+            "Lt" => ComparisonOperator::Lt,
+            "Le" => ComparisonOperator::Le,
             other => {
                 return Err(format!(
                     "test of property {name:?} has operator {other:?}; use Gt, Ge, Eq, Ne, Lt or Le"
@@ -103,7 +113,7 @@ impl<'a> Test<'a> {
         };
         let value = Quantity::parse(text)
             .map_err(|error| format!("test of property {name:?}: value {text:?} {error}"))?;
-        Ok(Test {
+        Ok(PropertyRequirement {
             name,
             property,
             comparison,
@@ -114,28 +124,28 @@ impl<'a> Test<'a> {
     }
 
     /// Whether the cluster passes. A missing property does not pass.
-    pub(crate) fn holds(&self, cluster: &ClusterView<'_>) -> Result<bool, String> {
+    pub(crate) fn matches_cluster(&self, cluster: &ClusterView<'_>) -> Result<bool, String> {
         let observed = self
             .property
-            .of(cluster)
+            .value_for_cluster(cluster)
             .map_err(|error| format!("property {:?}: {error}", self.name))?;
         Ok(observed.is_some_and(|observed| self.accepts(observed)))
     }
 
     fn accepts(&self, observed: Quantity) -> bool {
         match self.comparison {
-            Comparison::Gt => observed > self.value,
-            Comparison::Ge => observed >= self.value,
-            Comparison::Eq => observed == self.value,
-            Comparison::Ne => observed != self.value,
-            Comparison::Lt => observed < self.value,
-            Comparison::Le => observed <= self.value,
+            ComparisonOperator::Gt => observed > self.value,
+            ComparisonOperator::Ge => observed >= self.value,
+            ComparisonOperator::Eq => observed == self.value,
+            ComparisonOperator::Ne => observed != self.value,
+            ComparisonOperator::Lt => observed < self.value,
+            ComparisonOperator::Le => observed <= self.value,
         }
     }
 
     /// Whether some value passes both tests.
-    fn agrees(&self, other: &Self) -> bool {
-        use Comparison::{Eq, Ge, Gt, Le, Lt, Ne};
+    fn is_compatible_with(&self, other: &Self) -> bool {
+        use ComparisonOperator::{Eq, Ge, Gt, Le, Lt, Ne};
         match (self.comparison, other.comparison) {
             (Eq, _) => other.accepts(self.value),
             (_, Eq) => self.accepts(other.value),
@@ -148,26 +158,27 @@ impl<'a> Test<'a> {
     }
 
     /// The value that passes both tests, if there is exactly one.
-    fn pins(&self, other: &Self) -> Option<Quantity> {
+    fn only_common_value(&self, other: &Self) -> Option<Quantity> {
         let ends = (self.comparison, other.comparison);
         let meet = matches!(
             ends,
-            (Comparison::Ge, Comparison::Le) | (Comparison::Le, Comparison::Ge)
+            (ComparisonOperator::Ge, ComparisonOperator::Le)
+                | (ComparisonOperator::Le, ComparisonOperator::Ge)
         );
         (meet && self.value == other.value).then_some(self.value)
     }
 }
 
 /// Explains why no value can pass all tests, if they contradict each other. It names only the first contradiction.
-pub(crate) fn contradiction(tests: &[Test<'_>]) -> Option<String> {
+pub(crate) fn find_contradiction(tests: &[PropertyRequirement<'_>]) -> Option<String> {
     tests.iter().enumerate().find_map(|(index, one)| {
         let of_it = || tests.iter().filter(|test| test.name == one.name);
         let mut later = tests.iter().skip(index + 1).filter(|t| t.name == one.name);
-        let faults: Vec<&Test<'_>> = later.find_map(|other| {
-            if !one.agrees(other) {
+        let faults: Vec<&PropertyRequirement<'_>> = later.find_map(|other| {
+            if !one.is_compatible_with(other) {
                 return Some(vec![one, other]);
             }
-            let value = one.pins(other)?;
+            let value = one.only_common_value(other)?;
             let hole = of_it().find(|test| !test.accepts(value))?;
             Some(vec![one, other, hole])
         })?;

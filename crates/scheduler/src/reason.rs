@@ -18,7 +18,7 @@ pub(crate) fn score(affinity: i32, spread: i32) -> ClusterScore {
     }
 }
 
-fn parts(score: ClusterScore) -> (i32, i32) {
+fn affinity_and_spread_scores(score: ClusterScore) -> (i32, i32) {
     (
         score.affinity_score.unwrap_or_default(),
         score.topology_spread_score.unwrap_or_default(),
@@ -26,8 +26,8 @@ fn parts(score: ClusterScore) -> (i32, i32) {
 }
 
 /// The decision for a cluster that PickAll or PickN selected.
-pub(crate) fn picked(cluster: &str, cluster_score: ClusterScore) -> ClusterDecision {
-    let (affinity, spread) = parts(cluster_score);
+pub(crate) fn picked_decision(cluster: &str, cluster_score: ClusterScore) -> ClusterDecision {
+    let (affinity, spread) = affinity_and_spread_scores(cluster_score);
     ClusterDecision {
         cluster_name: cluster.to_owned(),
         selected: true,
@@ -39,7 +39,7 @@ pub(crate) fn picked(cluster: &str, cluster_score: ClusterScore) -> ClusterDecis
 }
 
 /// The decision for a cluster that PickFixed selected.
-pub(crate) fn picked_by_name(cluster: &str) -> ClusterDecision {
+pub(crate) fn picked_by_name_decision(cluster: &str) -> ClusterDecision {
     ClusterDecision {
         cluster_name: cluster.to_owned(),
         selected: true,
@@ -53,7 +53,10 @@ pub(crate) fn picked_by_name(cluster: &str) -> ClusterDecision {
 /// The decision for a selected cluster with a short reason, for the status of a placement.
 #[must_use]
 pub fn with_short_reason(decision: &ClusterDecision) -> ClusterDecision {
-    let reason = match decision.cluster_score.map_or((0, 0), parts) {
+    let reason = match decision
+        .cluster_score
+        .map_or((0, 0), affinity_and_spread_scores)
+    {
         (0, 0) => "Picked by policy".to_owned(),
         (affinity, spread) => {
             format!("Picked with affinity score {affinity}, topology spread score {spread}")
@@ -67,7 +70,7 @@ pub fn with_short_reason(decision: &ClusterDecision) -> ClusterDecision {
 }
 
 /// The cluster is eligible, but others have a higher score.
-pub(crate) fn outscored(cluster: &str, affinity: i32, spread: i32) -> ClusterDecision {
+pub(crate) fn outscored_decision(cluster: &str, affinity: i32, spread: i32) -> ClusterDecision {
     ClusterDecision {
         cluster_name: cluster.to_owned(),
         selected: false,
@@ -78,7 +81,7 @@ pub(crate) fn outscored(cluster: &str, affinity: i32, spread: i32) -> ClusterDec
     }
 }
 
-fn unselected(cluster: &str, reason: String) -> ClusterDecision {
+fn unselected_decision(cluster: &str, reason: String) -> ClusterDecision {
     ClusterDecision {
         cluster_name: cluster.to_owned(),
         selected: false,
@@ -88,21 +91,21 @@ fn unselected(cluster: &str, reason: String) -> ClusterDecision {
 }
 
 /// A filter rejects the cluster.
-pub(crate) fn filtered(cluster: &str, why: &str) -> ClusterDecision {
-    unselected(cluster, format!("{UNSCHEDULABLE}, {why}"))
+pub(crate) fn filtered_decision(cluster: &str, why: &str) -> ClusterDecision {
+    unselected_decision(cluster, format!("{UNSCHEDULABLE}, {why}"))
 }
 
 /// PickFixed names the cluster, but it can't get resources now.
-pub(crate) fn not_eligible(cluster: &str, why: Ineligible) -> ClusterDecision {
-    unselected(
+pub(crate) fn not_eligible_decision(cluster: &str, why: Ineligible) -> ClusterDecision {
+    unselected_decision(
         cluster,
         format!("cluster \"{cluster}\" can't take resources yet: {why}"),
     )
 }
 
 /// PickFixed names the cluster, but it is not in the fleet.
-pub(crate) fn not_found(cluster: &str) -> ClusterDecision {
-    unselected(
+pub(crate) fn not_found_decision(cluster: &str) -> ClusterDecision {
+    unselected_decision(
         cluster,
         format!("cluster \"{cluster}\" is named by the policy but is not in the fleet"),
     )
@@ -113,13 +116,13 @@ pub(crate) const NAMESPACES_MISSING: &str =
     "cluster has not reported its namespaces, so the placement's namespace may be missing";
 pub(crate) const UNHEALTHY: &str = "cluster is unhealthy";
 
-pub(crate) fn namespace_absent(namespace: &str) -> String {
+pub(crate) fn missing_namespace_message(namespace: &str) -> String {
     format!(
         "cluster does not have the placement's namespace {namespace:?}; place the namespace first"
     )
 }
 
-pub(crate) fn taint(taint: &Taint) -> String {
+pub(crate) fn untolerated_taint_message(taint: &Taint) -> String {
     let value = taint.value.as_deref().unwrap_or_default();
     format!(
         "taint {{key: {:?}, value: {value:?}, effect: {:?}}} is not tolerated",
@@ -127,7 +130,7 @@ pub(crate) fn taint(taint: &Taint) -> String {
     )
 }
 
-pub(crate) fn topology(constraint: &TopologySpreadConstraint) -> String {
+pub(crate) fn spread_violation_message(constraint: &TopologySpreadConstraint) -> String {
     format!(
         "cluster would break the topology spread constraint on {:?} (max skew {})",
         constraint.topology_key,
@@ -136,20 +139,20 @@ pub(crate) fn topology(constraint: &TopologySpreadConstraint) -> String {
 }
 
 /// Exactly KubeFleet's text, so that a hub that takes over from KubeFleet does not rewrite its snapshots.
-pub(crate) fn fulfilled(found: usize) -> String {
+pub(crate) fn fulfilled_message(found: usize) -> String {
     format!(
         "found all cluster needed as specified by the scheduling policy, found {found} cluster(s)"
     )
 }
 
-pub(crate) fn unfulfilled(found: usize, wanted: usize) -> String {
+pub(crate) fn unfulfilled_message(found: usize, wanted: usize) -> String {
     format!(
         "could not find all clusters needed as specified by the scheduling policy, found {found} of {}",
         text::count(wanted, "cluster")
     )
 }
 
-pub(crate) fn number_missing(found: usize) -> String {
+pub(crate) fn missing_cluster_count_message(found: usize) -> String {
     format!(
         "the policy PickN has no valid numberOfClusters, so set one; the {} selected so far {} kept",
         text::count(found, "cluster"),

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use windlass_api::placement::PlacementType;
 
-use crate::context::{Context, Fit};
-use crate::decision::{Fulfilment, Schedule};
+use crate::context::{FilterResult, SchedulingContext};
+use crate::decision::{PolicyFulfilment, Schedule};
 use crate::pick_n;
 use crate::reason;
 use crate::view::SchedulingView;
@@ -14,7 +14,7 @@ use crate::view::SchedulingView;
 /// Selects the clusters of a placement.
 #[must_use]
 pub fn schedule(view: &SchedulingView<'_>, now: Timestamp) -> Schedule {
-    let context = Context::new(view, now);
+    let context = SchedulingContext::new(view, now);
     let mut schedule = match view.policy.and_then(|p| p.placement_type) {
         None | Some(PlacementType::PickAll) => pick_all(&context),
         Some(PlacementType::PickN) => pick_n::pick_n(&context),
@@ -26,34 +26,39 @@ pub fn schedule(view: &SchedulingView<'_>, now: Timestamp) -> Schedule {
 }
 
 /// All clusters that pass the filters, or have passed them earlier under this policy.
-fn pick_all(context: &Context<'_>) -> Schedule {
+fn pick_all(context: &SchedulingContext<'_>) -> Schedule {
     let mut selected = Vec::new();
     let mut unselected = Vec::new();
     for cluster in &context.clusters {
-        if let Some(binding) = context.selecting(cluster.name).filter(|b| b.current_policy) {
-            selected.push(reason::picked(
+        if let Some(binding) = context
+            .selecting_binding(cluster.name)
+            .filter(|b| b.current_policy)
+        {
+            selected.push(reason::picked_decision(
                 cluster.name,
                 binding.score.unwrap_or_default(),
             ));
             continue;
         }
-        match context.fit(cluster) {
-            Fit::Fits(_) => selected.push(reason::picked(cluster.name, reason::score(0, 0))),
-            Fit::Paused(_) if context.is_placed_on(cluster.name) => {
-                selected.push(reason::picked(cluster.name, reason::score(0, 0)));
+        match context.run_filters(cluster) {
+            FilterResult::Fits(_) => {
+                selected.push(reason::picked_decision(cluster.name, reason::score(0, 0)))
             }
-            Fit::Paused(why) | Fit::Unfit(why) => {
-                unselected.push(reason::filtered(cluster.name, &why));
+            FilterResult::Paused(_) if context.is_placed_on(cluster.name) => {
+                selected.push(reason::picked_decision(cluster.name, reason::score(0, 0)));
+            }
+            FilterResult::Paused(why) | FilterResult::Unfit(why) => {
+                unselected.push(reason::filtered_decision(cluster.name, &why));
             }
         }
     }
     let found = selected.len();
-    Schedule::new(selected, unselected, Fulfilment::of(found, found))
+    Schedule::new(selected, unselected, PolicyFulfilment::of(found, found))
 }
 
 /// The named clusters that exist and are eligible, or already have the placement. Taints and affinity don't matter.
 /// An empty list is fulfilled without any cluster.
-fn pick_fixed(context: &Context<'_>) -> Schedule {
+fn pick_fixed(context: &SchedulingContext<'_>) -> Schedule {
     let names: BTreeSet<&str> = context
         .policy
         .and_then(|p| p.cluster_names.as_deref())
@@ -66,18 +71,18 @@ fn pick_fixed(context: &Context<'_>) -> Schedule {
     let mut missing = Vec::new();
     for name in &names {
         let Some(cluster) = context.cluster(name) else {
-            missing.push(reason::not_found(name));
+            missing.push(reason::not_found_decision(name));
             continue;
         };
         match context.eligibility(cluster) {
-            Ok(_) => selected.push(reason::picked_by_name(name)),
+            Ok(_) => selected.push(reason::picked_by_name_decision(name)),
             Err(why) if why.is_passing() && context.is_placed_on(name) => {
-                selected.push(reason::picked_by_name(name));
+                selected.push(reason::picked_by_name_decision(name));
             }
-            Err(why) => ineligible.push(reason::not_eligible(name, why)),
+            Err(why) => ineligible.push(reason::not_eligible_decision(name, why)),
         }
     }
     ineligible.append(&mut missing);
-    let fulfilment = Fulfilment::of(selected.len(), names.len());
+    let fulfilment = PolicyFulfilment::of(selected.len(), names.len());
     Schedule::new(selected, ineligible, fulfilment)
 }

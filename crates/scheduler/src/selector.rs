@@ -95,7 +95,7 @@ impl<'a> Selector<'a> {
     pub fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
         let label = |key: &str| labels.get(key).map(String::as_str);
         self.labels.is_none_or(|wanted| has_labels(wanted, label))
-            && self.requirements.iter().all(|r| r.holds(label))
+            && self.requirements.iter().all(|r| r.matches_labels(label))
     }
 }
 
@@ -121,7 +121,7 @@ impl<'a> Requirement<'a> {
         }
     }
 
-    fn holds<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
+    fn matches_labels<'l>(&self, label: impl Fn(&str) -> Option<&'l str>) -> bool {
         let is_in = |key, values: &[String]| {
             label(key).is_some_and(|value| values.iter().any(|it| it == value))
         };
@@ -155,7 +155,7 @@ pub fn selects<'l>(selector: &LabelSelector, label: impl Fn(&str) -> Option<&'l 
         .match_labels
         .iter()
         .all(|wanted| has_labels(wanted, &label))
-        && expressions.all(|it| Requirement::new(it).is_ok_and(|it| it.holds(&label)))
+        && expressions.all(|it| Requirement::new(it).is_ok_and(|it| it.matches_labels(&label)))
 }
 
 /// As [`selects`], for `matchLabels` or the selector of a Service.

@@ -12,14 +12,14 @@ const VIOLATION: i32 = -1000;
 
 /// The domain of a cluster for each constraint; `None` if the cluster does not have the label. Clusters with the same
 /// signature are equivalent for the spread.
-pub(crate) type Signature = Vec<Option<usize>>;
+pub(crate) type TopologyDomains = Vec<Option<usize>>;
 
 /// How many clusters of the placement are in each domain. This is updated while clusters are selected.
-pub(crate) struct Spread<'a> {
-    constraints: Vec<Constraint<'a>>,
+pub(crate) struct TopologySpread<'a> {
+    constraints: Vec<SpreadConstraint<'a>>,
 }
 
-struct Constraint<'a> {
+struct SpreadConstraint<'a> {
     spec: &'a TopologySpreadConstraint,
     max_skew: i32,
     hard: bool,
@@ -31,13 +31,13 @@ struct Constraint<'a> {
 
 /// The counts that determine the skew. With only one domain, `second` is `None`.
 #[derive(Clone, Copy)]
-struct Extremes {
+struct DomainCountExtremes {
     smallest: i32,
     second: Option<i32>,
     largest: i32,
 }
 
-impl<'a> Spread<'a> {
+impl<'a> TopologySpread<'a> {
     /// The domains come from all clusters in the fleet that are not leaving, even if a domain contains no cluster of
     /// the placement, or can't get one.
     pub(crate) fn new(
@@ -46,12 +46,12 @@ impl<'a> Spread<'a> {
     ) -> Self {
         let constraints = constraints
             .iter()
-            .map(|spec| Constraint::new(spec, clusters))
+            .map(|spec| SpreadConstraint::new(spec, clusters))
             .collect();
-        Spread { constraints }
+        TopologySpread { constraints }
     }
 
-    pub(crate) fn signature(&self, cluster: &ClusterView<'_>) -> Signature {
+    pub(crate) fn domains_of(&self, cluster: &ClusterView<'_>) -> TopologyDomains {
         self.constraints
             .iter()
             .map(|c| {
@@ -62,31 +62,31 @@ impl<'a> Spread<'a> {
     }
 
     /// Counts a selected cluster in its domains.
-    pub(crate) fn add(&mut self, signature: &Signature) {
+    pub(crate) fn add(&mut self, signature: &TopologyDomains) {
         for (constraint, domain) in self.constraints.iter_mut().zip(signature) {
             if let Some(domain) = *domain {
-                constraint.shift(domain, 1);
+                constraint.adjust_count(domain, 1);
             }
         }
     }
 
     /// Removes a dropped cluster from the counts of its domains.
-    pub(crate) fn remove(&mut self, signature: &Signature) {
+    pub(crate) fn remove(&mut self, signature: &TopologyDomains) {
         for (constraint, domain) in self.constraints.iter_mut().zip(signature) {
             if let Some(domain) = *domain {
-                constraint.shift(domain, -1);
+                constraint.adjust_count(domain, -1);
             }
         }
     }
 
     /// Whether there is a hard constraint.
-    pub(crate) fn is_hard(&self) -> bool {
+    pub(crate) fn has_hard_constraint(&self) -> bool {
         self.constraints.iter().any(|constraint| constraint.hard)
     }
 
     /// The unevenness of the hard constraints without one cluster of this signature: first by how much the skews
     /// exceed the allowed ones, then the skews themselves, each as a sum.
-    pub(crate) fn without(&self, signature: &Signature) -> (i32, i32) {
+    pub(crate) fn skew_without_cluster(&self, signature: &TopologyDomains) -> (i32, i32) {
         let mut sums = (0_i32, 0_i32);
         let pairs = self.constraints.iter().zip(signature);
         for (constraint, domain) in pairs.filter(|(constraint, _)| constraint.hard) {
@@ -98,12 +98,12 @@ impl<'a> Spread<'a> {
     }
 
     /// Number of domains of each constraint.
-    pub(crate) fn sizes(&self) -> Vec<usize> {
+    pub(crate) fn domains_per_constraint(&self) -> Vec<usize> {
         self.constraints.iter().map(|c| c.counts.len()).collect()
     }
 
     /// Number of clusters in a domain of the constraint with this number.
-    pub(crate) fn count(&self, constraint: usize, domain: usize) -> i32 {
+    pub(crate) fn clusters_in_domain(&self, constraint: usize, domain: usize) -> i32 {
         self.constraints
             .get(constraint)
             .and_then(|c| c.counts.get(domain))
@@ -116,13 +116,16 @@ impl<'a> Spread<'a> {
     /// # Errors
     ///
     /// The first DoNotSchedule constraint that it would break.
-    pub(crate) fn score(&self, signature: &Signature) -> Result<i32, &'a TopologySpreadConstraint> {
+    pub(crate) fn score(
+        &self,
+        signature: &TopologyDomains,
+    ) -> Result<i32, &'a TopologySpreadConstraint> {
         let mut score = 0_i32;
         for (constraint, domain) in self.constraints.iter().zip(signature) {
             let Some(count) = domain.and_then(|d| constraint.counts.get(d)) else {
                 continue;
             };
-            let (change, skew) = constraint.extremes().after_adding_to(*count);
+            let (change, skew) = constraint.extremes().skew_after_adding(*count);
             score = score.saturating_add(match (skew > constraint.max_skew, constraint.hard) {
                 (true, true) => return Err(constraint.spec),
                 (true, false) => VIOLATION,
@@ -133,7 +136,7 @@ impl<'a> Spread<'a> {
     }
 }
 
-impl<'a> Constraint<'a> {
+impl<'a> SpreadConstraint<'a> {
     fn new(spec: &'a TopologySpreadConstraint, clusters: &[&'a ClusterView<'a>]) -> Self {
         let mut domains = BTreeMap::new();
         for cluster in clusters.iter().filter(|c| !c.deleting) {
@@ -142,7 +145,7 @@ impl<'a> Constraint<'a> {
                 domains.entry(value.as_str()).or_insert(next);
             }
         }
-        Constraint {
+        SpreadConstraint {
             spec,
             max_skew: spec.max_skew.unwrap_or(1),
             hard: spec
@@ -156,7 +159,7 @@ impl<'a> Constraint<'a> {
     }
 
     /// Changes the count of a domain.
-    fn shift(&mut self, domain: usize, by: i32) {
+    fn adjust_count(&mut self, domain: usize, by: i32) {
         let Some(count) = self.counts.get_mut(domain) else {
             return;
         };
@@ -172,7 +175,7 @@ impl<'a> Constraint<'a> {
 
     /// The skew if a domain had one cluster less.
     fn skew_without(&self, domain: Option<usize>) -> i32 {
-        let Extremes {
+        let DomainCountExtremes {
             smallest, largest, ..
         } = self.extremes();
         let Some(count) = domain.and_then(|domain| self.counts.get(domain)).copied() else {
@@ -193,11 +196,11 @@ impl<'a> Constraint<'a> {
         largest - smallest
     }
 
-    fn extremes(&self) -> Extremes {
+    fn extremes(&self) -> DomainCountExtremes {
         let mut ascending = self.tally.iter();
         let (smallest, shared) = ascending.next().map_or((0, false), |(c, n)| (*c, *n > 1));
         let next = ascending.next().map(|(count, _)| *count);
-        Extremes {
+        DomainCountExtremes {
             smallest,
             second: if shared { Some(smallest) } else { next },
             largest: self.tally.last_key_value().map_or(0, |(count, _)| *count),
@@ -205,7 +208,7 @@ impl<'a> Constraint<'a> {
     }
 }
 
-impl Extremes {
+impl DomainCountExtremes {
     /// How one more cluster in a domain of `count` changes the skew, and the skew after that.
     ///
     /// | Case | change | skew |
@@ -214,7 +217,7 @@ impl Extremes {
     /// | the only smallest | −1 | (largest − smallest) − 1 |
     /// | a largest | +1 | (largest − smallest) + 1 |
     /// | otherwise | 0 | largest − smallest |
-    fn after_adding_to(self, count: i32) -> (i32, i32) {
+    fn skew_after_adding(self, count: i32) -> (i32, i32) {
         let skew = self.largest - self.smallest;
         match self.second {
             None => (1, 1),

@@ -110,7 +110,7 @@ fn remainders_of_different_workloads_land_on_all_clusters() {
 #[test]
 fn the_hash_never_changes() {
     assert_eq!(
-        lot("Deployment.apps/shop/web", "east"),
+        tie_break_hash("Deployment.apps/shop/web", "east"),
         0xa941_0a3d_0739_50c5
     );
 }
@@ -155,7 +155,7 @@ fn one_by_one(workload: &str, total: u32, clusters: &[(&str, Quota)]) -> Vec<u32
     for _ in 0..total {
         let all = || (0..clusters.len()).map(|at| (at, clusters[at].1, counts[at]));
         let open = || all().filter(|(_, quota, count)| *count < quota.max);
-        let lot = |at: usize| lot(workload, clusters[at].0);
+        let lot = |at: usize| tie_break_hash(workload, clusters[at].0);
         let needy = open().filter(|(_, quota, count)| *count < quota.min);
         let needy = needy
             .min_by_key(|(at, quota, count)| (*count, quota.tier, Reverse(quota.weight), lot(*at)));

@@ -3,7 +3,7 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 
 /// The parts between the commas that are outside of parentheses.
-pub fn terms(text: &str) -> impl Iterator<Item = &str> {
+pub fn split_terms(text: &str) -> impl Iterator<Item = &str> {
     let mut is_in_list = false;
     let is_separator = move |c: char| {
         is_in_list = c == '(' || (is_in_list && c != ')');
@@ -17,15 +17,15 @@ pub fn terms(text: &str) -> impl Iterator<Item = &str> {
 /// # Errors
 /// The first term that is malformed.
 pub fn parse(text: &str) -> Result<LabelSelector, &str> {
-    let terms = terms(text).filter(|term| !term.is_empty());
-    let expressions = terms.map(|term| requirement(term).ok_or(term));
+    let terms = split_terms(text).filter(|term| !term.is_empty());
+    let expressions = terms.map(|term| parse_requirement(term).ok_or(term));
     Ok(LabelSelector {
         match_expressions: Some(expressions.collect::<Result<_, _>>()?),
         match_labels: None,
     })
 }
 
-fn requirement(term: &str) -> Option<LabelSelectorRequirement> {
+fn parse_requirement(term: &str) -> Option<LabelSelectorRequirement> {
     let (key, operator, values) = if let Some((head, list)) = term.split_once('(') {
         let (key, operator) = match head.split_whitespace().collect::<Vec<_>>()[..] {
             [key, "in"] => (key, "In"),

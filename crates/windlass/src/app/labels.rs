@@ -9,7 +9,7 @@ use windlass_scheduler::selector::syntax;
 /// The selector as the API has it, with `matchLabels` where that is possible.
 pub fn selector(text: &str) -> Result<Value, String> {
     // An unset variable in a script must not select more clusters.
-    if syntax::terms(text).any(str::is_empty) {
+    if syntax::split_terms(text).any(str::is_empty) {
         return Err(USAGE.to_owned());
     }
     let parsed = syntax::parse(text).map_err(|_| USAGE)?;
