@@ -8,17 +8,17 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 
-use crate::kinds::{Lookup, text};
-use crate::refusal::Refusal;
-use crate::state::{At, State, Token, uid};
-use crate::store::Place;
+use crate::kinds::{JsonObjectExt, text};
+use crate::refusal::StatusError;
+use crate::state::{RequestTarget, ServerState, ServiceAccountToken, random_uid};
+use crate::store::StorageKey;
 
 /// The default lifetime of a token, in seconds.
 const LIFE: i64 = 3600;
 
-impl State {
+impl ServerState {
     /// Issues a token for the ServiceAccount whose UID is `account`. Without `seconds`, the token never expires.
-    fn issue(
+    fn issue_token(
         &mut self,
         namespace: &str,
         name: &str,
@@ -29,7 +29,7 @@ impl State {
         let expires =
             seconds.and_then(|seconds| now.checked_add(SignedDuration::from_secs(seconds)).ok());
         let mut claims = json!({
-            "iss": "https://kubernetes.default.svc", "iat": now.as_second(), "jti": uid(),
+            "iss": "https://kubernetes.default.svc", "iat": now.as_second(), "jti": random_uid(),
             "sub": format!("system:serviceaccount:{namespace}:{name}"),
         });
         if let Some(expires) = expires {
@@ -44,7 +44,7 @@ impl State {
         );
         self.tokens.insert(
             token.clone(),
-            Token {
+            ServiceAccountToken {
                 user: format!("system:serviceaccount:{namespace}:{name}"),
                 account: account.to_owned(),
                 expires,
@@ -54,12 +54,16 @@ impl State {
     }
 
     /// Answers a TokenRequest.
-    pub(crate) fn token(&mut self, at: &At<'_>, request: &Value) -> Result<Value, Refusal> {
+    pub(crate) fn handle_token_request(
+        &mut self,
+        at: &RequestTarget<'_>,
+        request: &Value,
+    ) -> Result<Value, StatusError> {
         let account = text(self.read(at)?, "/metadata/uid").to_owned();
         let seconds = request["spec"]["expirationSeconds"]
             .as_i64()
             .unwrap_or(LIFE);
-        let (token, expires) = self.issue(at.namespace, at.name, &account, Some(seconds));
+        let (token, expires) = self.issue_token(at.namespace, at.name, &account, Some(seconds));
         let mut answer = request.clone();
         answer["apiVersion"] = json!("authentication.k8s.io/v1");
         answer["kind"] = json!("TokenRequest");
@@ -73,8 +77,12 @@ impl State {
     }
 
     /// Writes a non-expiring token into a Secret of type `kubernetes.io/service-account-token`, unless it has one.
-    pub(crate) fn reconcile_token(&mut self, place: &Place) {
-        let Some(secret) = self.store.at(&place.resource, &place.key).map(Arc::clone) else {
+    pub(crate) fn reconcile_token(&mut self, place: &StorageKey) {
+        let Some(secret) = self
+            .store
+            .get_by_resource(&place.resource, &place.key)
+            .map(Arc::clone)
+        else {
             return;
         };
         if secret.field("/data/token").is_some() {
@@ -86,18 +94,18 @@ impl State {
             .unwrap_or_default();
         let account = self
             .store
-            .at("serviceaccounts", &format!("{namespace}/{name}"));
+            .get_by_resource("serviceaccounts", &format!("{namespace}/{name}"));
         let Some(account) = account.map(|account| text(account, "/metadata/uid").to_owned()) else {
             return;
         };
-        let (token, _) = self.issue(namespace, name, &account, None);
+        let (token, _) = self.issue_token(namespace, name, &account, None);
         let data = [
             ("token", token.as_str()),
             ("namespace", namespace),
             ("ca.crt", ""),
         ];
 
-        self.change(place, "", |secret| {
+        self.update_as_controller(place, "", |secret| {
             for (key, value) in data {
                 secret["data"][key] = json!(STANDARD.encode(value));
             }
@@ -105,7 +113,7 @@ impl State {
     }
 
     /// Returns the token's user. Returns `None` if the token is unknown or expired, or its ServiceAccount was deleted.
-    pub(crate) fn user(&self, token: &str) -> Option<String> {
+    pub(crate) fn authenticate_token(&self, token: &str) -> Option<String> {
         let found = self.tokens.get(token);
         let found = found.filter(|token| {
             token.expires.is_none_or(|expires| expires > clock::now())

@@ -6,7 +6,7 @@ use crate::call::{Path, Query};
 use crate::kinds::text;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Action {
+pub(crate) struct RequestAttributes {
     pub(crate) verb: String,
     pub(crate) group: String,
     /// The resource name, with any subresource, as in `pods/log`.
@@ -15,7 +15,7 @@ pub(crate) struct Action {
     pub(crate) name: String,
 }
 
-impl Action {
+impl RequestAttributes {
     /// Builds the attributes of a request. `verb` is a letter from [`crate::call::verb`].
     pub(crate) fn of(verb: char, path: &Path) -> Self {
         let verb = match verb {
@@ -47,7 +47,7 @@ impl Action {
     }
 
     /// A list or watch that selects one name is authorized for that name.
-    pub(crate) fn selecting(mut self, query: &Query) -> Self {
+    pub(crate) fn with_selected_name(mut self, query: &Query) -> Self {
         let mut terms = query.text("fieldSelector").split(',');
         let name = terms.find_map(|term| term.strip_prefix("metadata.name="));
         if let Some(name) = name.filter(|_| matches!(&*self.verb, "list" | "watch")) {
@@ -57,7 +57,7 @@ impl Action {
     }
 
     /// Reads the `resourceAttributes` of a SubjectAccessReview.
-    pub(crate) fn asked(attributes: &Value) -> Self {
+    pub(crate) fn from_access_review(attributes: &Value) -> Self {
         let word = |field: &str| text(attributes, field).to_owned();
         Self {
             verb: word("/verb"),

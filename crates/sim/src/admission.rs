@@ -9,16 +9,16 @@ use kube_cel::cel::{Context, Program, Value as Cel, to_value};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use crate::kinds::{Lookup, text};
-use crate::refusal::Refusal;
+use crate::kinds::{JsonObjectExt, text};
+use crate::refusal::StatusError;
 use crate::roles::groups;
-use crate::state::{At, State};
+use crate::state::{RequestTarget, ServerState};
 
 const POLICIES: &str = "validatingadmissionpolicies.admissionregistration.k8s.io";
 const BINDINGS: &str = "validatingadmissionpolicybindings.admissionregistration.k8s.io";
 
 /// The request that a policy validates.
-pub(crate) struct Review<'a> {
+pub(crate) struct AdmissionRequest<'a> {
     /// `CREATE`, `UPDATE` or `DELETE`.
     pub(crate) operation: &'a str,
     pub(crate) user: &'a str,
@@ -31,7 +31,7 @@ pub(crate) struct Review<'a> {
 static KNOWN: LazyLock<Mutex<HashMap<String, Option<Arc<Program>>>>> =
     LazyLock::new(Mutex::default);
 
-fn program(expression: &str) -> Option<Arc<Program>> {
+fn compile_cel(expression: &str) -> Option<Arc<Program>> {
     let mut known = KNOWN.lock();
     if let Some(program) = known.get(expression) {
         return program.clone();
@@ -46,12 +46,12 @@ fn program(expression: &str) -> Option<Arc<Program>> {
 }
 
 /// Returns `None` if the expression fails to compile or to run.
-fn evaluated(context: &Context<'_>, expression: &str) -> Option<Cel> {
-    program(expression)?.execute(context).ok()
+fn evaluate_cel(context: &Context<'_>, expression: &str) -> Option<Cel> {
+    compile_cel(expression)?.execute(context).ok()
 }
 
 /// Whether a policy's resource rule matches the request.
-fn names(rule: &Value, at: &At<'_>, operation: &str) -> bool {
+fn rule_matches(rule: &Value, at: &RequestTarget<'_>, operation: &str) -> bool {
     let resource = match at.subresource {
         "" => at.kind.plural.clone(),
         subresource => format!("{}/{subresource}", at.kind.plural),
@@ -66,11 +66,17 @@ fn names(rule: &Value, at: &At<'_>, operation: &str) -> bool {
         && has("resources", &resource)
 }
 
-impl State {
+impl ServerState {
     /// Rejects a request that violates a policy whose binding has the Deny action.
-    pub(crate) fn review(&self, at: &At<'_>, review: &Review<'_>) -> Result<(), Refusal> {
+    pub(crate) fn enforce_admission_policies(
+        &self,
+        at: &RequestTarget<'_>,
+        review: &AdmissionRequest<'_>,
+    ) -> Result<(), StatusError> {
         for (_, binding) in self.store.list(BINDINGS, "") {
-            let policy = self.store.at(POLICIES, text(binding, "/spec/policyName"));
+            let policy = self
+                .store
+                .get_by_resource(POLICIES, text(binding, "/spec/policyName"));
             let denies = binding["spec"]["validationActions"]
                 .items()
                 .any(|action| action == "Deny");
@@ -78,8 +84,8 @@ impl State {
                 continue;
             };
             let mut rules = policy["spec"]["matchConstraints"]["resourceRules"].items();
-            if rules.any(|rule| names(rule, at, review.operation))
-                && let Some(why) = violation(policy, at, review)
+            if rules.any(|rule| rule_matches(rule, at, review.operation))
+                && let Some(why) = denial_message(policy, at, review)
             {
                 let (policy, binding) = (
                     text(policy, "/metadata/name"),
@@ -88,7 +94,7 @@ impl State {
                 let why = format!(
                     "ValidatingAdmissionPolicy '{policy}' with binding '{binding}' denied request: {why}"
                 );
-                return Err(Refusal::denied(at.kind, at.name, &why));
+                return Err(StatusError::denied_by_policy(at.kind, at.name, &why));
             }
         }
         Ok(())
@@ -96,7 +102,11 @@ impl State {
 }
 
 /// Returns the policy's denial message, or `None` if it admits the request.
-fn violation(policy: &Value, at: &At<'_>, review: &Review<'_>) -> Option<String> {
+fn denial_message(
+    policy: &Value,
+    at: &RequestTarget<'_>,
+    review: &AdmissionRequest<'_>,
+) -> Option<String> {
     let mut context = Context::default().with_all();
     let request = json!({
         "operation": review.operation, "name": at.name, "namespace": at.namespace, "subResource": at.subresource,
@@ -114,7 +124,7 @@ fn violation(policy: &Value, at: &At<'_>, review: &Review<'_>) -> Option<String>
     let fails = policy["spec"]["failurePolicy"] != "Ignore";
     let unknown = || fails.then(|| "an expression can't be evaluated".to_owned());
     for condition in policy["spec"]["matchConditions"].items() {
-        match evaluated(&context, text(condition, "/expression")) {
+        match evaluate_cel(&context, text(condition, "/expression")) {
             Some(Cel::Bool(true)) => {}
             Some(_) => return None,
             None => return unknown(),
@@ -122,10 +132,10 @@ fn violation(policy: &Value, at: &At<'_>, review: &Review<'_>) -> Option<String>
     }
     for validation in policy["spec"]["validations"].items() {
         let expression = text(validation, "/expression");
-        match evaluated(&context, expression) {
+        match evaluate_cel(&context, expression) {
             Some(Cel::Bool(true)) => {}
             Some(_) => {
-                let message = match evaluated(&context, text(validation, "/messageExpression")) {
+                let message = match evaluate_cel(&context, text(validation, "/messageExpression")) {
                     Some(Cel::String(message)) => message.to_string(),
                     _ => text(validation, "/message").to_owned(),
                 };

@@ -16,19 +16,19 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, LazyLock};
 
-use crate::kinds::{Kind, Subresource, Version};
-use crate::types::{By, Field, List, Map, Scalar, Type};
+use crate::kinds::{Kind, ServedVersion, Subresource};
+use crate::types::{FieldSchema, ListItemIdentity, ListSchema, MapSchema, Scalar, Type};
 
 /// The contents of `builtin.txt`.
 pub const TEXT: &str = include_str!("builtin.txt");
 
-struct Builtin {
+struct BuiltinCatalog {
     names: Vec<&'static str>,
     types: Vec<Type>,
     kinds: Vec<Arc<Kind>>,
 }
 
-static BUILTIN: LazyLock<Builtin> = LazyLock::new(read);
+static BUILTIN: LazyLock<BuiltinCatalog> = LazyLock::new(parse_catalog);
 
 pub(crate) fn type_at(place: usize) -> &'static Type {
     BUILTIN.types.get(place).unwrap_or(&Type::Any)
@@ -56,12 +56,12 @@ pub(crate) fn find(group: &str, plural: &str) -> Option<&'static Arc<Kind>> {
     named.iter().copied().find(|kind| kind.group == group)
 }
 
-pub(crate) fn name_at(place: usize) -> &'static str {
+pub(crate) fn type_name_at(place: usize) -> &'static str {
     BUILTIN.names.get(place).copied().unwrap_or_default()
 }
 
 /// Finds the type of a built-in kind, or of a `meta.k8s.io` kind such as DeleteOptions.
-pub(crate) fn by_kind(api_version: &str, kind: &str) -> Option<Type> {
+pub(crate) fn type_of_kind(api_version: &str, kind: &str) -> Option<Type> {
     let (group, version) = api_version.split_once('/').unwrap_or(("core", api_version));
     let group = group.split('.').next().unwrap_or_default();
     let names = [
@@ -76,41 +76,44 @@ pub(crate) fn by_kind(api_version: &str, kind: &str) -> Option<Type> {
 }
 
 /// Returns the type of ObjectMeta.
-pub(crate) fn metadata() -> Type {
-    static PLACE: LazyLock<Option<usize>> = LazyLock::new(|| places().remove("meta.v1.ObjectMeta"));
+pub(crate) fn object_meta_type() -> Type {
+    static PLACE: LazyLock<Option<usize>> =
+        LazyLock::new(|| type_indexes().remove("meta.v1.ObjectMeta"));
     PLACE.map_or(Type::Any, Type::Named)
 }
 
-fn names() -> impl Iterator<Item = &'static str> {
+fn type_names() -> impl Iterator<Item = &'static str> {
     let types = TEXT.lines().filter_map(|line| line.strip_prefix("type "));
     types.map(|line| line.split(' ').next().unwrap_or_default())
 }
 
-fn places() -> HashMap<&'static str, usize> {
-    names()
+fn type_indexes() -> HashMap<&'static str, usize> {
+    type_names()
         .enumerate()
         .map(|(place, name)| (name, place))
         .collect()
 }
 
-fn read() -> Builtin {
-    let places = places();
-    let mut types: Vec<Map> = Vec::with_capacity(places.len());
+fn parse_catalog() -> BuiltinCatalog {
+    let places = type_indexes();
+    let mut types: Vec<MapSchema> = Vec::with_capacity(places.len());
     let mut kinds: Vec<Kind> = Vec::new();
     for line in TEXT.lines() {
         if let Some(line) = line.strip_prefix("kind ") {
             add_kind(&mut kinds, line, &places);
         } else if let Some(line) = line.strip_prefix("type ") {
-            types.push(Map {
+            types.push(MapSchema {
                 whole: line.ends_with(" whole"),
-                ..Map::default()
+                ..MapSchema::default()
             });
-        } else if let (Some((name, field)), Some(map)) = (field(line, &places), types.last_mut()) {
+        } else if let (Some((name, field)), Some(map)) =
+            (parse_field(line, &places), types.last_mut())
+        {
             map.fields.insert(name, field);
         }
     }
-    Builtin {
-        names: names().collect(),
+    BuiltinCatalog {
+        names: type_names().collect(),
         types: types
             .into_iter()
             .map(|map| Type::Map(Arc::new(map)))
@@ -135,10 +138,13 @@ fn add_kind(kinds: &mut Vec<Kind>, line: &str, places: &HashMap<&str, usize>) {
     let type_ = rest
         .iter()
         .find_map(|word| places.get(word.strip_prefix("type=")?));
-    let version = Version {
+    let version = ServedVersion {
         verbs: (*verbs).to_owned(),
-        subresources: rest.iter().filter_map(|word| subresource(word)).collect(),
-        ..Version::new(
+        subresources: rest
+            .iter()
+            .filter_map(|word| parse_subresource(word))
+            .collect(),
+        ..ServedVersion::new(
             version,
             type_.map_or(Type::Any, |place| Type::Named(*place)),
         )
@@ -161,7 +167,7 @@ fn add_kind(kinds: &mut Vec<Kind>, line: &str, places: &HashMap<&str, usize>) {
     });
 }
 
-fn subresource(word: &str) -> Option<Subresource> {
+fn parse_subresource(word: &str) -> Option<Subresource> {
     let (name, rest) = word.strip_prefix('/')?.split_once(':')?;
     let (kind, verbs) = rest.rsplit_once(':')?;
     let (kind, at) = kind.split_once('@').unwrap_or((kind, ""));
@@ -175,22 +181,22 @@ fn subresource(word: &str) -> Option<Subresource> {
     })
 }
 
-fn field(line: &str, places: &HashMap<&str, usize>) -> Option<(String, Field)> {
+fn parse_field(line: &str, places: &HashMap<&str, usize>) -> Option<(String, FieldSchema)> {
     let mut words = line.strip_prefix(' ')?.split(' ');
     let (name, expression) = (words.next()?, words.next()?);
     let (mut whole, mut required, mut default, mut number) = (false, false, None, 0);
-    let (mut by, mut patch) = (By::Nothing, None);
+    let (mut by, mut patch) = (ListItemIdentity::Nothing, None);
     for word in words {
         match word {
             "whole" => whole = true,
             "!" => required = true,
-            "set" => by = By::Value,
+            "set" => by = ListItemIdentity::Value,
             "=" => default = Some(serde_json::json!({})),
             _ => {
                 if let Some(json) = word.strip_prefix('=') {
                     default = serde_json::from_str(json).ok();
                 } else if let Some(keys) = word.strip_prefix("by:") {
-                    by = By::Keys(keys.split(',').map(str::to_owned).collect());
+                    by = ListItemIdentity::Keys(keys.split(',').map(str::to_owned).collect());
                 } else if let Some(text) = word.strip_prefix('#') {
                     number = text.parse().unwrap_or_default();
                 } else if let Some(key) = word.strip_prefix("patch:") {
@@ -200,14 +206,14 @@ fn field(line: &str, places: &HashMap<&str, usize>) -> Option<(String, Field)> {
         }
     }
     let of = match expression.strip_prefix('[') {
-        Some(items) => Type::List(Arc::new(List {
-            items: type_of(items.strip_suffix(']')?, places),
+        Some(items) => Type::List(Arc::new(ListSchema {
+            items: parse_type(items.strip_suffix(']')?, places),
             by,
             patch,
         })),
-        None => type_of(expression, places),
+        None => parse_type(expression, places),
     };
-    let field = Field {
+    let field = FieldSchema {
         of,
         whole,
         required,
@@ -217,19 +223,19 @@ fn field(line: &str, places: &HashMap<&str, usize>) -> Option<(String, Field)> {
     Some((name.to_owned(), field))
 }
 
-fn type_of(expression: &str, places: &HashMap<&str, usize>) -> Type {
+fn parse_type(expression: &str, places: &HashMap<&str, usize>) -> Type {
     let inner = |open, close| expression.strip_prefix(open)?.strip_suffix(close);
     if let Some(items) = inner('[', ']') {
-        return Type::List(Arc::new(List {
-            items: type_of(items, places),
-            by: By::Nothing,
+        return Type::List(Arc::new(ListSchema {
+            items: parse_type(items, places),
+            by: ListItemIdentity::Nothing,
             patch: None,
         }));
     }
     if let Some(values) = inner('{', '}') {
-        return Type::Map(Arc::new(Map {
+        return Type::Map(Arc::new(MapSchema {
             fields: BTreeMap::new(),
-            others: Some(type_of(values, places)),
+            others: Some(parse_type(values, places)),
             whole: false,
         }));
     }
@@ -263,7 +269,7 @@ mod tests {
         );
         let version = &deployments.versions[0];
         assert!(version.subresources.iter().any(|sub| sub.name == "scale"));
-        let field = |type_: &Type, name: &str| type_.map().unwrap().fields[name].of.clone();
+        let field = |type_: &Type, name: &str| type_.as_map().unwrap().fields[name].of.clone();
         let containers = ["spec", "template", "spec", "containers"];
         let containers = containers
             .iter()
@@ -271,14 +277,14 @@ mod tests {
         let Type::List(list) = containers else {
             panic!("containers are a list");
         };
-        assert_eq!(list.by, By::Keys(vec!["name".into()]));
+        assert_eq!(list.by, ListItemIdentity::Keys(vec!["name".into()]));
         assert_eq!(list.patch.as_deref(), Some("name"));
         let item = serde_json::json!({"containerPort": 80});
         let Type::List(ports) = field(&list.items, "ports") else {
             panic!("ports are a list");
         };
         assert_eq!(
-            ports.element(&item).unwrap(),
+            ports.path_element(&item).unwrap(),
             r#"k:{"containerPort":80,"protocol":"TCP"}"#
         );
     }

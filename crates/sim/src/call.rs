@@ -22,7 +22,7 @@ pub(crate) struct Query(BTreeMap<String, String>);
 
 /// The response format that the Accept header asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Form {
+pub(crate) enum ResponseFormat {
     Whole,
     Metadata,
     Table,
@@ -40,13 +40,13 @@ pub(crate) enum PatchType {
 
 /// The `fieldValidation` parameter: what to do about unknown fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Validation {
+pub(crate) enum FieldValidation {
     Ignore,
     Warn,
     Strict,
 }
 
-fn decoded(segment: &str) -> String {
+fn decode_path_segment(segment: &str) -> String {
     let segment = segment.replace('+', "%2B");
     let mut pairs = form_urlencoded::parse(segment.as_bytes());
     pairs
@@ -60,7 +60,7 @@ impl Path {
         let segments: Vec<String> = path
             .split('/')
             .filter(|part| !part.is_empty())
-            .map(decoded)
+            .map(decode_path_segment)
             .collect();
         let segments: Vec<&str> = segments.iter().map(String::as_str).collect();
         let (group, version, rest) = match segments.as_slice() {
@@ -101,7 +101,7 @@ impl Query {
         self.0.get(key).map_or("", String::as_str)
     }
 
-    pub(crate) fn is(&self, key: &str) -> bool {
+    pub(crate) fn is_true(&self, key: &str) -> bool {
         matches!(self.text(key), "true" | "1")
     }
 
@@ -109,11 +109,11 @@ impl Query {
         self.text(key).parse().ok()
     }
 
-    pub(crate) fn validation(&self) -> Validation {
+    pub(crate) fn validation(&self) -> FieldValidation {
         match self.text("fieldValidation") {
-            "Ignore" => Validation::Ignore,
-            "Strict" => Validation::Strict,
-            _ => Validation::Warn,
+            "Ignore" => FieldValidation::Ignore,
+            "Strict" => FieldValidation::Strict,
+            _ => FieldValidation::Warn,
         }
     }
 }
@@ -126,24 +126,24 @@ fn header<'a>(headers: &'a HeaderMap, name: &header::HeaderName) -> &'a str {
 }
 
 /// Returns the format of the first JSON media type in the Accept header.
-pub(crate) fn form(headers: &HeaderMap) -> Form {
+pub(crate) fn response_format(headers: &HeaderMap) -> ResponseFormat {
     for accepted in header(headers, &header::ACCEPT).split(',') {
         let has = |word: &str| accepted.split(';').any(|part| part.trim() == word);
         if !accepted.trim_start().starts_with("application/json") {
             continue;
         }
         if has("as=Table") {
-            return Form::Table;
+            return ResponseFormat::Table;
         }
         if has("as=PartialObjectMetadata") || has("as=PartialObjectMetadataList") {
-            return Form::Metadata;
+            return ResponseFormat::Metadata;
         }
         if has("as=APIGroupDiscoveryList") && has("v=v2") {
-            return Form::Discovery;
+            return ResponseFormat::Discovery;
         }
-        return Form::Whole;
+        return ResponseFormat::Whole;
     }
-    Form::Whole
+    ResponseFormat::Whole
 }
 
 pub(crate) fn patch_type(headers: &HeaderMap) -> Option<PatchType> {
@@ -158,7 +158,7 @@ pub(crate) fn patch_type(headers: &HeaderMap) -> Option<PatchType> {
 }
 
 /// Returns the field manager: the `fieldManager` parameter, or else the program name in the User-Agent header.
-pub(crate) fn manager(parts: &Parts, query: &Query) -> String {
+pub(crate) fn field_manager(parts: &Parts, query: &Query) -> String {
     let given = query.text("fieldManager");
     if !given.is_empty() {
         return given.to_owned();
@@ -175,15 +175,15 @@ pub(crate) fn token(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// Returns the user in the Impersonate-User header.
-pub(crate) fn impersonated(headers: &HeaderMap) -> Option<&str> {
+pub(crate) fn impersonated_user(headers: &HeaderMap) -> Option<&str> {
     let name = header::HeaderName::from_static("impersonate-user");
     Some(header(headers, &name)).filter(|user| !user.is_empty())
 }
 
 /// Returns the initial of the request's Kubernetes verb, `x` for deletecollection, or `?` if there is no such verb.
-pub(crate) fn verb(method: &Method, path: &Path, query: &Query) -> char {
+pub(crate) fn verb_letter(method: &Method, path: &Path, query: &Query) -> char {
     match (method.as_str(), path.name.is_empty()) {
-        ("GET", true) if query.is("watch") => 'w',
+        ("GET", true) if query.is_true("watch") => 'w',
         ("GET", true) => 'l',
         ("GET", false) => 'g',
         ("POST", is_collection) if is_collection || !path.subresource.is_empty() => 'c',
@@ -240,24 +240,24 @@ mod tests {
     #[test]
     fn accept_header_selects_the_response_format() {
         for (accept, expected) in [
-            ("", Form::Whole),
-            ("application/json", Form::Whole),
+            ("", ResponseFormat::Whole),
+            ("application/json", ResponseFormat::Whole),
             (
                 "application/json;as=Table;v=v1;g=meta.k8s.io,application/json",
-                Form::Table,
+                ResponseFormat::Table,
             ),
             (
                 "application/vnd.kubernetes.protobuf,application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1",
-                Form::Metadata,
+                ResponseFormat::Metadata,
             ),
             (
                 "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json",
-                Form::Discovery,
+                ResponseFormat::Discovery,
             ),
         ] {
             let mut headers = HeaderMap::new();
             headers.insert(header::ACCEPT, accept.parse().unwrap());
-            assert_eq!(form(&headers), expected, "{accept}");
+            assert_eq!(response_format(&headers), expected, "{accept}");
         }
     }
 }

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use crate::delete::{FOREGROUND, ORPHAN};
-use crate::kinds::{Kind, Lookup, text};
-use crate::refusal::Cause;
+use crate::kinds::{JsonObjectExt, Kind, text};
+use crate::refusal::FieldError;
 
 const IMMUTABLE: &str = "field is immutable";
 
@@ -30,48 +30,50 @@ const FINALIZERS: [&str; 3] = ["kubernetes", ORPHAN, FOREGROUND];
 /// RBAC kinds, whose names need not be DNS names.
 const FREE_NAMES: [&str; 4] = ["Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding"];
 
-fn is_label(text: &str) -> bool {
+fn is_dns_label(text: &str) -> bool {
     let inside = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     !text.is_empty() && text.chars().all(inside) && !text.starts_with('-') && !text.ends_with('-')
 }
 
 /// Validates an object's name.
-pub(crate) fn name(kind: &Kind, name: &str) -> Option<Cause> {
+pub(crate) fn validate_name(kind: &Kind, name: &str) -> Option<FieldError> {
     let value = Value::from(name);
     let field = "metadata.name";
     if FREE_NAMES.contains(&&*kind.kind) && kind.group.starts_with("rbac.") {
         return None;
     }
     if matches!(&*kind.kind, "Namespace" | "Service") && kind.group.is_empty() {
-        return (!is_label(name) || name.len() > 63).then(|| Cause::invalid(field, &value, LABEL));
+        return (!is_dns_label(name) || name.len() > 63)
+            .then(|| FieldError::invalid(field, &value, LABEL));
     }
     if name.len() > 253 {
-        return Some(Cause::invalid(
+        return Some(FieldError::invalid(
             field,
             &value,
             "must be no more than 253 characters",
         ));
     }
-    (!name.split('.').all(is_label)).then(|| Cause::invalid(field, &value, SUBDOMAIN))
+    (!name.split('.').all(is_dns_label)).then(|| FieldError::invalid(field, &value, SUBDOMAIN))
 }
 
 /// Validates an object's metadata, except for the name.
-pub(crate) fn metadata(kind: &Kind, object: &Value) -> Vec<Cause> {
+pub(crate) fn validate_metadata(kind: &Kind, object: &Value) -> Vec<FieldError> {
     let metadata = &object["metadata"];
     let map = |field: &str| metadata[field].entries();
     let list = |field: &str| metadata[field].items();
     let mut causes = Vec::new();
     let mut add = |field: &str, value: &str, wrong: Vec<String>| {
-        let cause = |why: &String| Cause::invalid(format!("metadata.{field}"), &json!(value), why);
+        let cause =
+            |why: &String| FieldError::invalid(format!("metadata.{field}"), &json!(value), why);
         causes.extend(wrong.iter().map(cause));
     };
     for (key, value) in map("labels") {
         let value = value.as_str().unwrap_or_default();
-        add("labels", key, label_key(key));
-        add("labels", value, label_value(value));
+        add("labels", key, validate_label_key(key));
+        add("labels", value, validate_label_value(value));
     }
     for (key, _) in map("annotations") {
-        add("annotations", key, label_key(&key.to_lowercase()));
+        add("annotations", key, validate_label_key(&key.to_lowercase()));
     }
     for owner in list("ownerReferences") {
         for (field, why) in [
@@ -88,7 +90,7 @@ pub(crate) fn metadata(kind: &Kind, object: &Value) -> Vec<Cause> {
     }
     let finalizers = || list("finalizers").filter_map(Value::as_str);
     for finalizer in finalizers() {
-        add("finalizers", finalizer, label_key(finalizer));
+        add("finalizers", finalizer, validate_label_key(finalizer));
     }
     // CRDs and custom resources may have finalizers without a domain prefix.
     if !kind.is_custom() && kind.group != "apiextensions.k8s.io" {
@@ -104,25 +106,25 @@ pub(crate) fn metadata(kind: &Kind, object: &Value) -> Vec<Cause> {
 }
 
 /// Whether `text` is empty or has the characters of a valid label value.
-fn is_word(text: &str) -> bool {
+fn has_label_value_syntax(text: &str) -> bool {
     let inside = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     let is_end = |c: char| c.is_ascii_alphanumeric();
     text.is_empty()
         || text.chars().all(inside) && text.starts_with(is_end) && text.ends_with(is_end)
 }
 
-fn label_value(value: &str) -> Vec<String> {
+fn validate_label_value(value: &str) -> Vec<String> {
     let mut wrong = Vec::new();
     if value.len() > 63 {
         wrong.push("must be no more than 63 bytes".to_owned());
     }
-    if !is_word(value) {
+    if !has_label_value_syntax(value) {
         wrong.push(LABEL_VALUE.to_owned());
     }
     wrong
 }
 
-fn label_key(key: &str) -> Vec<String> {
+fn validate_label_key(key: &str) -> Vec<String> {
     let mut wrong = Vec::new();
     let name = match key.split_once('/') {
         None => key,
@@ -134,7 +136,7 @@ fn label_key(key: &str) -> Vec<String> {
         Some((prefix, name)) => {
             if prefix.is_empty() {
                 wrong.push("prefix part must be non-empty".to_owned());
-            } else if !prefix.split('.').all(is_label) {
+            } else if !prefix.split('.').all(is_dns_label) {
                 wrong.push(format!("prefix part {SUBDOMAIN}"));
             }
             name
@@ -145,46 +147,52 @@ fn label_key(key: &str) -> Vec<String> {
         64.. => wrong.push("name part must be no more than 63 bytes".to_owned()),
         _ => {}
     }
-    if name.is_empty() || !is_word(name) {
+    if name.is_empty() || !has_label_value_syntax(name) {
         wrong.push(format!("name part {LABEL_KEY}"));
     }
     wrong
 }
 
 /// Validates an object of a built-in kind. With `old`, also checks that no immutable field has changed.
-pub(crate) fn object(kind: &Kind, object: &Value, old: Option<&Value>) -> Vec<Cause> {
+pub(crate) fn validate_object(kind: &Kind, object: &Value, old: Option<&Value>) -> Vec<FieldError> {
     let mut causes = Vec::new();
     match &*kind.kind {
-        "Deployment" | "ReplicaSet" | "StatefulSet" | "DaemonSet" => workload(object, &mut causes),
-        "Job" => job(object, &mut causes),
-        "Pod" => pod(&object["spec"], "spec", &mut causes),
-        "Service" => service(object, &mut causes),
-        "ConfigMap" | "Secret" if kind.group.is_empty() => data(object, &mut causes),
+        "Deployment" | "ReplicaSet" | "StatefulSet" | "DaemonSet" => {
+            validate_workload(object, &mut causes)
+        }
+        "Job" => validate_job(object, &mut causes),
+        "Pod" => validate_pod_spec(&object["spec"], "spec", &mut causes),
+        "Service" => validate_service(object, &mut causes),
+        "ConfigMap" | "Secret" if kind.group.is_empty() => validate_data(object, &mut causes),
         _ => {}
     }
     if let Some(old) = old {
-        unchanged(&kind.kind, object, old, &mut causes);
+        validate_immutable_fields(&kind.kind, object, old, &mut causes);
     }
     causes
 }
 
-fn data(object: &Value, causes: &mut Vec<Cause>) {
+fn validate_data(object: &Value, causes: &mut Vec<FieldError>) {
     let inside = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     for (key, _) in object["data"].entries() {
         if !key.chars().all(inside) || key.len() > 253 {
             let why = "a valid config key must consist of alphanumeric characters, '-', '_' or '.' (e.g. 'key.name',  or \
                 'KEY_NAME',  or 'key-name', regex used for validation is '[-._a-zA-Z0-9]+')";
-            causes.push(Cause::invalid(format!("data[{key}]"), &json!(key), why));
+            causes.push(FieldError::invalid(
+                format!("data[{key}]"),
+                &json!(key),
+                why,
+            ));
         }
     }
 }
 
-fn workload(object: &Value, causes: &mut Vec<Cause>) {
+fn validate_workload(object: &Value, causes: &mut Vec<FieldError>) {
     let spec = &object["spec"];
     let labels = &spec["template"]["metadata"]["labels"];
     match spec["selector"]["matchLabels"].as_object() {
         None if spec["selector"]["matchExpressions"].is_null() => {
-            causes.push(Cause::required("spec.selector", ""));
+            causes.push(FieldError::required("spec.selector", ""));
         }
         Some(wanted)
             if wanted
@@ -192,7 +200,11 @@ fn workload(object: &Value, causes: &mut Vec<Cause>) {
                 .any(|(key, value)| labels.get(key) != Some(value)) =>
         {
             let why = "`selector` does not match template `labels`";
-            causes.push(Cause::invalid("spec.template.metadata.labels", labels, why));
+            causes.push(FieldError::invalid(
+                "spec.template.metadata.labels",
+                labels,
+                why,
+            ));
         }
         _ => {}
     }
@@ -201,13 +213,13 @@ fn workload(object: &Value, causes: &mut Vec<Cause>) {
         .is_some_and(|replicas| replicas < 0)
     {
         let why = "must be greater than or equal to 0";
-        causes.push(Cause::invalid("spec.replicas", &spec["replicas"], why));
+        causes.push(FieldError::invalid("spec.replicas", &spec["replicas"], why));
     }
-    pod(&spec["template"]["spec"], TEMPLATE, causes);
+    validate_pod_spec(&spec["template"]["spec"], TEMPLATE, causes);
     let policy = &spec["template"]["spec"]["restartPolicy"];
     if policy.is_string() && policy != "Always" {
         let field = format!("{TEMPLATE}.restartPolicy");
-        causes.push(Cause::not_supported(field, policy, &["Always"]));
+        causes.push(FieldError::not_supported(field, policy, &["Always"]));
     }
     let strategy = &spec["strategy"];
     let known = ["Recreate", "RollingUpdate"];
@@ -215,29 +227,29 @@ fn workload(object: &Value, causes: &mut Vec<Cause>) {
         // A real API server prints the Go field names here.
         let (type_, rolling) = (&strategy["type"], &strategy["rollingUpdate"]);
         let shown = format!("{{\"Type\":{type_},\"RollingUpdate\":{rolling}}}");
-        causes.push(Cause::not_supported("spec.strategy", shown, &known));
+        causes.push(FieldError::not_supported("spec.strategy", shown, &known));
     }
 }
 
-fn job(object: &Value, causes: &mut Vec<Cause>) {
+fn validate_job(object: &Value, causes: &mut Vec<FieldError>) {
     let spec = &object["spec"]["template"]["spec"];
-    pod(spec, TEMPLATE, causes);
+    validate_pod_spec(spec, TEMPLATE, causes);
     if spec["restartPolicy"] == "Always" {
         let field = format!("{TEMPLATE}.restartPolicy");
         let why = "valid values: \"OnFailure\", \"Never\"";
-        causes.push(Cause::required(field, why));
+        causes.push(FieldError::required(field, why));
     }
 }
 
-fn pod(spec: &Value, path: &str, causes: &mut Vec<Cause>) {
+fn validate_pod_spec(spec: &Value, path: &str, causes: &mut Vec<FieldError>) {
     let containers = spec["containers"].items().as_slice();
     if containers.is_empty() {
-        causes.push(Cause::required(format!("{path}.containers"), ""));
+        causes.push(FieldError::required(format!("{path}.containers"), ""));
     }
     for (place, container) in containers.iter().enumerate() {
         for field in ["name", "image"] {
             if text(container, &format!("/{field}")).is_empty() {
-                causes.push(Cause::required(
+                causes.push(FieldError::required(
                     format!("{path}.containers[{place}].{field}"),
                     "",
                 ));
@@ -246,16 +258,21 @@ fn pod(spec: &Value, path: &str, causes: &mut Vec<Cause>) {
     }
 }
 
-fn service(object: &Value, causes: &mut Vec<Cause>) {
+fn validate_service(object: &Value, causes: &mut Vec<FieldError>) {
     let spec = &object["spec"];
     let ports = spec["ports"].as_array().map_or(0, Vec::len);
     if ports == 0 && spec["clusterIP"] != "None" && spec["type"] != "ExternalName" {
-        causes.push(Cause::required("spec.ports", ""));
+        causes.push(FieldError::required("spec.ports", ""));
     }
 }
 
 /// Reports changes to immutable fields.
-fn unchanged(kind: &str, object: &Value, old: &Value, causes: &mut Vec<Cause>) {
+fn validate_immutable_fields(
+    kind: &str,
+    object: &Value,
+    old: &Value,
+    causes: &mut Vec<FieldError>,
+) {
     let fields: &[&str] = match kind {
         "Deployment" | "ReplicaSet" | "DaemonSet" => &["spec.selector"],
         "Job" => &["spec.selector", "spec.template", "spec.completions"],
@@ -268,7 +285,7 @@ fn unchanged(kind: &str, object: &Value, old: &Value, causes: &mut Vec<Cause>) {
         let pointer = format!("/{}", field.replace('.', "/"));
         let (new, before) = (object.pointer(&pointer), old.pointer(&pointer));
         if new != before {
-            causes.push(Cause::invalid(
+            causes.push(FieldError::invalid(
                 *field,
                 new.unwrap_or(&Value::Null),
                 IMMUTABLE,
@@ -276,12 +293,12 @@ fn unchanged(kind: &str, object: &Value, old: &Value, causes: &mut Vec<Cause>) {
         }
     }
     match kind {
-        "StatefulSet" => stateful_set(object, old, causes),
-        "PersistentVolumeClaim" => claim(object, old, causes),
+        "StatefulSet" => validate_stateful_set_update(object, old, causes),
+        "PersistentVolumeClaim" => validate_pvc_update(object, old, causes),
         "ConfigMap" | "Secret" if old["immutable"] == true => {
             for field in ["immutable", "data", "binaryData"] {
                 if object.get(field) != old.get(field) {
-                    causes.push(Cause::forbidden(
+                    causes.push(FieldError::forbidden(
                         field,
                         "field is immutable when `immutable` is set",
                     ));
@@ -293,20 +310,28 @@ fn unchanged(kind: &str, object: &Value, old: &Value, causes: &mut Vec<Cause>) {
             // A real API server prints the Go field names here.
             let shown =
                 json!({ "APIGroup": role["apiGroup"], "Kind": role["kind"], "Name": role["name"] });
-            causes.push(Cause::invalid("roleRef", &shown, "cannot change roleRef"));
+            causes.push(FieldError::invalid(
+                "roleRef",
+                &shown,
+                "cannot change roleRef",
+            ));
         }
         "Service" if object["spec"]["type"] == old["spec"]["type"] => {
             let (new, before) = (&object["spec"]["clusterIP"], &old["spec"]["clusterIP"]);
             if new != before && !before.is_null() {
                 let why = "may not change once set";
-                causes.push(Cause::invalid("spec.clusterIPs[0]", &json!([new]), why));
+                causes.push(FieldError::invalid(
+                    "spec.clusterIPs[0]",
+                    &json!([new]),
+                    why,
+                ));
             }
         }
         _ => {}
     }
 }
 
-fn claim(object: &Value, old: &Value, causes: &mut Vec<Cause>) {
+fn validate_pvc_update(object: &Value, old: &Value, causes: &mut Vec<FieldError>) {
     let is_bound = old["status"]["phase"] == "Bound";
     let fixed = |object: &Value| {
         let mut spec = object["spec"].as_object().cloned().unwrap_or_default();
@@ -325,11 +350,11 @@ fn claim(object: &Value, old: &Value, causes: &mut Vec<Cause>) {
     if fixed(object) != fixed(old) {
         let why = "spec is immutable after creation except resources.requests and volumeAttributesClassName for \
             bound claims";
-        causes.push(Cause::forbidden("spec", why));
+        causes.push(FieldError::forbidden("spec", why));
     }
 }
 
-fn stateful_set(object: &Value, old: &Value, causes: &mut Vec<Cause>) {
+fn validate_stateful_set_update(object: &Value, old: &Value, causes: &mut Vec<FieldError>) {
     const MAY_CHANGE: [&str; 7] = [
         "replicas",
         "ordinals",
@@ -350,6 +375,6 @@ fn stateful_set(object: &Value, old: &Value, causes: &mut Vec<Cause>) {
         let why = "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', \
             'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are \
             forbidden";
-        causes.push(Cause::forbidden("spec", why));
+        causes.push(FieldError::forbidden("spec", why));
     }
 }

@@ -10,7 +10,7 @@ pub(crate) fn condition(type_: &str, status: bool, reason: &str, message: &str) 
 }
 
 /// Returns `new`, with the old `lastTransitionTime` for each condition whose status has not changed.
-pub(crate) fn since(old: &Value, mut new: Value) -> Value {
+pub(crate) fn keep_transition_times(old: &Value, mut new: Value) -> Value {
     for condition in new.as_array_mut().into_iter().flatten() {
         let same =
             |old: &&Value| old["type"] == condition["type"] && old["status"] == condition["status"];

@@ -7,13 +7,15 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use windlass_cluster::clock::{self, Instant};
 
-use crate::conditions::{condition, since};
+use crate::conditions::{condition, keep_transition_times};
 use crate::custom;
-use crate::delete::{Deletion, FOREGROUND, ORPHAN};
-use crate::kinds::{Kind, Lookup, push, text};
-use crate::shared::Shared;
-use crate::state::{At, How, State, Task, forget};
-use crate::store::{Place, Stored, key_of, namespaced_name, owners};
+use crate::delete::{DeleteRequestOptions, FOREGROUND, ORPHAN};
+use crate::kinds::{JsonObjectExt, Kind, push, text};
+use crate::shared::ServerInner;
+use crate::state::{
+    ControllerTask, RequestTarget, ServerState, WriteRequestOptions, remove_metadata_fields,
+};
+use crate::store::{StorageKey, StoredValue, key_of, namespaced_name, owner_uids};
 
 /// The finalizer that keeps a CustomResourceDefinition until its custom resources are deleted.
 const CLEANUP: &str = "customresourcecleanup.apiextensions.k8s.io";
@@ -26,14 +28,14 @@ const NEXT_OBJECT: Duration = Duration::from_millis(10);
 pub(crate) const DEFINITIONS: &str = "customresourcedefinitions.apiextensions.k8s.io";
 
 /// Runs the controllers' tasks until the server is dropped.
-pub(crate) async fn run(server: Weak<Shared>) {
+pub(crate) async fn run(server: Weak<ServerInner>) {
     loop {
         let (next, wake) = {
             let Some(server) = server.upgrade() else {
                 return;
             };
             (
-                server.state().work(clock::monotonic()),
+                server.state().run_due_tasks(clock::monotonic()),
                 Arc::clone(&server.wake),
             )
         };
@@ -44,9 +46,9 @@ pub(crate) async fn run(server: Weak<Shared>) {
     }
 }
 
-impl State {
+impl ServerState {
     /// Runs all tasks that are due, and returns when the next one is due.
-    pub(crate) fn work(&mut self, now: Instant) -> Option<Instant> {
+    pub(crate) fn run_due_tasks(&mut self, now: Instant) -> Option<Instant> {
         while let Some((at, _)) = self.due.first() {
             if *at > now {
                 return Some(*at);
@@ -55,89 +57,91 @@ impl State {
                 break;
             };
             match task {
-                Task::Namespace(name) => self.reconcile_namespace(&name),
-                Task::Definition(name) => self.reconcile_definition(&name),
-                Task::Collect(place) => self.collect(&place),
-                Task::Finish(place) => self.finish(&place),
-                Task::Workload(place) => self.reconcile_workload(&place),
-                Task::Token(place) => self.reconcile_token(&place),
+                ControllerTask::Namespace(name) => self.reconcile_namespace(&name),
+                ControllerTask::Definition(name) => self.reconcile_crd(&name),
+                ControllerTask::Collect(place) => self.collect_garbage(&place),
+                ControllerTask::Finish(place) => self.propagate_deletion(&place),
+                ControllerTask::Workload(place) => self.reconcile_workload(&place),
+                ControllerTask::Token(place) => self.reconcile_token(&place),
             }
         }
         None
     }
 
-    pub(crate) fn schedule(&mut self, task: Task, after: Duration) {
+    pub(crate) fn schedule(&mut self, task: ControllerTask, after: Duration) {
         self.due.insert((clock::monotonic() + after, task));
     }
 
-    fn enqueue(&mut self, task: Task) {
+    fn enqueue(&mut self, task: ControllerTask) {
         self.schedule(task, Duration::ZERO);
     }
 
     /// Queues the controller tasks that follow from creating or updating an object.
     pub(crate) fn on_written(&mut self, kind: &Kind, old: Option<&Value>, new: &Value) {
-        let place = Place::new(kind.table(), key_of(new));
+        let place = StorageKey::new(kind.storage_name(), key_of(new));
         let is_terminating = new.is_terminating();
-        if kind.is("", "namespaces") && (old.is_none() || is_terminating) {
-            self.enqueue(Task::Namespace(place.key.clone()));
+        if kind.is_resource("", "namespaces") && (old.is_none() || is_terminating) {
+            self.enqueue(ControllerTask::Namespace(place.key.clone()));
         }
-        if kind.is("apiextensions.k8s.io", "customresourcedefinitions")
+        if kind.is_resource("apiextensions.k8s.io", "customresourcedefinitions")
             && (is_terminating || old.is_none_or(|old| old["spec"] != new["spec"]))
         {
-            self.enqueue(Task::Definition(place.key.clone()));
+            self.enqueue(ControllerTask::Definition(place.key.clone()));
         }
         if new.field("/metadata/ownerReferences").is_some() {
-            self.enqueue(Task::Collect(place.clone()));
+            self.enqueue(ControllerTask::Collect(place.clone()));
         }
         if is_terminating && has_finalizer(new, FOREGROUND) | has_finalizer(new, ORPHAN) {
-            self.enqueue(Task::Finish(place.clone()));
+            self.enqueue(ControllerTask::Finish(place.clone()));
         }
-        if kind.is("", "secrets") && new["type"] == "kubernetes.io/service-account-token" {
-            self.enqueue(Task::Token(place.clone()));
+        if kind.is_resource("", "secrets") && new["type"] == "kubernetes.io/service-account-token" {
+            self.enqueue(ControllerTask::Token(place.clone()));
         }
         if crate::workloads::is_workload(kind) && old.is_none_or(|old| old["spec"] != new["spec"]) {
-            self.enqueue(Task::Workload(place));
+            self.enqueue(ControllerTask::Workload(place));
         }
     }
 
     /// Queues the controller tasks that follow from removing an object, and drops its kind or tokens if it had any.
     pub(crate) fn on_deleted(&mut self, kind: &Kind, old: &Value) {
         for place in self.store.owned_by(text(old, "/metadata/uid")) {
-            self.enqueue(Task::Collect(place));
+            self.enqueue(ControllerTask::Collect(place));
         }
-        for uid in owners(old) {
-            if let Some(place) = self.store.place_of(uid).cloned() {
-                self.enqueue(Task::Finish(place));
+        for uid in owner_uids(old) {
+            if let Some(place) = self.store.find_by_uid(uid).cloned() {
+                self.enqueue(ControllerTask::Finish(place));
             }
         }
         if kind.namespaced {
-            self.enqueue(Task::Namespace(text(old, "/metadata/namespace").to_owned()));
+            self.enqueue(ControllerTask::Namespace(
+                text(old, "/metadata/namespace").to_owned(),
+            ));
         }
         if kind.is_custom() {
-            self.schedule(Task::Definition(kind.resource()), NEXT_OBJECT);
+            self.schedule(ControllerTask::Definition(kind.resource()), NEXT_OBJECT);
         }
-        if kind.is("apiextensions.k8s.io", "customresourcedefinitions") {
+        if kind.is_resource("apiextensions.k8s.io", "customresourcedefinitions") {
             self.kinds
                 .undefine(text(old, "/spec/group"), text(old, "/spec/names/plural"));
         }
-        if kind.is("", "serviceaccounts") {
+        if kind.is_resource("", "serviceaccounts") {
             let uid = text(old, "/metadata/uid");
             self.tokens.retain(|_, token| token.account != uid);
         }
     }
 
     /// Calls `f` with the stored object and its address in the storage version. Returns `None` if it does not exist.
-    pub(crate) fn with<T>(
+    pub(crate) fn with_object<T>(
         &mut self,
-        place: &Place,
+        place: &StorageKey,
         subresource: &str,
-        f: impl FnOnce(&mut Self, &At<'_>, &Stored) -> T,
+        f: impl FnOnce(&mut Self, &RequestTarget<'_>, &StoredValue) -> T,
     ) -> Option<T> {
-        let kind = Arc::clone(self.kinds.of(&place.resource)?);
-        let object = Arc::clone(self.store.at(&place.resource, &place.key)?);
+        let kind = Arc::clone(self.kinds.find_by_resource(&place.resource)?);
+        let object = Arc::clone(self.store.get_by_resource(&place.resource, &place.key)?);
         let version = kind.version(&kind.storage)?;
         let (namespace, name) = namespaced_name(&object);
-        let at = At {
+        let at = RequestTarget {
             kind: &kind,
             version,
             namespace,
@@ -148,16 +152,16 @@ impl State {
     }
 
     /// Updates an object as a controller. A rejected update is only logged.
-    pub(crate) fn change(
+    pub(crate) fn update_as_controller(
         &mut self,
-        place: &Place,
+        place: &StorageKey,
         subresource: &str,
         change: impl FnOnce(&mut Value),
     ) {
-        self.with(place, subresource, |state, at, old| {
+        self.with_object(place, subresource, |state, at, old| {
             let mut object = Value::clone(old);
             change(&mut object);
-            let mut how = How::controller();
+            let mut how = WriteRequestOptions::controller();
             if place.resource == DEFINITIONS {
                 // In a real cluster, the API server itself manages CRDs.
                 how.manager = "kube-apiserver";
@@ -168,15 +172,15 @@ impl State {
         });
     }
 
-    pub(crate) fn delete_at(&mut self, place: &Place) {
-        self.with(place, "", |state, at, _| {
-            drop(state.delete(at, &Deletion::background()));
+    pub(crate) fn delete_at(&mut self, place: &StorageKey) {
+        self.with_object(place, "", |state, at, _| {
+            drop(state.delete(at, &DeleteRequestOptions::background()));
         });
     }
 
     fn reconcile_namespace(&mut self, name: &str) {
-        let place = Place::new("namespaces", name);
-        let Some(namespace) = self.store.at(&place.resource, name).cloned() else {
+        let place = StorageKey::new("namespaces", name);
+        let Some(namespace) = self.store.get_by_resource(&place.resource, name).cloned() else {
             return;
         };
         if !namespace.is_terminating() {
@@ -184,10 +188,10 @@ impl State {
             return;
         }
         let prefix = format!("{name}/");
-        let inside = |state: &Self| -> Vec<(Place, Stored)> {
+        let inside = |state: &Self| -> Vec<(StorageKey, StoredValue)> {
             let all = state
                 .store
-                .everything()
+                .all_objects()
                 .filter(|(place, _)| place.key.starts_with(&prefix));
             all.map(|(place, object)| (place, Arc::clone(object)))
                 .collect()
@@ -198,17 +202,20 @@ impl State {
             }
         }
         let left = inside(self);
-        let is_refused = |(_, object): &(Place, Stored)| !object.is_terminating();
+        let is_refused = |(_, object): &(StorageKey, StoredValue)| !object.is_terminating();
         if left.iter().any(is_refused) {
-            self.schedule(Task::Namespace(name.to_owned()), RETRY_DELAY);
+            self.schedule(ControllerTask::Namespace(name.to_owned()), RETRY_DELAY);
         }
         if left.is_empty() {
-            self.change(&place, "finalize", |namespace| {
+            self.update_as_controller(&place, "finalize", |namespace| {
                 namespace["spec"]["finalizers"] = json!([]);
             });
         } else {
-            self.change(&place, "status", |namespace| {
-                let conditions = since(&namespace["status"]["conditions"], remaining(&left));
+            self.update_as_controller(&place, "status", |namespace| {
+                let conditions = keep_transition_times(
+                    &namespace["status"]["conditions"],
+                    content_remaining_conditions(&left),
+                );
                 namespace["status"]["conditions"] = conditions;
             });
         }
@@ -216,18 +223,24 @@ impl State {
 
     /// Creates the default ServiceAccount and the root CA ConfigMap in a namespace.
     fn create_default_objects(&mut self, namespace: &str) {
-        self.ensure("serviceaccounts", namespace, "default", json!({}));
+        self.ensure_core_object("serviceaccounts", namespace, "default", json!({}));
         let authority = json!({ "data": { "ca.crt": "" } });
-        self.ensure("configmaps", namespace, "kube-root-ca.crt", authority);
+        self.ensure_core_object("configmaps", namespace, "kube-root-ca.crt", authority);
     }
 
     /// Creates an object of the core group as a controller, unless it exists.
-    pub(crate) fn ensure(&mut self, plural: &str, namespace: &str, name: &str, object: Value) {
-        self.ensure_in("", plural, namespace, name, object);
+    pub(crate) fn ensure_core_object(
+        &mut self,
+        plural: &str,
+        namespace: &str,
+        name: &str,
+        object: Value,
+    ) {
+        self.ensure_object("", plural, namespace, name, object);
     }
 
-    /// Like [`Self::ensure`], for any API group.
-    pub(crate) fn ensure_in(
+    /// Like [`Self::ensure_core_object`], for any API group.
+    pub(crate) fn ensure_object(
         &mut self,
         group: &str,
         plural: &str,
@@ -241,56 +254,56 @@ impl State {
         let Some(version) = kind.versions.first() else {
             return;
         };
-        let at = At {
+        let at = RequestTarget {
             kind: &kind,
             version,
             namespace,
             name,
             subresource: "",
         };
-        drop(self.create(&at, object, &How::controller()));
+        drop(self.create(&at, object, &WriteRequestOptions::controller()));
     }
 
     /// Queues controller tasks for all objects after a restore. Skips CRDs that are already established.
     pub(crate) fn requeue_all(&mut self) {
-        let is_served = |place: &Place, object: &Value| {
+        let is_served = |place: &StorageKey, object: &Value| {
             place.resource == DEFINITIONS
                 && object["status"]["conditions"].is_array()
                 && !object.is_terminating()
         };
-        let all: Vec<(Place, Stored)> = self
+        let all: Vec<(StorageKey, StoredValue)> = self
             .store
-            .everything()
+            .all_objects()
             .filter(|(place, object)| !is_served(place, object))
             .map(|(place, object)| (place, Arc::clone(object)))
             .collect();
         for (place, object) in all {
-            if let Some(kind) = self.kinds.of(&place.resource).cloned() {
+            if let Some(kind) = self.kinds.find_by_resource(&place.resource).cloned() {
                 self.on_written(&kind, None, &object);
             }
         }
     }
 
-    fn reconcile_definition(&mut self, name: &str) {
-        let place = Place::new(DEFINITIONS, name);
-        let Some(definition) = self.store.at(&place.resource, name).cloned() else {
+    fn reconcile_crd(&mut self, name: &str) {
+        let place = StorageKey::new(DEFINITIONS, name);
+        let Some(definition) = self.store.get_by_resource(&place.resource, name).cloned() else {
             return;
         };
         if definition.is_terminating() {
-            let objects: Vec<Place> = self
+            let objects: Vec<StorageKey> = self
                 .store
                 .list(name, "")
-                .map(|(key, _)| Place::new(name, key))
+                .map(|(key, _)| StorageKey::new(name, key))
                 .collect();
             for object in &objects {
                 self.delete_at(object);
-                if self.store.at(name, &object.key).is_none() {
+                if self.store.get_by_resource(name, &object.key).is_none() {
                     // `on_deleted` has scheduled the next deletion.
                     return;
                 }
             }
             if self.store.list(name, "").next().is_none() {
-                self.change(&place, "", |object| remove_finalizer(object, CLEANUP));
+                self.update_as_controller(&place, "", |object| remove_finalizer(object, CLEANUP));
             }
             return;
         }
@@ -300,40 +313,50 @@ impl State {
         let storage = kind.storage.clone();
         self.kinds.define(kind);
         if !has_finalizer(&definition, CLEANUP) {
-            self.with(&place, "", |state, at, old| {
+            self.with_object(&place, "", |state, at, old| {
                 let mut object = Value::clone(old);
                 push(&mut object["metadata"]["finalizers"], json!(CLEANUP));
                 // Don't record the finalizer in managedFields, like a real API server.
-                drop(state.update(at, old, object, &How::controller(), false));
+                drop(state.update(at, old, object, &WriteRequestOptions::controller(), false));
             });
         }
-        self.change(&place, "status", |object| establish(object, &storage));
+        self.update_as_controller(&place, "status", |object| {
+            mark_crd_established(object, &storage)
+        });
     }
 
-    fn collect(&mut self, place: &Place) {
-        let Some(object) = self.store.at(&place.resource, &place.key).cloned() else {
+    fn collect_garbage(&mut self, place: &StorageKey) {
+        let Some(object) = self
+            .store
+            .get_by_resource(&place.resource, &place.key)
+            .cloned()
+        else {
             return;
         };
-        let gone: Vec<&str> = owners(&object)
+        let gone: Vec<&str> = owner_uids(&object)
             .filter(|uid| !self.store.exists(uid))
             .collect();
         if gone.is_empty() {
             return;
         }
-        if gone.len() == owners(&object).count() {
+        if gone.len() == owner_uids(&object).count() {
             if !object.is_terminating() {
                 self.delete_at(place);
             }
             return;
         }
-        self.change(place, "", |object| {
-            disown(object, |uid| gone.contains(&uid));
+        self.update_as_controller(place, "", |object| {
+            remove_owner_references(object, |uid| gone.contains(&uid));
         });
     }
 
     /// Continues an orphan or foreground deletion, and removes its finalizer once the dependents are handled.
-    fn finish(&mut self, place: &Place) {
-        let Some(object) = self.store.at(&place.resource, &place.key).cloned() else {
+    fn propagate_deletion(&mut self, place: &StorageKey) {
+        let Some(object) = self
+            .store
+            .get_by_resource(&place.resource, &place.key)
+            .cloned()
+        else {
             return;
         };
         if !object.is_terminating() {
@@ -343,12 +366,14 @@ impl State {
         let owned = self.store.owned_by(uid);
         if has_finalizer(&object, ORPHAN) {
             for dependent in &owned {
-                self.change(dependent, "", |object| disown(object, |owner| owner == uid));
+                self.update_as_controller(dependent, "", |object| {
+                    remove_owner_references(object, |owner| owner == uid)
+                });
             }
-            self.change(place, "", |object| remove_finalizer(object, ORPHAN));
+            self.update_as_controller(place, "", |object| remove_finalizer(object, ORPHAN));
         } else if has_finalizer(&object, FOREGROUND) {
-            let blocks = |place: &&Place| {
-                let object = self.store.at(&place.resource, &place.key);
+            let blocks = |place: &&StorageKey| {
+                let object = self.store.get_by_resource(&place.resource, &place.key);
                 let references =
                     object.and_then(|object| object.field("/metadata/ownerReferences")?.as_array());
                 let mut references = references.into_iter().flatten();
@@ -362,7 +387,7 @@ impl State {
                 .iter()
                 .any(|place| owned.contains(place));
             if !waits || !left {
-                self.change(place, "", |object| remove_finalizer(object, FOREGROUND));
+                self.update_as_controller(place, "", |object| remove_finalizer(object, FOREGROUND));
             }
         }
     }
@@ -377,23 +402,23 @@ fn remove_finalizer(object: &mut Value, finalizer: &str) {
     if let Some(list) = object["metadata"]["finalizers"].as_array_mut() {
         list.retain(|other| other != finalizer);
         if list.is_empty() {
-            forget(object, &["finalizers"]);
+            remove_metadata_fields(object, &["finalizers"]);
         }
     }
 }
 
 /// Removes the owner references whose UID matches `is_gone`.
-fn disown(object: &mut Value, is_gone: impl Fn(&str) -> bool) {
+fn remove_owner_references(object: &mut Value, is_gone: impl Fn(&str) -> bool) {
     if let Some(list) = object["metadata"]["ownerReferences"].as_array_mut() {
         list.retain(|owner| !is_gone(text(owner, "/uid")));
         if list.is_empty() {
-            forget(object, &["ownerReferences"]);
+            remove_metadata_fields(object, &["ownerReferences"]);
         }
     }
 }
 
 /// Sets the status of a CRD whose kind is now served.
-fn establish(object: &mut Value, storage: &str) {
+fn mark_crd_established(object: &mut Value, storage: &str) {
     let mut names = object["spec"]["names"].clone();
     if names["singular"].is_null() {
         names["singular"] = json!(text(&names, "/kind").to_lowercase());
@@ -417,7 +442,7 @@ fn establish(object: &mut Value, storage: &str) {
 }
 
 /// Returns the conditions of a terminating namespace that still contains objects.
-fn remaining(left: &[(Place, Stored)]) -> Value {
+fn content_remaining_conditions(left: &[(StorageKey, StoredValue)]) -> Value {
     let mut kinds = std::collections::BTreeMap::<&str, usize>::new();
     let mut finalizers = std::collections::BTreeMap::<&str, usize>::new();
     for (place, object) in left {

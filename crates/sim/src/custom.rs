@@ -10,14 +10,15 @@ use serde_json::Value;
 use windlass_api::collections::{CollectMap, StableSort};
 
 use crate::builtin;
-use crate::kinds::{Custom, Kind, Lookup, Subresource, Version, text};
-use crate::refusal::Cause;
-use crate::types::{By, Field, List, Map, Scalar, Type};
+use crate::kinds::{CrdVersionSettings, JsonObjectExt, Kind, ServedVersion, Subresource, text};
+use crate::refusal::FieldError;
+use crate::types::{FieldSchema, ListItemIdentity, ListSchema, MapSchema, Scalar, Type};
 
 /// Caches compiled CRD versions across servers. Compiling CEL rules is slow, and all members have the same CRDs.
-static KNOWN: LazyLock<Mutex<HashMap<String, Arc<Custom>>>> = LazyLock::new(Mutex::default);
+static KNOWN: LazyLock<Mutex<HashMap<String, Arc<CrdVersionSettings>>>> =
+    LazyLock::new(Mutex::default);
 
-fn custom(version: &Value) -> Arc<Custom> {
+fn parse_version_settings(version: &Value) -> Arc<CrdVersionSettings> {
     let key = version.to_string();
     let mut known = KNOWN.lock();
     let custom = known.entry(key).or_insert_with(|| {
@@ -26,7 +27,7 @@ fn custom(version: &Value) -> Arc<Custom> {
             .cloned()
             .unwrap_or_default();
         let selectable = version["selectableFields"].items();
-        Arc::new(Custom {
+        Arc::new(CrdVersionSettings {
             rules: compile_schema(&with_supported_cel(&schema)),
             ignores_status: !has_rules(&schema["properties"]["status"])
                 && !schema["x-kubernetes-validations"]
@@ -84,14 +85,14 @@ fn with_supported_cel(schema: &Value) -> Value {
     }
 }
 
-impl Custom {
+impl CrdVersionSettings {
     /// Returns the top-level fields that the CEL rules don't read. An update of only these fields can skip the rules.
     pub(crate) fn ignored_by_rules(&self) -> &'static [&'static str] {
         &["metadata", "status"][..if self.ignores_status { 2 } else { 1 }]
     }
 
     /// Evaluates the CEL rules, and returns the violations.
-    pub(crate) fn broken_rules(&self, object: &Value, old: Option<&Value>) -> Vec<Cause> {
+    pub(crate) fn rule_violations(&self, object: &Value, old: Option<&Value>) -> Vec<FieldError> {
         let Err(errors) = Validator::new().validate_compiled(&self.rules, object, old) else {
             return Vec::new();
         };
@@ -110,14 +111,14 @@ impl Custom {
                 _ => String::new(),
             };
             match error.reason.as_deref() {
-                Some("FieldValueForbidden") => Cause::forbidden(field, &error.message),
-                Some("FieldValueRequired") => Cause::required(field, &error.message),
-                Some("FieldValueDuplicate") => Cause::new(
+                Some("FieldValueForbidden") => FieldError::forbidden(field, &error.message),
+                Some("FieldValueRequired") => FieldError::required(field, &error.message),
+                Some("FieldValueDuplicate") => FieldError::new(
                     "FieldValueDuplicate",
                     field,
                     format!("Duplicate value{shown}: {}", error.message),
                 ),
-                _ => Cause::new(
+                _ => FieldError::new(
                     "FieldValueInvalid",
                     field,
                     format!("Invalid value{shown}: {}", error.message),
@@ -137,8 +138,9 @@ pub(crate) fn kind_of(definition: &Value) -> Option<Kind> {
     let all = || spec["versions"].items();
     let storage = all().find(|version| version["storage"] == true)?;
     let served = all().filter(|version| version["served"] == true);
-    let mut versions: Vec<Version> = served.map(|of| version(of, &word("kind"))).collect();
-    versions.stable_sort_by_key(|version| std::cmp::Reverse(priority(&version.name)));
+    let mut versions: Vec<ServedVersion> =
+        served.map(|of| parse_version(of, &word("kind"))).collect();
+    versions.stable_sort_by_key(|version| std::cmp::Reverse(version_priority(&version.name)));
     Some(Kind {
         group: text(spec, "/group").to_owned(),
         plural: word("plural"),
@@ -155,8 +157,8 @@ pub(crate) fn kind_of(definition: &Value) -> Option<Kind> {
     })
 }
 
-fn version(of: &Value, kind: &str) -> Version {
-    let custom = custom(of);
+fn parse_version(of: &Value, kind: &str) -> ServedVersion {
+    let custom = parse_version_settings(of);
     let mut subresources = Vec::new();
     let mut add = |name: &str, kind: &str, at: Option<(&str, &str)>| {
         subresources.push(Subresource {
@@ -172,15 +174,15 @@ fn version(of: &Value, kind: &str) -> Version {
     if custom.scale.is_some() {
         add("scale", "Scale", Some(("autoscaling", "v1")));
     }
-    Version {
+    ServedVersion {
         subresources,
         custom: Some(Arc::clone(&custom)),
-        ..Version::new(text(of, "/name"), root(&custom.schema))
+        ..ServedVersion::new(text(of, "/name"), root_type(&custom.schema))
     }
 }
 
 /// Returns the sort key for version priority: GA, then beta, then alpha, each by number. Other names rank lowest.
-fn priority(name: &str) -> (u8, u64, u64) {
+fn version_priority(name: &str) -> (u8, u64, u64) {
     let read = || {
         let rest = name.strip_prefix('v')?;
         let end = rest
@@ -199,23 +201,23 @@ fn priority(name: &str) -> (u8, u64, u64) {
 }
 
 /// Builds a custom resource's type: its schema, plus apiVersion, kind and metadata.
-fn root(schema: &Value) -> Type {
+fn root_type(schema: &Value) -> Type {
     let mut map = match type_of(schema) {
         Type::Map(map) => (*map).clone(),
-        _ => Map {
+        _ => MapSchema {
             others: Some(Type::Any),
-            ..Map::default()
+            ..MapSchema::default()
         },
     };
     let own = [
         ("apiVersion", Type::Scalar(Scalar::Text)),
         ("kind", Type::Scalar(Scalar::Text)),
-        ("metadata", builtin::metadata()),
+        ("metadata", builtin::object_meta_type()),
     ];
     for (name, of) in own {
         map.fields.insert(
             name.to_owned(),
-            Field {
+            FieldSchema {
                 of,
                 whole: false,
                 required: false,
@@ -237,15 +239,15 @@ fn type_of(schema: &Value) -> Type {
         "integer" => Type::Scalar(Scalar::Integer),
         "number" => Type::Scalar(Scalar::Number),
         "boolean" => Type::Scalar(Scalar::Bool),
-        "array" => Type::List(Arc::new(List {
+        "array" => Type::List(Arc::new(ListSchema {
             items: type_of(&schema["items"]),
             by: match text(schema, "/x-kubernetes-list-type") {
-                "set" => By::Value,
+                "set" => ListItemIdentity::Value,
                 "map" => {
                     let keys = schema["x-kubernetes-list-map-keys"].strings();
-                    By::Keys(keys.map(str::to_owned).collect())
+                    ListItemIdentity::Keys(keys.map(str::to_owned).collect())
                 }
-                _ => By::Nothing,
+                _ => ListItemIdentity::Nothing,
             },
             patch: None,
         })),
@@ -256,7 +258,7 @@ fn type_of(schema: &Value) -> Type {
             let properties = schema["properties"].entries();
             let required: Vec<&str> = schema["required"].strings().collect();
             let field = |(name, of): (&String, &Value)| {
-                let field = Field {
+                let field = FieldSchema {
                     of: type_of(of),
                     whole: false,
                     required: required.contains(&name.as_str()),
@@ -265,7 +267,7 @@ fn type_of(schema: &Value) -> Type {
                 };
                 (name.clone(), field)
             };
-            let map = Map {
+            let map = MapSchema {
                 fields: properties.map(field).collect(),
                 others: match others {
                     Value::Object(_) => Some(type_of(others)),
@@ -300,7 +302,7 @@ mod tests {
     #[test]
     fn versions_sort_by_kubernetes_version_priority() {
         let mut names = ["foo", "v1alpha2", "v10", "v1beta1", "v2", "v2beta1", "v1"];
-        names.sort_by_key(|name| std::cmp::Reverse(priority(name)));
+        names.sort_by_key(|name| std::cmp::Reverse(version_priority(name)));
         assert_eq!(
             names,
             ["v10", "v2", "v1", "v2beta1", "v1beta1", "v1alpha2", "foo"]

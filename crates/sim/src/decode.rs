@@ -7,7 +7,7 @@ use windlass_api::quantity::nanos;
 use windlass_member::manifest::ManifestId;
 use windlass_member::schema::Schema;
 
-use crate::types::{Field, Map, Scalar, Type};
+use crate::types::{FieldSchema, MapSchema, Scalar, Type};
 
 /// The pattern that the error message for an invalid quantity quotes.
 const QUANTITY: &str = r"^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$";
@@ -28,7 +28,7 @@ const ZERO_DROPPED: [&str; 9] = [
 
 /// A decoded object, and the problems found in the input.
 #[derive(Debug, Default)]
-pub(crate) struct Decoded {
+pub(crate) struct DecodedObject {
     pub(crate) value: Value,
     /// The paths of unknown fields.
     pub(crate) unknown: Vec<String>,
@@ -36,20 +36,22 @@ pub(crate) struct Decoded {
     pub(crate) wrong: Option<String>,
 }
 
-struct Reader<'a> {
+struct BuiltinDecoder<'a> {
     schema: Schema<'a>,
     unknown: Vec<String>,
     wrong: Option<String>,
 }
 
-pub(crate) fn decode(type_: &Type, id: &ManifestId, value: &Value) -> Decoded {
-    let mut reader = Reader {
+pub(crate) fn decode(type_: &Type, id: &ManifestId, value: &Value) -> DecodedObject {
+    let mut reader = BuiltinDecoder {
         schema: Schema::of(id),
         unknown: Vec::new(),
         wrong: None,
     };
-    let value = reader.read(type_, value, "", "").unwrap_or_default();
-    Decoded {
+    let value = reader
+        .decode_value(type_, value, "", "")
+        .unwrap_or_default();
+    DecodedObject {
         value,
         unknown: reader.unknown,
         wrong: reader.wrong,
@@ -57,13 +59,13 @@ pub(crate) fn decode(type_: &Type, id: &ManifestId, value: &Value) -> Decoded {
 }
 
 /// Returns the zero value of a type. A new object is compared with it to compute managedFields.
-pub(crate) fn empty(type_: &Type) -> Value {
-    let Some(map) = type_.map() else {
+pub(crate) fn zero_value(type_: &Type) -> Value {
+    let Some(map) = type_.as_map() else {
         return Value::Object(Object::new());
     };
     let fields = map.fields.iter().filter_map(|(name, field)| {
         let value = match &field.default {
-            Some(Value::Object(_)) => empty(&field.of),
+            Some(Value::Object(_)) => zero_value(&field.of),
             Some(default) => default.clone(),
             None if field.required => Value::Null,
             _ => return None,
@@ -73,9 +75,15 @@ pub(crate) fn empty(type_: &Type) -> Value {
     Value::Object(fields.collect_map())
 }
 
-impl Reader<'_> {
+impl BuiltinDecoder<'_> {
     /// Decodes one value. Returns `None` if the server would not store it.
-    fn read(&mut self, type_: &Type, value: &Value, name: &str, path: &str) -> Option<Value> {
+    fn decode_value(
+        &mut self,
+        type_: &Type,
+        value: &Value,
+        name: &str,
+        path: &str,
+    ) -> Option<Value> {
         if value.is_null() {
             return None;
         }
@@ -84,7 +92,7 @@ impl Reader<'_> {
                 let others = map.others.as_ref()?;
                 let read = object.iter().filter_map(|(key, value)| {
                     // Maps keep empty strings as values.
-                    let read = self.read(others, value, "", &format!("{path}.{key}"));
+                    let read = self.decode_value(others, value, "", &format!("{path}.{key}"));
                     Some((
                         key.clone(),
                         read.or_else(|| value.is_string().then(|| value.clone()))?,
@@ -93,26 +101,27 @@ impl Reader<'_> {
                 let read: Object<String, Value> = read.collect_map();
                 (!read.is_empty()).then_some(Value::Object(read))
             }
-            (Type::Map(map), Value::Object(object)) => Some(self.fields(map, object, path)),
+            (Type::Map(map), Value::Object(object)) => Some(self.decode_fields(map, object, path)),
             (Type::List(list), Value::Array(items)) => {
                 let read = items.iter().enumerate();
                 let read = read.map(|(place, item)| {
-                    let read = self.read(&list.items, item, "", &format!("{path}[{place}]"));
+                    let read =
+                        self.decode_value(&list.items, item, "", &format!("{path}[{place}]"));
                     read.unwrap_or_else(|| item.clone())
                 });
                 let read: Vec<Value> = read.collect();
                 (!read.is_empty()).then_some(Value::Array(read))
             }
-            (Type::Scalar(scalar), value) => self.scalar(*scalar, value, name, path),
+            (Type::Scalar(scalar), value) => self.decode_scalar(*scalar, value, name, path),
             (Type::Any | Type::Whole, value) => Some(value.clone()),
             _ => {
-                self.is_wrong(path, value);
+                self.record_type_mismatch(path, value);
                 None
             }
         }
     }
 
-    fn is_wrong(&mut self, path: &str, value: &Value) {
+    fn record_type_mismatch(&mut self, path: &str, value: &Value) {
         let found = match value {
             Value::Bool(_) => "bool",
             Value::Number(_) => "number",
@@ -125,7 +134,12 @@ impl Reader<'_> {
         self.wrong.get_or_insert(text);
     }
 
-    fn fields(&mut self, map: &Map, object: &Object<String, Value>, path: &str) -> Value {
+    fn decode_fields(
+        &mut self,
+        map: &MapSchema,
+        object: &Object<String, Value>,
+        path: &str,
+    ) -> Value {
         let mut read = Object::new();
         for (name, value) in object {
             let path = format!("{path}.{name}");
@@ -134,23 +148,28 @@ impl Reader<'_> {
                 continue;
             };
             read.extend(
-                self.read(&field.of, value, name, &path)
+                self.decode_value(&field.of, value, name, &path)
                     .map(|value| (name.clone(), value)),
             );
         }
         for (name, field) in &map.fields {
             if !read.contains_key(name) {
                 let given = object.get(name);
-                read.extend(self.absent(field, given).map(|value| (name.clone(), value)));
+                read.extend(
+                    self.missing_field_value(field, given)
+                        .map(|value| (name.clone(), value)),
+                );
             }
         }
         Value::Object(read)
     }
 
     /// Returns the value for a missing field: its default, or an empty value if it is required.
-    fn absent(&mut self, field: &Field, given: Option<&Value>) -> Option<Value> {
+    fn missing_field_value(&mut self, field: &FieldSchema, given: Option<&Value>) -> Option<Value> {
         match &field.default {
-            Some(Value::Object(_)) => self.read(&field.of, &Value::Object(Object::new()), "", ""),
+            Some(Value::Object(_)) => {
+                self.decode_value(&field.of, &Value::Object(Object::new()), "", "")
+            }
             Some(default) => Some(default.clone()),
             None if field.required => Some(
                 given
@@ -162,7 +181,13 @@ impl Reader<'_> {
         }
     }
 
-    fn scalar(&mut self, scalar: Scalar, value: &Value, name: &str, path: &str) -> Option<Value> {
+    fn decode_scalar(
+        &mut self,
+        scalar: Scalar,
+        value: &Value,
+        name: &str,
+        path: &str,
+    ) -> Option<Value> {
         let fits = match scalar {
             Scalar::Text | Scalar::Bytes | Scalar::Time => value.is_string(),
             Scalar::Integer => value.is_i64() || value.is_u64(),
@@ -171,14 +196,14 @@ impl Reader<'_> {
             Scalar::Quantity | Scalar::Either => value.is_string() || value.is_number(),
         };
         if !fits {
-            self.is_wrong(path, value);
+            self.record_type_mismatch(path, value);
             return None;
         }
         if scalar == Scalar::Quantity {
             let text = value
                 .as_str()
                 .map_or_else(|| value.to_string(), str::to_owned);
-            let read = canonical(&text);
+            let read = canonical_quantity(&text);
             if read.is_none() {
                 self.wrong.get_or_insert(format!(
                     "quantities must match the regular expression '{QUANTITY}'"
@@ -198,7 +223,7 @@ impl Reader<'_> {
 }
 
 /// Returns a quantity in canonical form: with the largest binary or decimal suffix that leaves no fraction.
-fn canonical(text: &str) -> Option<String> {
+fn canonical_quantity(text: &str) -> Option<String> {
     const ONE: i128 = 1_000_000_000;
     const BINARY: [&str; 6] = ["Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
     const DECIMAL: [(&str, u32); 9] = [
@@ -255,7 +280,11 @@ mod tests {
             ("1G", "1G"),
             ("512Ki", "512Ki"),
         ] {
-            assert_eq!(canonical(given).as_deref(), Some(expected), "{given}");
+            assert_eq!(
+                canonical_quantity(given).as_deref(),
+                Some(expected),
+                "{given}"
+            );
         }
     }
 }

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::kinds::{Lookup, text};
+use crate::kinds::{JsonObjectExt, text};
 
 /// Inserts each default whose field is missing.
-fn fill(value: &mut Value, defaults: Value) {
+fn fill_missing(value: &mut Value, defaults: Value) {
     let (Some(map), Value::Object(defaults)) = (value.as_object_mut(), defaults) else {
         return;
     };
@@ -18,10 +18,10 @@ fn fill_or_create(value: &mut Value, defaults: Value) {
     if value.is_null() {
         *value = json!({});
     }
-    fill(value, defaults);
+    fill_missing(value, defaults);
 }
 
-fn each(value: &mut Value, key: &str, f: impl Fn(&mut Value)) {
+fn for_each_item(value: &mut Value, key: &str, f: impl Fn(&mut Value)) {
     let items = value.get_mut(key).and_then(Value::as_array_mut);
     items.into_iter().flatten().for_each(f);
 }
@@ -35,12 +35,16 @@ pub(crate) fn apply(kind: &str, object: &mut Value) {
                 object["metadata"]["labels"]["kubernetes.io/metadata.name"] = name;
             }
         }
-        "Secret" => secret(object),
-        "Service" => service(&mut object["spec"]),
+        "Secret" => set_secret_defaults(object),
+        "Service" => set_service_defaults(&mut object["spec"]),
         "Pod" => {
-            fill(&mut object["spec"], json!({ "enableServiceLinks": true }));
-            pod(&mut object["spec"]);
-            each(&mut object["spec"], "containers", request);
+            fill_missing(&mut object["spec"], json!({ "enableServiceLinks": true }));
+            set_pod_defaults(&mut object["spec"]);
+            for_each_item(
+                &mut object["spec"],
+                "containers",
+                default_requests_to_limits,
+            );
         }
         "Deployment"
         | "ReplicaSet"
@@ -48,15 +52,15 @@ pub(crate) fn apply(kind: &str, object: &mut Value) {
         | "DaemonSet"
         | "ReplicationController"
         | "Job" => {
-            workload(kind, &mut object["spec"]);
+            set_workload_defaults(kind, &mut object["spec"]);
         }
         "CronJob" => {
             let defaults = json!({ "concurrencyPolicy": "Allow", "suspend": false, "successfulJobsHistoryLimit": 3,
                 "failedJobsHistoryLimit": 1 });
-            fill(&mut object["spec"], defaults);
-            pod(&mut object["spec"]["jobTemplate"]["spec"]["template"]["spec"]);
+            fill_missing(&mut object["spec"], defaults);
+            set_pod_defaults(&mut object["spec"]["jobTemplate"]["spec"]["template"]["spec"]);
         }
-        "ClusterRoleBinding" | "RoleBinding" => role_binding(object),
+        "ClusterRoleBinding" | "RoleBinding" => set_role_binding_defaults(object),
         "NetworkPolicy" => {
             let egress = object["spec"].get("egress").is_some();
             let types = if egress {
@@ -64,35 +68,37 @@ pub(crate) fn apply(kind: &str, object: &mut Value) {
             } else {
                 json!(["Ingress"])
             };
-            fill(&mut object["spec"], json!({ "policyTypes": types }));
+            fill_missing(&mut object["spec"], json!({ "policyTypes": types }));
         }
         "PersistentVolumeClaim" => {
-            fill(&mut object["spec"], json!({ "volumeMode": "Filesystem" }));
-            fill(&mut object["status"], json!({ "phase": "Pending" }));
+            fill_missing(&mut object["spec"], json!({ "volumeMode": "Filesystem" }));
+            fill_missing(&mut object["status"], json!({ "phase": "Pending" }));
         }
         "ValidatingWebhookConfiguration" | "MutatingWebhookConfiguration" => {
-            each(object, "webhooks", |hook| {
-                fill(
+            for_each_item(object, "webhooks", |hook| {
+                fill_missing(
                     hook,
                     json!({ "failurePolicy": "Fail", "matchPolicy": "Equivalent", "namespaceSelector": {},
                     "objectSelector": {}, "timeoutSeconds": 10 }),
                 );
-                each(hook, "rules", |rule| fill(rule, json!({ "scope": "*" })));
+                for_each_item(hook, "rules", |rule| {
+                    fill_missing(rule, json!({ "scope": "*" }))
+                });
             });
         }
         "ValidatingAdmissionPolicy" => {
-            fill(&mut object["spec"], json!({ "failurePolicy": "Fail" }));
+            fill_missing(&mut object["spec"], json!({ "failurePolicy": "Fail" }));
             let constraints = &mut object["spec"]["matchConstraints"];
-            fill(
+            fill_missing(
                 constraints,
                 json!({ "matchPolicy": "Equivalent", "namespaceSelector": {}, "objectSelector": {} }),
             );
-            each(constraints, "resourceRules", |rule| {
-                fill(rule, json!({ "scope": "*" }));
+            for_each_item(constraints, "resourceRules", |rule| {
+                fill_missing(rule, json!({ "scope": "*" }));
             });
         }
-        "CustomResourceDefinition" => definition(&mut object["spec"]),
-        "PriorityClass" => fill(
+        "CustomResourceDefinition" => set_crd_defaults(&mut object["spec"]),
+        "PriorityClass" => fill_missing(
             object,
             json!({ "preemptionPolicy": "PreemptLowerPriority" }),
         ),
@@ -100,7 +106,7 @@ pub(crate) fn apply(kind: &str, object: &mut Value) {
     }
 }
 
-fn secret(object: &mut Value) {
+fn set_secret_defaults(object: &mut Value) {
     let given = object
         .as_object_mut()
         .and_then(|map| map.remove("stringData"));
@@ -109,19 +115,19 @@ fn secret(object: &mut Value) {
         object["data"][key] =
             serde_json::to_value(k8s_openapi::ByteString(bytes)).unwrap_or_default();
     }
-    fill(object, json!({ "type": "Opaque" }));
+    fill_missing(object, json!({ "type": "Opaque" }));
 }
 
-fn definition(spec: &mut Value) {
+fn set_crd_defaults(spec: &mut Value) {
     let kind = text(spec, "/names/kind").to_owned();
-    fill(
+    fill_missing(
         &mut spec["names"],
         json!({ "singular": kind.to_lowercase(), "listKind": format!("{kind}List") }),
     );
-    fill(spec, json!({ "conversion": { "strategy": "None" } }));
+    fill_missing(spec, json!({ "conversion": { "strategy": "None" } }));
 }
 
-fn role_binding(object: &mut Value) {
+fn set_role_binding_defaults(object: &mut Value) {
     const GROUP: &str = "rbac.authorization.k8s.io";
     let complete = |of: &mut Value| {
         if text(of, "/apiGroup").is_empty() && of["kind"] != "ServiceAccount" {
@@ -129,43 +135,43 @@ fn role_binding(object: &mut Value) {
         }
     };
     complete(&mut object["roleRef"]);
-    each(object, "subjects", complete);
+    for_each_item(object, "subjects", complete);
 }
 
-fn service(spec: &mut Value) {
-    fill(
+fn set_service_defaults(spec: &mut Value) {
+    fill_missing(
         spec,
         json!({ "type": "ClusterIP", "sessionAffinity": "None" }),
     );
     let type_ = text(spec, "/type").to_owned();
     if type_ != "ExternalName" {
-        fill(spec, json!({ "internalTrafficPolicy": "Cluster" }));
+        fill_missing(spec, json!({ "internalTrafficPolicy": "Cluster" }));
     }
     if matches!(&*type_, "NodePort" | "LoadBalancer") {
-        fill(spec, json!({ "externalTrafficPolicy": "Cluster" }));
+        fill_missing(spec, json!({ "externalTrafficPolicy": "Cluster" }));
     }
     if type_ == "LoadBalancer" {
-        fill(spec, json!({ "allocateLoadBalancerNodePorts": true }));
+        fill_missing(spec, json!({ "allocateLoadBalancerNodePorts": true }));
     }
-    each(spec, "ports", |port| {
+    for_each_item(spec, "ports", |port| {
         let target = port["port"].clone();
-        fill(port, json!({ "protocol": "TCP", "targetPort": target }));
+        fill_missing(port, json!({ "protocol": "TCP", "targetPort": target }));
     });
 }
 
-fn workload(kind: &str, spec: &mut Value) {
+fn set_workload_defaults(kind: &str, spec: &mut Value) {
     let rolling = |update: Value| json!({ "type": "RollingUpdate", "rollingUpdate": update });
     match kind {
         "Deployment" => {
-            fill(
+            fill_missing(
                 spec,
                 json!({ "replicas": 1, "revisionHistoryLimit": 10, "progressDeadlineSeconds": 600 }),
             );
             let strategy = &mut spec["strategy"];
-            fill(strategy, json!({ "type": "RollingUpdate" }));
+            fill_missing(strategy, json!({ "type": "RollingUpdate" }));
             if strategy["type"] == "RollingUpdate" {
-                fill(strategy, json!({ "rollingUpdate": {} }));
-                fill(
+                fill_missing(strategy, json!({ "rollingUpdate": {} }));
+                fill_missing(
                     &mut strategy["rollingUpdate"],
                     json!({ "maxSurge": "25%", "maxUnavailable": "25%" }),
                 );
@@ -173,13 +179,13 @@ fn workload(kind: &str, spec: &mut Value) {
         }
         "StatefulSet" => {
             let retention = json!({ "whenDeleted": "Retain", "whenScaled": "Retain" });
-            fill(
+            fill_missing(
                 spec,
                 json!({ "replicas": 1, "revisionHistoryLimit": 10, "podManagementPolicy": "OrderedReady",
                 "persistentVolumeClaimRetentionPolicy": retention }),
             );
-            each(spec, "volumeClaimTemplates", |claim| {
-                fill(
+            for_each_item(spec, "volumeClaimTemplates", |claim| {
+                fill_missing(
                     claim,
                     json!({ "apiVersion": "v1", "kind": "PersistentVolumeClaim" }),
                 );
@@ -190,78 +196,78 @@ fn workload(kind: &str, spec: &mut Value) {
             }
         }
         "DaemonSet" => {
-            fill(spec, json!({ "revisionHistoryLimit": 10 }));
+            fill_missing(spec, json!({ "revisionHistoryLimit": 10 }));
             if spec["updateStrategy"]["type"].is_null() {
                 spec["updateStrategy"] = rolling(json!({ "maxSurge": 0, "maxUnavailable": 1 }));
             }
         }
-        "Job" => fill(
+        "Job" => fill_missing(
             spec,
             json!({ "completions": 1, "parallelism": 1, "backoffLimit": 6, "suspend": false,
             "completionMode": "NonIndexed", "podReplacementPolicy": "TerminatingOrFailed" }),
         ),
-        _ => fill(spec, json!({ "replicas": 1 })),
+        _ => fill_missing(spec, json!({ "replicas": 1 })),
     }
-    pod(&mut spec["template"]["spec"]);
+    set_pod_defaults(&mut spec["template"]["spec"]);
 }
 
-fn pod(spec: &mut Value) {
+fn set_pod_defaults(spec: &mut Value) {
     if !spec.is_object() {
         return;
     }
-    fill(
+    fill_missing(
         spec,
         json!({ "restartPolicy": "Always", "dnsPolicy": "ClusterFirst", "schedulerName": "default-scheduler",
         "terminationGracePeriodSeconds": 30, "securityContext": {} }),
     );
     if let Some(account) = spec.get("serviceAccountName").cloned() {
-        fill(spec, json!({ "serviceAccount": account }));
+        fill_missing(spec, json!({ "serviceAccount": account }));
     }
-    each(spec, "containers", container);
-    each(spec, "initContainers", container);
-    each(spec, "volumes", |volume| {
+    for_each_item(spec, "containers", set_container_defaults);
+    for_each_item(spec, "initContainers", set_container_defaults);
+    for_each_item(spec, "volumes", |volume| {
         for source in ["configMap", "secret", "projected", "downwardAPI"] {
             if let Some(source) = volume.get_mut(source) {
-                fill(source, json!({ "defaultMode": 420 }));
+                fill_missing(source, json!({ "defaultMode": 420 }));
             }
         }
     });
 }
 
-fn container(container: &mut Value) {
+fn set_container_defaults(container: &mut Value) {
     let image = text(container, "/image");
     let name = image.rsplit('/').next().unwrap_or_default();
     let latest = !name.contains('@') && name.split_once(':').is_none_or(|(_, tag)| tag == "latest");
     let policy = if latest { "Always" } else { "IfNotPresent" };
-    fill(
+    fill_missing(
         container,
         json!({ "imagePullPolicy": policy, "terminationMessagePath": "/dev/termination-log",
         "terminationMessagePolicy": "File" }),
     );
-    each(container, "ports", |port| {
-        fill(port, json!({ "protocol": "TCP" }));
+    for_each_item(container, "ports", |port| {
+        fill_missing(port, json!({ "protocol": "TCP" }));
     });
-    each(container, "env", |variable| {
+    for_each_item(container, "env", |variable| {
         if let Some(field) = variable.pointer_mut("/valueFrom/fieldRef") {
-            fill(field, json!({ "apiVersion": "v1" }));
+            fill_missing(field, json!({ "apiVersion": "v1" }));
         }
     });
     for name in ["livenessProbe", "readinessProbe", "startupProbe"] {
         let Some(probe) = container.get_mut(name) else {
             continue;
         };
-        fill(
+        fill_missing(
             probe,
             json!({ "timeoutSeconds": 1, "periodSeconds": 10, "successThreshold": 1, "failureThreshold": 3 }),
         );
         if let Some(get) = probe.get_mut("httpGet") {
-            fill(get, json!({ "path": "/", "scheme": "HTTP" }));
+            fill_missing(get, json!({ "path": "/", "scheme": "HTTP" }));
         }
     }
 }
 
 /// Defaults a container's resource requests to its limits. This applies to Pods, but not to Pod templates.
-fn request(container: &mut Value) {
+fn default_requests_to_limits(container: &mut Value) {
     let limits = container.field("/resources/limits").cloned();
     if let Some(limits) = limits {
         fill_or_create(&mut container["resources"]["requests"], limits);
@@ -270,7 +276,7 @@ fn request(container: &mut Value) {
 
 /// Sets the values that the server generates on creation, such as a Service's cluster IP. They have no field manager.
 /// `number` makes addresses and ports differ between objects.
-pub(crate) fn allocate(kind: &str, object: &mut Value, number: u64) {
+pub(crate) fn set_generated_fields(kind: &str, object: &mut Value, number: u64) {
     match kind {
         "Namespace" => {
             object["spec"] = json!({ "finalizers": ["kubernetes"] });
@@ -285,7 +291,7 @@ pub(crate) fn allocate(kind: &str, object: &mut Value, number: u64) {
             object["status"]["conditions"] = Value::Null;
             object["status"]["storedVersions"] = json!([stored]);
         }
-        "Pod" => fill(
+        "Pod" => fill_missing(
             &mut object["status"],
             json!({ "phase": "Pending", "qosClass": "BestEffort" }),
         ),
@@ -318,14 +324,14 @@ fn allocate_address(spec: &mut Value, number: u64) {
         spec["clusterIP"] = json!(format!("10.96.{a}.{}", b.max(1)));
     }
     let address = spec["clusterIP"].clone();
-    fill(
+    fill_missing(
         spec,
         json!({ "clusterIPs": [address], "ipFamilies": ["IPv4"], "ipFamilyPolicy": "SingleStack" }),
     );
     if matches!(&*type_, "NodePort" | "LoadBalancer") {
         let ports = spec["ports"].as_array_mut().into_iter().flatten();
         for (port, next) in ports.zip(30_000 + number % 2000..) {
-            fill(port, json!({ "nodePort": next }));
+            fill_missing(port, json!({ "nodePort": next }));
         }
     }
 }

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 
-use crate::admission::Review;
+use crate::admission::AdmissionRequest;
 use crate::call::Query;
 use crate::conditions::condition;
-use crate::kinds::{Lookup, push, text};
-use crate::refusal::Refusal;
+use crate::kinds::{JsonObjectExt, push, text};
+use crate::refusal::StatusError;
 use crate::selector::Selector;
-use crate::state::{At, CONTROLLER, State};
-use crate::store::{Stored, key, namespaced_name};
+use crate::state::{CONTROLLER, RequestTarget, ServerState};
+use crate::store::{StoredValue, key, namespaced_name};
 
 /// The finalizer that keeps an object until its dependents are deleted.
 pub(crate) const FOREGROUND: &str = "foregroundDeletion";
@@ -43,7 +43,7 @@ const RETURNS_OBJECT: [&str; 15] = [
 
 /// The options of a delete request, and its user.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Deletion {
+pub(crate) struct DeleteRequestOptions {
     user: String,
     policy: String,
     uid: String,
@@ -51,7 +51,7 @@ pub(crate) struct Deletion {
     dry_run: bool,
 }
 
-impl Deletion {
+impl DeleteRequestOptions {
     /// A controller's deletion with background propagation: dependents are garbage-collected later.
     pub(crate) fn background() -> Self {
         Self {
@@ -80,12 +80,16 @@ impl Deletion {
     }
 }
 
-impl State {
+impl ServerState {
     /// Deletes an object, or marks it as terminating if it has finalizers. Returns the response body.
-    pub(crate) fn delete(&mut self, at: &At<'_>, how: &Deletion) -> Result<Stored, Refusal> {
-        if at.kind.is("", "namespaces") && PROTECTED_NAMESPACES.contains(&at.name) {
+    pub(crate) fn delete(
+        &mut self,
+        at: &RequestTarget<'_>,
+        how: &DeleteRequestOptions,
+    ) -> Result<StoredValue, StatusError> {
+        if at.kind.is_resource("", "namespaces") && PROTECTED_NAMESPACES.contains(&at.name) {
             let why = "this namespace may not be deleted";
-            return Err(Refusal::forbidden(at.kind, at.name, why, &[]));
+            return Err(StatusError::forbidden(at.kind, at.name, why, &[]));
         }
         let old = Arc::clone(self.read(at)?);
         let check = |what: &str, given: &str, field: &str, hint: &str| {
@@ -96,7 +100,7 @@ impl State {
             let why = format!(
                 "the {what} in the precondition ({given}) does not match the {what} in record ({is}). {hint}"
             );
-            Err(Refusal::precondition(at.kind, at.name, &why))
+            Err(StatusError::precondition_failed(at.kind, at.name, &why))
         };
         let again = "The object might have been deleted and then recreated";
         check("UID", &how.uid, "/metadata/uid", again)?;
@@ -110,29 +114,29 @@ impl State {
             "" => json!({}),
             policy => json!({ "propagationPolicy": policy }),
         };
-        let review = Review {
+        let review = AdmissionRequest {
             operation: "DELETE",
             user: &how.user,
             object: &Value::Null,
             old: &old,
             options,
         };
-        self.review(at, &review)?;
+        self.enforce_admission_policies(at, &review)?;
         let terminating = marked_for_deletion(at, &old, how);
         let waits = terminating["metadata"]["finalizers"].items().len() > 0;
-        if waits || at.kind.is("", "namespaces") {
+        if waits || at.kind.is_resource("", "namespaces") {
             let same = Value::clone(&old) == terminating;
             let object = match same || how.dry_run {
                 true => Arc::new(terminating),
                 false => self.commit(at.kind, terminating),
             };
-            return Ok(Self::shown(at, &object));
+            return Ok(Self::convert_to_request_version(at, &object));
         }
         if !how.dry_run {
-            self.discard(at.kind, &at.key());
+            self.commit_removal(at.kind, &at.key());
         }
         if at.version.custom.is_none() && RETURNS_OBJECT.contains(&&*at.kind.plural) {
-            return Ok(Self::shown(at, &old));
+            return Ok(Self::convert_to_request_version(at, &old));
         }
         let mut details =
             json!({ "name": at.name, "kind": at.kind.plural, "uid": old["metadata"]["uid"] });
@@ -147,28 +151,31 @@ impl State {
     /// Deletes the objects that match the selector, and returns them as they were before.
     pub(crate) fn delete_all(
         &mut self,
-        at: &At<'_>,
+        at: &RequestTarget<'_>,
         selector: &Selector,
-        how: &Deletion,
-    ) -> Result<Vec<Stored>, Refusal> {
-        let resource = at.kind.table();
+        how: &DeleteRequestOptions,
+    ) -> Result<Vec<StoredValue>, StatusError> {
+        let resource = at.kind.storage_name();
         let found = self
             .store
             .list(&resource, at.namespace)
             .filter(|(_, object)| selector.matches(object));
-        let found: Vec<Stored> = found.map(|(_, object)| Arc::clone(object)).collect();
+        let found: Vec<StoredValue> = found.map(|(_, object)| Arc::clone(object)).collect();
         for object in &found {
             let (namespace, name) = namespaced_name(object);
             if self.store.get(at.kind, &key(namespace, name)).is_some() {
-                self.delete(&at.named(namespace, name), how)?;
+                self.delete(&at.with_name(namespace, name), how)?;
             }
         }
-        Ok(found.iter().map(|object| Self::shown(at, object)).collect())
+        Ok(found
+            .iter()
+            .map(|object| Self::convert_to_request_version(at, object))
+            .collect())
     }
 }
 
 /// Returns the object marked for deletion, with its deletion timestamp and the propagation policy's finalizer.
-fn marked_for_deletion(at: &At<'_>, old: &Value, how: &Deletion) -> Value {
+fn marked_for_deletion(at: &RequestTarget<'_>, old: &Value, how: &DeleteRequestOptions) -> Value {
     let mut object = old.clone();
     let mut finalizers: Vec<_> = old["metadata"]["finalizers"].items().cloned().collect();
     let added = match &*how.policy {
@@ -181,7 +188,7 @@ fn marked_for_deletion(at: &At<'_>, old: &Value, how: &Deletion) -> Value {
     }
     finalizers.extend(added.map(Value::from));
     if finalizers.is_empty() {
-        crate::state::forget(&mut object, &["finalizers"]);
+        crate::state::remove_metadata_fields(&mut object, &["finalizers"]);
     } else {
         object["metadata"]["finalizers"] = Value::Array(finalizers);
     }
@@ -189,7 +196,7 @@ fn marked_for_deletion(at: &At<'_>, old: &Value, how: &Deletion) -> Value {
         return object;
     }
     object["metadata"]["deletionTimestamp"] = json!(clock::now().to_string());
-    if at.kind.is("", "namespaces") {
+    if at.kind.is_resource("", "namespaces") {
         object["status"]["phase"] = json!("Terminating");
     } else if object["kind"] == "CustomResourceDefinition" {
         let why =

@@ -8,11 +8,11 @@ use serde_json::{Map, Value, json};
 use windlass_api::collections::CollectMap;
 
 use crate::builtin;
-use crate::call::Form;
-use crate::kinds::{Kind, Subresource, Version};
-use crate::refusal::Refusal;
-use crate::registry::Kinds;
-use crate::types::{By, Field, List, Scalar, Type};
+use crate::call::ResponseFormat;
+use crate::kinds::{Kind, ServedVersion, Subresource};
+use crate::refusal::StatusError;
+use crate::registry::KindRegistry;
+use crate::types::{FieldSchema, ListItemIdentity, ListSchema, Scalar, Type};
 
 /// The Kubernetes minor version from which the built-in kinds were recorded.
 const MINOR: &str = "36";
@@ -30,7 +30,7 @@ const VERBS: [(char, &str); 8] = [
 ];
 
 /// A real API server lists the verbs of custom resources in a different order.
-fn verbs_of(version: &Version) -> Vec<&'static str> {
+fn verbs_of(version: &ServedVersion) -> Vec<&'static str> {
     match version.custom {
         Some(_) => vec![
             "delete",
@@ -42,11 +42,11 @@ fn verbs_of(version: &Version) -> Vec<&'static str> {
             "update",
             "watch",
         ],
-        None => verbs(&version.verbs),
+        None => verbs_from_letters(&version.verbs),
     }
 }
 
-fn verbs(letters: &str) -> Vec<&'static str> {
+fn verbs_from_letters(letters: &str) -> Vec<&'static str> {
     VERBS
         .iter()
         .filter(|(letter, _)| letters.contains(*letter))
@@ -55,18 +55,22 @@ fn verbs(letters: &str) -> Vec<&'static str> {
 }
 
 /// Returns the aggregated discovery document, if the request asks for it.
-pub(crate) fn aggregated_answer(kinds: &Kinds, path: &str, form: Form) -> Option<String> {
+pub(crate) fn aggregated_answer(
+    kinds: &KindRegistry,
+    path: &str,
+    form: ResponseFormat,
+) -> Option<String> {
     let core = match path.trim_matches('/') {
         "api" => true,
         "apis" => false,
         _ => return None,
     };
-    let make = || aggregated(kinds, core).to_string();
-    (form == Form::Discovery).then(|| kinds.discovery(core, make))
+    let make = || aggregated_document(kinds, core).to_string();
+    (form == ResponseFormat::Discovery).then(|| kinds.cached_discovery(core, make))
 }
 
 /// Serves a discovery, version or OpenAPI path. Returns NotFound for any other path.
-pub(crate) fn answer(kinds: &Kinds, path: &str) -> Result<Value, Refusal> {
+pub(crate) fn serve_path(kinds: &KindRegistry, path: &str) -> Result<Value, StatusError> {
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
     match parts.as_slice() {
         ["version"] => Ok(json!({
@@ -80,31 +84,31 @@ pub(crate) fn answer(kinds: &Kinds, path: &str) -> Result<Value, Refusal> {
             let groups: Vec<Value> = groups(kinds)
                 .into_iter()
                 .filter(|name| !name.is_empty())
-                .map(|name| group(kinds, name))
+                .map(|name| api_group(kinds, name))
                 .collect();
             Ok(json!({ "kind": "APIGroupList", "apiVersion": "v1", "groups": groups }))
         }
         ["apis", name] if groups(kinds).contains(name) => {
-            let mut group = group(kinds, name);
+            let mut group = api_group(kinds, name);
             group["kind"] = json!("APIGroup");
             group["apiVersion"] = json!("v1");
             Ok(group)
         }
-        ["api", version] => resources(kinds, "", version),
-        ["apis", group, version] => resources(kinds, group, version),
-        ["openapi", "v3"] => Ok(documents(kinds)),
-        ["openapi", "v3", "api", version] => document(kinds, "", version),
-        ["openapi", "v3", "apis", group, version] => document(kinds, group, version),
-        _ => Err(Refusal::no_resource()),
+        ["api", version] => api_resource_list(kinds, "", version),
+        ["apis", group, version] => api_resource_list(kinds, group, version),
+        ["openapi", "v3"] => Ok(openapi_index(kinds)),
+        ["openapi", "v3", "api", version] => openapi_document(kinds, "", version),
+        ["openapi", "v3", "apis", group, version] => openapi_document(kinds, group, version),
+        _ => Err(StatusError::resource_not_found()),
     }
 }
 
 /// Returns the names of all API groups, in discovery order.
-fn groups(kinds: &Kinds) -> Vec<&str> {
+fn groups(kinds: &KindRegistry) -> Vec<&str> {
     distinct(kinds.all().map(|kind| &*kind.group).collect())
 }
 
-fn versions<'a>(kinds: &'a Kinds, group: &str) -> Vec<&'a str> {
+fn versions<'a>(kinds: &'a KindRegistry, group: &str) -> Vec<&'a str> {
     let of_group = kinds.all().filter(|kind| kind.group == group);
     let versions = of_group.flat_map(|kind| &kind.versions);
     distinct(versions.map(|version| &*version.name).collect())
@@ -118,22 +122,22 @@ fn distinct(mut names: Vec<&str>) -> Vec<&str> {
 }
 
 /// Whether the server serves this version of an API group.
-pub(crate) fn has(kinds: &Kinds, group: &str, version: &str) -> bool {
-    !of_version(kinds, group, version).is_empty()
+pub(crate) fn serves_group_version(kinds: &KindRegistry, group: &str, version: &str) -> bool {
+    !kinds_in_group_version(kinds, group, version).is_empty()
 }
 
-fn of_version<'a>(
-    kinds: &'a Kinds,
+fn kinds_in_group_version<'a>(
+    kinds: &'a KindRegistry,
     group: &str,
     version: &str,
-) -> Vec<(&'a Arc<Kind>, &'a Version)> {
+) -> Vec<(&'a Arc<Kind>, &'a ServedVersion)> {
     let kinds = kinds.all().filter(|kind| kind.group == group);
     kinds
         .filter_map(|kind| Some((kind, kind.version(version)?)))
         .collect()
 }
 
-fn group(kinds: &Kinds, name: &str) -> Value {
+fn api_group(kinds: &KindRegistry, name: &str) -> Value {
     let versions = versions(kinds, name);
     let versions: Vec<Value> = versions
         .iter()
@@ -142,7 +146,7 @@ fn group(kinds: &Kinds, name: &str) -> Value {
     json!({ "name": name, "preferredVersion": versions.first(), "versions": versions })
 }
 
-fn with_lists(mut value: Value, kind: &Kind) -> Value {
+fn add_short_names_and_categories(mut value: Value, kind: &Kind) -> Value {
     for (key, list) in [
         ("shortNames", &kind.short),
         ("categories", &kind.categories),
@@ -154,13 +158,13 @@ fn with_lists(mut value: Value, kind: &Kind) -> Value {
     value
 }
 
-fn aggregated(kinds: &Kinds, core: bool) -> Value {
+fn aggregated_document(kinds: &KindRegistry, core: bool) -> Value {
     let groups = groups(kinds)
         .into_iter()
         .filter(|name| name.is_empty() == core);
     let items = groups.map(|name| {
         let versions = versions(kinds, name).into_iter().map(|version| {
-            let resources = of_version(kinds, name, version).into_iter().map(|(kind, version)| resource(kind, version));
+            let resources = kinds_in_group_version(kinds, name, version).into_iter().map(|(kind, version)| aggregated_resource(kind, version));
             json!({ "version": version, "resources": resources.collect::<Vec<_>>(), "freshness": "Current" })
         });
         let metadata = if core { json!({}) } else { json!({ "name": name }) };
@@ -171,7 +175,7 @@ fn aggregated(kinds: &Kinds, core: bool) -> Value {
 }
 
 /// Builds `responseKind`. For built-in kinds, group and version are empty unless a subresource has its own.
-fn response_kind(kind: &Kind, version: &Version, sub: Option<&Subresource>) -> Value {
+fn response_kind(kind: &Kind, version: &ServedVersion, sub: Option<&Subresource>) -> Value {
     let name = sub.map_or(&kind.kind, |sub| &sub.kind);
     match sub.and_then(|sub| sub.at.as_ref()) {
         Some((group, version)) => json!({ "group": group, "version": version, "kind": name }),
@@ -182,9 +186,9 @@ fn response_kind(kind: &Kind, version: &Version, sub: Option<&Subresource>) -> V
     }
 }
 
-fn resource(kind: &Kind, version: &Version) -> Value {
+fn aggregated_resource(kind: &Kind, version: &ServedVersion) -> Value {
     let subresources = version.subresources.iter().map(|sub| {
-        json!({ "subresource": sub.name, "responseKind": response_kind(kind, version, Some(sub)), "verbs": verbs(&sub.verbs) })
+        json!({ "subresource": sub.name, "responseKind": response_kind(kind, version, Some(sub)), "verbs": verbs_from_letters(&sub.verbs) })
     });
     let mut resource = json!({
         "resource": kind.plural, "responseKind": response_kind(kind, version, None), "verbs": verbs_of(version),
@@ -193,24 +197,28 @@ fn resource(kind: &Kind, version: &Version) -> Value {
     if !version.subresources.is_empty() {
         resource["subresources"] = subresources.collect();
     }
-    with_lists(resource, kind)
+    add_short_names_and_categories(resource, kind)
 }
 
-fn resources(kinds: &Kinds, group: &str, version: &str) -> Result<Value, Refusal> {
-    let found = of_version(kinds, group, version);
+fn api_resource_list(
+    kinds: &KindRegistry,
+    group: &str,
+    version: &str,
+) -> Result<Value, StatusError> {
+    let found = kinds_in_group_version(kinds, group, version);
     if found.is_empty() {
-        return Err(Refusal::no_resource());
+        return Err(StatusError::resource_not_found());
     }
     let mut list = Vec::new();
     for (kind, version) in found {
-        list.push(with_lists(
+        list.push(add_short_names_and_categories(
             json!({ "name": kind.plural, "singularName": kind.singular, "namespaced": kind.namespaced, "kind": kind.kind,
                 "verbs": verbs_of(version) }),
             kind,
         ));
         for sub in &version.subresources {
             let mut resource = json!({ "name": format!("{}/{}", kind.plural, sub.name), "singularName": "",
-                "namespaced": kind.namespaced, "kind": sub.kind, "verbs": verbs(&sub.verbs) });
+                "namespaced": kind.namespaced, "kind": sub.kind, "verbs": verbs_from_letters(&sub.verbs) });
             if let Some((group, version)) = &sub.at {
                 resource["group"] = json!(group);
                 resource["version"] = json!(version);
@@ -224,7 +232,7 @@ fn resources(kinds: &Kinds, group: &str, version: &str) -> Result<Value, Refusal
     )
 }
 
-fn documents(kinds: &Kinds) -> Value {
+fn openapi_index(kinds: &KindRegistry) -> Value {
     let mut paths = Map::new();
     for group in groups(kinds) {
         for version in versions(kinds, group) {
@@ -245,10 +253,14 @@ fn api_path(group: &str, version: &str) -> String {
 
 /// Builds the OpenAPI document of a group version. kubectl checks its PATCH parameters to find out whether the server
 /// validates fields.
-fn document(kinds: &Kinds, group: &str, version: &str) -> Result<Value, Refusal> {
-    let found = of_version(kinds, group, version);
+fn openapi_document(
+    kinds: &KindRegistry,
+    group: &str,
+    version: &str,
+) -> Result<Value, StatusError> {
+    let found = kinds_in_group_version(kinds, group, version);
     if found.is_empty() {
-        return Err(Refusal::no_resource());
+        return Err(StatusError::resource_not_found());
     }
     let root = api_path(group, version);
     let (mut paths, mut schemas) = (Map::new(), schemas());
@@ -268,7 +280,7 @@ fn document(kinds: &Kinds, group: &str, version: &str) -> Result<Value, Refusal>
         paths.insert(format!("/{root}{scope}/{}/{{name}}", kind.plural), patch);
         let (name, mut schema) = match (&version.type_, &version.custom) {
             (Type::Named(place), _) => {
-                let name = builtin::name_at(*place).to_owned();
+                let name = builtin::type_name_at(*place).to_owned();
                 let schema = schemas.remove(&name).unwrap_or_default();
                 (name, schema)
             }
@@ -292,7 +304,7 @@ fn schemas() -> Map<String, Value> {
     static ALL: LazyLock<Map<String, Value>> = LazyLock::new(|| {
         let types = builtin::types().iter().enumerate();
         types
-            .map(|(place, type_)| (builtin::name_at(place).to_owned(), schema(type_)))
+            .map(|(place, type_)| (builtin::type_name_at(place).to_owned(), schema(type_)))
             .collect_map()
     });
     ALL.clone()
@@ -302,7 +314,7 @@ fn schemas() -> Map<String, Value> {
 fn schema(type_: &Type) -> Value {
     match type_ {
         Type::Named(place) => {
-            json!({ "$ref": format!("#/components/schemas/{}", builtin::name_at(*place)) })
+            json!({ "$ref": format!("#/components/schemas/{}", builtin::type_name_at(*place)) })
         }
         Type::Any => json!({}),
         Type::Whole => json!({ "type": "object" }),
@@ -316,7 +328,7 @@ fn schema(type_: &Type) -> Value {
                 found["properties"] = map
                     .fields
                     .iter()
-                    .map(|(name, of)| (name.clone(), field(of)))
+                    .map(|(name, of)| (name.clone(), field_schema(of)))
                     .collect_map::<Map<_, _>>()
                     .into();
                 let required: Vec<&String> = map
@@ -343,23 +355,23 @@ fn schema(type_: &Type) -> Value {
     }
 }
 
-fn field(field: &Field) -> Value {
+fn field_schema(field: &FieldSchema) -> Value {
     let mut found = match &field.of {
         // OpenAPI ignores the siblings of `$ref`, so wrap it in `allOf`.
         Type::Named(_) => json!({ "allOf": [schema(&field.of)] }),
         other => schema(other),
     };
     if let Type::List(list) = &field.of {
-        merging(list, &mut found);
+        add_list_merge_extensions(list, &mut found);
     }
     found
 }
 
-fn merging(list: &List, found: &mut Value) {
+fn add_list_merge_extensions(list: &ListSchema, found: &mut Value) {
     match &list.by {
-        By::Nothing => {}
-        By::Value => found["x-kubernetes-list-type"] = json!("set"),
-        By::Keys(keys) => {
+        ListItemIdentity::Nothing => {}
+        ListItemIdentity::Value => found["x-kubernetes-list-type"] = json!("set"),
+        ListItemIdentity::Keys(keys) => {
             found["x-kubernetes-list-type"] = json!("map");
             found["x-kubernetes-list-map-keys"] = json!(keys);
         }

@@ -20,17 +20,21 @@ const FIELDS: [(&str, &str); 8] = [
 
 /// Converts an Event to the core group, in which it is stored.
 pub(crate) fn to_core(event: Value) -> Value {
-    renamed(event, "v1", |(core, newer)| (newer, core))
+    rename_fields(event, "v1", |(core, newer)| (newer, core))
 }
 
 /// Converts a stored Event to `events.k8s.io`.
-pub(crate) fn of_core(event: Value) -> Value {
-    renamed(event, "events.k8s.io/v1", |(core, newer)| (core, newer))
+pub(crate) fn from_core(event: Value) -> Value {
+    rename_fields(event, "events.k8s.io/v1", |(core, newer)| (core, newer))
 }
 
-type Pair = (&'static str, &'static str);
+type FieldNamePair = (&'static str, &'static str);
 
-fn renamed(event: Value, api_version: &str, direction: fn(Pair) -> Pair) -> Value {
+fn rename_fields(
+    event: Value,
+    api_version: &str,
+    direction: fn(FieldNamePair) -> FieldNamePair,
+) -> Value {
     let Value::Object(mut fields) = event else {
         return event;
     };
@@ -54,6 +58,6 @@ mod tests {
         let newer = json!({"apiVersion": "events.k8s.io/v1", "regarding": {"name": "a"}, "note": "n", "reason": "r"});
         let core = json!({"apiVersion": "v1", "involvedObject": {"name": "a"}, "message": "n", "reason": "r"});
         assert_eq!(to_core(newer.clone()), core);
-        assert_eq!(of_core(core), newer);
+        assert_eq!(from_core(core), newer);
     }
 }

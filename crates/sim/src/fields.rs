@@ -8,13 +8,13 @@ use windlass_api::collections::CollectMap;
 
 /// A set of field paths, stored as a tree.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Fields {
+pub(crate) struct ManagedFieldSet {
     /// Whether the path of this node is in the set.
     pub(crate) member: bool,
-    pub(crate) below: BTreeMap<String, Fields>,
+    pub(crate) below: BTreeMap<String, ManagedFieldSet>,
 }
 
-impl Fields {
+impl ManagedFieldSet {
     /// Creates a set that holds only the root if `member` is true, and is empty otherwise.
     pub(crate) fn leaf(member: bool) -> Self {
         Self {
@@ -28,46 +28,52 @@ impl Fields {
     }
 
     /// Sets the children of `element`, unless `below` is empty.
-    pub(crate) fn put(&mut self, element: String, below: Self) {
+    pub(crate) fn set_children(&mut self, element: String, below: Self) {
         if !below.is_empty() {
             self.below.insert(element, below);
         }
     }
 
-    pub(crate) fn unite(&mut self, other: &Self) {
+    pub(crate) fn union_with(&mut self, other: &Self) {
         self.member |= other.member;
         for (element, below) in &other.below {
-            self.below.entry(element.clone()).or_default().unite(below);
+            self.below
+                .entry(element.clone())
+                .or_default()
+                .union_with(below);
         }
     }
 
     /// Returns the set difference.
     #[must_use]
-    pub(crate) fn without(&self, other: &Self) -> Self {
-        self.combined(other, |ours, theirs| ours && !theirs, true)
+    pub(crate) fn difference(&self, other: &Self) -> Self {
+        self.combine_with(other, |ours, theirs| ours && !theirs, true)
     }
 
     /// Returns the intersection.
     #[must_use]
-    pub(crate) fn within(&self, other: &Self) -> Self {
-        self.combined(other, |ours, theirs| ours && theirs, false)
+    pub(crate) fn intersection(&self, other: &Self) -> Self {
+        self.combine_with(other, |ours, theirs| ours && theirs, false)
     }
 
-    fn combined(&self, other: &Self, member: fn(bool, bool) -> bool, keep_alone: bool) -> Self {
+    fn combine_with(&self, other: &Self, member: fn(bool, bool) -> bool, keep_alone: bool) -> Self {
         let mut result = Self::leaf(member(self.member, other.member));
         for (element, below) in &self.below {
             match other.below.get(element) {
                 Some(theirs) => {
-                    result.put(element.clone(), below.combined(theirs, member, keep_alone));
+                    result.set_children(
+                        element.clone(),
+                        below.combine_with(theirs, member, keep_alone),
+                    );
                 }
-                None if keep_alone => result.put(element.clone(), below.clone()),
+                None if keep_alone => result.set_children(element.clone(), below.clone()),
                 None => {}
             }
         }
         result
     }
 
-    pub(crate) fn of_json(value: &Value) -> Self {
+    pub(crate) fn from_json(value: &Value) -> Self {
         let Some(map) = value.as_object() else {
             return Self::default();
         };
@@ -75,7 +81,7 @@ impl Fields {
         Self {
             member: map.is_empty() || map.contains_key("."),
             below: below
-                .map(|(element, below)| (element.clone(), Self::of_json(below)))
+                .map(|(element, below)| (element.clone(), Self::from_json(below)))
                 .collect_map(),
         }
     }
@@ -94,22 +100,22 @@ impl Fields {
     /// Returns all paths in the set, formatted as in conflict messages.
     pub(crate) fn paths(&self) -> Vec<String> {
         let mut found = Vec::new();
-        self.collect("", &mut found);
+        self.collect_paths("", &mut found);
         found
     }
 
-    fn collect(&self, path: &str, found: &mut Vec<String>) {
+    fn collect_paths(&self, path: &str, found: &mut Vec<String>) {
         if self.member {
             found.push(path.to_owned());
         }
         for (element, below) in &self.below {
-            below.collect(&format!("{path}{}", shown(element)), found);
+            below.collect_paths(&format!("{path}{}", format_path_element(element)), found);
         }
     }
 }
 
 /// Formats one path element for messages, such as `.spec` or `[name="x"]`.
-pub(crate) fn shown(element: &str) -> String {
+pub(crate) fn format_path_element(element: &str) -> String {
     match element.split_once(':') {
         Some(("f", name)) => format!(".{name}"),
         Some(("k", keys)) => {
@@ -134,18 +140,19 @@ mod tests {
     fn field_sets_round_trip_through_json_and_support_set_operations() {
         let all =
             json!({"f:a": {}, "f:l": {".": {}, "k:{\"name\":\"x\"}": {".": {}, "f:name": {}}}});
-        let fields = Fields::of_json(&all);
+        let fields = ManagedFieldSet::from_json(&all);
         assert_eq!(fields.to_json(), all);
         assert_eq!(
             fields.paths(),
             [".a", ".l", ".l[name=\"x\"]", ".l[name=\"x\"].name"]
         );
-        let some = Fields::of_json(&json!({"f:l": {"k:{\"name\":\"x\"}": {"f:name": {}}}}));
-        assert_eq!(fields.within(&some), some);
+        let some =
+            ManagedFieldSet::from_json(&json!({"f:l": {"k:{\"name\":\"x\"}": {"f:name": {}}}}));
+        assert_eq!(fields.intersection(&some), some);
         let rest = json!({"f:a": {}, "f:l": {".": {}, "k:{\"name\":\"x\"}": {}}});
-        assert_eq!(fields.without(&some).to_json(), rest);
-        let mut both = fields.without(&some);
-        both.unite(&some);
+        assert_eq!(fields.difference(&some).to_json(), rest);
+        let mut both = fields.difference(&some);
+        both.union_with(&some);
         assert_eq!(both, fields);
     }
 }

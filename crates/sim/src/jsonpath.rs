@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kinds::Lookup;
+use crate::kinds::JsonObjectExt;
 
 /// A top-level element of a parsed template.
 #[derive(Debug, PartialEq)]
@@ -31,12 +31,12 @@ pub enum Step {
 /// Parses a template. Returns `None` if its syntax is invalid or not supported.
 #[must_use]
 pub fn parse(template: &str) -> Option<Vec<Piece>> {
-    let (pieces, rest) = pieces(template)?;
+    let (pieces, rest) = parse_template(template)?;
     rest.is_none().then_some(pieces)
 }
 
 /// Parses up to the next unmatched `{end}`. Also returns the text after it, or `None` if the template ends first.
-fn pieces(template: &str) -> Option<(Vec<Piece>, Option<&str>)> {
+fn parse_template(template: &str) -> Option<(Vec<Piece>, Option<&str>)> {
     let mut pieces = Vec::new();
     let mut rest = template;
     while let Some((text, after)) = rest.split_once('{') {
@@ -50,14 +50,14 @@ fn pieces(template: &str) -> Option<(Vec<Piece>, Option<&str>)> {
             return Some((pieces, Some(rest)));
         }
         if let Some(path) = path.strip_prefix("range") {
-            let (each, after) = self::pieces(rest)?;
-            pieces.push(Piece::Range(steps(path.trim_start())?, each));
+            let (each, after) = self::parse_template(rest)?;
+            pieces.push(Piece::Range(parse_path(path.trim_start())?, each));
             rest = after?;
         } else if let Some(text) = path.strip_prefix('"') {
             let text = text.strip_suffix('"')?;
             pieces.push(Piece::Text(text.replace("\\n", "\n").replace("\\t", "\t")));
         } else {
-            pieces.push(Piece::Path(steps(path)?));
+            pieces.push(Piece::Path(parse_path(path)?));
         }
     }
     if !rest.is_empty() {
@@ -67,20 +67,20 @@ fn pieces(template: &str) -> Option<(Vec<Piece>, Option<&str>)> {
 }
 
 /// Parses a path, given without the surrounding braces.
-pub(crate) fn steps(path: &str) -> Option<Vec<Step>> {
+pub(crate) fn parse_path(path: &str) -> Option<Vec<Step>> {
     let mut steps = Vec::new();
     let mut rest = path;
     while !rest.is_empty() {
         if let Some(after) = rest.strip_prefix('[') {
             let (inside, after) = after.split_once(']')?;
             steps.push(match inside.strip_prefix("?(@") {
-                Some(filter) => condition(filter.strip_suffix(')')?)?,
+                Some(filter) => parse_filter(filter.strip_suffix(')')?)?,
                 None if inside == "*" => Step::All,
                 None => Step::Index(inside.parse().ok()?),
             });
             rest = after;
         } else {
-            let (name, after) = field(rest)?;
+            let (name, after) = parse_field(rest)?;
             steps.push(Step::Field(name));
             rest = after;
         }
@@ -89,7 +89,7 @@ pub(crate) fn steps(path: &str) -> Option<Vec<Step>> {
 }
 
 /// Parses an equality filter such as `.type=="Healthy"`.
-fn condition(filter: &str) -> Option<Step> {
+fn parse_filter(filter: &str) -> Option<Step> {
     let (mut path, value) = filter.split_once("==")?;
     let value = value
         .strip_prefix('"')
@@ -97,7 +97,7 @@ fn condition(filter: &str) -> Option<Step> {
         .or_else(|| value.strip_prefix('\'')?.strip_suffix('\''))?;
     let mut names = Vec::new();
     while !path.is_empty() {
-        let (name, after) = field(path)?;
+        let (name, after) = parse_field(path)?;
         names.push(name);
         path = after;
     }
@@ -105,7 +105,7 @@ fn condition(filter: &str) -> Option<Step> {
 }
 
 /// Parses `.name`, and returns the name and the remaining text. A dot in the name is escaped as `\.`.
-fn field(text: &str) -> Option<(String, &str)> {
+fn parse_field(text: &str) -> Option<(String, &str)> {
     let text = text.strip_prefix('.')?;
     let mut name = String::new();
     let mut characters = text.char_indices();
@@ -132,7 +132,7 @@ pub fn print(template: &[Piece], object: &Value) -> String {
     let print = |piece: &Piece| match piece {
         Piece::Text(text) => text.clone(),
         Piece::Path(steps) => {
-            let words: Vec<String> = find(steps, object).into_iter().map(word).collect();
+            let words: Vec<String> = find(steps, object).into_iter().map(format_value).collect();
             words.join(" ")
         }
         Piece::Range(steps, each) => {
@@ -143,7 +143,7 @@ pub fn print(template: &[Piece], object: &Value) -> String {
     template.iter().map(print).collect()
 }
 
-pub(crate) fn word(value: &Value) -> String {
+pub(crate) fn format_value(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         other => other.to_string(),

@@ -23,25 +23,25 @@ pub(crate) struct Kind {
     pub(crate) categories: Vec<String>,
     pub(crate) namespaced: bool,
     /// The served versions. The preferred version comes first.
-    pub(crate) versions: Vec<Version>,
+    pub(crate) versions: Vec<ServedVersion>,
     /// The version in which objects are stored.
     pub(crate) storage: String,
 }
 
 /// One served version of a kind.
 #[derive(Clone, Debug)]
-pub(crate) struct Version {
+pub(crate) struct ServedVersion {
     pub(crate) name: String,
     pub(crate) type_: Type,
     pub(crate) verbs: String,
     pub(crate) subresources: Vec<Subresource>,
     /// The CRD's settings for this version. `None` for a built-in kind.
-    pub(crate) custom: Option<Arc<Custom>>,
+    pub(crate) custom: Option<Arc<CrdVersionSettings>>,
 }
 
 /// The settings of one version in a CustomResourceDefinition.
 #[derive(Debug)]
-pub(crate) struct Custom {
+pub(crate) struct CrdVersionSettings {
     /// The version's `openAPIV3Schema`.
     pub(crate) schema: Value,
     /// The version's `additionalPrinterColumns`.
@@ -64,7 +64,7 @@ pub(crate) struct Subresource {
     pub(crate) verbs: String,
 }
 
-impl Version {
+impl ServedVersion {
     pub(crate) fn new(name: &str, type_: Type) -> Self {
         Self {
             name: name.to_owned(),
@@ -94,7 +94,7 @@ impl Kind {
     }
 
     /// Returns the name under which the store keeps this kind's objects. Both Event groups share one name.
-    pub(crate) fn table(&self) -> String {
+    pub(crate) fn storage_name(&self) -> String {
         match &*self.group {
             events::GROUP => self.plural.clone(),
             _ => self.resource(),
@@ -113,11 +113,11 @@ impl Kind {
         GroupVersion::gv(&self.group, version).api_version()
     }
 
-    pub(crate) fn version(&self, name: &str) -> Option<&Version> {
+    pub(crate) fn version(&self, name: &str) -> Option<&ServedVersion> {
         self.versions.iter().find(|version| version.name == name)
     }
 
-    pub(crate) fn is(&self, group: &str, plural: &str) -> bool {
+    pub(crate) fn is_resource(&self, group: &str, plural: &str) -> bool {
         self.plural == plural && self.group == group
     }
 
@@ -127,7 +127,7 @@ impl Kind {
 }
 
 /// Accessors for untyped objects.
-pub(crate) trait Lookup {
+pub(crate) trait JsonObjectExt {
     /// Returns the value at a path such as `/metadata/name`. List indexes and `~` escapes are not supported.
     /// It is faster than `Value::pointer`, which unescapes and copies every segment.
     fn field(&self, path: &str) -> Option<&Value>;
@@ -145,7 +145,7 @@ pub(crate) trait Lookup {
     }
 }
 
-impl Lookup for Value {
+impl JsonObjectExt for Value {
     fn field(&self, path: &str) -> Option<&Value> {
         let mut words = path.split('/').skip(1);
         words.try_fold(self, |value, word| value.as_object()?.get(word))

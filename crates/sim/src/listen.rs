@@ -85,12 +85,12 @@ impl Certificate {
 }
 
 /// An axum listener that yields HTTP/1.1 connections after their TLS handshake.
-struct Handshakes {
+struct TlsHandshakeListener {
     done: mpsc::Receiver<(TlsStream<TcpStream>, SocketAddr)>,
     address: SocketAddr,
 }
 
-impl Listener for Handshakes {
+impl Listener for TlsHandshakeListener {
     type Io = TlsStream<TcpStream>;
     type Addr = SocketAddr;
 
@@ -117,13 +117,14 @@ impl Server {
         let acceptor = TlsAcceptor::from(Arc::clone(&certificate.config));
         let (sender, done) = mpsc::channel(64);
         let server = self.clone();
-        let app = Router::new()
-            .fallback(move |request: axum::extract::Request| answer(server.clone(), request));
+        let app = Router::new().fallback(move |request: axum::extract::Request| {
+            handle_request(server.clone(), request)
+        });
         drop(clock::spawn(
             "simulated server",
             accept(listener, acceptor, app.clone(), sender),
         ));
-        let serving = axum::serve(Handshakes { done, address }, app);
+        let serving = axum::serve(TlsHandshakeListener { done, address }, app);
         drop(clock::spawn("simulated server", async move {
             drop(serving.await);
         }));
@@ -163,15 +164,15 @@ async fn accept(
     }
 }
 
-async fn answer(server: Server, request: axum::extract::Request) -> Response {
+async fn handle_request(server: Server, request: axum::extract::Request) -> Response {
     let (parts, body) = request.into_parts();
     // Require a token, because `Server::answer` treats a request without one as the administrator's.
     let is_anonymous = call::token(&parts.headers).is_none();
     let Ok(body) = to_bytes(body, BODY_LIMIT).await else {
-        return status(413);
+        return status_response(413);
     };
     if is_anonymous {
-        return status(401);
+        return status_response(401);
     }
     let delay = *server.shared.delay.lock();
     if !delay.is_zero() {
@@ -183,7 +184,7 @@ async fn answer(server: Server, request: axum::extract::Request) -> Response {
         .map(Body::new)
 }
 
-fn status(code: u16) -> Response {
+fn status_response(code: u16) -> Response {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = http::StatusCode::from_u16(code).unwrap_or_default();
     response

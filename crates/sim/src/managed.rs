@@ -4,10 +4,10 @@ use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 use windlass_api::collections::StableSort;
 
-use crate::fields::Fields;
-use crate::kinds::{Lookup, text};
-use crate::refusal::{Cause, Refusal};
-use crate::typed::{compare, fields_of, merge, refused, remove, with_named};
+use crate::fields::ManagedFieldSet;
+use crate::kinds::{JsonObjectExt, text};
+use crate::refusal::{FieldError, StatusError};
+use crate::typed::{add_named_parents, compare, fields_of, merge, remove, validation_error};
 use crate::types::Type;
 
 /// The maximum number of Update entries in managedFields. Older ones are merged.
@@ -25,7 +25,7 @@ pub(crate) enum Operation {
 
 /// The field manager of a write, with the request's API version, subresource and time.
 #[derive(Clone, Debug)]
-pub(crate) struct Who<'a> {
+pub(crate) struct ManagerIdentity<'a> {
     pub(crate) manager: &'a str,
     pub(crate) api_version: &'a str,
     pub(crate) subresource: &'a str,
@@ -34,28 +34,28 @@ pub(crate) struct Who<'a> {
 
 /// One entry of managedFields.
 #[derive(Clone, Debug)]
-struct Manager {
+struct ManagerEntry {
     name: String,
     operation: Operation,
     api_version: String,
     subresource: String,
     time: Option<String>,
-    fields: Fields,
+    fields: ManagedFieldSet,
 }
 
-impl Manager {
-    fn new(who: &Who<'_>, operation: Operation) -> Self {
+impl ManagerEntry {
+    fn new(who: &ManagerIdentity<'_>, operation: Operation) -> Self {
         Self {
             name: who.manager.to_owned(),
             operation,
             api_version: who.api_version.to_owned(),
             subresource: who.subresource.to_owned(),
             time: Some(who.now.to_string()),
-            fields: Fields::default(),
+            fields: ManagedFieldSet::default(),
         }
     }
 
-    fn of_json(entry: &Value) -> Option<Self> {
+    fn from_json(entry: &Value) -> Option<Self> {
         let text = |key: &str| entry[key].as_str().unwrap_or_default().to_owned();
         Some(Self {
             name: text("manager"),
@@ -67,7 +67,7 @@ impl Manager {
             api_version: text("apiVersion"),
             subresource: text("subresource"),
             time: Some(text("time")).filter(|time| !time.is_empty()),
-            fields: Fields::of_json(entry.get("fieldsV1")?),
+            fields: ManagedFieldSet::from_json(entry.get("fieldsV1")?),
         })
     }
 
@@ -85,7 +85,7 @@ impl Manager {
         entry
     }
 
-    fn is(&self, who: &Who<'_>, operation: Operation) -> bool {
+    fn matches(&self, who: &ManagerIdentity<'_>, operation: Operation) -> bool {
         self.name == who.manager
             && self.operation == operation
             && self.subresource == who.subresource
@@ -93,7 +93,7 @@ impl Manager {
     }
 
     /// Formats the manager as in conflict messages.
-    fn shown(&self) -> String {
+    fn display_name(&self) -> String {
         let mut shown = format!("{:?}", self.name);
         if !self.subresource.is_empty() {
             shown += &format!(" with subresource {:?}", self.subresource);
@@ -109,9 +109,9 @@ fn entries(object: &Value) -> Option<&Vec<Value>> {
     object.field("/metadata/managedFields")?.as_array()
 }
 
-fn managers_of(object: &Value) -> Vec<Manager> {
+fn managers_of(object: &Value) -> Vec<ManagerEntry> {
     let entries = entries(object).into_iter().flatten();
-    entries.filter_map(Manager::of_json).collect()
+    entries.filter_map(ManagerEntry::from_json).collect()
 }
 
 /// Whether a request clears managedFields by setting them to `[]` or `[{}]`.
@@ -123,7 +123,7 @@ fn is_reset(object: &Value) -> bool {
     })
 }
 
-fn bare(object: &Value) -> Value {
+fn without_managed_fields(object: &Value) -> Value {
     let mut object = object.clone();
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.remove("managedFields");
@@ -131,10 +131,10 @@ fn bare(object: &Value) -> Value {
     object
 }
 
-fn put(object: &mut Value, mut managers: Vec<Manager>) {
+fn set_managed_fields(object: &mut Value, mut managers: Vec<ManagerEntry>) {
     managers.retain(|manager| !manager.fields.is_empty());
     managers.stable_sort_by(|a, b| {
-        let key = |m: &Manager| {
+        let key = |m: &ManagerEntry| {
             (
                 m.operation,
                 m.time.clone(),
@@ -151,13 +151,17 @@ fn put(object: &mut Value, mut managers: Vec<Manager>) {
     if managers.is_empty() {
         metadata.remove("managedFields");
     } else {
-        let entries = managers.iter().map(Manager::to_json).collect();
+        let entries = managers.iter().map(ManagerEntry::to_json).collect();
         metadata.insert("managedFields".to_owned(), entries);
     }
 }
 
 /// Removes the fields that have no manager: the object's identity, and metadata that the server sets.
-fn stripped(fields: &Fields, subresource: &str, has_status: bool) -> Fields {
+fn strip_unmanaged_fields(
+    fields: &ManagedFieldSet,
+    subresource: &str,
+    has_status: bool,
+) -> ManagedFieldSet {
     const METADATA: [&str; 9] = [
         "name",
         "namespace",
@@ -195,7 +199,13 @@ fn stripped(fields: &Fields, subresource: &str, has_status: bool) -> Fields {
 }
 
 /// Sets the managedFields of `new` for a create or update. For a create, `old` is the kind's empty object.
-pub(crate) fn updated(type_: &Type, old: &Value, new: &mut Value, who: &Who<'_>, has_status: bool) {
+pub(crate) fn record_update(
+    type_: &Type,
+    old: &Value,
+    new: &mut Value,
+    who: &ManagerIdentity<'_>,
+    has_status: bool,
+) {
     let exists = old.field("/metadata/uid").is_some();
     let mut managers = match who.subresource {
         "" if is_reset(new) => Vec::new(),
@@ -205,37 +215,40 @@ pub(crate) fn updated(type_: &Type, old: &Value, new: &mut Value, who: &Who<'_>,
         },
         _ => managers_of(old),
     };
-    let plain = bare(new);
+    let plain = without_managed_fields(new);
     if exists && managers.is_empty() {
         *new = plain;
         return;
     }
-    let comparison = compare(type_, Some(&bare(old)), Some(&plain));
-    let set = comparison.set();
+    let comparison = compare(type_, Some(&without_managed_fields(old)), Some(&plain));
+    let set = comparison.added_and_modified();
     for manager in &mut managers {
-        manager.fields = manager.fields.without(&set).without(&comparison.removed);
+        manager.fields = manager
+            .fields
+            .difference(&set)
+            .difference(&comparison.removed);
     }
-    let own = stripped(&set, who.subresource, has_status);
+    let own = strip_unmanaged_fields(&set, who.subresource, has_status);
     if !own.is_empty() {
         match managers
             .iter_mut()
-            .find(|manager| manager.is(who, Operation::Update))
+            .find(|manager| manager.matches(who, Operation::Update))
         {
             Some(manager) => {
-                manager.fields.unite(&own);
+                manager.fields.union_with(&own);
                 manager.time = Some(who.now.to_string());
             }
-            None => managers.push(Manager {
+            None => managers.push(ManagerEntry {
                 fields: own,
-                ..Manager::new(who, Operation::Update)
+                ..ManagerEntry::new(who, Operation::Update)
             }),
         }
     }
-    put(new, capped(managers));
+    set_managed_fields(new, cap_update_entries(managers));
 }
 
 /// Merges the oldest Update entries until at most [`MAX_UPDATERS`] remain.
-fn capped(mut managers: Vec<Manager>) -> Vec<Manager> {
+fn cap_update_entries(mut managers: Vec<ManagerEntry>) -> Vec<ManagerEntry> {
     managers.stable_sort_by(|a, b| {
         (a.operation, &a.time, &a.name).cmp(&(b.operation, &b.time, &b.name))
     });
@@ -248,7 +261,7 @@ fn capped(mut managers: Vec<Manager>) -> Vec<Manager> {
     while managers.len() - first > MAX_UPDATERS {
         let older = managers.remove(first);
         if let Some(next) = managers.get_mut(first) {
-            next.fields.unite(&older.fields);
+            next.fields.union_with(&older.fields);
             ANCIENT.clone_into(&mut next.name);
         }
     }
@@ -256,94 +269,102 @@ fn capped(mut managers: Vec<Manager>) -> Vec<Manager> {
 }
 
 /// Returns the result of a server-side apply. If the object does not exist, `live` is the kind's empty object.
-pub(crate) fn applied(
+pub(crate) fn server_side_apply(
     type_: &Type,
     live: &Value,
     config: &Value,
-    who: &Who<'_>,
+    who: &ManagerIdentity<'_>,
     force: bool,
     has_status: bool,
-) -> Result<Value, Refusal> {
-    if let Some(why) = refused(type_, config, "") {
+) -> Result<Value, StatusError> {
+    if let Some(why) = validation_error(type_, config, "") {
         let (kind, api_version) = (text(config, "/kind"), text(config, "/apiVersion"));
         let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
         let name = text(config, "/metadata/name");
-        return Err(Refusal::failed(format!(
+        return Err(StatusError::internal_error(format!(
             "failed to create typed patch object (/{name}; {group}/{version}, Kind={kind}): {why}"
         )));
     }
     let exists = live.field("/metadata/uid").is_some();
     let mut managers = managers_of(live);
-    let plain = bare(live);
+    let plain = without_managed_fields(live);
     if managers.is_empty() && exists {
-        let before = Who {
+        let before = ManagerIdentity {
             manager: BEFORE_FIRST_APPLY,
             ..who.clone()
         };
-        let all = compare(type_, Some(&json!({})), Some(&plain)).set();
-        managers.push(Manager {
-            fields: stripped(&all, "", false),
-            ..Manager::new(&before, Operation::Update)
+        let all = compare(type_, Some(&json!({})), Some(&plain)).added_and_modified();
+        managers.push(ManagerEntry {
+            fields: strip_unmanaged_fields(&all, "", false),
+            ..ManagerEntry::new(&before, Operation::Update)
         });
     }
     let all = fields_of(type_, config);
-    let set = stripped(&all, who.subresource, has_status);
+    let set = strip_unmanaged_fields(&all, who.subresource, has_status);
     let place = managers
         .iter()
-        .position(|manager| manager.is(who, Operation::Apply));
+        .position(|manager| manager.matches(who, Operation::Apply));
     let last = place.map(|place| managers.remove(place));
     let merged = merge(type_, Some(&plain), Some(config)).unwrap_or_default();
     let mut new = match &last {
         Some(last) if !last.fields.is_empty() => {
-            pruned(type_, &merged, &last.fields, &all, &managers)
+            prune_omitted_fields(type_, &merged, &last.fields, &all, &managers)
         }
         _ => merged,
     };
     let comparison = compare(type_, Some(&plain), Some(&new));
-    take(&mut managers, &comparison.set(), &comparison.removed, force)?;
+    take_field_ownership(
+        &mut managers,
+        &comparison.added_and_modified(),
+        &comparison.removed,
+        force,
+    )?;
     // Update the entry's time only if the object changed.
     let time = match new == plain {
         true => last.and_then(|last| last.time),
         false => Some(who.now.to_string()),
     };
-    managers.push(Manager {
+    managers.push(ManagerEntry {
         fields: set,
         time,
-        ..Manager::new(who, Operation::Apply)
+        ..ManagerEntry::new(who, Operation::Apply)
     });
-    put(&mut new, managers);
+    set_managed_fields(&mut new, managers);
     Ok(new)
 }
 
 /// Removes changed and deleted fields from their managers. Without `force`, changing a managed field is a conflict.
-fn take(
-    managers: &mut [Manager],
-    set: &Fields,
-    removed: &Fields,
+fn take_field_ownership(
+    managers: &mut [ManagerEntry],
+    set: &ManagedFieldSet,
+    removed: &ManagedFieldSet,
     force: bool,
-) -> Result<(), Refusal> {
-    let lost = managers
-        .iter()
-        .map(|manager| (manager.shown(), manager.fields.within(set).paths()));
+) -> Result<(), StatusError> {
+    let lost = managers.iter().map(|manager| {
+        (
+            manager.display_name(),
+            manager.fields.intersection(set).paths(),
+        )
+    });
     let lost: Vec<(String, Vec<String>)> = lost.filter(|(_, paths)| !paths.is_empty()).collect();
     if !force && !lost.is_empty() {
-        return Err(in_conflict(lost));
+        return Err(conflict_error(lost));
     }
     for manager in managers {
-        manager.fields = manager.fields.without(set).without(removed);
+        manager.fields = manager.fields.difference(set).difference(removed);
     }
     Ok(())
 }
 
-fn in_conflict(mut lost: Vec<(String, Vec<String>)>) -> Refusal {
+fn conflict_error(mut lost: Vec<(String, Vec<String>)>) -> StatusError {
     lost.sort();
     let causes = lost.iter().flat_map(|(manager, paths)| {
         let message = format!("conflict with {manager}");
         paths
             .iter()
-            .map(move |path| Cause::new("FieldManagerConflict", path, message.clone()))
+            .map(move |path| FieldError::new("FieldManagerConflict", path, message.clone()))
     });
-    let causes: Vec<Cause> = causes.collect();
+    let causes: Vec<FieldError> = causes.collect();
     let message = match causes.as_slice() {
         [one] => format!(
             "Apply failed with 1 conflict: {}: {}",
@@ -362,23 +383,29 @@ fn in_conflict(mut lost: Vec<(String, Vec<String>)>) -> Refusal {
             )
         }
     };
-    Refusal::apply_conflict(message, &causes)
+    StatusError::apply_conflict(message, &causes)
 }
 
 /// Removes the fields that a manager applied last time but omits now, unless another manager owns them.
-fn pruned(type_: &Type, merged: &Value, last: &Fields, set: &Fields, others: &[Manager]) -> Value {
-    let last = with_named(type_, last);
-    let present = |value: &Value| with_named(type_, &fields_of(type_, value));
+fn prune_omitted_fields(
+    type_: &Type,
+    merged: &Value,
+    last: &ManagedFieldSet,
+    set: &ManagedFieldSet,
+    others: &[ManagerEntry],
+) -> Value {
+    let last = add_named_parents(type_, last);
+    let present = |value: &Value| add_named_parents(type_, &fields_of(type_, value));
     let all = present(merged);
     let left = remove(type_, merged, &last).unwrap_or_default();
     let mut kept = present(&left);
-    kept.unite(&with_named(type_, set));
+    kept.union_with(&add_named_parents(type_, set));
     for other in others {
-        kept.unite(&with_named(type_, &other.fields));
+        kept.union_with(&add_named_parents(type_, &other.fields));
     }
-    let gone = all.without(&kept);
+    let gone = all.difference(&kept);
     let left = remove(type_, merged, &gone).unwrap_or_default();
     // Remove only fields that this manager applied last time, so that unmanaged fields stay.
-    let gone = all.without(&present(&left)).within(&last);
+    let gone = all.difference(&present(&left)).intersection(&last);
     remove(type_, merged, &gone).unwrap_or_default()
 }

@@ -5,32 +5,32 @@ use serde_json::{Value, json};
 use windlass_api::registry::keys;
 
 use crate::conditions::condition;
-use crate::kinds::{Lookup, text};
-use crate::state::State;
-use crate::store::{Place, key};
+use crate::kinds::{JsonObjectExt, text};
+use crate::state::ServerState;
+use crate::store::{StorageKey, key};
 
 /// Why the Pods of a template can't run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Obstacle {
+pub(crate) enum PodFailureCause {
     NoNode,
     MissingImage,
 }
 
-impl State {
+impl ServerState {
     /// Deletes the workload's simulated Pod, and creates a failing one if there is an obstacle. `revision` identifies
     /// the workload's Pod template.
     pub(crate) fn reconcile_pod(
         &mut self,
         workload: &Value,
         revision: &str,
-        why: Option<Obstacle>,
+        why: Option<PodFailureCause>,
     ) {
         let kind = text(workload, "/kind");
         if kind == "ReplicaSet" {
             return;
         }
         for place in self.store.owned_by(text(workload, "/metadata/uid")) {
-            let object = self.store.at(&place.resource, &place.key);
+            let object = self.store.get_by_resource(&place.resource, &place.key);
             let is_ours =
                 object.is_some_and(|it| it["metadata"]["annotations"][keys::SIMULATED] == "true");
             if is_ours {
@@ -39,40 +39,40 @@ impl State {
         }
         let Some(obstacle) = why else { return };
         let template = &workload["spec"]["template"];
-        let mut pod = dependent(workload, template, revision);
+        let mut pod = dependent_object(workload, template, revision);
         if kind == "Deployment" {
             let mut set = pod;
             set["metadata"]["annotations"]["deployment.kubernetes.io/revision"] = json!("1");
             set["spec"] = json!({ "replicas": 1, "selector": workload["spec"]["selector"], "template": template });
-            let Some(set) = self.make("apps", "replicasets", set) else {
+            let Some(set) = self.get_or_create("apps", "replicasets", set) else {
                 return;
             };
-            pod = dependent(&set, template, revision);
+            pod = dependent_object(&set, template, revision);
         } else if kind == "DaemonSet" {
             let mut history = pod.clone();
             (history["revision"], history["data"]) = (json!(1), json!({ "spec": {} }));
-            self.make("apps", "controllerrevisions", history);
+            self.get_or_create("apps", "controllerrevisions", history);
         }
         let name = format!("{revision}-0");
-        let place = Place::new("pods", key(text(workload, "/metadata/namespace"), &name));
+        let place = StorageKey::new("pods", key(text(workload, "/metadata/namespace"), &name));
         (pod["metadata"]["name"], pod["spec"]) = (json!(name), template["spec"].clone());
-        self.make("", "pods", pod);
+        self.get_or_create("", "pods", pod);
         let status = self.status_of_pod(&template["spec"], obstacle);
-        self.change(&place, "status", |pod| pod["status"] = status);
+        self.update_as_controller(&place, "status", |pod| pod["status"] = status);
     }
 
     /// Creates an object unless it exists, and returns it.
-    fn make(&mut self, group: &str, plural: &str, object: Value) -> Option<Value> {
+    fn get_or_create(&mut self, group: &str, plural: &str, object: Value) -> Option<Value> {
         let namespace = text(&object, "/metadata/namespace").to_owned();
         let name = text(&object, "/metadata/name").to_owned();
-        self.ensure_in(group, plural, &namespace, &name, object);
+        self.ensure_object(group, plural, &namespace, &name, object);
         let kind = self.kinds.find(group, plural)?;
         let stored = self.store.get(kind, &key(&namespace, &name))?;
         Some(Value::clone(stored))
     }
 
-    fn status_of_pod(&self, spec: &Value, obstacle: Obstacle) -> Value {
-        if obstacle == Obstacle::NoNode {
+    fn status_of_pod(&self, spec: &Value, obstacle: PodFailureCause) -> Value {
+        if obstacle == PodFailureCause::NoNode {
             let nodes = self.store.list("nodes", "").count();
             let message = format!("0/{nodes} nodes are available: the Pod fits on none of them.");
             let verdict = condition("PodScheduled", false, "Unschedulable", &message);
@@ -94,7 +94,7 @@ impl State {
 }
 
 /// Builds an object with only metadata: the template's labels, and a controller reference to `owner`.
-fn dependent(owner: &Value, template: &Value, revision: &str) -> Value {
+fn dependent_object(owner: &Value, template: &Value, revision: &str) -> Value {
     let reference = json!({ "apiVersion": owner["apiVersion"], "kind": owner["kind"],
         "name": owner["metadata"]["name"], "uid": owner["metadata"]["uid"], "controller": true });
     let mut metadata = json!({ "name": revision, "namespace": owner["metadata"]["namespace"],

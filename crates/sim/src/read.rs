@@ -8,11 +8,11 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::{Value, json};
 
-use crate::call::{Form, Query};
-use crate::refusal::Refusal;
+use crate::call::{Query, ResponseFormat};
+use crate::refusal::StatusError;
 use crate::selector::Selector;
-use crate::state::{At, State};
-use crate::store::Stored;
+use crate::state::{RequestTarget, ServerState};
+use crate::store::StoredValue;
 use crate::table::table;
 
 /// The fields of built-in kinds that field selectors may use, besides name and namespace.
@@ -59,9 +59,9 @@ const SELECTABLE: [(&str, &[&str]); 8] = [
 ];
 
 /// Serializes an object without apiVersion and kind, as in a list of a built-in kind.
-struct Untyped<'a>(&'a Value);
+struct WithoutTypeMeta<'a>(&'a Value);
 
-impl Serialize for Untyped<'_> {
+impl Serialize for WithoutTypeMeta<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Value::Object(fields) = self.0 else {
             return self.0.serialize(serializer);
@@ -78,9 +78,9 @@ impl Serialize for Untyped<'_> {
 }
 
 /// Serializes an object as PartialObjectMetadata.
-struct Partial<'a>(&'a Value);
+struct AsPartialMetadata<'a>(&'a Value);
 
-impl Serialize for Partial<'_> {
+impl Serialize for AsPartialMetadata<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(3))?;
         map.serialize_entry("kind", "PartialObjectMetadata")?;
@@ -90,30 +90,38 @@ impl Serialize for Partial<'_> {
     }
 }
 
-pub(crate) fn text(value: &impl Serialize) -> String {
+pub(crate) fn to_json_string(value: &impl Serialize) -> String {
     // Serialization fails only for maps with non-string keys, and there are none here.
     serde_json::to_string(value).unwrap_or_default()
 }
 
 /// Serializes one object in the requested format. `with_head` includes a table's column definitions.
-pub(crate) fn shown(at: &At<'_>, object: &Stored, form: Form, with_head: bool) -> String {
+pub(crate) fn serialize_object(
+    at: &RequestTarget<'_>,
+    object: &StoredValue,
+    form: ResponseFormat,
+    with_head: bool,
+) -> String {
     match form {
-        Form::Table => {
+        ResponseFormat::Table => {
             let metadata = json!({ "resourceVersion": object["metadata"]["resourceVersion"] });
-            text(&table(
+            to_json_string(&table(
                 at,
                 std::slice::from_ref(object),
                 &metadata,
                 with_head,
             ))
         }
-        Form::Metadata => text(&Partial(object)),
-        Form::Whole | Form::Discovery => text(&**object),
+        ResponseFormat::Metadata => to_json_string(&AsPartialMetadata(object)),
+        ResponseFormat::Whole | ResponseFormat::Discovery => to_json_string(&**object),
     }
 }
 
 /// Parses the request's label and field selectors.
-pub(crate) fn selector(at: &At<'_>, query: &Query) -> Result<Selector, Refusal> {
+pub(crate) fn parse_selector(
+    at: &RequestTarget<'_>,
+    query: &Query,
+) -> Result<Selector, StatusError> {
     let builtin = SELECTABLE
         .iter()
         .find(|(plural, _)| *plural == at.kind.plural);
@@ -133,7 +141,7 @@ pub(crate) fn selector(at: &At<'_>, query: &Query) -> Result<Selector, Refusal> 
 }
 
 /// Decodes the `continue` token into the list's revision and the last key of the previous page.
-fn continued(query: &Query) -> Result<Option<(u64, String)>, Refusal> {
+fn decode_continue_token(query: &Query) -> Result<Option<(u64, String)>, StatusError> {
     let token = query.text("continue");
     if token.is_empty() {
         return Ok(None);
@@ -141,44 +149,47 @@ fn continued(query: &Query) -> Result<Option<(u64, String)>, Refusal> {
     let decoded = URL_SAFE_NO_PAD.decode(token).ok();
     let read = decoded.and_then(|bytes| serde_json::from_slice(&bytes).ok());
     let invalid = || {
-        Refusal::bad_request("invalid continue token: continue key is not valid: it is malformed")
+        StatusError::bad_request(
+            "invalid continue token: continue key is not valid: it is malformed",
+        )
     };
     read.map(Some).ok_or_else(invalid)
 }
 
 /// Returns the body of a list response, with selectors and pagination applied.
 pub(crate) fn list(
-    state: &State,
-    at: &At<'_>,
+    state: &ServerState,
+    at: &RequestTarget<'_>,
     query: &Query,
-    form: Form,
-) -> Result<String, Refusal> {
-    let selector = selector(at, query)?;
-    let resource = at.kind.table();
-    let continued = continued(query)?;
+    form: ResponseFormat,
+) -> Result<String, StatusError> {
+    let selector = parse_selector(at, query)?;
+    let resource = at.kind.storage_name();
+    let continued = decode_continue_token(query)?;
     let (revision, from) = match &continued {
         Some((revision, from)) => (*revision, from.as_str()),
         None => (state.store.revision(), ""),
     };
     let in_namespace =
         |key: &String| at.namespace.is_empty() || key.starts_with(&format!("{}/", at.namespace));
-    let then: BTreeMap<String, Stored>;
-    let objects: Vec<(&String, &Stored)> = match revision == state.store.revision() {
+    let then: BTreeMap<String, StoredValue>;
+    let objects: Vec<(&String, &StoredValue)> = match revision == state.store.revision() {
         true => state.store.list(&resource, at.namespace).collect(),
         false => {
             let expired =
                 "The provided continue parameter is too old to display a consistent list result.";
             then = state
                 .store
-                .list_at(&resource, revision)
-                .ok_or_else(|| Refusal::expired(expired))?;
+                .list_at_revision(&resource, revision)
+                .ok_or_else(|| StatusError::expired(expired))?;
             then.iter().filter(|(key, _)| in_namespace(key)).collect()
         }
     };
-    let fits = |(key, object): &(&String, &Stored)| key.as_str() > from && selector.matches(object);
-    let mut found: Vec<(&String, &Stored)> = objects.into_iter().filter(fits).collect();
+    let fits =
+        |(key, object): &(&String, &StoredValue)| key.as_str() > from && selector.matches(object);
+    let mut found: Vec<(&String, &StoredValue)> = objects.into_iter().filter(fits).collect();
     let mut metadata = json!({ "resourceVersion": revision.to_string() });
-    if at.version.custom.is_some() && form == Form::Whole {
+    if at.version.custom.is_some() && form == ResponseFormat::Whole {
         metadata["continue"] = json!("");
     }
     let limit = query
@@ -191,34 +202,42 @@ pub(crate) fn list(
         let left = found.len() - limit;
         found.truncate(limit);
         let last = found.last().map_or("", |(key, _)| key.as_str());
-        metadata["continue"] = json!(URL_SAFE_NO_PAD.encode(text(&(revision, last))));
+        metadata["continue"] = json!(URL_SAFE_NO_PAD.encode(to_json_string(&(revision, last))));
         if query.text("labelSelector").is_empty() && query.text("fieldSelector").is_empty() {
             metadata["remainingItemCount"] = json!(left);
         }
     }
-    let items: Vec<Stored> = found
+    let items: Vec<StoredValue> = found
         .into_iter()
-        .map(|(_, object)| State::shown(at, object))
+        .map(|(_, object)| ServerState::convert_to_request_version(at, object))
         .collect();
-    Ok(written(at, &items, &metadata, form))
+    Ok(serialize_list(at, &items, &metadata, form))
 }
 
 /// Serializes objects as a list in the requested format.
-pub(crate) fn written(at: &At<'_>, items: &[Stored], metadata: &Value, form: Form) -> String {
+pub(crate) fn serialize_list(
+    at: &RequestTarget<'_>,
+    items: &[StoredValue],
+    metadata: &Value,
+    form: ResponseFormat,
+) -> String {
     let (kind, api_version, items): (String, String, Vec<String>) = match form {
-        Form::Table => return text(&table(at, items, metadata, true)),
-        Form::Metadata => (
+        ResponseFormat::Table => return to_json_string(&table(at, items, metadata, true)),
+        ResponseFormat::Metadata => (
             "PartialObjectMetadataList".to_owned(),
             "meta.k8s.io/v1".to_owned(),
-            items.iter().map(|object| text(&Partial(object))).collect(),
+            items
+                .iter()
+                .map(|object| to_json_string(&AsPartialMetadata(object)))
+                .collect(),
         ),
-        Form::Whole | Form::Discovery => {
+        ResponseFormat::Whole | ResponseFormat::Discovery => {
             let is_custom = at.version.custom.is_some();
-            let item = |object: &Stored| {
+            let item = |object: &StoredValue| {
                 if is_custom {
-                    text(&**object)
+                    to_json_string(&**object)
                 } else {
-                    text(&Untyped(object))
+                    to_json_string(&WithoutTypeMeta(object))
                 }
             };
             (
@@ -237,10 +256,10 @@ pub(crate) fn written(at: &At<'_>, items: &[Stored], metadata: &Value, form: For
 }
 
 /// Returns the requested object, or its Scale.
-pub(crate) fn get(state: &State, at: &At<'_>) -> Result<Stored, Refusal> {
-    let object = State::shown(at, state.read(at)?);
+pub(crate) fn get(state: &ServerState, at: &RequestTarget<'_>) -> Result<StoredValue, StatusError> {
+    let object = ServerState::convert_to_request_version(at, state.read(at)?);
     match at.subresource {
-        "scale" => Ok(Arc::new(crate::scale::of(at, &object))),
+        "scale" => Ok(Arc::new(crate::scale::from_object(at, &object))),
         _ => Ok(object),
     }
 }

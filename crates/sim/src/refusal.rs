@@ -4,12 +4,12 @@ use std::fmt::Display;
 
 use serde_json::{Map, Value, json};
 
-use crate::action::Action;
+use crate::action::RequestAttributes;
 use crate::kinds::Kind;
 
 /// An error response.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Refusal {
+pub(crate) struct StatusError {
     pub(crate) code: u16,
     reason: &'static str,
     message: String,
@@ -18,13 +18,13 @@ pub(crate) struct Refusal {
 
 /// A validation error in one field.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Cause {
+pub(crate) struct FieldError {
     pub(crate) reason: &'static str,
     pub(crate) field: String,
     pub(crate) message: String,
 }
 
-impl Cause {
+impl FieldError {
     pub(crate) fn new(
         reason: &'static str,
         field: impl Into<String>,
@@ -76,7 +76,7 @@ impl Cause {
     }
 }
 
-impl Refusal {
+impl StatusError {
     fn new(code: u16, reason: &'static str, message: impl Into<String>) -> Self {
         Self {
             code,
@@ -90,7 +90,7 @@ impl Refusal {
         Self { details, ..self }
     }
 
-    fn about(kind: &Kind, name: &str) -> Value {
+    fn object_details(kind: &Kind, name: &str) -> Value {
         let mut details = Map::new();
         for (key, value) in [
             ("name", name),
@@ -105,32 +105,32 @@ impl Refusal {
     }
 
     /// The group version is not served. The response is plain text, not a Status.
-    pub(crate) fn no_page() -> Self {
+    pub(crate) fn page_not_found() -> Self {
         Self::new(404, "", "404 page not found")
     }
 
     /// Returns the response body.
-    pub(crate) fn text(&self) -> String {
+    pub(crate) fn response_body(&self) -> String {
         match (self.code, self.reason) {
             (404, "") => format!("{}\n", self.message),
-            _ => self.status().to_string(),
+            _ => self.to_status().to_string(),
         }
     }
 
     /// The resource or path does not exist.
-    pub(crate) fn no_resource() -> Self {
+    pub(crate) fn resource_not_found() -> Self {
         let message = "the server could not find the requested resource";
         Self::new(404, "NotFound", message).with_details(json!({}))
     }
 
     pub(crate) fn not_found(kind: &Kind, name: &str) -> Self {
         let message = format!("{} {name:?} not found", kind.resource());
-        Self::new(404, "NotFound", message).with_details(Self::about(kind, name))
+        Self::new(404, "NotFound", message).with_details(Self::object_details(kind, name))
     }
 
     pub(crate) fn already_exists(kind: &Kind, name: &str) -> Self {
         let message = format!("{} {name:?} already exists", kind.resource());
-        Self::new(409, "AlreadyExists", message).with_details(Self::about(kind, name))
+        Self::new(409, "AlreadyExists", message).with_details(Self::object_details(kind, name))
     }
 
     pub(crate) fn conflict(kind: &Kind, name: &str, why: &str) -> Self {
@@ -138,33 +138,33 @@ impl Refusal {
             "Operation cannot be fulfilled on {} {name:?}: {why}",
             kind.resource()
         );
-        Self::new(409, "Conflict", message).with_details(Self::about(kind, name))
+        Self::new(409, "Conflict", message).with_details(Self::object_details(kind, name))
     }
 
     /// The object has changed since it was read.
-    pub(crate) fn modified(kind: &Kind, name: &str) -> Self {
+    pub(crate) fn stale_object_conflict(kind: &Kind, name: &str) -> Self {
         let why = "the object has been modified; please apply your changes to the latest version and try again";
         Self::conflict(kind, name, why)
     }
 
     /// A server-side apply conflicts with other field managers.
-    pub(crate) fn apply_conflict(message: String, causes: &[Cause]) -> Self {
-        let causes: Value = causes.iter().map(Cause::to_json).collect();
+    pub(crate) fn apply_conflict(message: String, causes: &[FieldError]) -> Self {
+        let causes: Value = causes.iter().map(FieldError::to_json).collect();
         Self::new(409, "Conflict", message).with_details(json!({ "causes": causes }))
     }
 
-    pub(crate) fn forbidden(kind: &Kind, name: &str, why: &str, causes: &[Cause]) -> Self {
+    pub(crate) fn forbidden(kind: &Kind, name: &str, why: &str, causes: &[FieldError]) -> Self {
         let message = format!("{} {name:?} is forbidden: {why}", kind.resource());
-        let mut details = Self::about(kind, name);
+        let mut details = Self::object_details(kind, name);
         if !causes.is_empty() {
-            details["causes"] = causes.iter().map(Cause::to_json).collect();
+            details["causes"] = causes.iter().map(FieldError::to_json).collect();
         }
         Self::new(403, "Forbidden", message).with_details(details)
     }
 
     /// RBAC does not allow the user's action.
-    pub(crate) fn not_allowed(user: &str, action: &Action) -> Self {
-        let Action {
+    pub(crate) fn denied_by_rbac(user: &str, action: &RequestAttributes) -> Self {
+        let RequestAttributes {
             verb,
             group,
             resource,
@@ -197,7 +197,7 @@ impl Refusal {
     }
 
     /// A ValidatingAdmissionPolicy denied the request.
-    pub(crate) fn denied(kind: &Kind, name: &str, why: &str) -> Self {
+    pub(crate) fn denied_by_policy(kind: &Kind, name: &str, why: &str) -> Self {
         Self {
             code: 422,
             reason: "Invalid",
@@ -205,7 +205,7 @@ impl Refusal {
         }
     }
 
-    pub(crate) fn invalid(kind: &Kind, name: &str, causes: &[Cause]) -> Self {
+    pub(crate) fn invalid(kind: &Kind, name: &str, causes: &[FieldError]) -> Self {
         let of = kind.full_name();
         let mut messages: Vec<String> = Vec::new();
         for cause in causes {
@@ -221,9 +221,9 @@ impl Refusal {
             [one] => one.clone(),
             all => format!("[{}]", all.join(", ")),
         };
-        let mut details = Self::about(kind, name);
+        let mut details = Self::object_details(kind, name);
         details["kind"] = json!(kind.kind);
-        details["causes"] = causes.iter().map(Cause::to_json).collect();
+        details["causes"] = causes.iter().map(FieldError::to_json).collect();
         Self::new(
             422,
             "Invalid",
@@ -237,13 +237,13 @@ impl Refusal {
     }
 
     /// An internal server error, which has no `reason`.
-    pub(crate) fn failed(message: impl Into<String>) -> Self {
+    pub(crate) fn internal_error(message: impl Into<String>) -> Self {
         Self::new(500, "", message)
     }
 
     /// A server-side apply lacks the `fieldManager` parameter.
-    pub(crate) fn no_manager() -> Self {
-        let cause = Cause::required("fieldManager", "is required for apply patch");
+    pub(crate) fn missing_field_manager() -> Self {
+        let cause = FieldError::required("fieldManager", "is required for apply patch");
         let why = &cause.message;
         let message = format!("PatchOptions.meta.k8s.io \"\" is invalid: fieldManager: {why}");
         let details =
@@ -252,23 +252,23 @@ impl Refusal {
     }
 
     /// An update of a custom resource lacks a resourceVersion.
-    pub(crate) fn no_version(kind: &Kind, name: &str) -> Self {
+    pub(crate) fn missing_resource_version(kind: &Kind, name: &str) -> Self {
         let why = "must be specified for an update";
-        let cause = Cause::invalid("metadata.resourceVersion", &json!(0), why);
+        let cause = FieldError::invalid("metadata.resourceVersion", &json!(0), why);
         let text = format!("{}: {}", cause.field, cause.message);
-        let mut details = Self::about(kind, name);
+        let mut details = Self::object_details(kind, name);
         details["causes"] = json!([cause.to_json()]);
         let message = format!("{} {name:?} is invalid: {text}", kind.resource());
         Self::new(422, "Invalid", message).with_details(details)
     }
 
     /// The UID or resourceVersion precondition of a delete does not match.
-    pub(crate) fn precondition(kind: &Kind, name: &str, why: &str) -> Self {
+    pub(crate) fn precondition_failed(kind: &Kind, name: &str, why: &str) -> Self {
         let message = format!(
             "Operation cannot be fulfilled on {} {name:?}: {why}",
             kind.full_name()
         );
-        let mut details = Self::about(kind, name);
+        let mut details = Self::object_details(kind, name);
         details["kind"] = json!(kind.kind);
         Self::new(409, "Conflict", message).with_details(details)
     }
@@ -312,7 +312,7 @@ impl Refusal {
     }
 
     /// Returns the error as a Status object.
-    pub(crate) fn status(&self) -> Value {
+    pub(crate) fn to_status(&self) -> Value {
         let mut status = json!({
             "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
             "message": self.message, "code": self.code,

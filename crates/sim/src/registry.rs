@@ -8,15 +8,15 @@ use crate::builtin;
 use crate::kinds::Kind;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Kinds {
+pub(crate) struct KindRegistry {
     custom: Vec<Arc<Kind>>,
     /// The cached aggregated discovery documents for `/apis` and `/api`.
     discovery: [Arc<OnceLock<String>>; 2],
 }
 
-impl Kinds {
+impl KindRegistry {
     /// Returns a cached aggregated discovery document, and builds it on first use.
-    pub(crate) fn discovery(&self, core: bool, make: impl FnOnce() -> String) -> String {
+    pub(crate) fn cached_discovery(&self, core: bool, make: impl FnOnce() -> String) -> String {
         let [others, own] = &self.discovery;
         let discovery = if core { own } else { others };
         discovery.get_or_init(make).clone()
@@ -28,12 +28,16 @@ impl Kinds {
     }
 
     pub(crate) fn find(&self, group: &str, plural: &str) -> Option<&Arc<Kind>> {
-        let custom = || self.custom.iter().find(|kind| kind.is(group, plural));
+        let custom = || {
+            self.custom
+                .iter()
+                .find(|kind| kind.is_resource(group, plural))
+        };
         builtin::find(group, plural).or_else(custom)
     }
 
     /// Finds a kind by its group-qualified resource name, such as `deployments.apps`.
-    pub(crate) fn of(&self, resource: &str) -> Option<&Arc<Kind>> {
+    pub(crate) fn find_by_resource(&self, resource: &str) -> Option<&Arc<Kind>> {
         let (plural, group) = resource.split_once('.').unwrap_or((resource, ""));
         self.find(group, plural)
     }
@@ -47,7 +51,7 @@ impl Kinds {
     }
 
     pub(crate) fn undefine(&mut self, group: &str, plural: &str) {
-        self.custom.retain(|kind| !kind.is(group, plural));
+        self.custom.retain(|kind| !kind.is_resource(group, plural));
         self.discovery = Default::default();
     }
 }

@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
-use crate::action::Action;
-use crate::kinds::{Lookup, text};
-use crate::refusal::Refusal;
-use crate::state::State;
+use crate::action::RequestAttributes;
+use crate::kinds::{JsonObjectExt, text};
+use crate::refusal::StatusError;
+use crate::state::ServerState;
 
 const MASTERS: &str = "system:masters";
 const ACCOUNTS: &str = "system:serviceaccounts";
@@ -30,7 +30,7 @@ pub(crate) fn groups(user: &str) -> Vec<String> {
     groups
 }
 
-fn allows(rule: &Value, action: &Action) -> bool {
+fn allows(rule: &Value, action: &RequestAttributes) -> bool {
     let has = |field: &str, wanted: &str| {
         rule[field]
             .strings()
@@ -46,7 +46,7 @@ fn allows(rule: &Value, action: &Action) -> bool {
 }
 
 /// Whether a binding's subjects include the user or one of the user's groups.
-fn binds(binding: &Value, user: &str, groups: &[String]) -> bool {
+fn binds_user(binding: &Value, user: &str, groups: &[String]) -> bool {
     let mut subjects = binding["subjects"].items();
     subjects.any(|subject| {
         let name = text(subject, "/name");
@@ -64,8 +64,8 @@ fn binds(binding: &Value, user: &str, groups: &[String]) -> bool {
     })
 }
 
-impl State {
-    pub(crate) fn may(&self, user: &str, action: &Action) -> bool {
+impl ServerState {
+    pub(crate) fn is_allowed(&self, user: &str, action: &RequestAttributes) -> bool {
         let groups = groups(user);
         if groups.iter().any(|group| group == MASTERS)
             || action.verb == "create" && SELF_REVIEWS.contains(&&*action.resource)
@@ -81,20 +81,22 @@ impl State {
                 .list("rolebindings.rbac.authorization.k8s.io", &action.namespace)
         });
         let mut bindings = everywhere.chain(inside.into_iter().flatten());
-        bindings
-            .any(|(_, binding)| binds(binding, user, &groups) && self.role_allows(binding, action))
+        bindings.any(|(_, binding)| {
+            binds_user(binding, user, &groups) && self.role_allows(binding, action)
+        })
     }
 
-    fn role_allows(&self, binding: &Value, action: &Action) -> bool {
+    fn role_allows(&self, binding: &Value, action: &RequestAttributes) -> bool {
         let name = text(binding, "/roleRef/name");
         let role = match text(binding, "/roleRef/kind") {
             "ClusterRole" if name == "cluster-admin" => return true,
             "ClusterRole" => self
                 .store
-                .at("clusterroles.rbac.authorization.k8s.io", name),
+                .get_by_resource("clusterroles.rbac.authorization.k8s.io", name),
             _ => {
                 let key = format!("{}/{name}", text(binding, "/metadata/namespace"));
-                self.store.at("roles.rbac.authorization.k8s.io", &key)
+                self.store
+                    .get_by_resource("roles.rbac.authorization.k8s.io", &key)
             }
         };
         let rules = role.and_then(|role| role["rules"].as_array());
@@ -102,10 +104,14 @@ impl State {
     }
 
     /// Returns a Forbidden error unless RBAC allows the action.
-    pub(crate) fn authorize(&self, user: &str, action: &Action) -> Result<(), Refusal> {
-        match self.may(user, action) {
+    pub(crate) fn authorize(
+        &self,
+        user: &str,
+        action: &RequestAttributes,
+    ) -> Result<(), StatusError> {
+        match self.is_allowed(user, action) {
             true => Ok(()),
-            false => Err(Refusal::not_allowed(user, action)),
+            false => Err(StatusError::denied_by_rbac(user, action)),
         }
     }
 }
@@ -133,12 +139,12 @@ mod tests {
             (&named, ["create", "", "secrets", ""], false),
         ] {
             let [verb, group, resource, name] = what.map(str::to_owned);
-            let action = Action {
+            let action = RequestAttributes {
                 verb,
                 group,
                 resource,
                 name,
-                ..Action::default()
+                ..RequestAttributes::default()
             };
             assert_eq!(allows(rule, &action), expected, "{what:?}");
         }
@@ -156,7 +162,11 @@ mod tests {
             ("u", true),
             ("s", false),
         ] {
-            assert_eq!(binds(&binding, user, &groups(user)), expected, "{user}");
+            assert_eq!(
+                binds_user(&binding, user, &groups(user)),
+                expected,
+                "{user}"
+            );
         }
     }
 }

@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 
 use crate::kinds::text;
-use crate::refusal::{Cause, Refusal};
+use crate::refusal::{FieldError, StatusError};
 use crate::selector::label_pairs;
-use crate::state::At;
+use crate::state::RequestTarget;
 
 /// Returns the JSON pointers to the desired replicas, the current replicas and the selector.
-fn paths(at: &At<'_>) -> [String; 3] {
+fn field_pointers(at: &RequestTarget<'_>) -> [String; 3] {
     let custom = at
         .version
         .custom
@@ -30,8 +30,8 @@ fn paths(at: &At<'_>) -> [String; 3] {
 }
 
 /// Builds the Scale of an object.
-pub(crate) fn of(at: &At<'_>, object: &Value) -> Value {
-    let [wanted, present, selector] = paths(at);
+pub(crate) fn from_object(at: &RequestTarget<'_>, object: &Value) -> Value {
+    let [wanted, present, selector] = field_pointers(at);
     let metadata = &object["metadata"];
     let mut scale = json!({
         "kind": "Scale", "apiVersion": "autoscaling/v1",
@@ -55,18 +55,22 @@ pub(crate) fn of(at: &At<'_>, object: &Value) -> Value {
 }
 
 /// Returns the object with the replica count of `scale`.
-pub(crate) fn onto(at: &At<'_>, object: &Value, scale: &Value) -> Result<Value, Refusal> {
+pub(crate) fn apply_to_object(
+    at: &RequestTarget<'_>,
+    object: &Value,
+    scale: &Value,
+) -> Result<Value, StatusError> {
     let replicas = scale["spec"].get("replicas").cloned().unwrap_or(json!(0));
     if replicas.as_i64().is_none_or(|replicas| replicas < 0) {
-        let cause = Cause::invalid(
+        let cause = FieldError::invalid(
             "spec.replicas",
             &replicas,
             "must be greater than or equal to 0",
         );
-        return Err(Refusal::invalid(at.kind, at.name, &[cause]));
+        return Err(StatusError::invalid(at.kind, at.name, &[cause]));
     }
     let mut object = object.clone();
-    let [wanted, ..] = paths(at);
+    let [wanted, ..] = field_pointers(at);
     let (parent, field) = wanted.rsplit_once('/').unwrap_or(("", "replicas"));
     if let Some(parent) = object.pointer_mut(parent).and_then(Value::as_object_mut) {
         parent.insert(field.to_owned(), replicas);

@@ -4,8 +4,8 @@ use serde_json::Value;
 use windlass_api::LabelSelector;
 use windlass_scheduler::selector::{selects, syntax};
 
-use crate::kinds::{Lookup, text};
-use crate::refusal::Refusal;
+use crate::kinds::{JsonObjectExt, text};
+use crate::refusal::StatusError;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Selector {
@@ -16,7 +16,11 @@ pub(crate) struct Selector {
 
 impl Selector {
     /// Parses the selectors. `selectable` lists the fields that the kind supports besides name and namespace.
-    pub(crate) fn parse(labels: &str, fields: &str, selectable: &[&str]) -> Result<Self, Refusal> {
+    pub(crate) fn parse(
+        labels: &str,
+        fields: &str,
+        selectable: &[&str],
+    ) -> Result<Self, StatusError> {
         let fields = fields
             .split(',')
             .filter(|part| !part.is_empty())
@@ -34,7 +38,7 @@ impl Selector {
                         known.iter().map(|field| format!("{field:?}")).collect();
                     let known = known.join(", ");
                     let why = format!("{key:?} is not a known field selector: only {known}");
-                    return Err(Refusal::bad_request(why));
+                    return Err(StatusError::bad_request(why));
                 }
                 Ok((
                     format!("/{}", key.replace('.', "/")),
@@ -44,7 +48,7 @@ impl Selector {
             });
         Ok(Self {
             labels: syntax::parse(labels)
-                .map_err(|_| Refusal::bad_request("unable to parse requirement"))?,
+                .map_err(|_| StatusError::bad_request("unable to parse requirement"))?,
             fields: fields.collect::<Result<_, _>>()?,
         })
     }

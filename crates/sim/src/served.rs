@@ -5,10 +5,10 @@ use std::fmt::Write;
 
 use http::request::Parts;
 
-use crate::call::{PatchType, Path, Query, patch_type, verb};
+use crate::call::{PatchType, Path, Query, patch_type, verb_letter};
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Labels {
+struct RequestMetricLabels {
     code: u16,
     group: String,
     resource: String,
@@ -18,15 +18,15 @@ struct Labels {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Served(BTreeMap<Labels, u64>);
+pub(crate) struct RequestCounters(BTreeMap<RequestMetricLabels, u64>);
 
-impl Served {
+impl RequestCounters {
     pub(crate) fn count(&mut self, parts: &Parts, code: u16) {
         let Some(path) = Path::parse(parts.uri.path()) else {
             return;
         };
         let query = Query::parse(parts.uri.query().unwrap_or_default());
-        let verb = match verb(&parts.method, &path, &query) {
+        let verb = match verb_letter(&parts.method, &path, &query) {
             'w' => "WATCH",
             'l' => "LIST",
             'g' => "GET",
@@ -37,7 +37,7 @@ impl Served {
             'd' | 'x' => "DELETE",
             _ => "OTHER",
         };
-        let labels = Labels {
+        let labels = RequestMetricLabels {
             code,
             group: path.group,
             resource: path.resource,
@@ -49,7 +49,7 @@ impl Served {
     }
 
     /// Formats the counters in the Prometheus text format.
-    pub(crate) fn text(&self) -> String {
+    pub(crate) fn prometheus_text(&self) -> String {
         let mut text = String::new();
         for (of, count) in &self.0 {
             // Writing to a string does not fail.

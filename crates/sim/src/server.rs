@@ -17,20 +17,22 @@ use windlass_api::collections::CollectMap;
 use windlass_cluster::clock;
 use windlass_cluster::signal::Flag;
 
-use crate::action::Action;
-use crate::call::{self, Form, PatchType, Path, Query};
+use crate::action::RequestAttributes;
+use crate::call::{self, PatchType, Path, Query, ResponseFormat};
 use crate::control;
-use crate::delete::Deletion;
+use crate::delete::DeleteRequestOptions;
 use crate::discovery;
-use crate::kinds::{Version, text};
+use crate::kinds::{ServedVersion, text};
 use crate::proto;
 use crate::read;
-use crate::refusal::Refusal;
-use crate::registry::Kinds;
+use crate::refusal::StatusError;
+use crate::registry::KindRegistry;
 use crate::roles::{ADMIN, groups};
-use crate::shared::Shared;
-use crate::state::{At, How, State, Token, Workloads, Written};
-use crate::store::Store;
+use crate::shared::ServerInner;
+use crate::state::{
+    RequestTarget, ServerState, ServiceAccountToken, Workloads, WriteRequestOptions, WriteResponse,
+};
+use crate::store::VersionedStore;
 use crate::watch::watch;
 
 /// The body of a response.
@@ -62,7 +64,7 @@ impl http_body::Body for Answer {
 /// An in-memory API server with simulated controllers. Clones share the same state.
 #[derive(Clone)]
 pub struct Server {
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) shared: Arc<ServerInner>,
 }
 
 // These traits are part of the public API, but parking_lot's locks don't implement them.
@@ -85,9 +87,9 @@ pub struct Node<'a> {
 /// A copy of a server's state, like an etcd backup.
 #[derive(Clone)]
 pub struct Backup {
-    store: Store,
-    kinds: Kinds,
-    tokens: BTreeMap<String, Token>,
+    store: VersionedStore,
+    kinds: KindRegistry,
+    tokens: BTreeMap<String, ServiceAccountToken>,
     admin: String,
 }
 
@@ -109,9 +111,9 @@ impl Reply {
         }
     }
 
-    fn respond(self) -> Response<Answer> {
+    fn into_response(self) -> Response<Answer> {
         let body = Answer::Whole(Some(Bytes::from(self.text)));
-        respond(self.code, body, self.type_, &self.warnings)
+        build_response(self.code, body, self.type_, &self.warnings)
     }
 }
 
@@ -127,7 +129,7 @@ impl Server {
     #[must_use]
     pub fn new() -> Self {
         let admin = format!("{:016x}{:016x}", clock::random(), clock::random());
-        let server = Self::with(State::new(), admin);
+        let server = Self::from_state(ServerState::new(), admin);
         for namespace in ["default", "kube-node-lease", "kube-public", "kube-system"] {
             server.put(
                 "/api/v1/namespaces",
@@ -138,8 +140,8 @@ impl Server {
         server
     }
 
-    fn with(state: State, admin: String) -> Self {
-        let shared = Arc::new(Shared {
+    fn from_state(state: ServerState, admin: String) -> Self {
+        let shared = Arc::new(ServerInner {
             state: Mutex::new(state),
             wake: Arc::default(),
             frozen: Flag::default(),
@@ -156,7 +158,7 @@ impl Server {
     /// Starts a new server from a backup. It accepts the same tokens as the original server.
     #[must_use]
     pub fn of(backup: &Backup) -> Self {
-        let server = Self::with(State::new(), backup.admin.clone());
+        let server = Self::from_state(ServerState::new(), backup.admin.clone());
         server.restore(backup);
         server
     }
@@ -295,13 +297,13 @@ impl Server {
             self.shared.wake.notify_one();
         }
         match reply {
-            Ok(Ok(reply)) => reply.respond(),
-            Ok(Err(lines)) => respond(200, Answer::Lines(lines), "application/json", &[]),
+            Ok(Ok(reply)) => reply.into_response(),
+            Ok(Err(lines)) => build_response(200, Answer::Lines(lines), "application/json", &[]),
             Err(refusal) => Reply {
                 code: refusal.code,
-                ..Reply::ok(refusal.text())
+                ..Reply::ok(refusal.response_body())
             }
-            .respond(),
+            .into_response(),
         }
     }
 
@@ -313,29 +315,29 @@ impl Server {
         &self,
         parts: &Parts,
         body: &Bytes,
-    ) -> Result<Result<Reply, Pin<Box<dyn Stream<Item = Bytes> + Send>>>, Refusal> {
+    ) -> Result<Result<Reply, Pin<Box<dyn Stream<Item = Bytes> + Send>>>, StatusError> {
         let mut state = self.shared.state();
         if !state.is_up {
-            return Err(Refusal::unavailable());
+            return Err(StatusError::unavailable());
         }
         let user = match call::token(&parts.headers) {
-            Some(token) if token != self.shared.admin => {
-                state.user(token).ok_or_else(Refusal::unauthorized)?
-            }
+            Some(token) if token != self.shared.admin => state
+                .authenticate_token(token)
+                .ok_or_else(StatusError::unauthorized)?,
             _ => ADMIN.to_owned(),
         };
-        let user = match call::impersonated(&parts.headers) {
+        let user = match call::impersonated_user(&parts.headers) {
             Some(other) if user == ADMIN => other.to_owned(),
-            Some(_) => return Err(Refusal::unauthorized()),
+            Some(_) => return Err(StatusError::unauthorized()),
             None => user,
         };
-        let form = call::form(&parts.headers);
+        let form = call::response_format(&parts.headers);
         let query = Query::parse(parts.uri.query().unwrap_or_default());
         let path = parts.uri.path();
         if path == "/metrics" {
             return Ok(Ok(Reply {
                 type_: "text/plain",
-                ..Reply::ok(state.served.text())
+                ..Reply::ok(state.served.prometheus_text())
             }));
         }
         if ["/healthz", "/livez", "/readyz"].contains(&path) {
@@ -348,139 +350,150 @@ impl Server {
                     ..Reply::ok(text)
                 }));
             }
-            let answer = discovery::answer(&state.kinds, path)?;
+            let answer = discovery::serve_path(&state.kinds, path)?;
             return Ok(Ok(Reply::ok(answer.to_string())));
         };
         let kind = state.kinds.find(&path.group, &path.resource).cloned();
         let found = kind.as_ref();
         let found = found.and_then(|kind| Some((kind, kind.version(&path.version)?)));
         let Some((kind, version)) = found else {
-            let has_group = discovery::has(&state.kinds, &path.group, &path.version);
+            let has_group =
+                discovery::serves_group_version(&state.kinds, &path.group, &path.version);
             return Err(if has_group {
-                Refusal::no_resource()
+                StatusError::resource_not_found()
             } else {
-                Refusal::no_page()
+                StatusError::page_not_found()
             });
         };
-        let at = At {
+        let at = RequestTarget {
             kind,
             version,
             namespace: &path.namespace,
             name: &path.name,
             subresource: &path.subresource,
         };
-        let verb = call::verb(&parts.method, &path, &query);
+        let verb = call::verb_letter(&parts.method, &path, &query);
         check_verb(version, &path, verb)?;
-        state.authorize(&user, &Action::of(verb, &path).selecting(&query))?;
+        state.authorize(
+            &user,
+            &RequestAttributes::of(verb, &path).with_selected_name(&query),
+        )?;
         let applies = verb == 'p' && call::patch_type(&parts.headers) == Some(PatchType::Apply);
         if applies && state.read(&at).is_err() {
-            state.authorize(&user, &Action::of('c', &path))?;
+            state.authorize(&user, &RequestAttributes::of('c', &path))?;
         }
         if verb == 'w' {
             let lines = watch(&self.shared, &mut state, &at, kind, &query, form)?;
             return Ok(Err(Box::pin(lines)));
         }
-        let manager = call::manager(parts, &query);
-        let how = How {
+        let manager = call::field_manager(parts, &query);
+        let how = WriteRequestOptions {
             manager: &manager,
             user: &user,
             is_named: !query.text("fieldManager").is_empty(),
             dry_run: !query.text("dryRun").is_empty(),
             validation: query.validation(),
-            force: query.is("force"),
+            force: query.is_true("force"),
         };
         execute(&mut state, &at, verb, &query, form, &how, parts, body).map(Ok)
     }
 }
 
-fn check_verb(version: &Version, path: &Path, verb: char) -> Result<(), Refusal> {
+fn check_verb(version: &ServedVersion, path: &Path, verb: char) -> Result<(), StatusError> {
     let verbs = match &*path.subresource {
         "" => &version.verbs,
         name => {
             &version
                 .subresource(name)
-                .ok_or_else(Refusal::no_resource)?
+                .ok_or_else(StatusError::resource_not_found)?
                 .verbs
         }
     };
     if verbs.contains(verb) {
         Ok(())
     } else {
-        Err(Refusal::method_not_allowed())
+        Err(StatusError::method_not_allowed())
     }
 }
 
 #[allow(clippy::too_many_arguments, reason = "all of a request")]
 fn execute(
-    state: &mut State,
-    at: &At<'_>,
+    state: &mut ServerState,
+    at: &RequestTarget<'_>,
     verb: char,
     query: &Query,
-    form: Form,
-    how: &How<'_>,
+    form: ResponseFormat,
+    how: &WriteRequestOptions<'_>,
     parts: &Parts,
     body: &Bytes,
-) -> Result<Reply, Refusal> {
-    let reply = |code: u16, written: &Written| Reply {
+) -> Result<Reply, StatusError> {
+    let reply = |code: u16, written: &WriteResponse| Reply {
         code,
         warnings: written.warnings.clone(),
-        ..Reply::ok(read::shown(at, &written.object, form, true))
+        ..Reply::ok(read::serialize_object(at, &written.object, form, true))
     };
     match verb {
-        'g' => Ok(Reply::ok(read::shown(
+        'g' => Ok(Reply::ok(read::serialize_object(
             at,
             &read::get(state, at)?,
             form,
             true,
         ))),
         'l' => Ok(Reply::ok(read::list(state, at, query, form)?)),
-        'c' => match review(state, at, how.user, &decoded(body)?)? {
+        'c' => match handle_virtual_resource(state, at, how.user, &decode_body(body)?)? {
             Some(answer) => Ok(Reply {
                 code: 201,
                 ..Reply::ok(answer.to_string())
             }),
-            None => Ok(reply(201, &state.create(at, decoded(body)?, how)?)),
+            None => Ok(reply(201, &state.create(at, decode_body(body)?, how)?)),
         },
         'u' if at.subresource == "scale" => {
-            let (written, _) = state.patch(at, PatchType::Merge, &decoded(body)?, how)?;
-            Ok(scaled(at, &written))
+            let (written, _) = state.patch(at, PatchType::Merge, &decode_body(body)?, how)?;
+            Ok(scale_reply(at, &written))
         }
-        'u' => Ok(reply(200, &state.replace(at, decoded(body)?, how)?)),
+        'u' => Ok(reply(200, &state.replace(at, decode_body(body)?, how)?)),
         'p' => {
             let types = "application/json-patch+json, application/merge-patch+json, \
                 application/strategic-merge-patch+json, application/apply-patch+yaml";
             let type_ = call::patch_type(&parts.headers)
-                .ok_or_else(|| Refusal::unsupported_media(types))?;
-            let (written, is_new) = state.patch(at, type_, &decoded(body)?, how)?;
+                .ok_or_else(|| StatusError::unsupported_media(types))?;
+            let (written, is_new) = state.patch(at, type_, &decode_body(body)?, how)?;
             if at.subresource == "scale" {
-                return Ok(scaled(at, &written));
+                return Ok(scale_reply(at, &written));
             }
             Ok(reply(if is_new { 201 } else { 200 }, &written))
         }
         'd' => {
-            let deletion = Deletion::of(query, &decoded(body)?, how.user);
-            Ok(Reply::ok(read::text(&*state.delete(at, &deletion)?)))
+            let deletion = DeleteRequestOptions::of(query, &decode_body(body)?, how.user);
+            Ok(Reply::ok(read::to_json_string(
+                &*state.delete(at, &deletion)?,
+            )))
         }
         'x' => {
-            let selector = read::selector(at, query)?;
+            let selector = read::parse_selector(at, query)?;
             let gone = state.delete_all(
                 at,
                 &selector,
-                &Deletion::of(query, &decoded(body)?, how.user),
+                &DeleteRequestOptions::of(query, &decode_body(body)?, how.user),
             )?;
             let metadata = json!({ "resourceVersion": state.store.revision().to_string() });
-            Ok(Reply::ok(read::written(at, &gone, &metadata, Form::Whole)))
+            Ok(Reply::ok(read::serialize_list(
+                at,
+                &gone,
+                &metadata,
+                ResponseFormat::Whole,
+            )))
         }
-        _ => Err(Refusal::method_not_allowed()),
+        _ => Err(StatusError::method_not_allowed()),
     }
 }
 
-fn scaled(at: &At<'_>, written: &Written) -> Reply {
-    Reply::ok(crate::scale::of(at, &written.object).to_string())
+fn scale_reply(at: &RequestTarget<'_>, written: &WriteResponse) -> Reply {
+    Reply::ok(crate::scale::from_object(at, &written.object).to_string())
 }
 
 /// Decodes a protobuf, JSON or YAML request body. An empty body gives null.
-fn decoded(body: &Bytes) -> Result<Value, Refusal> {
+fn decode_body(body: &Bytes) -> Result<Value, StatusError> {
     if body.is_empty() {
         return Ok(Value::Null);
     }
@@ -490,28 +503,28 @@ fn decoded(body: &Bytes) -> Result<Value, Refusal> {
     serde_json::from_slice(body)
         .or_else(|error| yaml_serde::from_slice(body).map_err(|_| error))
         .map_err(|error| {
-            Refusal::bad_request(format!("the object provided is unrecognized: {error}"))
+            StatusError::bad_request(format!("the object provided is unrecognized: {error}"))
         })
 }
 
 /// Handles create requests that store nothing: TokenRequests and subject reviews. Returns `None` for all others.
-fn review(
-    state: &mut State,
-    at: &At<'_>,
+fn handle_virtual_resource(
+    state: &mut ServerState,
+    at: &RequestTarget<'_>,
     user: &str,
     body: &Value,
-) -> Result<Option<Value>, Refusal> {
+) -> Result<Option<Value>, StatusError> {
     if at.subresource == "token" {
-        return state.token(at, body).map(Some);
+        return state.handle_token_request(at, body).map(Some);
     }
-    let asked = Action::asked(&body["spec"]["resourceAttributes"]);
+    let asked = RequestAttributes::from_access_review(&body["spec"]["resourceAttributes"]);
     let mut answer = body.clone();
     answer["apiVersion"] = json!(at.api_version());
     answer["kind"] = json!(at.kind.kind);
     answer["status"] = match &*at.kind.kind {
-        "SelfSubjectAccessReview" => json!({ "allowed": state.may(user, &asked) }),
+        "SelfSubjectAccessReview" => json!({ "allowed": state.is_allowed(user, &asked) }),
         "SubjectAccessReview" | "LocalSubjectAccessReview" => {
-            json!({ "allowed": state.may(text(body, "/spec/user"), &asked) })
+            json!({ "allowed": state.is_allowed(text(body, "/spec/user"), &asked) })
         }
         "SelfSubjectReview" => json!({ "userInfo": { "username": user, "groups": groups(user) } }),
         _ => return Ok(None),
@@ -519,7 +532,12 @@ fn review(
     Ok(Some(answer))
 }
 
-fn respond(code: u16, body: Answer, type_: &'static str, warnings: &[String]) -> Response<Answer> {
+fn build_response(
+    code: u16,
+    body: Answer,
+    type_: &'static str,
+    warnings: &[String],
+) -> Response<Answer> {
     let mut response = Response::new(body);
     *response.status_mut() =
         http::StatusCode::from_u16(code).unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR);

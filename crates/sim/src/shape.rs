@@ -6,20 +6,20 @@ use serde_json::Value;
 use windlass_api::collections::CollectMap;
 
 use crate::builtin;
-use crate::types::{By, List, Map, Type};
+use crate::types::{ListItemIdentity, ListSchema, MapSchema, Type};
 
 /// The type of an object without a schema.
-static FREE: LazyLock<Map> = LazyLock::new(|| Map {
+static FREE: LazyLock<MapSchema> = LazyLock::new(|| MapSchema {
     others: Some(Type::Any),
-    ..Map::default()
+    ..MapSchema::default()
 });
 
 /// Whether a value merges atomically, by list item, or by field.
-pub(crate) enum Shape<'a> {
+pub(crate) enum MergeStrategy<'a> {
     /// The value is replaced as a whole.
     Leaf,
-    List(&'a List),
-    Map(&'a Map),
+    List(&'a ListSchema),
+    Map(&'a MapSchema),
 }
 
 impl Type {
@@ -30,18 +30,22 @@ impl Type {
         }
     }
 
-    pub(crate) fn shape(&self, value: &Value) -> Shape<'_> {
+    pub(crate) fn merge_strategy(&self, value: &Value) -> MergeStrategy<'_> {
         match (self.resolved(), value) {
-            (Self::Map(map), Value::Object(_) | Value::Null) if !map.whole => Shape::Map(map),
-            (Self::List(list), Value::Array(_) | Value::Null) if list.by != By::Nothing => {
-                Shape::List(list)
+            (Self::Map(map), Value::Object(_) | Value::Null) if !map.whole => {
+                MergeStrategy::Map(map)
             }
-            (Self::Any, Value::Object(_)) => Shape::Map(&FREE),
-            _ => Shape::Leaf,
+            (Self::List(list), Value::Array(_) | Value::Null)
+                if list.by != ListItemIdentity::Nothing =>
+            {
+                MergeStrategy::List(list)
+            }
+            (Self::Any, Value::Object(_)) => MergeStrategy::Map(&FREE),
+            _ => MergeStrategy::Leaf,
         }
     }
 
-    pub(crate) fn map(&self) -> Option<&Map> {
+    pub(crate) fn as_map(&self) -> Option<&MapSchema> {
         match self.resolved() {
             Self::Map(map) => Some(map),
             _ => None,
@@ -49,16 +53,18 @@ impl Type {
     }
 }
 
-impl List {
+impl ListSchema {
     /// Returns the item's path element in a field set, such as `k:{"name":"x"}`. Returns `None` if the list is atomic
     /// or the item has none of its keys.
-    pub(crate) fn element(&self, item: &Value) -> Option<String> {
+    pub(crate) fn path_element(&self, item: &Value) -> Option<String> {
         match &self.by {
-            By::Nothing => None,
-            By::Value => (!item.is_object() && !item.is_array()).then(|| format!("v:{item}")),
-            By::Keys(keys) => {
+            ListItemIdentity::Nothing => None,
+            ListItemIdentity::Value => {
+                (!item.is_object() && !item.is_array()).then(|| format!("v:{item}"))
+            }
+            ListItemIdentity::Keys(keys) => {
                 let item = item.as_object()?;
-                let default = |key: &String| self.items.map()?.fields.get(key)?.default.as_ref();
+                let default = |key: &String| self.items.as_map()?.fields.get(key)?.default.as_ref();
                 let known = keys.iter().filter_map(|key| {
                     let value = item.get(key).or_else(|| default(key))?;
                     Some((key.clone(), value.clone()))

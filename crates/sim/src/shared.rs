@@ -7,10 +7,10 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use windlass_cluster::signal::Flag;
 
-use crate::state::State;
+use crate::state::ServerState;
 
-pub(crate) struct Shared {
-    pub(crate) state: Mutex<State>,
+pub(crate) struct ServerInner {
+    pub(crate) state: Mutex<ServerState>,
     pub(crate) wake: Arc<Notify>,
     /// While this is set, requests and watches wait.
     pub(crate) frozen: Flag,
@@ -20,8 +20,8 @@ pub(crate) struct Shared {
     pub(crate) admin: String,
 }
 
-impl Shared {
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+impl ServerInner {
+    pub(crate) fn state(&self) -> MutexGuard<'_, ServerState> {
         self.state.lock()
     }
 

@@ -11,13 +11,13 @@ use windlass_api::raw::stored_size;
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::manifest::ManifestId;
 
-use crate::call::Validation;
-use crate::decode::{Decoded, decode};
-use crate::kinds::{Kind, Version, text};
-use crate::refusal::Refusal;
-use crate::registry::Kinds;
-use crate::served::Served;
-use crate::store::{Place, Signals, Store, Stored, key};
+use crate::call::FieldValidation;
+use crate::decode::{DecodedObject, decode};
+use crate::kinds::{Kind, ServedVersion, text};
+use crate::refusal::StatusError;
+use crate::registry::KindRegistry;
+use crate::served::RequestCounters;
+use crate::store::{StorageKey, StoredValue, VersionedStore, WatchSignals, key};
 use crate::{defaults, events};
 
 /// Built-in kinds that have `metadata.generation`.
@@ -55,7 +55,7 @@ const LARGEST: usize = 3 << 19;
 
 /// An issued ServiceAccount token.
 #[derive(Clone, Debug)]
-pub(crate) struct Token {
+pub(crate) struct ServiceAccountToken {
     /// The user name, `system:serviceaccount:NAMESPACE:NAME`.
     pub(crate) user: String,
     /// The UID of the ServiceAccount.
@@ -65,19 +65,19 @@ pub(crate) struct Token {
 
 /// A queued task for the simulated controllers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Task {
+pub(crate) enum ControllerTask {
     /// Create a namespace's default objects, or empty it if it is terminating.
     Namespace(String),
     /// Serve a CRD's kind, or delete its objects if it is terminating.
     Definition(String),
     /// Garbage-collect an object if its owners no longer exist.
-    Collect(Place),
+    Collect(StorageKey),
     /// Continue an orphan or foreground deletion.
-    Finish(Place),
+    Finish(StorageKey),
     /// Update a workload's status.
-    Workload(Place),
+    Workload(StorageKey),
     /// Fill in a ServiceAccount token Secret.
-    Token(Place),
+    Token(StorageKey),
 }
 
 /// How workloads behave on a cluster.
@@ -99,15 +99,15 @@ impl Default for Workloads {
 }
 
 #[derive(Debug)]
-pub(crate) struct State {
-    pub(crate) store: Store,
-    pub(crate) kinds: Kinds,
-    pub(crate) signals: Signals,
-    pub(crate) tokens: BTreeMap<String, Token>,
+pub(crate) struct ServerState {
+    pub(crate) store: VersionedStore,
+    pub(crate) kinds: KindRegistry,
+    pub(crate) signals: WatchSignals,
+    pub(crate) tokens: BTreeMap<String, ServiceAccountToken>,
     pub(crate) workloads: Workloads,
     /// The controllers' tasks, ordered by due time.
-    pub(crate) due: BTreeSet<(Instant, Task)>,
-    pub(crate) served: Served,
+    pub(crate) due: BTreeSet<(Instant, ControllerTask)>,
+    pub(crate) served: RequestCounters,
     /// Whether the server is running. While it is stopped, all requests fail.
     pub(crate) is_up: bool,
     /// Increases each time the server is stopped or restored, which ends all watches.
@@ -116,9 +116,9 @@ pub(crate) struct State {
 
 /// The object or collection that a request addresses.
 #[derive(Clone, Debug)]
-pub(crate) struct At<'a> {
+pub(crate) struct RequestTarget<'a> {
     pub(crate) kind: &'a Kind,
-    pub(crate) version: &'a Version,
+    pub(crate) version: &'a ServedVersion,
     pub(crate) namespace: &'a str,
     pub(crate) name: &'a str,
     pub(crate) subresource: &'a str,
@@ -126,29 +126,29 @@ pub(crate) struct At<'a> {
 
 /// The options of a write request, and its user.
 #[derive(Clone, Debug)]
-pub(crate) struct How<'a> {
+pub(crate) struct WriteRequestOptions<'a> {
     pub(crate) manager: &'a str,
     /// The authenticated or impersonated user.
     pub(crate) user: &'a str,
     /// Whether the request has the `fieldManager` parameter.
     pub(crate) is_named: bool,
     pub(crate) dry_run: bool,
-    pub(crate) validation: Validation,
+    pub(crate) validation: FieldValidation,
     pub(crate) force: bool,
 }
 
 /// The user name of the simulated controllers.
 pub(crate) const CONTROLLER: &str = "system:kube-controller-manager";
 
-impl How<'_> {
+impl WriteRequestOptions<'_> {
     /// Returns the options for writes by the simulated controllers.
-    pub(crate) fn controller() -> How<'static> {
-        How {
+    pub(crate) fn controller() -> WriteRequestOptions<'static> {
+        WriteRequestOptions {
             manager: "kube-controller-manager",
             user: CONTROLLER,
             is_named: true,
             dry_run: false,
-            validation: Validation::Ignore,
+            validation: FieldValidation::Ignore,
             force: false,
         }
     }
@@ -156,13 +156,13 @@ impl How<'_> {
 
 /// The object after a write, and the warnings for the client.
 #[derive(Debug)]
-pub(crate) struct Written {
-    pub(crate) object: Stored,
+pub(crate) struct WriteResponse {
+    pub(crate) object: StoredValue,
     pub(crate) warnings: Vec<String>,
 }
 
-impl Written {
-    pub(crate) fn new(object: Stored) -> Self {
+impl WriteResponse {
+    pub(crate) fn new(object: StoredValue) -> Self {
         Self {
             object,
             warnings: Vec::new(),
@@ -170,9 +170,9 @@ impl Written {
     }
 }
 
-impl<'a> At<'a> {
+impl<'a> RequestTarget<'a> {
     /// Returns the address of another object of the same resource.
-    pub(crate) fn named(&self, namespace: &'a str, name: &'a str) -> Self {
+    pub(crate) fn with_name(&self, namespace: &'a str, name: &'a str) -> Self {
         Self {
             namespace,
             name,
@@ -198,10 +198,10 @@ impl<'a> At<'a> {
     }
 
     /// Returns the kind's empty object, with which a new object is compared to compute managedFields.
-    pub(crate) fn empty(&self) -> Value {
+    pub(crate) fn empty_object(&self) -> Value {
         match &self.version.custom {
             Some(_) => json!({ "metadata": {} }),
-            None => crate::decode::empty(&self.version.type_),
+            None => crate::decode::zero_value(&self.version.type_),
         }
     }
 
@@ -211,7 +211,7 @@ impl<'a> At<'a> {
 }
 
 /// Generates a random UID in the UUID v4 format.
-pub(crate) fn uid() -> String {
+pub(crate) fn random_uid() -> String {
     let (a, b) = (clock::random(), clock::random());
     format!(
         "{:08x}-{:04x}-4{:03x}-a{:03x}-{:012x}",
@@ -223,36 +223,39 @@ pub(crate) fn uid() -> String {
     )
 }
 
-impl State {
+impl ServerState {
     pub(crate) fn new() -> Self {
         Self {
-            store: Store::default(),
-            kinds: Kinds::default(),
-            signals: Signals::default(),
+            store: VersionedStore::default(),
+            kinds: KindRegistry::default(),
+            signals: WatchSignals::default(),
             tokens: BTreeMap::new(),
             workloads: Workloads::default(),
             due: BTreeSet::new(),
-            served: Served::default(),
+            served: RequestCounters::default(),
             is_up: true,
             epoch: 0,
         }
     }
 
-    pub(crate) fn read(&self, at: &At<'_>) -> Result<&Stored, Refusal> {
+    pub(crate) fn read(&self, at: &RequestTarget<'_>) -> Result<&StoredValue, StatusError> {
         let found = self.store.get(at.kind, &at.key());
-        found.ok_or_else(|| Refusal::not_found(at.kind, at.name))
+        found.ok_or_else(|| StatusError::not_found(at.kind, at.name))
     }
 
     /// Checks that the body's apiVersion, kind, namespace and name match the URL, and fills in those that are missing.
-    pub(crate) fn addressed(at: &At<'_>, mut body: Value) -> Result<Value, Refusal> {
+    pub(crate) fn align_body_with_url(
+        at: &RequestTarget<'_>,
+        mut body: Value,
+    ) -> Result<Value, StatusError> {
         let (api_version, kind) = (at.api_version(), at.kind.kind.as_str());
         let (given, given_kind) = (text(&body, "/apiVersion"), text(&body, "/kind"));
         if !given.is_empty() && given != api_version {
-            let why = cant_be_handled(
+            let why = decode_error_message(
                 at,
                 &format!("no kind {given_kind:?} is registered for version {given:?}"),
             );
-            return Err(Refusal::bad_request(why));
+            return Err(StatusError::bad_request(why));
         }
         if !given_kind.is_empty() && given_kind != kind {
             let why = format!(
@@ -260,16 +263,16 @@ impl State {
                  conversion",
                 at.version.name
             );
-            return Err(Refusal::bad_request(why));
+            return Err(StatusError::bad_request(why));
         }
         if !body.is_object() {
-            return Err(Refusal::bad_request("the body is no object"));
+            return Err(StatusError::bad_request("the body is no object"));
         }
         if at.version.custom.is_some() && given_kind.is_empty() {
             let why = format!(
                 "the object provided is unrecognized (must be of type {kind}): Object 'Kind' is missing"
             );
-            return Err(Refusal::bad_request(why));
+            return Err(StatusError::bad_request(why));
         }
         body["apiVersion"] = json!(api_version);
         body["kind"] = json!(kind);
@@ -277,12 +280,12 @@ impl State {
             body["metadata"] = json!({});
         }
         if at.namespace.is_empty() {
-            forget(&mut body, &["namespace"]);
+            remove_metadata_fields(&mut body, &["namespace"]);
         }
         let namespace = text(&body, "/metadata/namespace");
         if !namespace.is_empty() && namespace != at.namespace {
             let why = "the namespace of the provided object does not match the namespace sent on the request";
-            return Err(Refusal::bad_request(why));
+            return Err(StatusError::bad_request(why));
         }
         if !at.namespace.is_empty() {
             body["metadata"]["namespace"] = json!(at.namespace);
@@ -293,7 +296,7 @@ impl State {
                 "the name of the object ({name}) does not match the name on the URL ({})",
                 at.name
             );
-            return Err(Refusal::bad_request(why));
+            return Err(StatusError::bad_request(why));
         }
         if !at.name.is_empty() {
             body["metadata"]["name"] = json!(at.name);
@@ -303,12 +306,12 @@ impl State {
 
     /// Drops unknown fields and applies defaults. `validation` decides whether unknown fields cause a warning or an
     /// error.
-    pub(crate) fn normalised(
-        at: &At<'_>,
+    pub(crate) fn prune_and_default(
+        at: &RequestTarget<'_>,
         mut object: Value,
-        validation: Validation,
+        validation: FieldValidation,
         warnings: &mut Vec<String>,
-    ) -> Result<Value, Refusal> {
+    ) -> Result<Value, StatusError> {
         let managed = object["metadata"]
             .as_object_mut()
             .and_then(|metadata| metadata.remove("managedFields"));
@@ -317,20 +320,24 @@ impl State {
                 let mut unknown = Vec::new();
                 structural::prune(&custom.schema, &mut object, "", true, &mut unknown);
                 structural::apply_defaults(&custom.schema, &mut object);
-                let metadata = decode(&crate::builtin::metadata(), &at.id(), &object["metadata"]);
+                let metadata = decode(
+                    &crate::builtin::object_meta_type(),
+                    &at.id(),
+                    &object["metadata"],
+                );
                 unknown.extend(
                     metadata
                         .unknown
                         .iter()
                         .map(|path| format!("metadata.{path}")),
                 );
-                object["metadata"] = readable(at, metadata)?;
+                object["metadata"] = reject_type_mismatch(at, metadata)?;
                 unknown
             }
             None => {
                 let mut decoded = decode(&at.version.type_, &at.id(), &object);
                 let unknown = std::mem::take(&mut decoded.unknown);
-                object = readable(at, decoded)?;
+                object = reject_type_mismatch(at, decoded)?;
                 defaults::apply(&at.kind.kind, &mut object);
                 unknown
             }
@@ -340,27 +347,30 @@ impl State {
         }
         let messages = unknown.iter().map(|path| format!("unknown field {path:?}"));
         match validation {
-            Validation::Strict if !unknown.is_empty() => {
+            FieldValidation::Strict if !unknown.is_empty() => {
                 let all = format!(
                     "strict decoding error: {}",
                     messages.collect::<Vec<_>>().join(", ")
                 );
-                return Err(Refusal::bad_request(cant_be_handled(at, &all)));
+                return Err(StatusError::bad_request(decode_error_message(at, &all)));
             }
-            Validation::Warn => warnings.extend(messages),
+            FieldValidation::Warn => warnings.extend(messages),
             _ => {}
         }
         Ok(object)
     }
 
     /// Converts a stored object to the requested API version.
-    pub(crate) fn shown(at: &At<'_>, object: &Stored) -> Stored {
+    pub(crate) fn convert_to_request_version(
+        at: &RequestTarget<'_>,
+        object: &StoredValue,
+    ) -> StoredValue {
         let api_version = at.api_version();
         if text(object, "/apiVersion") == api_version {
             return Arc::clone(object);
         }
         if at.kind.group == events::GROUP {
-            return Arc::new(events::of_core(Value::clone(object)));
+            return Arc::new(events::from_core(Value::clone(object)));
         }
         let mut shown = Value::clone(object);
         shown["apiVersion"] = json!(api_version);
@@ -373,25 +383,30 @@ impl State {
 
     /// Rejects an object that is too large for etcd. Custom resources are stored as JSON, and other objects as
     /// protobuf.
-    pub(crate) fn fits(at: &At<'_>, object: &Value) -> Result<(), Refusal> {
-        let size = match (size(object), &at.version.custom) {
+    pub(crate) fn check_size_limit(
+        at: &RequestTarget<'_>,
+        object: &Value,
+    ) -> Result<(), StatusError> {
+        let size = match (estimate_stored_size(object), &at.version.custom) {
             // JSON escapes a character to at most six bytes, so only larger objects need the exact size.
             (about, Some(_)) if about > LARGEST / 6 => stored_size(object),
             (about, _) => about,
         };
         match size > LARGEST {
-            true => Err(Refusal::failed("etcdserver: request is too large")),
+            true => Err(StatusError::internal_error(
+                "etcdserver: request is too large",
+            )),
             false => Ok(()),
         }
     }
 
     /// Stores an object, and notifies watches and controllers.
-    pub(crate) fn commit(&mut self, kind: &Kind, mut object: Value) -> Stored {
+    pub(crate) fn commit(&mut self, kind: &Kind, mut object: Value) -> StoredValue {
         object["apiVersion"] = json!(kind.api_version(&kind.storage));
         if kind.group == events::GROUP {
             object = events::to_core(object);
         }
-        let resource = kind.table();
+        let resource = kind.storage_name();
         let old = self
             .store
             .get(kind, &crate::store::key_of(&object))
@@ -403,8 +418,8 @@ impl State {
     }
 
     /// Removes an object, and notifies watches and controllers.
-    pub(crate) fn discard(&mut self, kind: &Kind, key: &str) -> Option<Stored> {
-        let resource = kind.table();
+    pub(crate) fn commit_removal(&mut self, kind: &Kind, key: &str) -> Option<StoredValue> {
+        let resource = kind.storage_name();
         let old = self.store.remove(&resource, key)?;
         self.signals.notify(&resource);
         self.on_deleted(kind, &old);
@@ -413,19 +428,22 @@ impl State {
 }
 
 /// Estimates the stored size of a value, in bytes.
-fn size(value: &Value) -> usize {
+fn estimate_stored_size(value: &Value) -> usize {
     match value {
         Value::String(text) => text.len() + 3,
-        Value::Array(items) => items.iter().map(|item| size(item) + 1).sum(),
+        Value::Array(items) => items
+            .iter()
+            .map(|item| estimate_stored_size(item) + 1)
+            .sum(),
         Value::Object(fields) => fields
             .iter()
-            .map(|(name, value)| name.len() + size(value) + 4)
+            .map(|(name, value)| name.len() + estimate_stored_size(value) + 4)
             .sum(),
         _ => 5,
     }
 }
 
-fn cant_be_handled(at: &At<'_>, why: &str) -> String {
+fn decode_error_message(at: &RequestTarget<'_>, why: &str) -> String {
     let kind = &at.kind.kind;
     format!(
         "{kind} in version {:?} cannot be handled as a {kind}: {why}",
@@ -433,15 +451,18 @@ fn cant_be_handled(at: &At<'_>, why: &str) -> String {
     )
 }
 
-fn readable(at: &At<'_>, decoded: Decoded) -> Result<Value, Refusal> {
+fn reject_type_mismatch(
+    at: &RequestTarget<'_>,
+    decoded: DecodedObject,
+) -> Result<Value, StatusError> {
     match decoded.wrong {
-        Some(wrong) => Err(Refusal::bad_request(cant_be_handled(at, &wrong))),
+        Some(wrong) => Err(StatusError::bad_request(decode_error_message(at, &wrong))),
         None => Ok(decoded.value),
     }
 }
 
 /// Removes fields from an object's metadata.
-pub(crate) fn forget(object: &mut Value, fields: &[&str]) {
+pub(crate) fn remove_metadata_fields(object: &mut Value, fields: &[&str]) {
     if let Some(metadata) = object["metadata"].as_object_mut() {
         fields
             .iter()

@@ -9,22 +9,22 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 use windlass_cluster::signal::{Signal, Waiter};
 
-use crate::kinds::{Kind, Lookup, text};
+use crate::kinds::{JsonObjectExt, Kind, text};
 
-pub(crate) type Stored = Arc<Value>;
+pub(crate) type StoredValue = Arc<Value>;
 
 /// The maximum number of changes kept per resource.
 const MAX_EVENTS: usize = 4096;
 
 /// The location of an object in the store.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct StorageKey {
     /// The group-qualified resource name, such as `deployments.apps`.
     pub(crate) resource: String,
     pub(crate) key: String,
 }
 
-impl Place {
+impl StorageKey {
     pub(crate) fn new(resource: impl Into<String>, key: impl Into<String>) -> Self {
         let (resource, key) = (resource.into(), key.into());
         Self { resource, key }
@@ -33,39 +33,39 @@ impl Place {
 
 /// One change of an object. `old` is `None` for a creation, and `new` is `None` for a deletion.
 #[derive(Debug)]
-pub(crate) struct Event {
+pub(crate) struct StoreEvent {
     pub(crate) revision: u64,
-    pub(crate) old: Option<Stored>,
-    pub(crate) new: Option<Stored>,
+    pub(crate) old: Option<StoredValue>,
+    pub(crate) new: Option<StoredValue>,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Table {
-    objects: BTreeMap<String, Stored>,
-    log: VecDeque<Arc<Event>>,
+struct ResourceTable {
+    objects: BTreeMap<String, StoredValue>,
+    log: VecDeque<Arc<StoreEvent>>,
     /// Changes up to this revision have been dropped from `log`.
     compacted: u64,
 }
 
 /// All objects of a server. A clone serves as a backup.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Store {
+pub(crate) struct VersionedStore {
     revision: u64,
     /// Changes up to this revision have been dropped for all resources.
     compacted: u64,
-    tables: BTreeMap<String, Table>,
+    tables: BTreeMap<String, ResourceTable>,
     /// Maps an owner's UID to its dependents.
-    owned: BTreeMap<String, BTreeSet<Place>>,
-    uids: BTreeMap<String, Place>,
+    owned: BTreeMap<String, BTreeSet<StorageKey>>,
+    uids: BTreeMap<String, StorageKey>,
 }
 
-/// Wakes the watches of a resource when it changes. This is separate from [`Store`], which a restore replaces.
+/// Wakes the watches of a resource when it changes. This is separate from [`VersionedStore`], which a restore replaces.
 #[derive(Debug, Default)]
-pub(crate) struct Signals {
+pub(crate) struct WatchSignals {
     by_resource: BTreeMap<String, Signal>,
 }
 
-impl Signals {
+impl WatchSignals {
     pub(crate) fn subscribe(&mut self, resource: &str) -> Waiter {
         let signal = self.by_resource.entry(resource.to_owned()).or_default();
         signal.waiter()
@@ -100,21 +100,21 @@ pub(crate) fn namespaced_name(object: &Value) -> (&str, &str) {
 }
 
 /// Returns the UIDs in an object's owner references.
-pub(crate) fn owners(object: &Value) -> impl Iterator<Item = &str> {
+pub(crate) fn owner_uids(object: &Value) -> impl Iterator<Item = &str> {
     let owners = object["metadata"]["ownerReferences"].items();
     owners.map(|owner| text(owner, "/uid"))
 }
 
-impl Store {
+impl VersionedStore {
     pub(crate) fn revision(&self) -> u64 {
         self.revision
     }
 
-    pub(crate) fn get(&self, kind: &Kind, key: &str) -> Option<&Stored> {
-        self.at(&kind.table(), key)
+    pub(crate) fn get(&self, kind: &Kind, key: &str) -> Option<&StoredValue> {
+        self.get_by_resource(&kind.storage_name(), key)
     }
 
-    pub(crate) fn at(&self, resource: &str, key: &str) -> Option<&Stored> {
+    pub(crate) fn get_by_resource(&self, resource: &str, key: &str) -> Option<&StoredValue> {
         self.tables.get(resource)?.objects.get(key)
     }
 
@@ -123,7 +123,7 @@ impl Store {
         &self,
         resource: &str,
         namespace: &str,
-    ) -> impl Iterator<Item = (&String, &Stored)> {
+    ) -> impl Iterator<Item = (&String, &StoredValue)> {
         let from = key(namespace, "");
         let table = self.tables.get(resource);
         let objects = table.into_iter().flat_map({
@@ -133,20 +133,20 @@ impl Store {
         objects.take_while(move |(key, _)| key.starts_with(&from))
     }
 
-    pub(crate) fn everything(&self) -> impl Iterator<Item = (Place, &Stored)> {
+    pub(crate) fn all_objects(&self) -> impl Iterator<Item = (StorageKey, &StoredValue)> {
         self.tables.iter().flat_map(|(resource, table)| {
             let objects = table.objects.iter();
-            objects.map(move |(key, object)| (Place::new(resource, key), object))
+            objects.map(move |(key, object)| (StorageKey::new(resource, key), object))
         })
     }
 
     /// Returns a resource's objects as they were at a revision, or `None` if that revision has been compacted.
-    pub(crate) fn list_at(
+    pub(crate) fn list_at_revision(
         &self,
         resource: &str,
         revision: u64,
-    ) -> Option<BTreeMap<String, Stored>> {
-        let events = self.since(resource, revision)?;
+    ) -> Option<BTreeMap<String, StoredValue>> {
+        let events = self.events_since(resource, revision)?;
         let table = self.tables.get(resource);
         let mut objects = table.map(|table| table.objects.clone()).unwrap_or_default();
         for event in events.iter().rev() {
@@ -160,8 +160,12 @@ impl Store {
     }
 
     /// Returns a resource's changes after a revision, or `None` if that revision has been compacted.
-    pub(crate) fn since(&self, resource: &str, revision: u64) -> Option<Vec<Arc<Event>>> {
-        if revision < self.compacted(resource) {
+    pub(crate) fn events_since(
+        &self,
+        resource: &str,
+        revision: u64,
+    ) -> Option<Vec<Arc<StoreEvent>>> {
+        if revision < self.compacted_revision(resource) {
             return None;
         }
         let Some(table) = self.tables.get(resource) else {
@@ -174,37 +178,39 @@ impl Store {
     }
 
     /// Returns the oldest revision from which a watch of this resource can resume.
-    pub(crate) fn compacted(&self, resource: &str) -> u64 {
+    pub(crate) fn compacted_revision(&self, resource: &str) -> u64 {
         let table = self.tables.get(resource);
         table.map_or(0, |table| table.compacted).max(self.compacted)
     }
 
     /// Stores an object, and returns it with its new resourceVersion.
-    pub(crate) fn put(&mut self, resource: &str, mut object: Value) -> Stored {
+    pub(crate) fn put(&mut self, resource: &str, mut object: Value) -> StoredValue {
         self.revision += 1;
         object["metadata"]["resourceVersion"] = json!(self.revision.to_string());
         let key = key_of(&object);
         let object = Arc::new(object);
         let table = self.tables.entry(resource.to_owned()).or_default();
         let old = table.objects.insert(key.clone(), Arc::clone(&object));
-        self.index(resource, &key, old.as_deref(), Some(&object));
-        self.log(resource, old, Some(Arc::clone(&object)));
+        self.update_indexes(resource, &key, old.as_deref(), Some(&object));
+        self.record_event(resource, old, Some(Arc::clone(&object)));
         object
     }
 
     /// Removes an object, and returns its last state.
-    pub(crate) fn remove(&mut self, resource: &str, key: &str) -> Option<Stored> {
+    pub(crate) fn remove(&mut self, resource: &str, key: &str) -> Option<StoredValue> {
         let old = self.tables.get_mut(resource)?.objects.remove(key)?;
         self.revision += 1;
-        self.index(resource, key, Some(&old), None);
-        self.log(resource, Some(Arc::clone(&old)), None);
+        self.update_indexes(resource, key, Some(&old), None);
+        self.record_event(resource, Some(Arc::clone(&old)), None);
         Some(old)
     }
 
-    fn log(&mut self, resource: &str, old: Option<Stored>, new: Option<Stored>) {
+    fn record_event(&mut self, resource: &str, old: Option<StoredValue>, new: Option<StoredValue>) {
         let revision = self.revision;
         if let Some(table) = self.tables.get_mut(resource) {
-            table.log.push_back(Arc::new(Event { revision, old, new }));
+            table
+                .log
+                .push_back(Arc::new(StoreEvent { revision, old, new }));
             if table.log.len() > MAX_EVENTS
                 && let Some(event) = table.log.pop_front()
             {
@@ -213,8 +219,14 @@ impl Store {
         }
     }
 
-    fn index(&mut self, resource: &str, key: &str, old: Option<&Value>, new: Option<&Value>) {
-        let place = Place::new(resource, key);
+    fn update_indexes(
+        &mut self,
+        resource: &str,
+        key: &str,
+        old: Option<&Value>,
+        new: Option<&Value>,
+    ) {
+        let place = StorageKey::new(resource, key);
         let uid =
             |object: Option<&Value>| object.map(|object| text(object, "/metadata/uid").to_owned());
         let (before, after) = (uid(old), uid(new));
@@ -225,7 +237,7 @@ impl Store {
         let owners = |object: Option<&Value>| -> BTreeSet<String> {
             object
                 .into_iter()
-                .flat_map(owners)
+                .flat_map(owner_uids)
                 .map(str::to_owned)
                 .collect()
         };
@@ -247,12 +259,12 @@ impl Store {
     }
 
     /// Returns the objects that have an owner reference to this UID.
-    pub(crate) fn owned_by(&self, uid: &str) -> Vec<Place> {
+    pub(crate) fn owned_by(&self, uid: &str) -> Vec<StorageKey> {
         self.owned.get(uid).into_iter().flatten().cloned().collect()
     }
 
     /// Finds an object by its UID.
-    pub(crate) fn place_of(&self, uid: &str) -> Option<&Place> {
+    pub(crate) fn find_by_uid(&self, uid: &str) -> Option<&StorageKey> {
         self.uids.get(uid)
     }
 
@@ -277,28 +289,37 @@ mod tests {
 
     #[test]
     fn history_can_be_read_until_it_is_compacted() {
-        let mut store = Store::default();
+        let mut store = VersionedStore::default();
         store.put("things", object("a", 1));
         store.put("things", object("b", 1));
         let at = store.revision();
         store.put("things", object("a", 2));
         store.remove("things", "b");
-        let events = store.since("things", at).unwrap();
+        let events = store.events_since("things", at).unwrap();
         let kinds: Vec<(bool, bool)> = events
             .iter()
             .map(|event| (event.old.is_some(), event.new.is_some()))
             .collect();
         assert_eq!(kinds, [(true, true), (true, false)]);
-        let before = store.list_at("things", at).unwrap();
+        let before = store.list_at_revision("things", at).unwrap();
         assert_eq!((before["a"]["data"].clone(), before.len()), (json!(1), 2));
         store.compact();
-        assert!(store.since("things", at).is_none() && store.list_at("things", at).is_none());
-        assert_eq!(store.since("things", store.revision()).unwrap().len(), 0);
+        assert!(
+            store.events_since("things", at).is_none()
+                && store.list_at_revision("things", at).is_none()
+        );
+        assert_eq!(
+            store
+                .events_since("things", store.revision())
+                .unwrap()
+                .len(),
+            0
+        );
     }
 
     #[test]
     fn owner_index_tracks_added_and_removed_dependents() {
-        let mut store = Store::default();
+        let mut store = VersionedStore::default();
         let mut owned = object("b", 1);
         owned["metadata"]["ownerReferences"] = json!([{ "uid": "a" }]);
         store.put("things", owned);

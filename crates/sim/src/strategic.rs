@@ -8,7 +8,7 @@ use crate::types::Type;
 
 /// Merges a patch into a value of a built-in type.
 pub(crate) fn merge(type_: &Type, value: &mut Value, patch: &Value) {
-    let (Some(fields), Some(map)) = (patch.as_object(), type_.map()) else {
+    let (Some(fields), Some(map)) = (patch.as_object(), type_.as_map()) else {
         json_patch::merge(value, patch);
         return;
     };
@@ -96,7 +96,7 @@ mod tests {
     fn strategic_patch_merges_list_items_by_key() {
         let pods = crate::builtin::kinds()
             .iter()
-            .find(|kind| kind.is("", "pods"))
+            .find(|kind| kind.is_resource("", "pods"))
             .unwrap();
         let type_ = &pods.versions[0].type_;
         let of = |containers: Value| json!({"spec": {"containers": containers}});

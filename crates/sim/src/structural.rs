@@ -9,8 +9,8 @@ use windlass_api::crd::structural::{is_enabled, join_field_path};
 use windlass_api::text::agree;
 
 use crate::jsonpath;
-use crate::kinds::Lookup;
-use crate::refusal::Cause;
+use crate::kinds::JsonObjectExt;
+use crate::refusal::FieldError;
 
 /// Adds schema violations to `causes`. Values that are unchanged from `old` are not validated (ratcheting).
 pub(crate) fn validate(
@@ -18,7 +18,7 @@ pub(crate) fn validate(
     value: &Value,
     old: Option<&Value>,
     path: &str,
-    causes: &mut Vec<Cause>,
+    causes: &mut Vec<FieldError>,
 ) {
     if old == Some(value) || value.is_null() && is_enabled(schema, "nullable") {
         return;
@@ -51,12 +51,12 @@ fn type_name(value: &Value) -> &'static str {
     }
 }
 
-fn check_type(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Cause>) {
+fn check_type(schema: &Value, value: &Value, path: &str, causes: &mut Vec<FieldError>) {
     let found = type_name(value);
     let whole = || value.as_f64().is_some_and(|number| number.fract() == 0.0);
     if is_enabled(schema, "x-kubernetes-int-or-string") {
         if !["integer", "string"].contains(&found) && !whole() {
-            wrong_type(path, "integer,string", found, causes);
+            add_type_error(path, "integer,string", found, causes);
         }
         return;
     }
@@ -67,33 +67,33 @@ fn check_type(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Cause>
         || wanted == "number" && found == "integer"
         || wanted == "integer" && found == "number" && whole();
     if !fits {
-        wrong_type(path, wanted, found, causes);
+        add_type_error(path, wanted, found, causes);
     }
 }
 
-fn wrong_type(path: &str, wanted: &str, found: &str, causes: &mut Vec<Cause>) {
+fn add_type_error(path: &str, wanted: &str, found: &str, causes: &mut Vec<FieldError>) {
     let message =
         format!("Invalid value: {found:?}: {path} in body must be of type {wanted}: {found:?}");
-    causes.push(Cause::new("FieldValueTypeInvalid", path, message));
+    causes.push(FieldError::new("FieldValueTypeInvalid", path, message));
 }
 
-fn check_enum(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Cause>) {
+fn check_enum(schema: &Value, value: &Value, path: &str, causes: &mut Vec<FieldError>) {
     let Some(allowed) = schema.get("enum").and_then(Value::as_array) else {
         return;
     };
     if allowed.contains(value) {
         return;
     }
-    let texts: Vec<String> = allowed.iter().map(jsonpath::word).collect();
-    causes.push(Cause::not_supported(path, value, &texts));
+    let texts: Vec<String> = allowed.iter().map(jsonpath::format_value).collect();
+    causes.push(FieldError::not_supported(path, value, &texts));
 }
 
-fn count(schema: &Value, key: &str) -> Option<usize> {
+fn schema_limit(schema: &Value, key: &str) -> Option<usize> {
     usize::try_from(schema.get(key)?.as_u64()?).ok()
 }
 
-fn body(path: &str, value: &Value, why: &str, causes: &mut Vec<Cause>) {
-    causes.push(Cause::invalid(
+fn add_invalid_value_error(path: &str, value: &Value, why: &str, causes: &mut Vec<FieldError>) {
+    causes.push(FieldError::invalid(
         path,
         value,
         &format!("{path} in body {why}"),
@@ -105,23 +105,23 @@ fn check_map(
     map: &Map<String, Value>,
     old: Option<&Value>,
     path: &str,
-    causes: &mut Vec<Cause>,
+    causes: &mut Vec<FieldError>,
 ) {
     for key in schema["required"].strings() {
         if !map.contains_key(key) {
-            causes.push(Cause::required(join_field_path(path, key), ""));
+            causes.push(FieldError::required(join_field_path(path, key), ""));
         }
     }
-    if let Some(most) = count(schema, "maxProperties")
+    if let Some(most) = schema_limit(schema, "maxProperties")
         && map.len() > most
     {
-        causes.push(too_many(path, map.len(), most));
+        causes.push(too_many_error(path, map.len(), most));
     }
-    if let Some(least) = count(schema, "minProperties")
+    if let Some(least) = schema_limit(schema, "minProperties")
         && map.len() < least
     {
         let why = format!("should have at least {least} properties");
-        body(path, &Value::Object(map.clone()), &why, causes);
+        add_invalid_value_error(path, &Value::Object(map.clone()), &why, causes);
     }
     let others = Some(&schema["additionalProperties"]).filter(|others| others.is_object());
     for (key, value) in map {
@@ -133,10 +133,10 @@ fn check_map(
     }
 }
 
-fn too_many(path: &str, found: usize, most: usize) -> Cause {
+fn too_many_error(path: &str, found: usize, most: usize) -> FieldError {
     let items = agree(most, "item", "items");
     let message = format!("Too many: {found}: must have at most {most} {items}");
-    Cause::new("FieldValueTooMany", path, message)
+    FieldError::new("FieldValueTooMany", path, message)
 }
 
 fn check_list(
@@ -144,18 +144,18 @@ fn check_list(
     items: &[Value],
     old: Option<&Value>,
     path: &str,
-    causes: &mut Vec<Cause>,
+    causes: &mut Vec<FieldError>,
 ) {
-    if let Some(most) = count(schema, "maxItems")
+    if let Some(most) = schema_limit(schema, "maxItems")
         && items.len() > most
     {
-        causes.push(too_many(path, items.len(), most));
+        causes.push(too_many_error(path, items.len(), most));
     }
-    if let Some(least) = count(schema, "minItems")
+    if let Some(least) = schema_limit(schema, "minItems")
         && items.len() < least
     {
         let why = format!("should have at least {least} items");
-        body(path, &Value::Array(items.to_vec()), &why, causes);
+        add_invalid_value_error(path, &Value::Array(items.to_vec()), &why, causes);
     }
     let keys: Vec<&str> = schema["x-kubernetes-list-map-keys"].strings().collect();
     let same = |a: &Value, b: &Value| keys.iter().all(|key| a.get(key) == b.get(key));
@@ -178,7 +178,7 @@ fn check_list(
                     .filter_map(|key| Some(((*key).to_owned(), item.get(key)?.clone())))
                     .collect(),
             };
-            causes.push(Cause::new(
+            causes.push(FieldError::new(
                 "FieldValueDuplicate",
                 &path,
                 format!("Duplicate value: {shown}"),
@@ -211,21 +211,21 @@ fn matches(pattern: &str, text: &str) -> bool {
     })
 }
 
-fn check_text(schema: &Value, text: &str, path: &str, causes: &mut Vec<Cause>) {
+fn check_text(schema: &Value, text: &str, path: &str, causes: &mut Vec<FieldError>) {
     let length = text.chars().count();
-    if let Some(most) = count(schema, "maxLength")
+    if let Some(most) = schema_limit(schema, "maxLength")
         && length > most
     {
         let bytes = agree(most, "byte", "bytes");
         let message = format!("Too long: may not be more than {most} {bytes}");
-        causes.push(Cause::new("FieldValueTooLong", path, message));
+        causes.push(FieldError::new("FieldValueTooLong", path, message));
         return;
     }
     let value = Value::from(text);
-    if let Some(least) = count(schema, "minLength")
+    if let Some(least) = schema_limit(schema, "minLength")
         && length < least
     {
-        body(
+        add_invalid_value_error(
             path,
             &value,
             &format!("should be at least {least} chars long"),
@@ -236,16 +236,16 @@ fn check_text(schema: &Value, text: &str, path: &str, causes: &mut Vec<Cause>) {
     if let Some(pattern) = schema.get("pattern").and_then(Value::as_str)
         && !matches(pattern, text)
     {
-        body(path, &value, &format!("should match '{pattern}'"), causes);
+        add_invalid_value_error(path, &value, &format!("should match '{pattern}'"), causes);
     }
     if schema["format"] == "date-time" && text.parse::<jiff::Timestamp>().is_err() {
         let message =
             format!("Invalid value: {value}: {path} in body must be of type date-time: {value}");
-        causes.push(Cause::new("FieldValueInvalid", path, message));
+        causes.push(FieldError::new("FieldValueInvalid", path, message));
     }
 }
 
-fn check_number(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Cause>) {
+fn check_number(schema: &Value, value: &Value, path: &str, causes: &mut Vec<FieldError>) {
     let Some(number) = value.as_f64() else {
         return;
     };
@@ -255,19 +255,19 @@ fn check_number(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Caus
         let exclusive = is_enabled(schema, "exclusiveMinimum");
         if number < least || exclusive && number <= least {
             let why = format!("should be greater than{} {least}", or_equal(exclusive));
-            body(path, value, &why, causes);
+            add_invalid_value_error(path, value, &why, causes);
         }
     }
     if let Some(most) = limit("maximum") {
         let exclusive = is_enabled(schema, "exclusiveMaximum");
         if number > most || exclusive && number >= most {
             let why = format!("should be less than{} {most}", or_equal(exclusive));
-            body(path, value, &why, causes);
+            add_invalid_value_error(path, value, &why, causes);
         }
     }
 }
 
-fn check_alternatives(schema: &Value, value: &Value, path: &str, causes: &mut Vec<Cause>) {
+fn check_alternatives(schema: &Value, value: &Value, path: &str, causes: &mut Vec<FieldError>) {
     let fits = |schema: &Value| {
         let mut causes = Vec::new();
         validate(schema, value, None, path, &mut causes);
@@ -279,7 +279,7 @@ fn check_alternatives(schema: &Value, value: &Value, path: &str, causes: &mut Ve
     }
     let shown = Value::from("");
     if list("anyOf").is_some_and(|any| !any.iter().any(fits)) {
-        body(
+        add_invalid_value_error(
             path,
             &shown,
             "must validate at least one schema (anyOf)",
@@ -295,10 +295,10 @@ fn check_alternatives(schema: &Value, value: &Value, path: &str, causes: &mut Ve
                 found.to_string()
             };
             let why = format!("must validate one and only one schema (oneOf). Found {found} valid");
-            body(path, &shown, &why, causes);
+            add_invalid_value_error(path, &shown, &why, causes);
         }
     }
     if schema.get("not").is_some_and(fits) {
-        body(path, &shown, "must not validate the schema (not)", causes);
+        add_invalid_value_error(path, &shown, "must not validate the schema (not)", causes);
     }
 }

@@ -6,10 +6,10 @@ use windlass_cluster::clock;
 
 use self::Cell::{Field, Number, Of};
 use crate::jsonpath;
-use crate::kinds::{Lookup, text};
+use crate::kinds::{JsonObjectExt, text};
 use crate::selector::label_pairs;
-use crate::state::At;
-use crate::store::Stored;
+use crate::state::RequestTarget;
+use crate::store::StoredValue;
 
 /// A table column. kubectl shows columns with a priority above 0 only with `-o wide`.
 struct Column {
@@ -40,7 +40,12 @@ fn column(name: &str, type_: &str, priority: i64, cell: Cell) -> Column {
 }
 
 /// Builds a Table with one row per object. `with_head` includes the column definitions.
-pub(crate) fn table(at: &At<'_>, objects: &[Stored], metadata: &Value, with_head: bool) -> Value {
+pub(crate) fn table(
+    at: &RequestTarget<'_>,
+    objects: &[StoredValue],
+    metadata: &Value,
+    with_head: bool,
+) -> Value {
     let columns = columns(at);
     let rows: Vec<Value> = objects.iter().map(|object| row(&columns, object)).collect();
     let head = columns.iter().map(|column| {
@@ -57,18 +62,18 @@ fn row(columns: &[Column], object: &Value) -> Value {
     let cells = columns.iter().map(|column| match &column.cell {
         Of(cell) => cell(object),
         Field(pointer) => object.pointer(pointer).cloned().unwrap_or_default(),
-        Number(pointer) => json!(number(object, pointer)),
-        Cell::Path(path) => custom(path, &column.type_, object),
+        Number(pointer) => json!(integer_at(object, pointer)),
+        Cell::Path(path) => custom_column_cell(path, &column.type_, object),
     });
     json!({ "cells": cells.collect::<Vec<_>>(),
         "object": { "kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": object["metadata"] } })
 }
 
-fn columns(at: &At<'_>) -> Vec<Column> {
+fn columns(at: &RequestTarget<'_>) -> Vec<Column> {
     let name = column("Name", "string", 0, Field("/metadata/name"));
     let Some(custom) = &at.version.custom else {
         return std::iter::once(name)
-            .chain(builtin(&at.kind.group, &at.kind.plural))
+            .chain(builtin_columns(&at.kind.group, &at.kind.plural))
             .collect();
     };
     let Some(columns) = custom.columns.as_array() else {
@@ -88,37 +93,37 @@ fn columns(at: &At<'_>) -> Vec<Column> {
 fn first_match<'a>(path: &str, object: &'a Value) -> Option<&'a Value> {
     match path.split_once("[-1:]") {
         Some((list, rest)) => first_match(rest, first_match(list, object)?.as_array()?.last()?),
-        None => jsonpath::find(&jsonpath::steps(path)?, object)
+        None => jsonpath::find(&jsonpath::parse_path(path)?, object)
             .first()
             .copied(),
     }
 }
 
-fn custom(path: &str, type_: &str, object: &Value) -> Value {
+fn custom_column_cell(path: &str, type_: &str, object: &Value) -> Value {
     let Some(found) = first_match(path, object) else {
         return Value::Null;
     };
     match (type_, found) {
-        ("date", Value::String(time)) => json!(since(time)),
+        ("date", Value::String(time)) => json!(format_elapsed(time)),
         ("string", Value::String(_)) | ("integer" | "number" | "boolean", _) => found.clone(),
         _ => json!(found.to_string()),
     }
 }
 
 fn age(object: &Value) -> Value {
-    json!(since(text(object, "/metadata/creationTimestamp")))
+    json!(format_elapsed(text(object, "/metadata/creationTimestamp")))
 }
 
 /// Formats the time elapsed since an RFC 3339 timestamp.
-fn since(time: &str) -> String {
+fn format_elapsed(time: &str) -> String {
     match time.parse() {
-        Ok(time) => between(time, clock::now()),
+        Ok(time) => format_time_between(time, clock::now()),
         Err(_) => "<unknown>".to_owned(),
     }
 }
 
 /// Formats the duration between two times like kubectl, for example `3m20s`.
-fn between(from: Timestamp, to: Timestamp) -> String {
+fn format_time_between(from: Timestamp, to: Timestamp) -> String {
     let seconds = to.duration_since(from).as_secs().max(0);
     let (minutes, hours, days) = (seconds / 60, seconds / 3600, seconds / 86400);
     let pair = |a: i64, unit: char, b: i64, small: char| match b {
@@ -137,14 +142,14 @@ fn between(from: Timestamp, to: Timestamp) -> String {
     }
 }
 
-fn number(object: &Value, pointer: &str) -> i64 {
+fn integer_at(object: &Value, pointer: &str) -> i64 {
     object
         .pointer(pointer)
         .and_then(Value::as_i64)
         .unwrap_or_default()
 }
 
-fn of_all(object: &Value, field: &str) -> Value {
+fn join_container_field(object: &Value, field: &str) -> Value {
     let containers = object["spec"]["template"]["spec"]["containers"].items();
     let all: Vec<&str> = containers
         .map(|container| text(container, &format!("/{field}")))
@@ -158,8 +163,11 @@ fn selector(object: &Value) -> Value {
     list_or_none(&label_pairs(labels))
 }
 
-fn of_template() -> [Column; 3] {
-    let (names, images) = (|it: &_| of_all(it, "name"), |it: &_| of_all(it, "image"));
+fn pod_template_columns() -> [Column; 3] {
+    let (names, images) = (
+        |it: &_| join_container_field(it, "name"),
+        |it: &_| join_container_field(it, "image"),
+    );
     [
         column("Containers", "string", 1, Of(names)),
         column("Images", "string", 1, Of(images)),
@@ -185,21 +193,24 @@ fn job_status(object: &Value) -> Value {
 fn job_duration(object: &Value) -> Value {
     let time = |field: &str| text(object, &format!("/status/{field}")).parse().ok();
     json!(time("startTime").map_or_else(String::new, |start| {
-        between(start, time("completionTime").unwrap_or_else(clock::now))
+        format_time_between(start, time("completionTime").unwrap_or_else(clock::now))
     }))
 }
 
-fn ready(object: &Value) -> Value {
-    let ready = number(object, "/status/readyReplicas");
-    json!(format!("{ready}/{}", number(object, "/spec/replicas")))
+fn ready_replicas_cell(object: &Value) -> Value {
+    let ready = integer_at(object, "/status/readyReplicas");
+    json!(format!("{ready}/{}", integer_at(object, "/spec/replicas")))
 }
 
 fn completions(object: &Value) -> Value {
-    let wanted = number(object, "/spec/completions");
-    json!(format!("{}/{wanted}", number(object, "/status/succeeded")))
+    let wanted = integer_at(object, "/spec/completions");
+    json!(format!(
+        "{}/{wanted}",
+        integer_at(object, "/status/succeeded")
+    ))
 }
 
-fn count(object: &Value, fields: &[&str]) -> Value {
+fn key_count_cell(object: &Value, fields: &[&str]) -> Value {
     let sizes = fields
         .iter()
         .map(|field| object[*field].as_object().map_or(0, serde_json::Map::len));
@@ -207,20 +218,20 @@ fn count(object: &Value, fields: &[&str]) -> Value {
 }
 
 /// Returns the columns of a built-in kind, except for Name.
-fn builtin(group: &str, plural: &str) -> Vec<Column> {
+fn builtin_columns(group: &str, plural: &str) -> Vec<Column> {
     let string = |name, cell| column(name, "string", 0, cell);
     let integer = |name, pointer| column(name, "integer", 0, Number(pointer));
     let age = || string("Age", Of(age));
-    let workload = |own: [Column; 3]| own.into_iter().chain([age()]).chain(of_template());
+    let workload = |own: [Column; 3]| own.into_iter().chain([age()]).chain(pod_template_columns());
     match (group, plural) {
         ("", "namespaces") => vec![string("Status", Field("/status/phase")), age()],
         ("", "configmaps") => vec![
-            string("Data", Of(|it| count(it, &["data", "binaryData"]))),
+            string("Data", Of(|it| key_count_cell(it, &["data", "binaryData"]))),
             age(),
         ],
         ("", "secrets") => vec![
             string("Type", Field("/type")),
-            string("Data", Of(|it| count(it, &["data"]))),
+            string("Data", Of(|it| key_count_cell(it, &["data"]))),
             age(),
         ],
         ("", "services") => vec![
@@ -237,16 +248,21 @@ fn builtin(group: &str, plural: &str) -> Vec<Column> {
             age(),
             string("Version", Field("/status/nodeInfo/kubeletVersion")),
         ],
-        ("" | "events.k8s.io", "events") => events(),
+        ("" | "events.k8s.io", "events") => event_columns(),
         ("apps", "deployments") => workload([
-            string("Ready", Of(ready)),
+            string("Ready", Of(ready_replicas_cell)),
             string("Up-to-date", Number("/status/updatedReplicas")),
             string("Available", Number("/status/availableReplicas")),
         ])
         .collect(),
         ("apps", "statefulsets") => {
-            let [containers, images, _] = of_template();
-            vec![string("Ready", Of(ready)), age(), containers, images]
+            let [containers, images, _] = pod_template_columns();
+            vec![
+                string("Ready", Of(ready_replicas_cell)),
+                age(),
+                containers,
+                images,
+            ]
         }
         ("apps", "replicasets") => workload([
             integer("Desired", "/spec/replicas"),
@@ -294,7 +310,7 @@ fn ports(object: &Value) -> Value {
     list_or_none(&ports.collect::<Vec<_>>())
 }
 
-fn events() -> Vec<Column> {
+fn event_columns() -> Vec<Column> {
     let seen = |object: &Value| {
         let times = [
             "/lastTimestamp",
@@ -304,7 +320,7 @@ fn events() -> Vec<Column> {
         ];
         let mut times = times.iter().map(|field| text(object, field));
         let time = times.find(|time| !time.is_empty());
-        json!(since(time.unwrap_or_default()))
+        json!(format_elapsed(time.unwrap_or_default()))
     };
     let about = |object: &Value| {
         let of = object.get("involvedObject").unwrap_or(&object["regarding"]);

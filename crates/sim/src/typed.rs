@@ -4,37 +4,38 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map as Object, Value};
 
-use crate::fields::{self, Fields};
-use crate::kinds::Lookup;
-use crate::shape::Shape;
-use crate::types::{List, Map, Scalar, Type};
+use crate::fields::{self, ManagedFieldSet};
+use crate::kinds::JsonObjectExt;
+use crate::shape::MergeStrategy;
+use crate::types::{ListSchema, MapSchema, Scalar, Type};
 
 /// The fields that differ between two values.
 #[derive(Debug, Default)]
-pub(crate) struct Comparison {
-    pub(crate) added: Fields,
-    pub(crate) modified: Fields,
-    pub(crate) removed: Fields,
+pub(crate) struct FieldSetDiff {
+    pub(crate) added: ManagedFieldSet,
+    pub(crate) modified: ManagedFieldSet,
+    pub(crate) removed: ManagedFieldSet,
 }
 
-impl Comparison {
-    fn put(&mut self, element: &str, below: Self) {
-        self.added.put(element.to_owned(), below.added);
-        self.modified.put(element.to_owned(), below.modified);
-        self.removed.put(element.to_owned(), below.removed);
+impl FieldSetDiff {
+    fn set_children(&mut self, element: &str, below: Self) {
+        self.added.set_children(element.to_owned(), below.added);
+        self.modified
+            .set_children(element.to_owned(), below.modified);
+        self.removed.set_children(element.to_owned(), below.removed);
     }
 
     /// Returns the added and modified fields.
-    pub(crate) fn set(&self) -> Fields {
+    pub(crate) fn added_and_modified(&self) -> ManagedFieldSet {
         let mut all = self.added.clone();
-        all.unite(&self.modified);
+        all.union_with(&self.modified);
         all
     }
 }
 
 /// Compares two values of a type. `None` means that the field is absent.
-pub(crate) fn compare(type_: &Type, old: Option<&Value>, new: Option<&Value>) -> Comparison {
-    let mut found = Comparison::default();
+pub(crate) fn compare(type_: &Type, old: Option<&Value>, new: Option<&Value>) -> FieldSetDiff {
+    let mut found = FieldSetDiff::default();
     if old == new {
         return found;
     }
@@ -44,7 +45,8 @@ pub(crate) fn compare(type_: &Type, old: Option<&Value>, new: Option<&Value>) ->
         .into_iter()
         .flatten()
         .find(|value| !value.is_null());
-    let differs = |a: &Value, b: &Value| !a.is_null() && !b.is_null() && kind_of(a) != kind_of(b);
+    let differs =
+        |a: &Value, b: &Value| !a.is_null() && !b.is_null() && json_type_tag(a) != json_type_tag(b);
     if let (Some(before), Some(after)) = (old, new)
         && differs(before, after)
     {
@@ -52,14 +54,14 @@ pub(crate) fn compare(type_: &Type, old: Option<&Value>, new: Option<&Value>) ->
         return found;
     }
     let is_empty = |value: Option<&Value>| value.is_none_or(is_empty);
-    let shape = match type_.shape(model.unwrap_or(&null)) {
-        _ if is_empty(old) && is_empty(new) => Shape::Leaf,
+    let shape = match type_.merge_strategy(model.unwrap_or(&null)) {
+        _ if is_empty(old) && is_empty(new) => MergeStrategy::Leaf,
         shape => shape,
     };
     match shape {
-        Shape::Map(map) => compare_maps(map, old, new, &mut found),
-        Shape::List(list) => compare_lists(list, old, new, &mut found),
-        Shape::Leaf => {
+        MergeStrategy::Map(map) => compare_maps(map, old, new, &mut found),
+        MergeStrategy::List(list) => compare_lists(list, old, new, &mut found),
+        MergeStrategy::Leaf => {
             match (old, new) {
                 (None, _) => found.added.member = true,
                 (_, None) => found.removed.member = true,
@@ -73,7 +75,7 @@ pub(crate) fn compare(type_: &Type, old: Option<&Value>, new: Option<&Value>) ->
     found
 }
 
-fn kind_of(value: &Value) -> u8 {
+fn json_type_tag(value: &Value) -> u8 {
     match value {
         Value::Object(_) => 0,
         Value::Array(_) => 1,
@@ -90,7 +92,12 @@ fn is_empty(value: &Value) -> bool {
     }
 }
 
-fn compare_maps(map: &Map, old: Option<&Value>, new: Option<&Value>, found: &mut Comparison) {
+fn compare_maps(
+    map: &MapSchema,
+    old: Option<&Value>,
+    new: Option<&Value>,
+    found: &mut FieldSetDiff,
+) {
     let [old, new] = [old, new].map(|side| side.and_then(Value::as_object));
     let keys: BTreeSet<&String> = [old, new]
         .into_iter()
@@ -100,12 +107,20 @@ fn compare_maps(map: &Map, old: Option<&Value>, new: Option<&Value>, found: &mut
     for key in keys {
         let type_ = map.type_of(key).unwrap_or(&Type::Any);
         let [before, after] = [old, new].map(|side| side.and_then(|side| side.get(key)));
-        found.put(&format!("f:{key}"), compare(type_, before, after));
+        found.set_children(&format!("f:{key}"), compare(type_, before, after));
     }
 }
 
-fn compare_lists(list: &List, old: Option<&Value>, new: Option<&Value>, found: &mut Comparison) {
-    let (old, new) = (by_element(list, old), by_element(list, new));
+fn compare_lists(
+    list: &ListSchema,
+    old: Option<&Value>,
+    new: Option<&Value>,
+    found: &mut FieldSetDiff,
+) {
+    let (old, new) = (
+        items_by_path_element(list, old),
+        items_by_path_element(list, new),
+    );
     let elements: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     for element in elements {
         let [before, after] =
@@ -116,25 +131,28 @@ fn compare_lists(list: &List, old: Option<&Value>, new: Option<&Value>, found: &
                 compare(&list.items, before, after)
             }
             // Items with duplicate keys are compared as a single value.
-            _ if before == after => Comparison::default(),
-            ([_, _, ..], [_, _, ..]) => Comparison {
-                modified: Fields::leaf(true),
-                ..Comparison::default()
+            _ if before == after => FieldSetDiff::default(),
+            ([_, _, ..], [_, _, ..]) => FieldSetDiff {
+                modified: ManagedFieldSet::leaf(true),
+                ..FieldSetDiff::default()
             },
-            _ => Comparison {
-                added: Fields::leaf(after.len() > 1),
-                removed: Fields::leaf(before.len() > 1),
-                ..Comparison::default()
+            _ => FieldSetDiff {
+                added: ManagedFieldSet::leaf(after.len() > 1),
+                removed: ManagedFieldSet::leaf(before.len() > 1),
+                ..FieldSetDiff::default()
             },
         };
-        found.put(element, below);
+        found.set_children(element, below);
     }
 }
 
-fn by_element<'a>(list: &List, value: Option<&'a Value>) -> BTreeMap<String, Vec<&'a Value>> {
+fn items_by_path_element<'a>(
+    list: &ListSchema,
+    value: Option<&'a Value>,
+) -> BTreeMap<String, Vec<&'a Value>> {
     let mut items = BTreeMap::<String, Vec<&Value>>::new();
     for item in value.and_then(Value::as_array).into_iter().flatten() {
-        if let Some(element) = list.element(item) {
+        if let Some(element) = list.path_element(item) {
             items.entry(element).or_default().push(item);
         }
     }
@@ -142,26 +160,26 @@ fn by_element<'a>(list: &List, value: Option<&'a Value>) -> BTreeMap<String, Vec
 }
 
 /// Returns the fields that a manager owns after applying `value`.
-pub(crate) fn fields_of(type_: &Type, value: &Value) -> Fields {
-    let mut fields = Fields::default();
-    match type_.shape(value) {
-        Shape::Leaf => fields.member = true,
-        Shape::Map(map) => {
+pub(crate) fn fields_of(type_: &Type, value: &Value) -> ManagedFieldSet {
+    let mut fields = ManagedFieldSet::default();
+    match type_.merge_strategy(value) {
+        MergeStrategy::Leaf => fields.member = true,
+        MergeStrategy::Map(map) => {
             for (key, value) in value.entries() {
                 let mut below = fields_of(map.type_of(key).unwrap_or(&Type::Any), value);
                 let empty = value.is_null() || value.as_object().is_some_and(Object::is_empty);
                 below.member |= empty || !map.fields.contains_key(key);
-                fields.put(format!("f:{key}"), below);
+                fields.set_children(format!("f:{key}"), below);
             }
         }
-        Shape::List(list) => {
-            for (element, items) in by_element(list, Some(value)) {
+        MergeStrategy::List(list) => {
+            for (element, items) in items_by_path_element(list, Some(value)) {
                 let mut below = match items.as_slice() {
                     [item] => fields_of(&list.items, item),
-                    _ => Fields::default(),
+                    _ => ManagedFieldSet::default(),
                 };
                 below.member = true;
-                fields.put(element, below);
+                fields.set_children(element, below);
             }
         }
     }
@@ -173,11 +191,11 @@ pub(crate) fn merge(type_: &Type, live: Option<&Value>, applied: Option<&Value>)
     let (Some(before), Some(after)) = (live, applied) else {
         return applied.or(live).cloned();
     };
-    if is_empty(before) && is_empty(after) || kind_of(before) != kind_of(after) {
+    if is_empty(before) && is_empty(after) || json_type_tag(before) != json_type_tag(after) {
         return Some(after.clone());
     }
-    match type_.shape(after) {
-        Shape::Map(map) => {
+    match type_.merge_strategy(after) {
+        MergeStrategy::Map(map) => {
             let mut merged = before.as_object()?.clone();
             for (key, value) in after.as_object()? {
                 let type_ = map.type_of(key).unwrap_or(&Type::Any);
@@ -187,20 +205,20 @@ pub(crate) fn merge(type_: &Type, live: Option<&Value>, applied: Option<&Value>)
             }
             Some(Value::Object(merged))
         }
-        Shape::List(list) => Some(Value::Array(merge_lists(
+        MergeStrategy::List(list) => Some(Value::Array(merge_lists(
             list,
             before.as_array()?,
             after.as_array()?,
         ))),
-        Shape::Leaf => Some(after.clone()),
+        MergeStrategy::Leaf => Some(after.clone()),
     }
 }
 
 /// Merges lists in the order of the applied items. An item that is only in the live list stays before the next item
 /// that is in both.
-fn merge_lists(list: &List, live: &[Value], applied: &[Value]) -> Vec<Value> {
+fn merge_lists(list: &ListSchema, live: &[Value], applied: &[Value]) -> Vec<Value> {
     let names = |items: &[Value]| -> Vec<Option<String>> {
-        items.iter().map(|item| list.element(item)).collect()
+        items.iter().map(|item| list.path_element(item)).collect()
     };
     let (live_names, applied_names) = (names(live), names(applied));
     let (mut merged, mut l, mut a) = (Vec::with_capacity(live.len()), 0, 0);
@@ -235,9 +253,9 @@ fn merge_lists(list: &List, live: &[Value], applied: &[Value]) -> Vec<Value> {
 }
 
 /// Removes the fields in `gone` from a value. Returns `None` if a list or map becomes empty.
-pub(crate) fn remove(type_: &Type, value: &Value, gone: &Fields) -> Option<Value> {
-    match type_.shape(value) {
-        Shape::Map(map) => {
+pub(crate) fn remove(type_: &Type, value: &Value, gone: &ManagedFieldSet) -> Option<Value> {
+    match type_.merge_strategy(value) {
+        MergeStrategy::Map(map) => {
             let mut left = Object::new();
             for (key, value) in value.as_object()? {
                 let type_ = map.type_of(key).unwrap_or(&Type::Any);
@@ -251,11 +269,11 @@ pub(crate) fn remove(type_: &Type, value: &Value, gone: &Fields) -> Option<Value
             }
             (!left.is_empty()).then_some(Value::Object(left))
         }
-        Shape::List(list) => {
+        MergeStrategy::List(list) => {
             let mut left = Vec::new();
             for item in value.as_array()? {
                 match list
-                    .element(item)
+                    .path_element(item)
                     .and_then(|element| gone.below.get(&element))
                 {
                     Some(below) if below.member => {}
@@ -265,20 +283,20 @@ pub(crate) fn remove(type_: &Type, value: &Value, gone: &Fields) -> Option<Value
             }
             (!left.is_empty()).then_some(Value::Array(left))
         }
-        Shape::Leaf => Some(value.clone()),
+        MergeStrategy::Leaf => Some(value.clone()),
     }
 }
 
 /// Adds the parents of the set's fields to the set, if the schema declares these parents as named fields.
-pub(crate) fn with_named(type_: &Type, fields: &Fields) -> Fields {
+pub(crate) fn add_named_parents(type_: &Type, fields: &ManagedFieldSet) -> ManagedFieldSet {
     let mut all = fields.clone();
     for (element, below) in &mut all.below {
-        let Some(inner) = below_of(type_, element) else {
+        let Some(inner) = child_type(type_, element) else {
             continue;
         };
-        *below = with_named(inner, below);
+        *below = add_named_parents(inner, below);
         let named = element.strip_prefix("f:").is_some_and(|name| {
-            let map = type_.map();
+            let map = type_.as_map();
             map.is_some_and(|map| map.fields.contains_key(name))
         });
         below.member |= named;
@@ -286,7 +304,7 @@ pub(crate) fn with_named(type_: &Type, fields: &Fields) -> Fields {
     all
 }
 
-fn below_of<'a>(type_: &'a Type, element: &str) -> Option<&'a Type> {
+fn child_type<'a>(type_: &'a Type, element: &str) -> Option<&'a Type> {
     match type_.resolved() {
         Type::Map(map) => map.type_of(element.strip_prefix("f:")?),
         Type::List(list) => Some(&list.items),
@@ -296,7 +314,7 @@ fn below_of<'a>(type_: &'a Type, element: &str) -> Option<&'a Type> {
 }
 
 /// Returns why an applied value is invalid: an unknown field, a value of the wrong type, or duplicate list keys.
-pub(crate) fn refused(type_: &Type, value: &Value, path: &str) -> Option<String> {
+pub(crate) fn validation_error(type_: &Type, value: &Value, path: &str) -> Option<String> {
     if value.is_null() {
         return None;
     }
@@ -304,21 +322,21 @@ pub(crate) fn refused(type_: &Type, value: &Value, path: &str) -> Option<String>
         (Type::Map(map), Value::Object(object)) => object.iter().find_map(|(key, value)| {
             let path = format!("{path}.{key}");
             match map.type_of(key) {
-                Some(type_) => refused(type_, value, &path),
+                Some(type_) => validation_error(type_, value, &path),
                 None => Some(format!("{path}: field not declared in schema")),
             }
         }),
         (Type::List(list), Value::Array(items)) => {
             let mut seen = BTreeSet::new();
             items.iter().enumerate().find_map(|(place, item)| {
-                let element = list.element(item);
+                let element = list.path_element(item);
                 let shown = element
                     .as_deref()
-                    .map_or(format!("[{place}]"), fields::shown);
+                    .map_or(format!("[{place}]"), fields::format_path_element);
                 if element.is_some_and(|element| !seen.insert(element)) {
                     return Some(format!("{path}: duplicate entries for key {shown}"));
                 }
-                refused(&list.items, item, &format!("{path}{shown}"))
+                validation_error(&list.items, item, &format!("{path}{shown}"))
             })
         }
         (Type::Scalar(scalar), value) => {

@@ -8,8 +8,8 @@ use serde_json::Value;
 #[derive(Clone, Debug)]
 pub(crate) enum Type {
     Scalar(Scalar),
-    List(Arc<List>),
-    Map(Arc<Map>),
+    List(Arc<ListSchema>),
+    Map(Arc<MapSchema>),
     /// Any value. Maps merge by field, and lists are atomic.
     Any,
     /// Any value. It is atomic in merges.
@@ -32,16 +32,16 @@ pub(crate) enum Scalar {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct List {
+pub(crate) struct ListSchema {
     pub(crate) items: Type,
-    pub(crate) by: By,
+    pub(crate) by: ListItemIdentity,
     /// The merge key for strategic merge patches. If it is empty, items merge by value. `None` replaces the list.
     pub(crate) patch: Option<String>,
 }
 
 /// How server-side apply identifies the items of a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum By {
+pub(crate) enum ListItemIdentity {
     /// Items have no identity, so the list is atomic.
     Nothing,
     Value,
@@ -50,8 +50,8 @@ pub(crate) enum By {
 
 /// An object with named fields, or a map with arbitrary keys.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Map {
-    pub(crate) fields: BTreeMap<String, Field>,
+pub(crate) struct MapSchema {
+    pub(crate) fields: BTreeMap<String, FieldSchema>,
     /// The type of all keys that are not in `fields`. `None` if such keys are not allowed.
     pub(crate) others: Option<Type>,
     /// Whether the map is atomic in merges.
@@ -59,7 +59,7 @@ pub(crate) struct Map {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Field {
+pub(crate) struct FieldSchema {
     pub(crate) of: Type,
     pub(crate) whole: bool,
     pub(crate) required: bool,
@@ -68,7 +68,7 @@ pub(crate) struct Field {
     pub(crate) number: u64,
 }
 
-impl Map {
+impl MapSchema {
     /// Returns the type of a field, or `None` if the field is not allowed.
     pub(crate) fn type_of(&self, name: &str) -> Option<&Type> {
         match self.fields.get(name) {

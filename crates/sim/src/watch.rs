@@ -9,27 +9,27 @@ use serde_json::{Value, json};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::signal::Waiter;
 
-use crate::call::{Form, Query};
-use crate::kinds::{Kind, Version};
+use crate::call::{Query, ResponseFormat};
+use crate::kinds::{Kind, ServedVersion};
 use crate::read;
-use crate::refusal::Refusal;
+use crate::refusal::StatusError;
 use crate::selector::Selector;
-use crate::shared::Shared;
-use crate::state::{At, State};
-use crate::store::{Event, Stored};
+use crate::shared::ServerInner;
+use crate::state::{RequestTarget, ServerState};
+use crate::store::{StoreEvent, StoredValue};
 
 /// The interval between bookmarks on an idle watch.
 const BOOKMARK: Duration = Duration::from_secs(60);
 /// The default timeout of a watch, in seconds.
 const LONGEST: u64 = 1800;
 
-struct Watch {
-    server: Arc<Shared>,
+struct ServerWatch {
+    server: Arc<ServerInner>,
     kind: Arc<Kind>,
-    version: Version,
+    version: ServedVersion,
     namespace: String,
     selector: Selector,
-    form: Form,
+    form: ResponseFormat,
     /// The revision up to which changes have been sent.
     revision: u64,
     /// The server's epoch when the watch started. The watch ends if it changes.
@@ -45,28 +45,30 @@ struct Watch {
 
 /// Starts a watch, and returns its stream of lines. `state` is the locked state of `server`.
 pub(crate) fn watch(
-    server: &Arc<Shared>,
-    state: &mut State,
-    at: &At<'_>,
+    server: &Arc<ServerInner>,
+    state: &mut ServerState,
+    at: &RequestTarget<'_>,
     kind: &Arc<Kind>,
     query: &Query,
-    form: Form,
-) -> Result<impl Stream<Item = Bytes> + Send + use<>, Refusal> {
-    let resource = at.kind.table();
+    form: ResponseFormat,
+) -> Result<impl Stream<Item = Bytes> + Send + use<>, StatusError> {
+    let resource = at.kind.storage_name();
     let now = clock::monotonic();
     let from = query.number("resourceVersion").unwrap_or_default();
-    let mut watch = Watch {
+    let mut watch = ServerWatch {
         server: Arc::clone(server),
         kind: Arc::clone(kind),
         version: at.version.clone(),
         namespace: at.namespace.to_owned(),
-        selector: read::selector(at, query)?,
+        selector: read::parse_selector(at, query)?,
         form,
         revision: from,
         epoch: state.epoch,
         signal: state.signals.subscribe(&resource),
         ends: now + Duration::from_secs(query.number("timeoutSeconds").unwrap_or(LONGEST)),
-        bookmark: query.is("allowWatchBookmarks").then_some(now + BOOKMARK),
+        bookmark: query
+            .is_true("allowWatchBookmarks")
+            .then_some(now + BOOKMARK),
         first: None,
         has_ended: false,
     };
@@ -76,34 +78,34 @@ pub(crate) fn watch(
             .store
             .list(&resource, at.namespace)
             .filter(|(_, object)| watch.selector.matches(object));
-        let lines = objects.map(|(_, object)| watch.line("ADDED", object));
+        let lines = objects.map(|(_, object)| watch.object_line("ADDED", object));
         let mut lines: String = lines.collect();
-        if query.is("sendInitialEvents") {
+        if query.is_true("sendInitialEvents") {
             lines += &watch.bookmark_line(true);
         }
         watch.first = Some(lines);
-    } else if from < state.store.compacted(&resource) {
+    } else if from < state.store.compacted_revision(&resource) {
         let message = format!(
             "too old resource version: {from} ({})",
-            state.store.compacted(&resource)
+            state.store.compacted_revision(&resource)
         );
-        let status = Refusal::expired(message).status();
-        watch.first = Some(line("ERROR", &status.to_string()));
+        let status = StatusError::expired(message).to_status();
+        watch.first = Some(event_line("ERROR", &status.to_string()));
         watch.has_ended = true;
     }
     Ok(futures::stream::unfold(watch, |mut watch| async move {
-        let text = watch.next().await?;
+        let text = watch.next_lines().await?;
         Some((Bytes::from(text), watch))
     }))
 }
 
-fn line(type_: &str, object: &str) -> String {
+fn event_line(type_: &str, object: &str) -> String {
     format!("{{\"type\":\"{type_}\",\"object\":{object}}}\n")
 }
 
-impl Watch {
-    fn at(&self) -> At<'_> {
-        At {
+impl ServerWatch {
+    fn request_target(&self) -> RequestTarget<'_> {
+        RequestTarget {
             kind: &self.kind,
             version: &self.version,
             namespace: &self.namespace,
@@ -112,11 +114,16 @@ impl Watch {
         }
     }
 
-    fn line(&self, type_: &str, object: &Stored) -> String {
-        let at = self.at();
-        line(
+    fn object_line(&self, type_: &str, object: &StoredValue) -> String {
+        let at = self.request_target();
+        event_line(
             type_,
-            &read::shown(&at, &State::shown(&at, object), self.form, true),
+            &read::serialize_object(
+                &at,
+                &ServerState::convert_to_request_version(&at, object),
+                self.form,
+                true,
+            ),
         )
     }
 
@@ -125,12 +132,12 @@ impl Watch {
         if is_initial {
             metadata["annotations"] = json!({ "k8s.io/initial-events-end": "true" });
         }
-        let object = json!({ "kind": self.kind.kind, "apiVersion": self.at().api_version(), "metadata": metadata });
-        line("BOOKMARK", &object.to_string())
+        let object = json!({ "kind": self.kind.kind, "apiVersion": self.request_target().api_version(), "metadata": metadata });
+        event_line("BOOKMARK", &object.to_string())
     }
 
     /// Waits for the next lines. Returns `None` when the watch ends.
-    async fn next(&mut self) -> Option<String> {
+    async fn next_lines(&mut self) -> Option<String> {
         loop {
             if let Some(first) = self.first.take().filter(|first| !first.is_empty()) {
                 return Some(first);
@@ -166,7 +173,9 @@ impl Watch {
         if !state.is_up || state.epoch != self.epoch {
             return None;
         }
-        let events = state.store.since(&self.kind.table(), self.revision)?;
+        let events = state
+            .store
+            .events_since(&self.kind.storage_name(), self.revision)?;
         self.revision = self.revision.max(state.store.revision());
         drop(state);
         let lines: String = events
@@ -177,20 +186,20 @@ impl Watch {
     }
 
     /// Formats a change for this watch. An object that starts or stops matching the selector is ADDED or DELETED.
-    fn line_for(&self, event: &Event) -> Option<String> {
-        let fits = |object: &Stored| {
+    fn line_for(&self, event: &StoreEvent) -> Option<String> {
+        let fits = |object: &StoredValue| {
             let namespace = crate::kinds::text(object, "/metadata/namespace");
             (self.namespace.is_empty() || namespace == self.namespace)
                 && self.selector.matches(object)
         };
         let old = event.old.as_ref().filter(|object| fits(object));
         match (old, event.new.as_ref().filter(|object| fits(object))) {
-            (None, Some(new)) => Some(self.line("ADDED", new)),
-            (Some(_), Some(new)) => Some(self.line("MODIFIED", new)),
+            (None, Some(new)) => Some(self.object_line("ADDED", new)),
+            (Some(_), Some(new)) => Some(self.object_line("MODIFIED", new)),
             (Some(old), None) => {
                 let mut gone = Value::clone(old);
                 gone["metadata"]["resourceVersion"] = json!(event.revision.to_string());
-                Some(self.line("DELETED", &Arc::new(gone)))
+                Some(self.object_line("DELETED", &Arc::new(gone)))
             }
             (None, None) => None,
         }

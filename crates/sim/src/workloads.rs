@@ -5,49 +5,49 @@ use serde_json::{Value, json};
 use windlass_api::quantity::nanos;
 use windlass_cluster::clock;
 
-use crate::conditions::{condition, since};
-use crate::kinds::{Kind, Lookup, text};
-use crate::pods::Obstacle;
-use crate::state::{State, Task};
-use crate::store::{Place, namespaced_name};
+use crate::conditions::{condition, keep_transition_times};
+use crate::kinds::{JsonObjectExt, Kind, text};
+use crate::pods::PodFailureCause;
+use crate::state::{ControllerTask, ServerState};
+use crate::store::{StorageKey, namespaced_name};
 
 pub(crate) fn is_workload(kind: &Kind) -> bool {
     let apps = ["deployments", "statefulsets", "daemonsets", "replicasets"];
-    kind.group == "apps" && apps.contains(&&*kind.plural) || kind.is("batch", "jobs")
+    kind.group == "apps" && apps.contains(&&*kind.plural) || kind.is_resource("batch", "jobs")
 }
 
-fn selects(pod: &Value, node: &Value) -> bool {
+fn selects_node(pod: &Value, node: &Value) -> bool {
     let mut labels = pod["nodeSelector"].entries();
     labels.all(|(key, value)| node["metadata"]["labels"].get(key) == Some(value))
 }
 
-impl State {
+impl ServerState {
     /// On how many nodes a DaemonSet wants a Pod. A cluster without nodes counts as having one.
-    fn selected_nodes(&self, pod: &Value) -> usize {
+    fn selected_node_count(&self, pod: &Value) -> usize {
         let mut nodes = self.store.list("nodes", "").peekable();
         match nodes.peek() {
-            Some(_) => nodes.filter(|(_, node)| selects(pod, node)).count(),
+            Some(_) => nodes.filter(|(_, node)| selects_node(pod, node)).count(),
             None => 1,
         }
     }
 
     /// Schedules a status update for every workload, after the workload settings have changed.
     pub(crate) fn requeue_workloads(&mut self) {
-        let places = self.store.everything().map(|(place, _)| place);
-        let is_one = |place: &Place| {
+        let places = self.store.all_objects().map(|(place, _)| place);
+        let is_one = |place: &StorageKey| {
             self.kinds
-                .of(&place.resource)
+                .find_by_resource(&place.resource)
                 .is_some_and(|kind| is_workload(kind))
         };
-        let places: Vec<Place> = places.filter(is_one).collect();
+        let places: Vec<StorageKey> = places.filter(is_one).collect();
         for place in places {
             let after = self.workloads.ready_after.unwrap_or_default();
-            self.schedule(Task::Workload(place), after);
+            self.schedule(ControllerTask::Workload(place), after);
         }
     }
 
     /// Returns why a Pod can't run: it fits on no node, or an image is missing. A cluster without nodes fits every Pod.
-    fn obstacle(&self, pod: &Value) -> Option<Obstacle> {
+    fn pod_failure_cause(&self, pod: &Value) -> Option<PodFailureCause> {
         let containers = || pod["containers"].items();
         let is_missing = |container: &Value| {
             self.workloads
@@ -62,7 +62,7 @@ impl State {
         };
         let fits = |node: &Value| {
             let room = &node["status"]["allocatable"];
-            selects(pod, node)
+            selects_node(pod, node)
                 && ["cpu", "memory"]
                     .iter()
                     .all(|what| wanted(what) <= amount(room, what))
@@ -70,11 +70,11 @@ impl State {
         let mut nodes = self.store.list("nodes", "").peekable();
         let is_anywhere = nodes.peek().is_none();
         if !is_anywhere && !nodes.any(|(_, node)| fits(node)) {
-            return Some(Obstacle::NoNode);
+            return Some(PodFailureCause::NoNode);
         }
         containers()
             .any(is_missing)
-            .then_some(Obstacle::MissingImage)
+            .then_some(PodFailureCause::MissingImage)
     }
 
     /// Creates a StatefulSet's PersistentVolumeClaims. They have no owner, so they outlive the StatefulSet.
@@ -94,14 +94,18 @@ impl State {
             }
             for ordinal in first..first + replicas {
                 let name = format!("{}-{name}-{ordinal}", text(template, "/metadata/name"));
-                self.ensure("persistentvolumeclaims", namespace, &name, claim.clone());
+                self.ensure_core_object("persistentvolumeclaims", namespace, &name, claim.clone());
             }
         }
     }
 
     /// Updates a workload's status, and schedules another update for when its Pods become ready.
-    pub(crate) fn reconcile_workload(&mut self, place: &Place) {
-        let Some(object) = self.store.at(&place.resource, &place.key).cloned() else {
+    pub(crate) fn reconcile_workload(&mut self, place: &StorageKey) {
+        let Some(object) = self
+            .store
+            .get_by_resource(&place.resource, &place.key)
+            .cloned()
+        else {
             return;
         };
         if object.is_terminating() {
@@ -119,9 +123,9 @@ impl State {
             _ => object["status"]["observedGeneration"].as_i64() != Some(generation),
         };
         let pod = &object["spec"]["template"]["spec"];
-        let nodes = self.selected_nodes(pod);
+        let nodes = self.selected_node_count(pod);
         let obstacle = self
-            .obstacle(pod)
+            .pod_failure_cause(pod)
             .filter(|_| nodes > 0 || object["kind"] != "DaemonSet");
         let runs = obstacle.is_none();
         if self.workloads.ready_after.is_some() {
@@ -130,9 +134,9 @@ impl State {
         }
         let ready_after = self.workloads.ready_after.filter(|_| runs);
         let is_ready = ready_after.is_some_and(|after| after.is_zero() || !is_new);
-        self.change(place, "status", |object| {
+        self.update_as_controller(place, "status", |object| {
             let status = status_of(object, nodes, is_ready);
-            let conditions = since(
+            let conditions = keep_transition_times(
                 &object["status"]["conditions"],
                 status["conditions"].clone(),
             );
@@ -140,7 +144,7 @@ impl State {
             object["status"]["conditions"] = conditions;
         });
         if let Some(after) = ready_after.filter(|_| is_new && !is_ready) {
-            self.schedule(Task::Workload(place.clone()), after);
+            self.schedule(ControllerTask::Workload(place.clone()), after);
         }
     }
 }
