@@ -171,7 +171,7 @@ fn aggregate_while_scheduling(
 ) -> Extended<Aggregate> {
     let Some(generation) = view.in_force else {
         let kept = view.previous.cloned().unwrap_or_default();
-        let omitted = omissions::omitted(&kept, &PlacementExtension::default());
+        let omitted = omissions::omitted_entries(&kept, &PlacementExtension::default());
         return mark_not_scheduled(view, kept, scheduled, message.to_owned(), now)
             .with_omitted(view, omitted);
     };

@@ -20,7 +20,7 @@ use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::addons::addon_placement_name;
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::snapshots::policy_index;
-use windlass_status::decisions::reported_pause;
+use windlass_status::decisions::paused_condition;
 use windlass_views::run::has_ended;
 
 use crate::{Failure, api_failure, checks, objects, runs};
@@ -125,7 +125,7 @@ pub async fn pause(
 #[doc(hidden)]
 pub async fn confirm_pause(hub: &Writer, key: &ObjectKey, is_paused: bool) -> Option<Placement> {
     let confirmed =
-        wait_for_placement(hub, key, |it| reported_pause(it).is_some() == is_paused).await;
+        wait_for_placement(hub, key, |it| paused_condition(it).is_some() == is_paused).await;
     copy_pause(hub, key, confirmed.clone()).await;
     confirmed
 }

@@ -26,7 +26,7 @@ use windlass_gates::Class;
 use windlass_gates::notification::{Body, Notice, notices_for_run_with_checks, retry};
 use windlass_plan::move_plan::{Phase, Step};
 use windlass_plan::owner::placement_of_run;
-use windlass_status::transitions::{blocked_moves, troubled_gates};
+use windlass_status::transitions::{blocked_moves, new_gate_problems};
 
 use self::queues::{EnqueueOutcome, Queues};
 use self::webhook::WebhookFailure;
@@ -105,7 +105,7 @@ impl Notifier {
     /// Reports that the hub has replaced the status of `placement` with `new`.
     pub fn notify_placement_status(&self, placement: &Placement, new: Option<&PlacementStatus>) {
         let old = placement.status.as_ref();
-        for gate in new.into_iter().flat_map(|new| troubled_gates(old, new)) {
+        for gate in new.into_iter().flat_map(|new| new_gate_problems(old, new)) {
             // A class that applies only in part blocks nothing.
             if gate.type_ != GateCondition::ClassApplied.as_str() {
                 self.notify_rollout_blocked(placement, &gate.message);

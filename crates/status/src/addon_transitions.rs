@@ -21,8 +21,14 @@ use crate::transitions::{Transition, to_event};
 #[must_use]
 pub fn of_repository(old: &[Condition], new: &[Condition]) -> Vec<Transition> {
     let mut events = Vec::new();
-    events.extend(turned(old, new, condition_types::READY, "Sync", false));
-    let synced = turned(old, new, condition_types::SYNCED, "Sync", true);
+    events.extend(condition_change_event(
+        old,
+        new,
+        condition_types::READY,
+        "Sync",
+        false,
+    ));
+    let synced = condition_change_event(old, new, condition_types::SYNCED, "Sync", true);
     // If Synced and Stalled change for the same reason, there is only one event.
     let synced = synced.filter(|synced| {
         !events
@@ -30,7 +36,7 @@ pub fn of_repository(old: &[Condition], new: &[Condition]) -> Vec<Transition> {
             .any(|event| event.note == synced.note && event.is_warning)
     });
     events.extend(synced);
-    events.extend(stalled(old, new, &events, "Sync"));
+    events.extend(stalled_event(old, new, &events, "Sync"));
     events
 }
 
@@ -53,19 +59,19 @@ pub fn of_addon(
             events.push(event);
         }
     }
-    let ready = turned(old.0, new.0, condition_types::READY, "Place", false);
+    let ready = condition_change_event(old.0, new.0, condition_types::READY, "Place", false);
     let reported = |ready: &Transition| events.iter().any(|event| event.reason == ready.reason);
     let reconciling = find(new.0, condition_types::RECONCILING);
     let on_its_way =
         reconciling.is_some_and(|condition| condition.reason != reasons::PROGRESSING_WITH_RETRY);
     let ready = ready.filter(|ready| !(reported(ready) || ready.is_warning && on_its_way));
     events.extend(ready);
-    events.extend(stalled(old.0, new.0, &events, "Place"));
+    events.extend(stalled_event(old.0, new.0, &events, "Place"));
     events
 }
 
 /// A condition that became True or False. `quiet` omits the first True.
-fn turned(
+fn condition_change_event(
     old: &[Condition],
     new: &[Condition],
     type_: &str,
@@ -84,7 +90,7 @@ fn turned(
     is_new.then(|| to_event(condition, is == Status::False, action))
 }
 
-fn stalled(
+fn stalled_event(
     old: &[Condition],
     new: &[Condition],
     reported: &[Transition],

@@ -9,7 +9,7 @@ use crate::conditions::{find, status};
 
 /// The condition Paused, while it is True.
 #[must_use]
-pub fn reported_pause(placement: &Placement) -> Option<&Condition> {
+pub fn paused_condition(placement: &Placement) -> Option<&Condition> {
     let conditions = placement.status.as_ref()?.conditions.as_deref()?;
     find(conditions, condition_types::PAUSED).filter(|it| status(it) == Status::True)
 }

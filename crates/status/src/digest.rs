@@ -124,14 +124,14 @@ impl FromStr for Digest {
             return Err(InvalidDigest);
         }
         for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
-            *byte = nibble(pair[0])? << 4 | nibble(pair[1])?;
+            *byte = parse_hex_digit(pair[0])? << 4 | parse_hex_digit(pair[1])?;
         }
         Ok(Self(bytes))
     }
 }
 
 /// Only lower case is accepted, so that equal digests are equal texts.
-const fn nibble(digit: u8) -> Result<u8, InvalidDigest> {
+const fn parse_hex_digit(digit: u8) -> Result<u8, InvalidDigest> {
     match digit {
         b'0'..=b'9' => Ok(digit - b'0'),
         b'a'..=b'f' => Ok(digit - b'a' + 10),

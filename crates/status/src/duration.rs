@@ -16,31 +16,31 @@ const UNITS: [(&str, u128); 4] = [
 /// [`SignedDuration::MAX`] become that value. Fractions of a nanosecond are dropped.
 #[must_use]
 pub fn parse(text: &str) -> Option<SignedDuration> {
-    read(text, Form::Api)
+    parse_with_syntax(text, DurationSyntax::Api)
 }
 
 /// Reads a duration as Go does for a flag: also `500ms`, `05s` and `.5s`. Otherwise like [`parse`].
 #[must_use]
 pub fn parse_flag(text: &str) -> Option<SignedDuration> {
-    read(text, Form::Flag)
+    parse_with_syntax(text, DurationSyntax::Flag)
 }
 
 /// Where a duration was written.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum DurationSyntax {
     Api,
     Flag,
 }
 
-fn read(text: &str, form: Form) -> Option<SignedDuration> {
+fn parse_with_syntax(text: &str, form: DurationSyntax) -> Option<SignedDuration> {
     let mut rest = text;
     let mut nanos: u128 = 0;
     while !rest.is_empty() {
-        let (part, behind) = part(rest, form)?;
+        let (part, behind) = parse_number_with_unit(rest, form)?;
         nanos = nanos.saturating_add(part);
         rest = behind;
     }
-    (!text.is_empty()).then(|| of_nanos(nanos))
+    (!text.is_empty()).then(|| duration_from_nanos(nanos))
 }
 
 /// Writes a duration in the usual form: `10m`, `1h30m`, `1.5s`; `0s` for zero and negative durations.
@@ -68,23 +68,23 @@ pub fn show(duration: SignedDuration) -> String {
 }
 
 /// The first number with its unit, in nanoseconds, and the remaining text.
-fn part(text: &str, form: Form) -> Option<(u128, &str)> {
-    let (whole, rest) = digits(text);
-    let (fraction, rest) = match rest.strip_prefix('.').map(digits) {
+fn parse_number_with_unit(text: &str, form: DurationSyntax) -> Option<(u128, &str)> {
+    let (whole, rest) = split_leading_digits(text);
+    let (fraction, rest) = match rest.strip_prefix('.').map(split_leading_digits) {
         Some((fraction, rest)) => (Some(fraction), rest),
         None => (None, rest),
     };
     let is_number = match form {
-        Form::Api => fraction != Some("") && (whole == "0" || !whole.starts_with('0')),
-        Form::Flag => true,
+        DurationSyntax::Api => fraction != Some("") && (whole == "0" || !whole.starts_with('0')),
+        DurationSyntax::Flag => true,
     };
     let fraction = fraction.unwrap_or_default();
-    if !is_number || (whole.is_empty() && (form == Form::Api || fraction.is_empty())) {
+    if !is_number || (whole.is_empty() && (form == DurationSyntax::Api || fraction.is_empty())) {
         return None;
     }
     let mut units = UNITS
         .iter()
-        .filter(|(unit, _)| form == Form::Flag || unit.len() == 1);
+        .filter(|(unit, _)| form == DurationSyntax::Flag || unit.len() == 1);
     let (unit_nanos, rest) =
         units.find_map(|(unit, nanos)| Some((*nanos, rest.strip_prefix(unit)?)))?;
     // The text contains only digits, so if it does not fit, it is too large, not malformed.
@@ -94,17 +94,17 @@ fn part(text: &str, form: Form) -> Option<(u128, &str)> {
     };
     let nanos = whole
         .saturating_mul(unit_nanos)
-        .saturating_add(fraction_of(fraction, unit_nanos));
+        .saturating_add(fraction_to_nanos(fraction, unit_nanos));
     Some((nanos, rest))
 }
 
 /// The digits at the start, possibly none, and the remaining text.
-fn digits(text: &str) -> (&str, &str) {
+fn split_leading_digits(text: &str) -> (&str, &str) {
     let end = text.find(|c: char| !c.is_ascii_digit());
     text.split_at(end.unwrap_or(text.len()))
 }
 
-fn fraction_of(digits: &str, unit_nanos: u128) -> u128 {
+fn fraction_to_nanos(digits: &str, unit_nanos: u128) -> u128 {
     // An hour has 3.6 × 10^12 nanoseconds, so further digits don't matter.
     let digits = digits.get(..digits.len().min(15)).unwrap_or_default();
     let Ok(number) = digits.parse::<u128>() else {
@@ -114,7 +114,7 @@ fn fraction_of(digits: &str, unit_nanos: u128) -> u128 {
     number * unit_nanos / 10_u128.pow(length)
 }
 
-fn of_nanos(nanos: u128) -> SignedDuration {
+fn duration_from_nanos(nanos: u128) -> SignedDuration {
     let seconds = i64::try_from(nanos / NANOS_PER_SECOND);
     let rest = i32::try_from(nanos % NANOS_PER_SECOND).unwrap_or_default();
     seconds.map_or(SignedDuration::MAX, |seconds| {

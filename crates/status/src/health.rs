@@ -22,7 +22,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 use windlass_api::conditions::SCALED_TO_ZERO;
 
-use crate::kstatus::{self, Conditions, Reason, Status, Verdict, group_kind, integer, text};
+use crate::kstatus::{self, Conditions, Reason, Status, Verdict, group_kind, integer_at, text_at};
 
 /// Corrections of kstatus. The first one that applies counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -130,9 +130,9 @@ impl Health {
 /// number.
 #[must_use]
 pub fn assess(object: &Value, now: Timestamp) -> Health {
-    let object = &*readable(object);
+    let object = &*normalize_observed_generation(object);
     let verdict = kstatus::compute(object, now);
-    match overrule(object, &verdict) {
+    match override_kstatus_verdict(object, &verdict) {
         Some((by, verdict)) => Health {
             verdict,
             by: Some(by),
@@ -150,7 +150,7 @@ pub fn is_tracked(object: &Value) -> bool {
     if !is_custom(group) {
         return false;
     }
-    let ours = is_ours(group);
+    let ours = is_windlass_group(group);
     // If this is not a list of conditions, it has an unknown format, which must not block anything.
     let conditions = object
         .pointer("/status/conditions")
@@ -158,8 +158,8 @@ pub fn is_tracked(object: &Value) -> bool {
     let mut types = conditions
         .into_iter()
         .flatten()
-        .filter_map(|condition| text(condition, "/type"));
-    keeps_ready(group, kind)
+        .filter_map(|condition| text_at(condition, "/type"));
+    always_has_ready_condition(group, kind)
         || types.any(|type_| STANDARD.contains(&type_) || (ours && type_ == "Degraded"))
 }
 
@@ -173,9 +173,9 @@ pub fn is_scaled_to_zero(object: &Value) -> bool {
 }
 
 /// Argo's Rollouts have their observed generation as a string, which kstatus rejects.
-fn readable(object: &Value) -> Cow<'_, Value> {
+fn normalize_observed_generation(object: &Value) -> Cow<'_, Value> {
     let field = "/status/observedGeneration";
-    let number = text(object, field).and_then(|text| text.parse::<i64>().ok());
+    let number = text_at(object, field).and_then(|text| text.parse::<i64>().ok());
     let mut object = Cow::Borrowed(object);
     if let Some(number) = number
         && let Some(observed) = object.to_mut().pointer_mut(field)
@@ -185,7 +185,7 @@ fn readable(object: &Value) -> Cow<'_, Value> {
     object
 }
 
-fn overrule(object: &Value, verdict: &Verdict) -> Option<(Override, Verdict)> {
+fn override_kstatus_verdict(object: &Value, verdict: &Verdict) -> Option<(Override, Verdict)> {
     let is_open = matches!(verdict.status, Status::Current | Status::InProgress)
         && verdict.reason != Some(Reason::LatestGenerationNotObserved);
     if !is_open {
@@ -195,26 +195,26 @@ fn overrule(object: &Value, verdict: &Verdict) -> Option<(Override, Verdict)> {
     let conditions = Conditions::of(object).unwrap_or_default();
     Override::ALL.into_iter().find_map(|by| {
         let overruled = match by {
-            Override::JobMustComplete => job(object, verdict, &conditions),
-            Override::PodFailed => pod(object, verdict),
-            Override::LoadBalancerAddress => load_balancer(object, verdict),
-            Override::ClaimLost => claim(object, verdict),
-            Override::Degraded => degraded(object, &conditions),
-            Override::StaleCondition => stale(object, verdict),
-            Override::NotAvailable => unavailable(object, verdict, &conditions),
-            Override::NotReported => unreported(object, verdict, &conditions),
+            Override::JobMustComplete => check_incomplete_job(object, verdict, &conditions),
+            Override::PodFailed => check_failed_pod(object, verdict),
+            Override::LoadBalancerAddress => check_pending_load_balancer(object, verdict),
+            Override::ClaimLost => check_lost_volume_claim(object, verdict),
+            Override::Degraded => check_degraded_condition(object, &conditions),
+            Override::StaleCondition => check_stale_status(object, verdict),
+            Override::NotAvailable => check_available_condition(object, verdict, &conditions),
+            Override::NotReported => check_missing_ready_condition(object, verdict, &conditions),
         };
         overruled.map(|verdict| (by, verdict))
     })
 }
 
 /// A result of InProgress with the reason of its override.
-fn waiting(message: impl Into<String>) -> Verdict {
+fn in_progress_verdict(message: impl Into<String>) -> Verdict {
     Verdict::in_progress(Reason::Reported(String::new()), message)
 }
 
 /// A result of Failed with the reason of its override.
-fn broken(message: impl Into<String>) -> Verdict {
+fn failed_verdict(message: impl Into<String>) -> Verdict {
     Verdict::failed(Reason::Reported(String::new()), message)
 }
 
@@ -222,27 +222,31 @@ fn is_current(verdict: &Verdict) -> bool {
     verdict.status == Status::Current
 }
 
-fn job(object: &Value, verdict: &Verdict, conditions: &Conditions<'_>) -> Option<Verdict> {
+fn check_incomplete_job(
+    object: &Value,
+    verdict: &Verdict,
+    conditions: &Conditions<'_>,
+) -> Option<Verdict> {
     let runs = group_kind(object) == ("batch", "Job")
         && is_current(verdict)
         && conditions.find("Complete", "True").is_none();
-    runs.then(|| waiting("it is running but not complete"))
+    runs.then(|| in_progress_verdict("it is running but not complete"))
 }
 
-fn pod(object: &Value, verdict: &Verdict) -> Option<Verdict> {
+fn check_failed_pod(object: &Value, verdict: &Verdict) -> Option<Verdict> {
     let failed = group_kind(object) == ("", "Pod")
         && is_current(verdict)
-        && text(object, "/status/phase") == Some("Failed");
-    failed.then(|| match text(object, "/status/message") {
-        Some(why) => broken(format!("it has failed: {why}")),
-        None => broken("it has failed"),
+        && text_at(object, "/status/phase") == Some("Failed");
+    failed.then(|| match text_at(object, "/status/message") {
+        Some(why) => failed_verdict(format!("it has failed: {why}")),
+        None => failed_verdict("it has failed"),
     })
 }
 
-fn load_balancer(object: &Value, verdict: &Verdict) -> Option<Verdict> {
+fn check_pending_load_balancer(object: &Value, verdict: &Verdict) -> Option<Verdict> {
     let is_balancer = group_kind(object) == ("", "Service")
         && is_current(verdict)
-        && text(object, "/spec/type") == Some("LoadBalancer");
+        && text_at(object, "/spec/type") == Some("LoadBalancer");
     let ingress = object.pointer("/status/loadBalancer/ingress");
     let addresses = ingress.and_then(Value::as_array).into_iter().flatten();
     let has_address = addresses
@@ -252,47 +256,53 @@ fn load_balancer(object: &Value, verdict: &Verdict) -> Option<Verdict> {
                 .and_then(Value::as_str)
                 .is_some_and(|a| !a.is_empty())
         });
-    (is_balancer && !has_address).then(|| waiting("its load balancer has no address yet"))
+    (is_balancer && !has_address)
+        .then(|| in_progress_verdict("its load balancer has no address yet"))
 }
 
-fn claim(object: &Value, verdict: &Verdict) -> Option<Verdict> {
+fn check_lost_volume_claim(object: &Value, verdict: &Verdict) -> Option<Verdict> {
     let lost = group_kind(object) == ("", "PersistentVolumeClaim")
         && verdict.reason == Some(Reason::NotBound)
-        && text(object, "/status/phase") == Some("Lost");
-    lost.then(|| broken("it has lost its volume"))
+        && text_at(object, "/status/phase") == Some("Lost");
+    lost.then(|| failed_verdict("it has lost its volume"))
 }
 
-fn degraded(object: &Value, conditions: &Conditions<'_>) -> Option<Verdict> {
-    if !is_ours(group_kind(object).0) {
+fn check_degraded_condition(object: &Value, conditions: &Conditions<'_>) -> Option<Verdict> {
+    if !is_windlass_group(group_kind(object).0) {
         return None;
     }
     let degraded = conditions.find("Degraded", "True")?;
     if conditions.find("Reconciling", "True").is_some() {
         return None;
     }
-    Some(Verdict::failed(degraded.reported(), degraded.message))
+    Some(Verdict::failed(degraded.verdict_reason(), degraded.message))
 }
 
 /// Only Current is corrected. Any other result already shows that the object is not ready.
-fn stale(object: &Value, verdict: &Verdict) -> Option<Verdict> {
+fn check_stale_status(object: &Value, verdict: &Verdict) -> Option<Verdict> {
     if !is_custom(group_kind(object).0) || !is_current(verdict) {
         return None;
     }
-    let generation = integer(object, "/metadata/generation")?;
+    let generation = integer_at(object, "/metadata/generation")?;
     let conditions = object.pointer("/status/conditions")?.as_array()?;
     let stale = conditions.iter().find_map(|condition| {
-        let kind = text(condition, "/type").filter(|kind| ["Ready", "Available"].contains(kind))?;
-        let of = integer(condition, "/observedGeneration").filter(|of| *of < generation)?;
+        let kind =
+            text_at(condition, "/type").filter(|kind| ["Ready", "Available"].contains(kind))?;
+        let of = integer_at(condition, "/observedGeneration").filter(|of| *of < generation)?;
         Some((kind, of))
     });
     stale.map(|(kind, of)| {
-        waiting(format!(
+        in_progress_verdict(format!(
             "condition {kind} is for generation {of}, but the latest is {generation}"
         ))
     })
 }
 
-fn unavailable(object: &Value, verdict: &Verdict, conditions: &Conditions<'_>) -> Option<Verdict> {
+fn check_available_condition(
+    object: &Value,
+    verdict: &Verdict,
+    conditions: &Conditions<'_>,
+) -> Option<Verdict> {
     let is_asked = is_custom(group_kind(object).0)
         && is_current(verdict)
         && conditions.iter().all(|condition| condition.kind != "Ready");
@@ -300,26 +310,31 @@ fn unavailable(object: &Value, verdict: &Verdict, conditions: &Conditions<'_>) -
         .iter()
         .find(|condition| condition.kind == "Available")
         .filter(|condition| ["False", "Unknown"].contains(&condition.status))?;
-    is_asked.then(|| Verdict::in_progress(available.reported(), available.message))
+    is_asked.then(|| Verdict::in_progress(available.verdict_reason(), available.message))
 }
 
-fn unreported(object: &Value, verdict: &Verdict, conditions: &Conditions<'_>) -> Option<Verdict> {
+fn check_missing_ready_condition(
+    object: &Value,
+    verdict: &Verdict,
+    conditions: &Conditions<'_>,
+) -> Option<Verdict> {
     let (group, kind) = group_kind(object);
-    let is_silent = keeps_ready(group, kind)
+    let is_silent = always_has_ready_condition(group, kind)
         && is_current(verdict)
         && !conditions.iter().any(|condition| {
             condition.kind == "Ready" && ["True", "False", "Unknown"].contains(&condition.status)
         });
-    is_silent.then(|| waiting("its controller has not reported yet whether it is ready"))
+    is_silent
+        .then(|| in_progress_verdict("its controller has not reported yet whether it is ready"))
 }
 
 /// Whether the kind is a Windlass kind whose controller always sets a Ready condition.
-fn keeps_ready(group: &str, kind: &str) -> bool {
-    is_ours(group) && !WITHOUT_CONDITIONS.contains(&(group, kind))
+fn always_has_ready_condition(group: &str, kind: &str) -> bool {
+    is_windlass_group(group) && !WITHOUT_CONDITIONS.contains(&(group, kind))
 }
 
 /// Whether a group contains Windlass kinds.
-fn is_ours(group: &str) -> bool {
+fn is_windlass_group(group: &str) -> bool {
     group == "windlass.dev" || group.ends_with(".windlass.dev")
 }
 

@@ -106,9 +106,9 @@ pub fn resource_hash<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Digest
         if at > 0 {
             hasher.update(",");
         }
-        match with_finalizers(object) {
-            Some(object) => write(&mut hasher, &object, Order::Sorted),
-            None => write(&mut hasher, object, Order::Sorted),
+        match with_namespace_finalizers(object) {
+            Some(object) => hash_as_go_json(&mut hasher, &object, FieldOrder::Sorted),
+            None => hash_as_go_json(&mut hasher, object, FieldOrder::Sorted),
         }
     }
     hasher.update("]}");
@@ -142,7 +142,7 @@ pub fn is_namespace(object: &Value) -> bool {
 }
 
 /// Adds the spec that every Namespace has to one that was stored without it.
-fn with_finalizers(object: &Value) -> Option<Value> {
+fn with_namespace_finalizers(object: &Value) -> Option<Value> {
     (is_namespace(object) && object.get("spec").is_none()).then(|| {
         let mut object = object.clone();
         object["spec"] = json!({ "finalizers": ["kubernetes"] });
@@ -182,7 +182,7 @@ pub fn manifest_hash(manifest: &Value) -> Digest {
         }
     }
     let mut hasher = Sha256::new();
-    write(&mut hasher, &object, Order::Sorted);
+    hash_as_go_json(&mut hasher, &object, FieldOrder::Sorted);
     Digest::of_hash(hasher.finalize().into())
 }
 
@@ -201,46 +201,48 @@ pub fn policy_hash(policy: Option<&PlacementPolicy>) -> Digest {
 pub fn spec_hash(spec: &impl Serialize) -> Digest {
     let mut hasher = Sha256::new();
     let value = serde_json::to_value(spec).unwrap_or_default();
-    write(&mut hasher, &value, Order::Declared);
+    hash_as_go_json(&mut hasher, &value, FieldOrder::Declared);
     Digest::of_hash(hasher.finalize().into())
 }
 
 /// The order of an object's fields.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Order {
+enum FieldOrder {
     /// Sorted by name, as Go writes maps.
     Sorted,
     /// As in [`FIELDS`], without empty fields: for Go structs.
     Declared,
 }
 
-fn write(hasher: &mut Sha256, value: &Value, order: Order) {
-    let mut serializer = serde_json::Serializer::with_formatter(hasher, Go);
+fn hash_as_go_json(hasher: &mut Sha256, value: &Value, order: FieldOrder) {
+    let mut serializer = serde_json::Serializer::with_formatter(hasher, GoJsonFormatter);
     // This can't fail, because a hasher accepts all bytes, and keys are texts.
-    let _ = Ordered(value, order).serialize(&mut serializer);
+    let _ = OrderedJson(value, order).serialize(&mut serializer);
 }
 
-struct Ordered<'a>(&'a Value, Order);
+struct OrderedJson<'a>(&'a Value, FieldOrder);
 
-impl Serialize for Ordered<'_> {
+impl Serialize for OrderedJson<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Self(value, order) = *self;
         match value {
-            Value::Array(items) => serializer.collect_seq(items.iter().map(|i| Ordered(i, order))),
+            Value::Array(items) => {
+                serializer.collect_seq(items.iter().map(|i| OrderedJson(i, order)))
+            }
             Value::Object(fields) => {
-                let is_patch = order == Order::Declared && fields.contains_key("op");
+                let is_patch = order == FieldOrder::Declared && fields.contains_key("op");
                 // Go writes the value of a patch even if there is none.
                 let no_value = is_patch && !fields.contains_key("value");
                 let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
-                if order == Order::Declared && !is_patch {
+                if order == FieldOrder::Declared && !is_patch {
                     fields.retain(|(key, value)| !is_omitted(key, value));
                 }
                 fields.sort_unstable_by_key(|(key, _)| (order.rank(key), *key));
                 let mut map = serializer.serialize_map(None)?;
                 for (key, value) in fields {
                     let free = FREE.contains(&key.as_str());
-                    let order = if free { Order::Sorted } else { order };
-                    map.serialize_entry(key, &Ordered(value, order))?;
+                    let order = if free { FieldOrder::Sorted } else { order };
+                    map.serialize_entry(key, &OrderedJson(value, order))?;
                 }
                 if no_value {
                     map.serialize_entry("value", &())?;
@@ -252,7 +254,7 @@ impl Serialize for Ordered<'_> {
     }
 }
 
-impl Order {
+impl FieldOrder {
     fn rank(self, field: &str) -> usize {
         let known = || FIELDS.iter().position(|known| *known == field);
         match self {
@@ -276,9 +278,9 @@ fn is_omitted(field: &str, value: &Value) -> bool {
 }
 
 /// Writes JSON as Go does.
-struct Go;
+struct GoJsonFormatter;
 
-impl Formatter for Go {
+impl Formatter for GoJsonFormatter {
     fn write_string_fragment<W: io::Write + ?Sized>(
         &mut self,
         writer: &mut W,
@@ -312,10 +314,12 @@ impl Formatter for Go {
 mod tests {
     use super::*;
 
-    fn go(value: &Value, order: Order) -> String {
+    fn go(value: &Value, order: FieldOrder) -> String {
         let mut text = Vec::new();
-        let mut serializer = serde_json::Serializer::with_formatter(&mut text, Go);
-        Ordered(value, order).serialize(&mut serializer).unwrap();
+        let mut serializer = serde_json::Serializer::with_formatter(&mut text, GoJsonFormatter);
+        OrderedJson(value, order)
+            .serialize(&mut serializer)
+            .unwrap();
         String::from_utf8(text).unwrap()
     }
 
@@ -336,7 +340,7 @@ mod tests {
                 r#"{"a":{"\u003c":null},"b":[]}"#,
             ),
         ] {
-            assert_eq!(go(&value, Order::Sorted), text);
+            assert_eq!(go(&value, FieldOrder::Sorted), text);
         }
     }
 
@@ -368,7 +372,7 @@ mod tests {
                 r#"{"group":"","version":"v1","kind":"Namespace","name":"n","selectionScope":"S"}"#,
             ),
         ] {
-            assert_eq!(go(&value, Order::Declared), text);
+            assert_eq!(go(&value, FieldOrder::Declared), text);
         }
     }
 

@@ -8,7 +8,7 @@ pub type Fields = Map<String, Value>;
 /// Whether a field manager sends only what people have written.
 #[doc(hidden)]
 #[must_use]
-pub fn is_tool(manager: &str) -> bool {
+pub fn is_user_tool(manager: &str) -> bool {
     let tools = [
         "kubectl",
         "helm",

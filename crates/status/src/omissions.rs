@@ -13,14 +13,14 @@ use crate::legacy;
 /// What a written status omits.
 #[doc(hidden)]
 #[must_use]
-pub fn omitted(status: &PlacementStatus, extension: &PlacementExtension) -> OmittedEntries {
+pub fn omitted_entries(status: &PlacementStatus, extension: &PlacementExtension) -> OmittedEntries {
     let conditions = status.conditions.as_deref().unwrap_or_default();
     let Some(truncated) = find(conditions, condition_types::STATUS_TRUNCATED) else {
-        return legacy::omitted_in_notes(status);
+        return legacy::parse_omissions_from_notes(status);
     };
-    let is_current = |it: &OmittedEntries| legacy::omitted_reason(*it) == truncated.reason;
+    let is_current = |it: &OmittedEntries| legacy::format_omissions_reason(*it) == truncated.reason;
     let field = extension.omitted.filter(is_current);
-    field.unwrap_or_else(|| legacy::omitted_in_reason(&truncated.reason))
+    field.unwrap_or_else(|| legacy::parse_omissions_reason(&truncated.reason))
 }
 
 /// Removes the condition that says what a status omits.
@@ -43,7 +43,7 @@ pub fn record(
     let new = NewCondition {
         type_: condition_types::STATUS_TRUNCATED,
         status: Status::True,
-        reason: &legacy::omitted_reason(omitted),
+        reason: &legacy::format_omissions_reason(omitted),
         message: "Entries are omitted to limit the size".to_owned(),
         observed_generation: Some(generation),
     };
@@ -67,20 +67,20 @@ pub fn available_note(count: usize) -> String {
 /// How many selected clusters have no entry in a written status.
 #[must_use]
 pub fn omitted_clusters(status: &PlacementStatus) -> usize {
-    omitted(status, &PlacementExtension::default()).clusters
+    omitted_entries(status, &PlacementExtension::default()).clusters
 }
 
 /// How many selected resources are not in the list of a written status.
 #[must_use]
 pub fn omitted_resources(status: &PlacementStatus) -> usize {
-    omitted(status, &PlacementExtension::default()).resources
+    omitted_entries(status, &PlacementExtension::default()).resources
 }
 
 /// How many of the omitted clusters are available and reachable. `None` if the status does not say so, because the
 /// placement is complete or an earlier release wrote the status.
 #[must_use]
 pub fn omitted_available(status: &PlacementStatus) -> Option<usize> {
-    omitted(status, &PlacementExtension::default()).available
+    omitted_entries(status, &PlacementExtension::default()).available
 }
 
 /// How many clusters are selected, with or without an entry.

@@ -107,7 +107,7 @@ pub fn clock(facts: &Facts<'_>, list: &[Condition]) -> Clock {
     };
     let running = running_since(facts.previous, digest);
     let since = stored(facts.previous).since(digest, facts.now);
-    let was = running.is_some() && was_late(facts, digest);
+    let was = running.is_some() && has_reported_timeout(facts, digest);
     let (is_over, wake) = match (facts.timeout, facts.contact.reachable_since) {
         (None, _) => (false, Wake::Event),
         (Some(_), None) => (was, Wake::Event),
@@ -136,7 +136,7 @@ pub fn apply_timeout(status: &mut BindingStatus, facts: &Facts<'_>) -> Wake {
     if let (Some(stage), Some(timeout)) = (clock.timed_out, facts.timeout) {
         let position = list.iter().position(|c| c.type_ == stage.as_str());
         let reported = position.and_then(|position| list.get(position));
-        let built = timed_out(facts, stage, timeout, reported);
+        let built = timeout_condition(facts, stage, timeout, reported);
         match position.and_then(|position| list.get_mut(position)) {
             Some(place) => *place = built,
             None => list.push(built),
@@ -176,7 +176,7 @@ pub fn has_timed_out(status: &BindingStatus) -> bool {
 }
 
 /// Whether a timeout was reported for exactly this digest. A clock may run for a digest that has no other report yet.
-fn was_late(facts: &Facts<'_>, digest: Digest) -> bool {
+fn has_reported_timeout(facts: &Facts<'_>, digest: Digest) -> bool {
     let previous = facts.previous;
     let mut late = previous
         .conditions
@@ -189,7 +189,7 @@ fn was_late(facts: &Facts<'_>, digest: Digest) -> bool {
     }
 }
 
-fn timed_out(
+fn timeout_condition(
     facts: &Facts<'_>,
     stage: Stage,
     timeout: SignedDuration,

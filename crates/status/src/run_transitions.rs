@@ -31,22 +31,22 @@ const CLUSTERS: usize = NAMED;
 pub fn of_run(old: Option<&UpdateRunStatus>, new: &UpdateRunStatus) -> Vec<Transition> {
     let empty = UpdateRunStatus::default();
     let old = old.unwrap_or(&empty);
-    let mut events = run(old, new);
+    let mut events = run_level_events(old, new);
     let before: Vec<&StageStatus> = stages(old).collect();
     let before_back: Vec<&StageStatus> = old.rollback_status.iter().flatten().collect();
     for stage in stages(new) {
-        events.extend(of_stage(&before, stage));
+        events.extend(stage_events(&before, stage));
     }
     for stage in new.rollback_status.iter().flatten() {
-        events.extend(of_stage(&before_back, stage));
+        events.extend(stage_events(&before_back, stage));
     }
     events
 }
 
-fn run(old: &UpdateRunStatus, new: &UpdateRunStatus) -> Vec<Transition> {
+fn run_level_events(old: &UpdateRunStatus, new: &UpdateRunStatus) -> Vec<Transition> {
     let (before, after) = (&old.conditions, &new.conditions);
     let mut events = Vec::new();
-    if let Some(condition) = changed(before, after, RunCondition::Initialized)
+    if let Some(condition) = changed_condition(before, after, RunCondition::Initialized)
         && status(condition) != Status::Unknown
     {
         events.push(to_event(
@@ -67,7 +67,7 @@ fn run(old: &UpdateRunStatus, new: &UpdateRunStatus) -> Vec<Transition> {
         (RunCondition::RolledBack, "RollBack"),
         (RunCondition::Succeeded, "Update"),
     ] {
-        if let Some(condition) = changed(before, after, type_) {
+        if let Some(condition) = changed_condition(before, after, type_) {
             let is_good = status(condition) == Status::True && type_ != RunCondition::Superseded;
             events.push(to_event(condition, !is_good, action));
         }
@@ -75,12 +75,14 @@ fn run(old: &UpdateRunStatus, new: &UpdateRunStatus) -> Vec<Transition> {
     events
 }
 
-fn of_stage(before: &[&StageStatus], stage: &StageStatus) -> Vec<Transition> {
+fn stage_events(before: &[&StageStatus], stage: &StageStatus) -> Vec<Transition> {
     let empty = StageStatus::default();
     let old = before.iter().find(|old| old.stage_name == stage.stage_name);
     let old = old.copied().unwrap_or(&empty);
     let mut events = Vec::new();
-    if let Some(condition) = changed(&old.conditions, &stage.conditions, RunCondition::Succeeded) {
+    if let Some(condition) =
+        changed_condition(&old.conditions, &stage.conditions, RunCondition::Succeeded)
+    {
         let mut event = to_event(condition, status(condition) == Status::False, "Update");
         event.note = match event.note.is_empty() {
             true => format!("Stage {} has finished", stage.stage_name),
@@ -91,17 +93,17 @@ fn of_stage(before: &[&StageStatus], stage: &StageStatus) -> Vec<Transition> {
     for (at, task) in tasks(stage).enumerate() {
         let was = tasks(old).nth(at).and_then(|task| task.conditions.clone());
         let approved = RunCondition::ApprovalRequestApproved;
-        if let Some(condition) = changed(&was, &task.conditions, approved) {
+        if let Some(condition) = changed_condition(&was, &task.conditions, approved) {
             let mut event = to_event(condition, false, "Approve");
             event.note = format!("Stage {}: {}", stage.stage_name, event.note);
             events.push(event);
         }
     }
-    events.extend(of_clusters(old, stage));
+    events.extend(cluster_events(old, stage));
     events
 }
 
-fn of_clusters(old: &StageStatus, stage: &StageStatus) -> Vec<Transition> {
+fn cluster_events(old: &StageStatus, stage: &StageStatus) -> Vec<Transition> {
     let before: HashMap<&str, &ClusterStatus> = old
         .clusters
         .iter()
@@ -112,9 +114,9 @@ fn of_clusters(old: &StageStatus, stage: &StageStatus) -> Vec<Transition> {
     for cluster in &stage.clusters {
         let name = cluster.cluster_name.as_str();
         let was = before.get(name).map_or(&none, |old| &old.conditions);
-        let failed = changed(was, &cluster.conditions, RunCondition::Succeeded)
+        let failed = changed_condition(was, &cluster.conditions, RunCondition::Succeeded)
             .filter(|condition| status(condition) == Status::False);
-        let skipped = changed(was, &cluster.conditions, RunCondition::Skipped);
+        let skipped = changed_condition(was, &cluster.conditions, RunCondition::Skipped);
         if let Some(condition) = failed.or(skipped) {
             let mut event = to_event(condition, failed.is_some(), "Update");
             event.cluster = Some(name.to_owned());
@@ -126,7 +128,7 @@ fn of_clusters(old: &StageStatus, stage: &StageStatus) -> Vec<Transition> {
 }
 
 /// The condition, if its status has changed.
-fn changed<'a>(
+fn changed_condition<'a>(
     before: &Option<Vec<Condition>>,
     after: &'a Option<Vec<Condition>>,
     type_: RunCondition,

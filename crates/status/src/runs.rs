@@ -53,14 +53,17 @@ pub fn is(list: &Option<Vec<Condition>>, type_: RunCondition) -> bool {
 /// A condition of a run whose type is not a [`RunCondition`].
 #[doc(hidden)]
 #[must_use]
-pub fn note<'a>(status: &'a UpdateRunStatus, type_: &str) -> Option<&'a Condition> {
+pub fn find_custom_condition<'a>(
+    status: &'a UpdateRunStatus,
+    type_: &str,
+) -> Option<&'a Condition> {
     conditions::find(status.conditions.as_deref()?, type_)
 }
 
 /// Whether a run has started to give a cluster other content than it had.
 #[doc(hidden)]
 #[must_use]
-pub fn is_changed(cluster: &ClusterStatus) -> bool {
+pub fn is_changed_by_run(cluster: &ClusterStatus) -> bool {
     let started = find(&cluster.conditions, RunCondition::Started);
     cluster.previous.is_some()
         && started.is_none_or(|it| it.reason != reasons::CLUSTER_HAS_SAME_CONTENT)
@@ -77,6 +80,6 @@ pub fn has_succeeded(run: &UpdateRun) -> bool {
 /// Whether a run has begun to take its clusters back.
 #[doc(hidden)]
 #[must_use]
-pub fn is_going_back(run: &UpdateRun) -> bool {
+pub fn has_started_rollback(run: &UpdateRun) -> bool {
     run.status.iter().any(|it| it.rollback_status.is_some())
 }

@@ -129,25 +129,25 @@ pub fn of_placement(
     let empty = PlacementStatus::default();
     let old = old.unwrap_or(&empty);
     let mut events = Vec::new();
-    events.extend(scheduled(scope, old, new));
-    events.extend(rollout_started(scope, old, new));
-    events.extend(clusters(old, new));
-    events.extend(leftovers(old, new));
-    events.extend(complete(scope, old, new));
-    events.extend(deletion(scope, old, new));
-    events.extend(held(scope, old, new));
+    events.extend(scheduling_event(scope, old, new));
+    events.extend(rollout_started_event(scope, old, new));
+    events.extend(cluster_failure_events(old, new));
+    events.extend(stuck_leftovers_event(old, new));
+    events.extend(rollout_completed_event(scope, old, new));
+    events.extend(deletion_event(scope, old, new));
+    events.extend(deletion_held_event(scope, old, new));
     events.extend(blocked_moves(Some(old), new).map(|condition| Transition {
         index: format!("{}/{}", condition.type_, condition.reason),
         ..Transition::warning(reasons::MOVE_BLOCKED, "Move", condition.message.clone())
     }));
-    events.extend(troubled_gates(Some(old), new).map(|it| to_event(it, true, "Gate")));
-    events.extend(decided(old, new).map(|it| to_event(it, false, "Decide")));
+    events.extend(new_gate_problems(Some(old), new).map(|it| to_event(it, true, "Gate")));
+    events.extend(new_user_decisions(old, new).map(|it| to_event(it, false, "Decide")));
     events
 }
 
 /// The gates that newly need a user's action. A failed run has its own events.
 #[doc(hidden)]
-pub fn troubled_gates<'a>(
+pub fn new_gate_problems<'a>(
     old: Option<&'a PlacementStatus>,
     new: &'a PlacementStatus,
 ) -> impl Iterator<Item = &'a Condition> {
@@ -158,8 +158,8 @@ pub fn troubled_gates<'a>(
         VersionNotRolledOut,
         WindowClosed,
     ];
-    list(new).iter().filter(move |condition| {
-        let before = find(old.map(list).unwrap_or_default(), &condition.type_);
+    conditions_of(new).iter().filter(move |condition| {
+        let before = find(old.map(conditions_of).unwrap_or_default(), &condition.type_);
         GateCondition::parse(&condition.type_).is_some()
             && status(condition) == Status::False
             && GateReason::parse(&condition.reason).is_some_and(|it| !expected.contains(&it))
@@ -168,15 +168,15 @@ pub fn troubled_gates<'a>(
 }
 
 /// The conditions that report a new decision of a user.
-fn decided<'a>(
+fn new_user_decisions<'a>(
     old: &'a PlacementStatus,
     new: &'a PlacementStatus,
 ) -> impl Iterator<Item = &'a Condition> {
     [condition_types::PAUSED, condition_types::GATES_SKIPPED]
         .into_iter()
         .filter_map(|type_| {
-            let before = find(list(old), type_).map(|it| &it.message);
-            find(list(new), type_).filter(|now| before != Some(&now.message))
+            let before = find(conditions_of(old), type_).map(|it| &it.message);
+            find(conditions_of(new), type_).filter(|now| before != Some(&now.message))
         })
 }
 
@@ -185,7 +185,7 @@ pub fn blocked_moves<'a>(
     old: Option<&'a PlacementStatus>,
     new: &'a PlacementStatus,
 ) -> impl Iterator<Item = &'a Condition> {
-    list(new).iter().filter(move |condition| {
+    conditions_of(new).iter().filter(move |condition| {
         let is_known =
             |was: &Condition| status(was) == Status::False && was.reason == condition.reason;
         // With these reasons, the condition is False only because nothing serves yet.
@@ -193,7 +193,8 @@ pub fn blocked_moves<'a>(
         MoveCondition::parse(&condition.type_).is_some()
             && goes_on.iter().all(|it| it.as_str() != condition.reason)
             && status(condition) == Status::False
-            && !find(old.map(list).unwrap_or_default(), &condition.type_).is_some_and(is_known)
+            && !find(old.map(conditions_of).unwrap_or_default(), &condition.type_)
+                .is_some_and(is_known)
     })
 }
 
@@ -232,24 +233,28 @@ pub fn of_member(old: Option<&MemberClusterStatus>, new: &MemberClusterStatus) -
     events
 }
 
-fn list(status: &PlacementStatus) -> &[Condition] {
+fn conditions_of(status: &PlacementStatus) -> &[Condition] {
     status.conditions.as_deref().unwrap_or_default()
 }
 
-fn index(status: &PlacementStatus) -> &str {
+fn observed_index(status: &PlacementStatus) -> &str {
     status
         .observed_resource_index
         .as_deref()
         .unwrap_or_default()
 }
 
-fn status_in(list: &[Condition], type_: &str) -> Option<Status> {
+fn condition_status(list: &[Condition], type_: &str) -> Option<Status> {
     find(list, type_).map(status)
 }
 
-fn scheduled(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
-    let was = status_in(list(old), placement_scheduled(scope));
-    let condition = find(list(new), placement_scheduled(scope))?;
+fn scheduling_event(
+    scope: Scope,
+    old: &PlacementStatus,
+    new: &PlacementStatus,
+) -> Option<Transition> {
+    let was = condition_status(conditions_of(old), placement_scheduled(scope));
+    let condition = find(conditions_of(new), placement_scheduled(scope))?;
     match (was, status(condition)) {
         (Some(Status::False), Status::False) => None,
         (_, Status::False) => Some(to_event(condition, true, "Schedule")),
@@ -258,17 +263,20 @@ fn scheduled(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Opti
     }
 }
 
-fn rollout_started(
+fn rollout_started_event(
     scope: Scope,
     old: &PlacementStatus,
     new: &PlacementStatus,
 ) -> Option<Transition> {
-    let (was, is) = (index(old), index(new));
+    let (was, is) = (observed_index(old), observed_index(new));
     // Under External, clusters have only reached the same index, so no rollout starts.
-    let agreed =
-        find(list(old), Stage::RolloutStarted.placement_type(scope)).is_some_and(|condition| {
-            condition.reason == Reason::RolloutControlledByExternalController.as_str()
-        });
+    let agreed = find(
+        conditions_of(old),
+        Stage::RolloutStarted.placement_type(scope),
+    )
+    .is_some_and(|condition| {
+        condition.reason == Reason::RolloutControlledByExternalController.as_str()
+    });
     if is.is_empty() || is == was || (was.is_empty() && agreed) {
         return None;
     }
@@ -283,17 +291,25 @@ fn rollout_started(
     })
 }
 
-fn complete(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
-    let is = index(new);
+fn rollout_completed_event(
+    scope: Scope,
+    old: &PlacementStatus,
+    new: &PlacementStatus,
+) -> Option<Transition> {
+    let is = observed_index(new);
     [
         (Stage::Available, "Available"),
         (Stage::DiffReported, "Differences are reported"),
     ]
     .into_iter()
     .find_map(|(stage, what)| {
-        let condition = find(list(new), stage.placement_type(scope))?;
-        let was_true = status_in(list(old), stage.placement_type(scope)) == Some(Status::True);
-        if status(condition) != Status::True || is.is_empty() || (was_true && index(old) == is) {
+        let condition = find(conditions_of(new), stage.placement_type(scope))?;
+        let was_true =
+            condition_status(conditions_of(old), stage.placement_type(scope)) == Some(Status::True);
+        if status(condition) != Status::True
+            || is.is_empty()
+            || (was_true && observed_index(old) == is)
+        {
             return None;
         }
         let clusters = text::count(selected_clusters(new), "cluster");
@@ -306,34 +322,46 @@ fn complete(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Optio
     })
 }
 
-fn deletion(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
-    let condition = find(list(new), placement_deleting(scope))?;
-    let was = find(list(old), placement_deleting(scope)).map(|condition| condition.reason.as_str());
+fn deletion_event(
+    scope: Scope,
+    old: &PlacementStatus,
+    new: &PlacementStatus,
+) -> Option<Transition> {
+    let condition = find(conditions_of(new), placement_deleting(scope))?;
+    let was = find(conditions_of(old), placement_deleting(scope))
+        .map(|condition| condition.reason.as_str());
     let is_new = condition.reason != DELETION_IN_PROGRESS && was != Some(&condition.reason);
     is_new.then(|| to_event(condition, true, "Delete"))
 }
 
-fn held(scope: Scope, old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
+fn deletion_held_event(
+    scope: Scope,
+    old: &PlacementStatus,
+    new: &PlacementStatus,
+) -> Option<Transition> {
     let type_ = placement_deletion_held(scope);
-    let condition = find(list(new), type_)?;
-    let is_new = find(list(old), type_).is_none_or(|was| was.reason != condition.reason);
+    let condition = find(conditions_of(new), type_)?;
+    let is_new = find(conditions_of(old), type_).is_none_or(|was| was.reason != condition.reason);
     is_new.then(|| to_event(condition, true, "Delete"))
 }
 
-fn entries(status: &PlacementStatus) -> impl Iterator<Item = (&str, &PerClusterPlacementStatus)> {
+fn cluster_entries(
+    status: &PlacementStatus,
+) -> impl Iterator<Item = (&str, &PerClusterPlacementStatus)> {
     let entries = status.placement_statuses.iter().flatten();
     entries.filter_map(|entry| Some((entry.cluster_name.as_deref()?, entry)))
 }
 
 /// New failures, by condition. Each cluster appears once, because a failed stage affects the later ones.
-fn clusters(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
-    let before: HashMap<&str, &PerClusterPlacementStatus> = entries(old).collect();
+fn cluster_failure_events(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
+    let before: HashMap<&str, &PerClusterPlacementStatus> = cluster_entries(old).collect();
     let mut failures: BTreeMap<Stage, BTreeMap<&str, (&PerClusterPlacementStatus, &Condition)>> =
         BTreeMap::new();
-    for (cluster, entry) in entries(new) {
+    for (cluster, entry) in cluster_entries(new) {
         let is = failing_entry(entry);
         let was = before.get(cluster).and_then(|entry| failing_entry(entry));
-        let Some((stage, condition)) = is.or_else(|| lost(before.get(cluster).copied(), entry))
+        let Some((stage, condition)) =
+            is.or_else(|| lost_availability(before.get(cluster).copied(), entry))
         else {
             continue;
         };
@@ -358,7 +386,7 @@ fn clusters(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
                 ),
                 cluster: Some((*cluster).to_owned()),
                 index: index.to_owned(),
-                ..to_event(condition, true, action(stage))
+                ..to_event(condition, true, event_action(stage))
             });
         }
         if let (Some(more), Some((_, condition))) = (
@@ -367,8 +395,8 @@ fn clusters(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
         ) {
             events.push(Transition {
                 note: format!("{stage} is False on {}", text::count(more, "more cluster")),
-                index: index(new).to_owned(),
-                ..to_event(condition, true, action(stage))
+                index: observed_index(new).to_owned(),
+                ..to_event(condition, true, event_action(stage))
             });
         }
     }
@@ -376,12 +404,12 @@ fn clusters(old: &PlacementStatus, new: &PlacementStatus) -> Vec<Transition> {
 }
 
 /// Objects that are newly stuck, for the first such cluster.
-fn leftovers(old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
+fn stuck_leftovers_event(old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition> {
     let of = |entry: &PerClusterPlacementStatus| entry.leftover_placements.iter().flatten().count();
-    let before: HashMap<&str, usize> = entries(old)
+    let before: HashMap<&str, usize> = cluster_entries(old)
         .map(|(name, entry)| (name, of(entry)))
         .collect();
-    let clusters = entries(new)
+    let clusters = cluster_entries(new)
         .filter(|(name, entry)| of(entry) > 0 && before.get(name).is_none_or(|n| *n == 0));
     let clusters: Vec<_> = clusters.collect();
     let (cluster, entry) = *clusters
@@ -406,7 +434,7 @@ fn leftovers(old: &PlacementStatus, new: &PlacementStatus) -> Option<Transition>
     })
 }
 
-fn action(stage: Stage) -> &'static str {
+fn event_action(stage: Stage) -> &'static str {
     match stage {
         Stage::RolloutStarted => "RollOut",
         Stage::Overridden => "Override",
@@ -465,7 +493,7 @@ pub fn failing_entry(entry: &PerClusterPlacementStatus) -> Option<(Stage, &Condi
 }
 
 /// Detects a cluster that became unavailable although nothing was rolled out.
-fn lost<'a>(
+fn lost_availability<'a>(
     old: Option<&PerClusterPlacementStatus>,
     new: &'a PerClusterPlacementStatus,
 ) -> Option<(Stage, &'a Condition)> {
@@ -475,7 +503,7 @@ fn lost<'a>(
         new.conditions.as_deref().unwrap_or_default(),
         Stage::Available.as_str(),
     )?;
-    let lost = status_in(was, Stage::Available.as_str()) == Some(Status::True)
+    let lost = condition_status(was, Stage::Available.as_str()) == Some(Status::True)
         && status(is) == Status::False
         && old.observed_resource_index == new.observed_resource_index;
     lost.then_some((Stage::Available, is))

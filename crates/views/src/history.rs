@@ -12,7 +12,7 @@ use windlass_api::scoped::{Binding, Placement, Snapshot, UpdateRun};
 use windlass_api::{Time, labels, text};
 use windlass_plan::images::{self, Images};
 use windlass_render::manifest::Manifest;
-use windlass_status::decisions::reported_pause;
+use windlass_status::decisions::paused_condition;
 
 use crate::run::state::Phase;
 use crate::run::view;
@@ -123,7 +123,7 @@ impl History {
             before = now;
         }
         Self {
-            paused: reported_pause(placement).map(|it| it.message.clone()),
+            paused: paused_condition(placement).map(|it| it.message.clone()),
             versions,
         }
     }

@@ -7,7 +7,7 @@ use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Scope;
 use windlass_status::omissions::{
-    omitted, omitted_available, omitted_resources, selected_clusters,
+    omitted_available, omitted_entries, omitted_resources, selected_clusters,
 };
 use windlass_status::transitions::of_placement;
 
@@ -174,7 +174,7 @@ fn omissions_are_counted_without_messages_and_in_statuses_of_earlier_releases() 
         extension,
     } = run_extended(world, 5_000, 12, [AVAILABLE, FAILED]);
     assert!(result.omitted_clusters > 0 && result.omitted_resources > 0);
-    let field = omitted(&result.status, &extension);
+    let field = omitted_entries(&result.status, &extension);
     assert_eq!(field.clusters, result.omitted_clusters);
     let (mut wordless, mut only_notes) = (result.status.clone(), result.status);
     for condition in wordless.conditions.iter_mut().flatten() {
@@ -185,7 +185,7 @@ fn omissions_are_counted_without_messages_and_in_statuses_of_earlier_releases() 
         ..Default::default()
     };
     for extension in [extension, stale] {
-        assert_eq!(omitted(&wordless, &extension), field);
+        assert_eq!(omitted_entries(&wordless, &extension), field);
     }
     let conditions = only_notes.conditions.as_mut().unwrap();
     assert_eq!(conditions.pop().unwrap().type_, "StatusTruncated");

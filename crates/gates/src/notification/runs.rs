@@ -24,7 +24,7 @@ use windlass_api::run::{StageStatus, UpdateRunStatus};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 use windlass_api::{Condition, ObjectKey, text};
 use windlass_status::conditions::status;
-use windlass_status::runs::{clusters_in, find, is, note, stages, tasks};
+use windlass_status::runs::{clusters_in, find, find_custom_condition, is, stages, tasks};
 
 use super::{CloudEventData, Notice, cli_flags_for, event_id, truncate_message};
 use crate::legacy;
@@ -220,10 +220,11 @@ fn cloud_event_data(run: &UpdateRun, new: &UpdateRunStatus, fact: &RunEvent<'_>)
     };
     let name_if = |event| fact.name.filter(|_| fact.event == event).map(str::to_owned);
     let labels = run.metadata.labels.as_ref();
-    let noted = |type_| truncate_message(&note(new, type_)?.message);
+    let noted = |type_| truncate_message(&find_custom_condition(new, type_)?.message);
     let subject = format!("{key} of placement {placement}");
     CloudEventData {
-        title: match note(new, condition_types::ABORTED).filter(|_| fact.event == Event::RunFailed)
+        title: match find_custom_condition(new, condition_types::ABORTED)
+            .filter(|_| fact.event == Event::RunFailed)
         {
             Some(_) => format!("Update run {subject} was aborted"),
             None => title(&subject, fact),

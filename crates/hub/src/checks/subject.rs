@@ -233,7 +233,7 @@ impl<'a> UpdatedClusters<'a> {
     fn first_change_time(&self, stage: &'a StageStatus) -> Option<Timestamp> {
         let changed = self
             .finished_in_stage(stage)
-            .filter(|(cluster, ..)| runs::is_changed(cluster));
+            .filter(|(cluster, ..)| runs::is_changed_by_run(cluster));
         changed.map(|(.., since)| since).min()
     }
 }

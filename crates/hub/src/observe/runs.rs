@@ -147,7 +147,7 @@ fn approval_requested_at(reported: &UpdateRunStatus) -> Option<jiff::Timestamp> 
 /// Whether a user or a revert has ended a run, and its rollback has not failed.
 fn is_aborted(reported: &UpdateRunStatus) -> bool {
     let back = find(&reported.conditions, RunCondition::RolledBack);
-    windlass_status::runs::note(reported, condition_types::ABORTED).is_some()
+    windlass_status::runs::find_custom_condition(reported, condition_types::ABORTED).is_some()
         && back.is_none_or(|it| it.reason != RunReason::UpdateRunRollbackFailed.as_str())
 }
 

@@ -9,7 +9,7 @@ use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::selection::error::SelectError;
-use windlass_status::omissions::omitted;
+use windlass_status::omissions::omitted_entries;
 
 /// The objects that the status lists. If that list was truncated, this awaits `stored`, the objects of the latest
 /// snapshot, and adds those that are missing.
@@ -20,7 +20,7 @@ pub(crate) async fn previously_selected_objects<'a>(
 ) -> Result<Cow<'a, [ResourceIdentifier]>, SelectError> {
     let listed = selected_before(placement);
     let status = placement.status.as_ref();
-    if status.is_none_or(|it| omitted(it, extension).resources == 0) {
+    if status.is_none_or(|it| omitted_entries(it, extension).resources == 0) {
         return Ok(Cow::Borrowed(listed));
     }
     let stored = stored.await.map_err(|error| SelectError::Api {

@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
 use windlass_api::registry::keys;
-use windlass_status::managed_fields::{is_tool, lookup, unite};
+use windlass_status::managed_fields::{is_user_tool, lookup, unite};
 
 use crate::rules::marks::{
     FIELD_MANAGER, annotation, as_json, is_subresource, is_unsent_annotation,
@@ -66,7 +66,7 @@ pub fn last_applied_by_tools(live: &DynamicObject) -> Option<Value> {
     let fields = |of_tools: bool| {
         owned_fields(live, |entry| {
             let is_apply = entry.operation.as_deref() == Some("Apply") && !is_subresource(entry);
-            (is_apply && entry.manager.as_deref().is_some_and(is_tool)) == of_tools
+            (is_apply && entry.manager.as_deref().is_some_and(is_user_tool)) == of_tools
         })
     };
     let applied = fields(true);

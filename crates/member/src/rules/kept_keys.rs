@@ -21,7 +21,7 @@ use windlass_render::fields::annotate;
 use windlass_render::manifest::Manifest;
 use windlass_render::pointer;
 use windlass_render::replicas::copy;
-use windlass_status::managed_fields::is_tool;
+use windlass_status::managed_fields::is_user_tool;
 
 use crate::rules::marks::{FIELD_MANAGER, annotation, has_hash_of, is_outdated, is_subresource};
 use crate::rules::ownership::owned_fields;
@@ -56,7 +56,7 @@ pub(crate) fn pointers_to_keep(
     let fields = |of_controllers: bool| {
         Value::from(owned_fields(live, |entry| {
             let manager = entry.manager.as_deref().unwrap_or_default();
-            let is_controller = manager != FIELD_MANAGER && !is_tool(manager);
+            let is_controller = manager != FIELD_MANAGER && !is_user_tool(manager);
             !is_subresource(entry) && is_controller == of_controllers
         }))
     };

@@ -27,7 +27,7 @@ use windlass_gates::{Class, SETTLE_TIME};
 use windlass_rollout::run::{Init, is_initialized};
 use windlass_status::duration;
 use windlass_status::ready::Readiness;
-use windlass_status::runs::{clusters, clusters_in, find, index_used, is_going_back};
+use windlass_status::runs::{clusters, clusters_in, find, has_started_rollback, index_used};
 
 use self::progress::AutoRunProgress;
 use super::cluster::{ClusterPlans, VersionOrigin};
@@ -244,7 +244,7 @@ impl AutoRunPlanner<'_> {
             is_stuck(run) || wanted::run_disposition(self.context, run) == RunDisposition::Replaced
         };
         match (active, next) {
-            (Some(run), _) if is_going_back(run) && (is_held || !is_new || !yields(run)) => {
+            (Some(run), _) if has_started_rollback(run) && (is_held || !is_new || !yields(run)) => {
                 let message = format!("Update run {} takes its clusters back", run.name_any());
                 GateNote::new(GateReason::RunInProgress, &message)
             }

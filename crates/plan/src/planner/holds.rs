@@ -6,7 +6,7 @@ use jiff::SignedDuration;
 use windlass_api::binding::BindingState;
 use windlass_api::decisions::SkippableGate;
 use windlass_gates::SETTLE_TIME;
-use windlass_status::decisions::reported_pause;
+use windlass_status::decisions::paused_condition;
 
 use super::cluster::ClusterPlans;
 use super::context::PlanContext;
@@ -55,7 +55,7 @@ const LAG_RETRY: SignedDuration = SignedDuration::from_millis(200);
 /// Whether a user has just resumed a rolling update, and the hub may not have stored the fix that came before that.
 fn is_resuming(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
     let (picture, decided) = (context.picture, &context.gates.decided);
-    let has_ended = !decided.is_paused() && reported_pause(&picture.placement).is_some();
+    let has_ended = !decided.is_paused() && paused_condition(&picture.placement).is_some();
     if !has_ended
         || picture.is_external()
         || picture.unselected.is_some()

@@ -21,7 +21,7 @@ use windlass_api::run::{ApprovalRequestSpec, UpdateRunStatus};
 use windlass_api::scoped::{ApprovalRequest, Scope, UpdateRun};
 use windlass_rollout::run::{self, Ask, Init, RunPlan, holder, is_initialized, is_over, refuse};
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
-use windlass_status::runs::{clusters_in, note};
+use windlass_status::runs::{clusters_in, find_custom_condition};
 
 use self::facts::needs_user_action;
 pub use self::facts::{
@@ -358,7 +358,7 @@ pub fn request(run: &UpdateRun, ask: &Ask) -> ApprovalRequest {
     let changes = run
         .status
         .as_ref()
-        .and_then(|status| note(status, condition_types::CHANGES));
+        .and_then(|status| find_custom_condition(status, condition_types::CHANGES));
     request.metadata.annotations =
         changes.map(|it| [(keys::CHANGES.to_owned(), it.message.clone())].into());
     let scope = Scope::of(run);

@@ -18,7 +18,7 @@ use windlass_api::class::OnNewVersion;
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
-use windlass_status::runs::{clusters, is_changed, is_going_back};
+use windlass_status::runs::{clusters, has_started_rollback, is_changed_by_run};
 
 use super::context::PlanContext;
 use super::gates::auto_run_record::{AutoRunIntent, RecordedVersion, is_automatic, is_catch_up};
@@ -65,22 +65,24 @@ fn is_overtaken(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         && is_latest(context, context.auto_runs.last_succeeded_version())
         && AutoRunIntent::of(run)
             .is_some_and(|it| it.catch_up.is_none() && !context.is_latest(&it.version))
-        && !clusters(run).any(is_changed)
+        && !clusters(run).any(is_changed_by_run)
 }
 
 pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> RunDisposition {
     let (picture, settings) = (context.picture, context.gates.auto_run_settings());
     let is_ours = is_automatic(run) || run.annotations().contains_key(keys::RETRY_OF);
     let Some(settings) = settings
-        .filter(|_| is_ours && !is_going_back(run) && run.spec.state == Some(RunState::Run))
+        .filter(|_| is_ours && !has_started_rollback(run) && run.spec.state == Some(RunState::Run))
     else {
         return RunDisposition::Finishes;
     };
     if is_catch_up(run) && !context.gates.allows_change(RolloutChange::NewTarget) {
         return RunDisposition::Finishes;
     }
-    let is_replaceable =
-        || !clusters(run).any(is_changed) || settings.on_new_version == Some(OnNewVersion::Replace);
+    let is_replaceable = || {
+        !clusters(run).any(is_changed_by_run)
+            || settings.on_new_version == Some(OnNewVersion::Replace)
+    };
     // A change that waits for its snapshot is a new version in a moment. A window must not open for the old one.
     let is_changing = picture.snapshot_waits && picture.refused.is_none()
         || picture.overrides.has_pending_snapshot();

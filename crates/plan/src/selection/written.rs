@@ -18,7 +18,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::DynamicObject;
 use serde_json::{Map, Value};
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
-use windlass_status::managed_fields::{Fields, is_tool, lookup, unite, without};
+use windlass_status::managed_fields::{Fields, is_user_tool, lookup, unite, without};
 
 /// Field managers of Kubernetes' own controllers. Some distributions run them in one program.
 const CONTROLLERS: [&str; 6] = [
@@ -107,7 +107,7 @@ impl Written {
             if manager == OPENSHIFT {
                 unite(&mut written.by_others, fields);
             }
-            if is_tool(manager) {
+            if is_user_tool(manager) {
                 unite(&mut written.by_tools, fields);
             }
             if EDITORS.contains(&manager) {

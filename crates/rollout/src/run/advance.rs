@@ -9,7 +9,7 @@ use windlass_api::registry::{condition_types, reasons};
 use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::{names, text};
-use windlass_status::runs::{clusters_in, index_used, note};
+use windlass_status::runs::{clusters_in, find_custom_condition, index_used};
 
 use super::gates::Wait;
 use super::pass::{NAMED, RunReconcile, RunVerdict};
@@ -130,7 +130,7 @@ fn reconcile_run(
         return record_run_end(stamp, status, Err(why.to_owned()));
     }
     if let Some(abort) = &input.abort
-        && note(status, condition_types::ABORTED).is_none()
+        && find_custom_condition(status, condition_types::ABORTED).is_none()
     {
         stamp.set_custom_condition(
             status,
@@ -139,7 +139,8 @@ fn reconcile_run(
             &abort.message,
         );
     }
-    let aborted = note(status, condition_types::ABORTED).map(|it| it.message.clone());
+    let aborted =
+        find_custom_condition(status, condition_types::ABORTED).map(|it| it.message.clone());
     let state = view.run.spec.state.unwrap_or_default();
     if state == RunState::Initialize && aborted.is_none() {
         return;
@@ -170,7 +171,7 @@ fn reconcile_run(
         total: clusters_in(status).count(),
         // A user can stop the rollback after a revert, but an abort is the later decision about a stopped run.
         may_begin: state == RunState::Run
-            || note(status, condition_types::ABORTED)
+            || find_custom_condition(status, condition_types::ABORTED)
                 .is_some_and(|it| it.reason == reasons::ABORTED_BY_USER),
         skips_tasks: Some(view)
             .filter(|_| input.is_rollback)

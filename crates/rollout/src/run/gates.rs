@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 
-use windlass_status::runs::is_changed;
+use windlass_status::runs::is_changed_by_run;
 
 use super::stamp;
 
@@ -125,7 +125,7 @@ fn stages_to_measure<'a>(
 ) -> Vec<&'a StageStatus> {
     let mut stages: Vec<&StageStatus> = earlier.iter().chain([current]).collect();
     let is_written =
-        |cluster: &ClusterStatus| is_changed(cluster) && !is_binding_write_pending(cluster);
+        |cluster: &ClusterStatus| is_changed_by_run(cluster) && !is_binding_write_pending(cluster);
     let has_changed = |stage: &&StageStatus| stage.clusters.iter().any(is_written);
     let first = stages.iter().rposition(has_changed).unwrap_or(0);
     stages.drain(..first);
@@ -160,7 +160,7 @@ pub fn available_since(stage: &StageStatus) -> Option<Timestamp> {
 #[doc(hidden)]
 #[must_use]
 pub fn first_change_available_at(stage: &StageStatus) -> Option<Timestamp> {
-    let changed = stage.clusters.iter().filter(|it| is_changed(it));
+    let changed = stage.clusters.iter().filter(|it| is_changed_by_run(it));
     let done = changed.filter(|it| stamp::is(&it.conditions, RunCondition::Succeeded));
     done.filter_map(|it| stamp::transition_time(&it.conditions, RunCondition::Succeeded))
         .min()

@@ -5,7 +5,7 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig, StageStatus};
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
-use windlass_status::runs::is_changed;
+use windlass_status::runs::is_changed_by_run;
 
 use super::gates::Wait;
 use super::pass::{NAMED, RunReconcile, RunVerdict};
@@ -93,7 +93,7 @@ pub(super) fn skip_needless_tasks(pass: &RunReconcile<'_>, stages: &mut [StageSt
         return;
     }
     let stays = |cluster: &ClusterStatus| {
-        !is_changed(cluster)
+        !is_changed_by_run(cluster)
             && (!walk::is_unfinished(cluster)
                 || pass.clusters.get(&cluster.cluster_name).is_unchanged)
     };

@@ -7,7 +7,7 @@ use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::{StageConfig, StageStatus, TaskStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::ApprovalRequest;
 use windlass_status::duration;
-use windlass_status::runs::note;
+use windlass_status::runs::find_custom_condition;
 
 use super::stamp::{self, ConditionStamp};
 use super::view::{Ask, RunPlan, RunView};
@@ -20,7 +20,7 @@ pub fn reason_to_skip_all(
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
 ) -> Option<String> {
-    if let Some(known) = note(status, condition_types::TASKS_SKIPPED) {
+    if let Some(known) = find_custom_condition(status, condition_types::TASKS_SKIPPED) {
         return Some(known.message.clone());
     }
     view.run.metadata.annotations.as_ref()?.get(keys::NOW)?;

@@ -8,29 +8,32 @@ use super::Reason;
 
 /// A field of the wrong type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Malformed {
+pub(crate) struct FieldTypeError {
     field: &'static str,
     wanted: &'static str,
 }
 
-impl Malformed {
+impl FieldTypeError {
     pub(super) const fn new(field: &'static str, wanted: &'static str) -> Self {
         Self { field, wanted }
     }
 }
 
-impl fmt::Display for Malformed {
+impl fmt::Display for FieldTypeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} is not {}", self.field, self.wanted)
     }
 }
 
 /// A field two levels deep. It counts as missing if its parent is `null`, but not if it is `null` itself.
-fn nested<'a>(object: &'a Value, path: [&'static str; 2]) -> Result<Option<&'a Value>, Malformed> {
+fn nested_field<'a>(
+    object: &'a Value,
+    path: [&'static str; 2],
+) -> Result<Option<&'a Value>, FieldTypeError> {
     match object.get(path[0]) {
         None | Some(Value::Null) => Ok(None),
         Some(Value::Object(parent)) => Ok(parent.get(path[1])),
-        Some(_) => Err(Malformed::new(path[0], "an object")),
+        Some(_) => Err(FieldTypeError::new(path[0], "an object")),
     }
 }
 
@@ -38,9 +41,13 @@ fn nested<'a>(object: &'a Value, path: [&'static str; 2]) -> Result<Option<&'a V
 pub(super) fn nested_text<'a>(
     object: &'a Value,
     path: [&'static str; 2],
-) -> Result<Option<&'a str>, Malformed> {
-    nested(object, path)?
-        .map(|value| value.as_str().ok_or(Malformed::new(path[1], "a string")))
+) -> Result<Option<&'a str>, FieldTypeError> {
+    nested_field(object, path)?
+        .map(|value| {
+            value
+                .as_str()
+                .ok_or(FieldTypeError::new(path[1], "a string"))
+        })
         .transpose()
 }
 
@@ -48,12 +55,12 @@ pub(super) fn nested_text<'a>(
 pub(super) fn nested_integer(
     object: &Value,
     path: [&'static str; 2],
-) -> Result<Option<i64>, Malformed> {
-    nested(object, path)?
+) -> Result<Option<i64>, FieldTypeError> {
+    nested_field(object, path)?
         .map(|value| {
             value
                 .as_i64()
-                .ok_or(Malformed::new(path[1], "a whole number"))
+                .ok_or(FieldTypeError::new(path[1], "a whole number"))
         })
         .transpose()
 }
@@ -62,21 +69,21 @@ pub(super) fn nested_integer(
 pub(super) fn nested_list<'a>(
     object: &'a Value,
     path: [&'static str; 2],
-) -> Result<&'a [Value], Malformed> {
-    match nested(object, path)? {
+) -> Result<&'a [Value], FieldTypeError> {
+    match nested_field(object, path)? {
         None => Ok(&[]),
         Some(Value::Array(list)) => Ok(list),
-        Some(_) => Err(Malformed::new(path[1], "a list")),
+        Some(_) => Err(FieldTypeError::new(path[1], "a list")),
     }
 }
 
 /// A text at a JSON pointer; any other type counts as missing.
-pub(crate) fn text<'a>(object: &'a Value, pointer: &str) -> Option<&'a str> {
+pub(crate) fn text_at<'a>(object: &'a Value, pointer: &str) -> Option<&'a str> {
     object.pointer(pointer).and_then(Value::as_str)
 }
 
 /// A whole number at a JSON pointer; any other type counts as missing.
-pub(crate) fn integer(object: &Value, pointer: &str) -> Option<i64> {
+pub(crate) fn integer_at(object: &Value, pointer: &str) -> Option<i64> {
     object.pointer(pointer).and_then(Value::as_i64)
 }
 
@@ -90,16 +97,16 @@ pub(crate) struct Condition<'a> {
 }
 
 impl<'a> Condition<'a> {
-    fn of(value: &'a Value) -> Result<Self, Malformed> {
+    fn of(value: &'a Value) -> Result<Self, FieldTypeError> {
         let entry = match value {
             Value::Null => return Ok(Self::default()),
             Value::Object(entry) => entry,
-            _ => return Err(Malformed::new("a condition", "an object")),
+            _ => return Err(FieldTypeError::new("a condition", "an object")),
         };
         let word = |key: &'static str| match entry.get(key) {
             None | Some(Value::Null) => Ok(""),
             Some(Value::String(word)) => Ok(word.as_str()),
-            Some(_) => Err(Malformed::new(key, "a string (in a condition)")),
+            Some(_) => Err(FieldTypeError::new(key, "a string (in a condition)")),
         };
         Ok(Self {
             kind: word("type")?,
@@ -110,7 +117,7 @@ impl<'a> Condition<'a> {
     }
 
     /// The condition's reason, as the reason of a verdict.
-    pub(crate) fn reported(&self) -> Reason {
+    pub(crate) fn verdict_reason(&self) -> Reason {
         Reason::Reported(self.reason.to_owned())
     }
 }
@@ -121,16 +128,16 @@ pub(crate) struct Conditions<'a>(Vec<Condition<'a>>);
 
 impl<'a> Conditions<'a> {
     /// Reads the conditions. `null` counts as missing here, for the list and for `status`.
-    pub(crate) fn of(object: &'a Value) -> Result<Self, Malformed> {
+    pub(crate) fn of(object: &'a Value) -> Result<Self, FieldTypeError> {
         let status = match object.get("status") {
             None | Some(Value::Null) => return Ok(Self::default()),
             Some(Value::Object(status)) => status,
-            Some(_) => return Err(Malformed::new("status", "an object")),
+            Some(_) => return Err(FieldTypeError::new("status", "an object")),
         };
         match status.get("conditions") {
             None | Some(Value::Null) => Ok(Self::default()),
             Some(Value::Array(list)) => list.iter().map(Condition::of).collect(),
-            Some(_) => Err(Malformed::new("conditions", "a list")),
+            Some(_) => Err(FieldTypeError::new("conditions", "a list")),
         }
     }
 

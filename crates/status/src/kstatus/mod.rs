@@ -38,8 +38,8 @@ use serde_json::Value;
 
 pub use reason::Reason;
 
-pub(crate) use field::{Conditions, integer, text};
-use field::{Malformed, nested_integer, nested_text};
+pub(crate) use field::{Conditions, integer_at, text_at};
+use field::{FieldTypeError, nested_integer, nested_text};
 
 /// The status of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -116,7 +116,7 @@ impl Verdict {
 /// `object` is the complete object from the API server, with its apiVersion and kind.
 #[must_use]
 pub fn compute(object: &Value, now: Timestamp) -> Verdict {
-    decide(object, now).unwrap_or_else(|malformed| {
+    compute_verdict(object, now).unwrap_or_else(|malformed| {
         Verdict::new(
             Status::Unknown,
             None,
@@ -125,9 +125,9 @@ pub fn compute(object: &Value, now: Timestamp) -> Verdict {
     })
 }
 
-fn decide(object: &Value, now: Timestamp) -> Result<Verdict, Malformed> {
+fn compute_verdict(object: &Value, now: Timestamp) -> Result<Verdict, FieldTypeError> {
     if !object.is_object() {
-        return Err(Malformed::new("the object", "an object"));
+        return Err(FieldTypeError::new("the object", "an object"));
     }
     let deleted = nested_text(object, ["metadata", "deletionTimestamp"])?;
     if deleted.is_some_and(|time| !time.is_empty()) {
@@ -137,23 +137,23 @@ fn decide(object: &Value, now: Timestamp) -> Result<Verdict, Malformed> {
             "it is being deleted",
         ));
     }
-    if let Some(verdict) = unobserved(object)? {
+    if let Some(verdict) = unobserved_generation_verdict(object)? {
         return Ok(verdict);
     }
     let conditions = Conditions::of(object)?;
-    if let Some(verdict) = abnormal(&conditions) {
+    if let Some(verdict) = reconciling_or_stalled_verdict(&conditions) {
         return Ok(verdict);
     }
-    if let Some(verdict) = kinds::judge(object, &conditions, now) {
+    if let Some(verdict) = kinds::kind_specific_verdict(object, &conditions, now) {
         return verdict;
     }
-    Ok(ready(&conditions)
+    Ok(ready_condition_verdict(&conditions)
         .unwrap_or_else(|| Verdict::current("no condition reports that it is not ready")))
 }
 
 /// InProgress if the controller has not observed the latest generation. The observed generation is read only if there
 /// is a generation.
-fn unobserved(object: &Value) -> Result<Option<Verdict>, Malformed> {
+fn unobserved_generation_verdict(object: &Value) -> Result<Option<Verdict>, FieldTypeError> {
     let Some(generation) = nested_integer(object, ["metadata", "generation"])? else {
         return Ok(None);
     };
@@ -171,29 +171,32 @@ fn unobserved(object: &Value) -> Result<Option<Verdict>, Malformed> {
 }
 
 /// The verdict of the first condition that is Reconciling=True or Stalled=True.
-fn abnormal(conditions: &Conditions<'_>) -> Option<Verdict> {
+fn reconciling_or_stalled_verdict(conditions: &Conditions<'_>) -> Option<Verdict> {
     conditions
         .iter()
         .filter(|condition| condition.status == "True")
         .find_map(|condition| match condition.kind {
             "Reconciling" => Some(Verdict::in_progress(
-                condition.reported(),
+                condition.verdict_reason(),
                 condition.message,
             )),
-            "Stalled" => Some(Verdict::failed(condition.reported(), condition.message)),
+            "Stalled" => Some(Verdict::failed(
+                condition.verdict_reason(),
+                condition.message,
+            )),
             _ => None,
         })
 }
 
 /// The verdict of the first Ready condition that is True, False or Unknown.
-fn ready(conditions: &Conditions<'_>) -> Option<Verdict> {
+fn ready_condition_verdict(conditions: &Conditions<'_>) -> Option<Verdict> {
     conditions
         .iter()
         .filter(|condition| condition.kind == "Ready")
         .find_map(|condition| match condition.status {
             "True" => Some(Verdict::current("it reports that it is ready")),
             "False" | "Unknown" => Some(Verdict::in_progress(
-                condition.reported(),
+                condition.verdict_reason(),
                 condition.message,
             )),
             _ => None,
@@ -203,8 +206,8 @@ fn ready(conditions: &Conditions<'_>) -> Option<Verdict> {
 /// Group and kind of an object, as the library reads them. An apiVersion with two or more slashes counts as missing,
 /// and then the kind is ignored, too. Values that are not strings are also ignored.
 pub(crate) fn group_kind(object: &Value) -> (&str, &str) {
-    let version = text(object, "/apiVersion").unwrap_or_default();
-    let kind = text(object, "/kind").unwrap_or_default();
+    let version = text_at(object, "/apiVersion").unwrap_or_default();
+    let kind = text_at(object, "/kind").unwrap_or_default();
     match version.split_once('/') {
         None => ("", kind),
         Some((_, rest)) if rest.contains('/') => ("", ""),
@@ -213,7 +216,7 @@ pub(crate) fn group_kind(object: &Value) -> (&str, &str) {
 }
 
 /// The key in the library's table of kinds: `group/kind`, or only the kind in the core group.
-fn key(object: &Value) -> Cow<'_, str> {
+fn group_kind_key(object: &Value) -> Cow<'_, str> {
     match group_kind(object) {
         ("", kind) => Cow::Borrowed(kind),
         (group, kind) => Cow::Owned(format!("{group}/{kind}")),

@@ -12,7 +12,7 @@ use windlass_api::run::{
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_api::{Condition, ObjectKey, Time};
 use windlass_rollout::run::measured_stages;
-use windlass_status::runs::note;
+use windlass_status::runs::find_custom_condition;
 use windlass_status::{conditions, duration};
 
 use super::check::Check;
@@ -304,8 +304,9 @@ pub fn of(run: &UpdateRun) -> View {
         stages,
         joined_clusters: status.joined_clusters.clone().unwrap_or_default(),
         rollback: of_stages(&status.rollback_status, Direction::Back),
-        changes: note(status, condition_types::CHANGES).map(|it| it.message.clone()),
-        newer_version: note(status, condition_types::NEWER_VERSION)
+        changes: find_custom_condition(status, condition_types::CHANGES)
+            .map(|it| it.message.clone()),
+        newer_version: find_custom_condition(status, condition_types::NEWER_VERSION)
             .filter(|_| !has_ended(status))
             .map(|it| it.message.clone()),
         decisions: decisions(run, status),
@@ -323,7 +324,8 @@ fn decisions(run: &UpdateRun, status: &UpdateRunStatus) -> Vec<String> {
             user(gate.skipped_by_annotation())?
         ))
     });
-    let now = note(status, condition_types::TASKS_SKIPPED).map(|it| it.message.clone());
+    let now =
+        find_custom_condition(status, condition_types::TASKS_SKIPPED).map(|it| it.message.clone());
     let all = [requested.map(|by| format!("Requested{by}")), now]
         .into_iter()
         .chain(skips);
@@ -375,7 +377,7 @@ fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a
                 Some((back, _)) if back.reason == RunReason::UpdateRunRollbackFailed.as_str() => {
                     (Phase::RollbackFailed, Some(back))
                 }
-                _ if note(status, condition_types::ABORTED).is_some() => {
+                _ if find_custom_condition(status, condition_types::ABORTED).is_some() => {
                     (Phase::Aborted, Some(condition))
                 }
                 Some((back, Status::True)) => (Phase::RolledBack, Some(back)),

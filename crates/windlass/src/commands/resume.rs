@@ -4,7 +4,7 @@ use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions};
-use windlass_status::decisions::reported_pause;
+use windlass_status::decisions::paused_condition;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::table::line;
 
@@ -20,7 +20,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
     let (hub, placement) = args.of.read("windlass-resume").await?;
     let key = ObjectKey::of(&placement);
     // If a tool has just replaced the placement, only its status shows the pause.
-    if !decisions::is_paused(&placement) && reported_pause(&placement).is_none() {
+    if !decisions::is_paused(&placement) && paused_condition(&placement).is_none() {
         print_line(&format!("placement {key} is not paused"));
         return Ok(());
     }

@@ -20,7 +20,7 @@ use windlass_render::data::DataRetention;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
-use windlass_status::omissions::omitted;
+use windlass_status::omissions::omitted_entries;
 
 use super::{DropTrigger, HubReferenceLookup, is_same_object};
 use crate::caches::addons::addon_placement_name;
@@ -277,7 +277,7 @@ fn may_have_envelopes(world: &World, placement: &Placement) -> bool {
     let mut selected = selected_before(placement).iter();
     selected.any(|object| object.group.as_deref() == Some(PLACEMENT_GROUP))
         || placement.status.as_ref().is_some_and(|status| {
-            omitted(status, &world.placements.extension_of(placement)).resources > 0
+            omitted_entries(status, &world.placements.extension_of(placement)).resources > 0
         })
 }
 

@@ -395,7 +395,7 @@ fn is_withdrawn(run: &UpdateRun) -> bool {
     let aborted = run
         .status
         .as_ref()
-        .and_then(|it| runs::note(it, condition_types::ABORTED));
+        .and_then(|it| runs::find_custom_condition(it, condition_types::ABORTED));
     aborted.is_some_and(|it| it.reason == reasons::VERSION_WITHDRAWN)
 }
 

@@ -12,7 +12,7 @@ use windlass_api::moves::MoveReason;
 use windlass_api::names::master_snapshot;
 use windlass_api::scoped::UpdateRun;
 use windlass_status::assignment::Assignment;
-use windlass_status::runs::{clusters, find, has_succeeded, index_used, is, is_going_back};
+use windlass_status::runs::{clusters, find, has_started_rollback, has_succeeded, index_used, is};
 
 use crate::planner::context::PlanContext;
 use crate::planner::stand_in::{has_version_of_source, translate_version};
@@ -117,7 +117,7 @@ pub(super) fn has_failed(
         let conditions = run.status.as_ref().map_or(&None, |it| &it.conditions);
         let result = find(conditions, RunCondition::Succeeded);
         // A run that another one has taken over says nothing against its version.
-        is_going_back(run)
+        has_started_rollback(run)
             || result.is_some_and(|it| it.status == Status::False.as_str())
                 && !is(conditions, RunCondition::Superseded)
     };

@@ -185,8 +185,8 @@ impl<'a> GatedRun<'a> {
             {
                 let has_stand_in = stages.has_substitute_stage(check, at);
                 // A version that has changed a cluster must not succeed unmeasured because that cluster has left.
-                let is_needed =
-                    !check.stages().is_empty() || stage.clusters.iter().any(runs::is_changed);
+                let is_needed = !check.stages().is_empty()
+                    || stage.clusters.iter().any(runs::is_changed_by_run);
                 *gates.checked.entry(name.clone()).or_default() |= is_needed && !has_stand_in;
                 if effect == StageEffect::Gone && has_stand_in {
                     continue;
@@ -358,7 +358,10 @@ impl<'a> GatedRun<'a> {
             if !runs::is(&stage.conditions, RunCondition::Succeeded)
                 && checks.any(|check| self.wait_for_check(&stage.stage_name, check, all).is_some())
             {
-                let changed = stage.clusters.iter().filter(|it| runs::is_changed(it));
+                let changed = stage
+                    .clusters
+                    .iter()
+                    .filter(|it| runs::is_changed_by_run(it));
                 names.extend(changed.map(|it| &*it.cluster_name));
             }
         }

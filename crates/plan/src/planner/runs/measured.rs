@@ -13,7 +13,7 @@ use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun};
 use windlass_gates::check::Check;
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs::{find, index_used, is, is_changed};
+use windlass_status::runs::{find, index_used, is, is_changed_by_run};
 
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::runs::{has_verdict, metric_check_name};
@@ -94,9 +94,9 @@ impl<'a> MeasuredStages<'a> {
                 has_version || serving.contains_key(name) && !is(list, RunCondition::Succeeded);
             if !is_there || has_failed || is(list, RunCondition::Skipped) {
                 StageEffect::Gone
-            } else if is_changed(entry) && has_version {
+            } else if is_changed_by_run(entry) && has_version {
                 StageEffect::Changed
-            } else if is_changed(entry) {
+            } else if is_changed_by_run(entry) {
                 StageEffect::WillChange
             } else if is(list, RunCondition::Started) || (placed.is_unchanged)(name) {
                 StageEffect::Unchanged

@@ -12,7 +12,7 @@ use windlass_render::Cluster;
 use windlass_rollout::run::ConditionStamp;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions;
-use windlass_status::runs::{clusters_in, index_used, note, stages, tasks};
+use windlass_status::runs::{clusters_in, find_custom_condition, index_used, stages, tasks};
 
 use crate::images::{self, Images};
 use crate::overrides::resolved::Resolved;
@@ -132,7 +132,9 @@ pub(super) fn report_newer_version(
     run: &UpdateRun,
     status: &mut UpdateRunStatus,
 ) {
-    if note(status, condition_types::CHANGES).is_none() || !context.is_latest_known() {
+    if find_custom_condition(status, condition_types::CHANGES).is_none()
+        || !context.is_latest_known()
+    {
         return;
     }
     let (picture, latest) = (context.picture, context.latest);
