@@ -14,7 +14,7 @@ use windlass_status::conditions::find;
 use windlass_status::duration;
 
 use crate::object::Summary;
-use crate::placement::{reason, state};
+use crate::placement::{reason_cell, state_cell};
 use crate::table::{cells, line, table};
 use crate::timeouts::{Ends, Running};
 
@@ -24,7 +24,11 @@ use crate::timeouts::{Ends, Running};
 /// The Addon can't be serialized.
 pub fn summary(addon: &Addon, now: Timestamp) -> serde_json::Result<Summary> {
     let deadline = clock(addon).and_then(|clock| clock.ends.deadline());
-    Ok(Summary::with(&serde_json::to_value(addon)?, deadline, now))
+    Ok(Summary::with_deadline(
+        &serde_json::to_value(addon)?,
+        deadline,
+        now,
+    ))
 }
 
 /// The Addon's processing clock, if it is running.
@@ -58,7 +62,7 @@ pub fn text(addon: &Addon, now: Timestamp) -> serde_json::Result<String> {
 /// What the hub has rendered and left out, for the end of [`text`].
 #[doc(hidden)]
 #[must_use]
-pub fn details(addon: &ExtendedAddon, clusters: &[MemberCluster]) -> String {
+pub fn format_render_details(addon: &ExtendedAddon, clusters: &[MemberCluster]) -> String {
     let mut parts = Vec::new();
     let skipped = addon
         .status
@@ -143,7 +147,7 @@ pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
         "MESSAGE",
     ])];
     for addon in addons {
-        let [waiting, times_out] = summary(addon, now)?.cells(now);
+        let [waiting, times_out] = summary(addon, now)?.clock_cells(now);
         let status = addon.status.as_ref();
         let conditions = status.and_then(|status| status.conditions.as_deref());
         let ready = conditions.and_then(|list| find(list, condition_types::READY));
@@ -153,8 +157,8 @@ pub fn texts(addons: &[Addon], now: Timestamp) -> serde_json::Result<String> {
             &addon.name_any(),
             &line(&addon.spec.chart.name),
             &line(version.unwrap_or("-")),
-            &state(ready),
-            reason(ready),
+            &state_cell(ready),
+            reason_cell(ready),
             &waiting,
             &times_out,
             &problem.map_or_else(String::new, |ready| line(&ready.message)),

@@ -16,7 +16,7 @@ use windlass_status::decisions::paused_condition;
 
 use crate::run::state::Phase;
 use crate::run::view;
-use crate::table::{cells, line, since, table};
+use crate::table::{age_or_dash, cells, line, table};
 
 /// How many clusters, images or objects a line names, unless the output is wide.
 const NAMED: usize = 3;
@@ -29,13 +29,13 @@ pub struct History {
     #[serde(skip_serializing_if = "Option::is_none")]
     paused: Option<String>,
     /// Oldest first.
-    pub versions: Vec<Version>,
+    pub versions: Vec<HistoryVersion>,
 }
 
 /// One resource snapshot. Its changes are those from the snapshot before it that still exists.
 #[derive(Serialize, Default)]
 #[serde(rename_all = "camelCase")]
-pub struct Version {
+pub struct HistoryVersion {
     index: u64,
     /// Name of the snapshot.
     pub snapshot: String,
@@ -51,12 +51,12 @@ pub struct Version {
     /// The clusters that last reported this version.
     clusters: Vec<String>,
     /// Oldest first. A change of overrides is another run of the same index.
-    runs: Vec<Run>,
+    runs: Vec<HistoryRun>,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Run {
+struct HistoryRun {
     name: String,
     state: Phase,
     since: Option<Time>,
@@ -65,12 +65,12 @@ struct Run {
 }
 
 /// The objects of a version, by their names in messages. Those of envelopes count one by one.
-type Objects = BTreeMap<String, Value>;
+type ObjectsByName = BTreeMap<String, Value>;
 
-fn objects(parts: Vec<Snapshot>) -> Objects {
+fn objects_by_name(parts: Vec<Snapshot>) -> ObjectsByName {
     let selected = parts.into_iter().flat_map(|it| it.spec.selected_resources);
     let opened = windlass_render::open(selected.map(|it| it.0).collect(), &|_| None);
-    let mut objects = Objects::new();
+    let mut objects = ObjectsByName::new();
     for manifest in opened
         .parts
         .into_iter()
@@ -99,8 +99,8 @@ impl History {
                 groups.entry(index).or_default().push(snapshot);
             }
         }
-        let (mut versions, mut first_with) = (Vec::<Version>::new(), BTreeMap::new());
-        let mut before = Objects::new();
+        let (mut versions, mut first_with) = (Vec::<HistoryVersion>::new(), BTreeMap::new());
+        let mut before = ObjectsByName::new();
         for (index, parts) in groups {
             let master = parts
                 .iter()
@@ -108,17 +108,17 @@ impl History {
             let Some((master, hash)) = master else {
                 continue;
             };
-            let mut version = Version {
+            let mut version = HistoryVersion {
                 index,
                 snapshot: master.name_any(),
                 created: master.creation_timestamp(),
                 same_as: Some(*first_with.entry(hash.clone()).or_insert(index))
                     .filter(|it| *it != index),
-                ..Version::default()
+                ..HistoryVersion::default()
             };
-            let now = objects(parts);
-            version.compare(&before, &now);
-            version.locate(bindings, runs);
+            let now = objects_by_name(parts);
+            version.record_changes(&before, &now);
+            version.record_clusters_and_runs(bindings, runs);
             versions.push(version);
             before = now;
         }
@@ -147,7 +147,7 @@ impl History {
         let mut all = format!("{}\n", rows.next().unwrap_or_default());
         for (row, version) in rows.zip(&self.versions) {
             let _ = writeln!(all, "{row}");
-            for detail in version.details(most, now) {
+            for detail in version.detail_lines(most, now) {
                 let _ = writeln!(all, "  {}", line(&detail));
             }
         }
@@ -158,8 +158,8 @@ impl History {
     }
 }
 
-impl Version {
-    fn compare(&mut self, before: &Objects, now: &Objects) {
+impl HistoryVersion {
+    fn record_changes(&mut self, before: &ObjectsByName, now: &ObjectsByName) {
         self.images = images::images_in_objects(now.values());
         self.changed_images =
             images::image_changes(&images::images_in_objects(before.values()), &self.images);
@@ -178,7 +178,7 @@ impl Version {
         );
     }
 
-    fn locate(&mut self, bindings: &[Binding], runs: &[UpdateRun]) {
+    fn record_clusters_and_runs(&mut self, bindings: &[Binding], runs: &[UpdateRun]) {
         let reports_it = |binding: &&Binding| {
             let status = binding.status.as_ref();
             status.and_then(|it| it.observed_resource_snapshot_name.as_ref())
@@ -195,12 +195,18 @@ impl Version {
             .iter()
             .map(view::of)
             .filter(|it| it.index == Some(self.index.to_string()));
-        self.runs.extend(own.map(|view| Run {
-            notes: view.notes().into_iter().map(str::to_owned).collect(),
-            name: view.run,
-            state: view.state,
-            since: view.since,
-            message: view.message,
+        self.runs.extend(own.map(|view| {
+            HistoryRun {
+                notes: view
+                    .notes_for_approvers()
+                    .into_iter()
+                    .map(str::to_owned)
+                    .collect(),
+                name: view.run,
+                state: view.state,
+                since: view.since,
+                message: view.message,
+            }
         }));
     }
 
@@ -211,14 +217,14 @@ impl Version {
         };
         cells([
             &self.index.to_string(),
-            &since(self.created.as_ref(), now),
+            &age_or_dash(self.created.as_ref(), now),
             &some(&self.clusters),
             self.runs.last().map_or("-", |run| run.state.text()),
             &some(&self.changed_images),
         ])
     }
 
-    fn details(&self, most: usize, now: Timestamp) -> Vec<String> {
+    fn detail_lines(&self, most: usize, now: Timestamp) -> Vec<String> {
         let mut lines = Vec::from_iter(
             self.same_as
                 .map(|index| format!("has the content of index {index}")),
@@ -233,7 +239,7 @@ impl Version {
             );
         }
         for (at, run) in self.runs.iter().enumerate() {
-            let (state, age) = (run.state.text(), since(run.since.as_ref(), now));
+            let (state, age) = (run.state.text(), age_or_dash(run.since.as_ref(), now));
             lines.push(format!(
                 "run {}: {state} {age} ago: {}",
                 run.name, run.message

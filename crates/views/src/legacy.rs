@@ -2,7 +2,7 @@
 //! not passed them, the user may not read them, or the placement no longer names their class.
 
 /// Whether the message of a run or a stage is about a check. The hub names one as `check NAME of stage STAGE`.
-pub fn names_check(message: &str) -> bool {
+pub fn mentions_check(message: &str) -> bool {
     let mut rests = message.split("check ").skip(1);
     rests.any(|rest| {
         let after_name = rest.split_once(' ');

@@ -8,11 +8,17 @@ use windlass_render::manifest::ManifestId;
 /// Formats two versions of an object as YAML, without secret values. A null version gives an empty text.
 pub fn versions(id: &ManifestId, before: &Value, after: &Value) -> [String; 2] {
     [(before, after, "before"), (after, before, "after")]
-        .map(|(value, other, mark)| yaml(id, masked(id, "", value, other, mark)))
+        .map(|(value, other, mark)| yaml(id, mask_secret_values(id, "", value, other, mark)))
 }
 
 /// Masks the secret values of one version, and marks the values that differ from the `other` version.
-fn masked(id: &ManifestId, path: &str, value: &Value, other: &Value, mark: &str) -> Value {
+fn mask_secret_values(
+    id: &ManifestId,
+    path: &str,
+    value: &Value,
+    other: &Value,
+    mark: &str,
+) -> Value {
     // Envelopes and lists can contain whole Secrets.
     let is_inner_secret = !path.is_empty()
         && value["kind"] == "Secret"
@@ -21,10 +27,9 @@ fn masked(id: &ManifestId, path: &str, value: &Value, other: &Value, mark: &str)
     let is_hidden = is_inner_secret || is_secret(&id.group, &id.kind, path);
     match value {
         Value::Array(items) if !is_hidden => {
-            let each = items
-                .iter()
-                .enumerate()
-                .map(|(at, value)| masked(id, &format!("{path}/{at}"), value, &other[at], mark));
+            let each = items.iter().enumerate().map(|(at, value)| {
+                mask_secret_values(id, &format!("{path}/{at}"), value, &other[at], mark)
+            });
             Value::Array(each.collect())
         }
         Value::Object(fields) if !is_inner_secret => {
@@ -32,7 +37,7 @@ fn masked(id: &ManifestId, path: &str, value: &Value, other: &Value, mark: &str)
             let each = fields.map(|(key, value)| {
                 (
                     key.clone(),
-                    masked(id, &format!("{path}/{key}"), value, &other[key], mark),
+                    mask_secret_values(id, &format!("{path}/{key}"), value, &other[key], mark),
                 )
             });
             Value::Object(each.collect_map())

@@ -24,13 +24,13 @@ pub struct Summary {
     health: Health,
     /// The value of `status.state`.
     state: Option<String>,
-    ready: Option<Ready>,
+    ready: Option<ReadyCondition>,
     clock: Option<Running>,
 }
 
 /// The Ready condition. Some controllers omit fields of it.
 #[derive(Debug, Serialize)]
-struct Ready {
+struct ReadyCondition {
     condition: &'static str,
     status: String,
     reason: String,
@@ -38,7 +38,7 @@ struct Ready {
     since: Option<Time>,
 }
 
-impl Ready {
+impl ReadyCondition {
     fn of(object: &Value) -> Option<Self> {
         let conditions = object.pointer("/status/conditions")?.as_array()?;
         let found = conditions.iter().find(|found| found["type"] == "Ready")?;
@@ -48,7 +48,7 @@ impl Ready {
             status: word("status"),
             reason: word("reason"),
             message: word("message"),
-            since: time(found, "/lastTransitionTime").map(Time),
+            since: timestamp_at(found, "/lastTransitionTime").map(Time),
         })
     }
 
@@ -70,17 +70,21 @@ impl Ready {
 impl Summary {
     /// Summarizes the object's status.
     pub fn of(object: &Value, now: Timestamp) -> Self {
-        let deadline = time(object, "/status/processingDeadline");
-        Self::with(object, deadline, now)
+        let deadline = timestamp_at(object, "/status/processingDeadline");
+        Self::with_deadline(object, deadline, now)
     }
 
     /// Like [`Self::of`], but takes the deadline as an argument, because the object's status has none.
-    pub(crate) fn with(object: &Value, deadline: Option<Timestamp>, now: Timestamp) -> Self {
+    pub(crate) fn with_deadline(
+        object: &Value,
+        deadline: Option<Timestamp>,
+        now: Timestamp,
+    ) -> Self {
         let text = |pointer: &str| {
             let found = object.pointer(pointer).and_then(Value::as_str);
             found.filter(|text| !text.is_empty()).map(str::to_owned)
         };
-        let clock = time(object, "/status/processingSince").map(|since| Running {
+        let clock = timestamp_at(object, "/status/processingSince").map(|since| Running {
             since,
             digest: text("/status/processingDigest"),
             ends: deadline.map_or(Ends::Never, Ends::At),
@@ -91,7 +95,7 @@ impl Summary {
             key: ObjectKey::namespaced(text("/metadata/namespace").unwrap_or_default(), name),
             health: health::assess(object, now),
             state: text("/status/state"),
-            ready: Ready::of(object),
+            ready: ReadyCondition::of(object),
             clock,
         }
     }
@@ -107,7 +111,7 @@ impl Summary {
             None => "; it has no condition Ready".to_owned(),
             Some(ready) => format!("; {}", ready.text(now)),
         };
-        let why = self.why();
+        let why = self.not_current_reason();
         let message = ready.map(|ready| line(&ready.message));
         let detail = message.filter(|detail| {
             !detail.is_empty() && why.as_ref().is_none_or(|(_, why)| !why.contains(detail))
@@ -131,7 +135,7 @@ impl Summary {
     }
 
     /// Why the object is not Current, with a label for that line.
-    fn why(&self) -> Option<(&'static str, String)> {
+    fn not_current_reason(&self) -> Option<(&'static str, String)> {
         let what = match self.health.verdict.status {
             Status::Current => return None,
             Status::Failed => "failed",
@@ -141,8 +145,8 @@ impl Summary {
     }
 
     /// The cells of the columns WAITING and TIMES OUT.
-    pub(crate) fn cells(&self, now: Timestamp) -> [String; 2] {
-        timeouts::cells(self.clock.as_ref(), now)
+    pub(crate) fn clock_cells(&self, now: Timestamp) -> [String; 2] {
+        timeouts::clock_cells(self.clock.as_ref(), now)
     }
 
     /// The table heading that matches [`Self::row`].
@@ -153,8 +157,8 @@ impl Summary {
     /// The object's row in a table.
     pub fn row(&self, now: Timestamp) -> Vec<String> {
         let mut cells = vec![self.key.to_string(), self.health.verdict.status.to_string()];
-        cells.extend(self.cells(now));
-        cells.extend(self.why().map(|(_, why)| why));
+        cells.extend(self.clock_cells(now));
+        cells.extend(self.not_current_reason().map(|(_, why)| why));
         cells
     }
 
@@ -170,7 +174,7 @@ impl Summary {
             namespace: Some(self.key.namespace.as_str()).filter(|namespace| !namespace.is_empty()),
             name: &self.key.name,
             health: self.health.verdict.status.as_str(),
-            why: self.why().map(|(_, why)| why),
+            why: self.not_current_reason().map(|(_, why)| why),
             state: self.state.as_deref(),
             ready: self.ready.as_ref(),
             clock: Clock::of(self.clock.as_ref()),
@@ -180,16 +184,16 @@ impl Summary {
 
 fn clock_lines(clock: &Running, now: Timestamp) -> Vec<(&'static str, String)> {
     let ends = match clock.ends {
-        Ends::At(at) => format!("{at}, {}", clock.times_out(now)),
-        Ends::Never | Ends::Paused => clock.times_out(now),
+        Ends::At(at) => format!("{at}, {}", clock.timeout_text(now)),
+        Ends::Never | Ends::Paused => clock.timeout_text(now),
     };
-    let since = format!("{}, {} ago", clock.since, clock.waiting(now));
+    let since = format!("{}, {} ago", clock.since, clock.elapsed_text(now));
     let mut lines = vec![("since", since), ("times out", ends)];
     lines.extend(clock.digest.as_deref().map(|of| ("digest", line(of))));
     lines
 }
 
-fn time(object: &Value, pointer: &str) -> Option<Timestamp> {
+fn timestamp_at(object: &Value, pointer: &str) -> Option<Timestamp> {
     object.pointer(pointer)?.as_str()?.parse().ok()
 }
 
@@ -208,7 +212,7 @@ pub struct View<'a> {
     /// The object's `status.state`; null if it has none.
     state: Option<&'a str>,
     #[serde(flatten)]
-    ready: Option<&'a Ready>,
+    ready: Option<&'a ReadyCondition>,
     #[serde(flatten)]
     clock: Clock<'a>,
 }

@@ -63,18 +63,18 @@ pub fn list_row(placement: &Placement, wide: bool, now: Timestamp) -> Vec<String
     let (state, shown) = headline(placement);
     let mut row = cells([
         &ObjectKey::of(placement).to_string(),
-        index(observed_index(placement)),
-        &available(placement),
+        index_cell(observed_index(placement)),
+        &available_cell(placement),
         &state,
-        reason(shown),
-        &age(shown, now),
+        reason_cell(shown),
+        &age_cell(shown, now),
     ]);
     if wide {
         row.extend(policy_and_strategy(placement));
     }
     let shown = shown.filter(|condition| wide || condition.status != "True");
     let message = shown.map_or("", |condition| &condition.message);
-    let message = Gates::of(placement).appended_to(message);
+    let message = Gates::of(placement).append_blockers_to(message);
     let retained = retained::condition(placement).map(|condition| &*condition.message);
     let parts = retained.into_iter().chain([&*message]);
     let parts = Vec::from_iter(parts.filter(|part| !part.is_empty()));
@@ -148,10 +148,10 @@ pub fn of_clusters_with(
     let mut text = format!(
         "{}: index {}, available on {}, {state} ({}) for {}\n",
         ObjectKey::of(placement),
-        index(observed_index(placement)),
-        available(placement),
-        reason(shown),
-        age(shown, now)
+        index_cell(observed_index(placement)),
+        available_cell(placement),
+        reason_cell(shown),
+        age_cell(shown, now)
     );
     if let Some(retained) = retained::condition(placement) {
         text += &format!("  WARNING: {}\n", line(&retained.message));
@@ -183,8 +183,8 @@ pub fn of_clusters_with(
     head.push("MESSAGE".to_owned());
     let rows = entries
         .into_iter()
-        .map(|entry| row(entry, now, clocks, replicas));
-    text + "\n" + &table::truncated(head, rows, limit)
+        .map(|entry| cluster_row(entry, now, clocks, replicas));
+    text + "\n" + &table::truncated_table(head, rows, limit)
 }
 
 /// The class and the dependencies, and a line for each closed gate and each kind of move. A message is left out if
@@ -192,7 +192,7 @@ pub fn of_clusters_with(
 fn gate_lines(placement: &Placement, shown: &str, now: Timestamp) -> String {
     let gates = Gates::of(placement);
     let closed = gates.closed.iter().chain(&gates.moves).map(|gate| {
-        let (state, age) = (state(Some(gate)), age(Some(gate), now));
+        let (state, age) = (state_cell(Some(gate)), age_cell(Some(gate), now));
         let head = match gate.status == "True" {
             // The condition stays True through the steps of a move, so its age says nothing about the reason.
             true => format!("{state} ({})", gate.reason),
@@ -235,7 +235,7 @@ pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a
         .collect()
 }
 
-fn row(
+fn cluster_row(
     entry: &PerClusterPlacementStatus,
     now: Timestamp,
     clocks: Option<&Clocks>,
@@ -245,17 +245,17 @@ fn row(
     let (cluster, silence) = (entry.cluster_name.as_deref(), mark_of(entry));
     let mut row = cells([
         cluster.unwrap_or("(none found)"),
-        index(entry.observed_resource_index.as_deref()),
+        index_cell(entry.observed_resource_index.as_deref()),
     ]);
     row.extend((!replicas.is_empty()).then(|| replicas.cell(cluster.unwrap_or_default())));
     row.extend(cells([
-        &silence.map_or_else(|| state(shown), |_| UNREACHABLE.to_owned()),
-        reason(silence.or(shown)),
-        &age(silence.or(shown), now),
+        &silence.map_or_else(|| state_cell(shown), |_| UNREACHABLE.to_owned()),
+        reason_cell(silence.or(shown)),
+        &age_cell(silence.or(shown), now),
     ]));
     if let Some(clocks) = clocks {
         let running = cluster.and_then(|cluster| clocks.get(cluster));
-        row.extend(timeouts::cells(running, now));
+        row.extend(timeouts::clock_cells(running, now));
     }
     let shows_message = |shown: &&Condition| {
         shown.status != "True"
@@ -282,7 +282,7 @@ fn row(
     });
     let silence = silence.map(|silence| {
         let since = silence.last_transition_time.0;
-        let last = shown.map(|_| format!("; last report: {}", state(shown)));
+        let last = shown.map(|_| format!("; last report: {}", state_cell(shown)));
         format!("unreachable since {since}{}", last.unwrap_or_default())
     });
     let parts = [silence, message, drifted, left].into_iter().flatten();
@@ -299,13 +299,16 @@ pub fn has_failing_workload(entry: &PerClusterPlacementStatus) -> bool {
 /// The condition that summarizes the state of a cluster.
 pub fn cluster_summary_condition(entry: &PerClusterPlacementStatus) -> Option<&Condition> {
     let conditions = entry.conditions.as_deref().unwrap_or_default();
-    summary_condition(conditions, once(SCHEDULED).chain(chain(Stage::as_str)))
+    summary_condition(
+        conditions,
+        once(SCHEDULED).chain(stage_condition_types(Stage::as_str)),
+    )
 }
 
 /// The state of a placement in a word, and the condition that explains it. While a rollout is unfinished, that is
 /// the hub's summary.
 fn headline(placement: &Placement) -> (String, Option<&Condition>) {
-    let Some((readiness, ready)) = unfinished(placement) else {
+    let Some((readiness, ready)) = not_ready_condition(placement) else {
         let shown = of_placement(placement);
         let is_done = shown.is_some_and(|shown| shown.status == "True")
             && placement.metadata.deletion_timestamp.is_none();
@@ -316,7 +319,7 @@ fn headline(placement: &Placement) -> (String, Option<&Condition>) {
         {
             return (UNREACHABLE.to_owned(), Some(silence));
         }
-        return (state(shown).replace(placement.kind_text(), ""), shown);
+        return (state_cell(shown).replace(placement.kind_text(), ""), shown);
     };
     let word = match readiness.state {
         State::Reconciling if readiness.is_blocked() => "Blocked",
@@ -327,7 +330,7 @@ fn headline(placement: &Placement) -> (String, Option<&Condition>) {
 }
 
 /// The Ready condition if it is False, unless it only repeats a scheduling problem.
-fn unfinished(placement: &Placement) -> Option<(Readiness, &Condition)> {
+fn not_ready_condition(placement: &Placement) -> Option<(Readiness, &Condition)> {
     let readiness = Readiness::reported(placement).filter(|found| found.state != State::Ready)?;
     let conditions = conditions(placement);
     let is_scheduled = is_true(conditions, placement_scheduled(Scope::of(placement)));
@@ -344,7 +347,7 @@ pub fn of_placement(placement: &Placement) -> Option<&Condition> {
         let deleting = find(conditions, placement_deleting(scope));
         return deleting.or_else(|| conditions.iter().rfind(|condition| !is_summary(condition)));
     }
-    let stages = chain(move |stage| stage.placement_type(scope));
+    let stages = stage_condition_types(move |stage| stage.placement_type(scope));
     summary_condition(conditions, once(placement_scheduled(scope)).chain(stages))
 }
 
@@ -368,17 +371,17 @@ fn sorted_entries(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
 }
 
 /// The cell of the column AVAILABLE.
-fn available(placement: &Placement) -> String {
+fn available_cell(placement: &Placement) -> String {
     if placement.metadata.deletion_timestamp.is_some() {
         return "-".to_owned();
     }
-    let (available, selected) = counts(placement);
+    let (available, selected) = count_available_and_selected(placement);
     format!("{available}/{selected}")
 }
 
 /// How many clusters have everything available, and how many are selected. This includes the clusters that a large
 /// status omits.
-fn counts(placement: &Placement) -> (usize, usize) {
+fn count_available_and_selected(placement: &Placement) -> (usize, usize) {
     let selected = selected(placement);
     let holds = |entry: &&&PerClusterPlacementStatus| {
         let mut conditions = entry.conditions.iter().flatten();
@@ -402,7 +405,7 @@ pub fn selected(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
 }
 
 /// The condition types of the stages, in order.
-fn chain(
+fn stage_condition_types(
     name: impl Fn(Stage) -> &'static str + Clone,
 ) -> impl DoubleEndedIterator<Item = &'static str> + Clone {
     Stage::APPLY
@@ -422,7 +425,7 @@ fn summary_condition(
 }
 
 /// The condition's type, followed by its status unless that is True.
-pub(crate) fn state(shown: Option<&Condition>) -> String {
+pub(crate) fn state_cell(shown: Option<&Condition>) -> String {
     match shown {
         None => "Pending".to_owned(),
         Some(condition) if condition.status == "True" => condition.type_.clone(),
@@ -430,17 +433,17 @@ pub(crate) fn state(shown: Option<&Condition>) -> String {
     }
 }
 
-pub(crate) fn reason(shown: Option<&Condition>) -> &str {
+pub(crate) fn reason_cell(shown: Option<&Condition>) -> &str {
     shown.map_or("-", |condition| &condition.reason)
 }
 
-fn index(observed: Option<&str>) -> &str {
+fn index_cell(observed: Option<&str>) -> &str {
     observed.filter(|index| !index.is_empty()).unwrap_or("-")
 }
 
 /// The time since the condition's last transition.
-fn age(shown: Option<&Condition>, now: Timestamp) -> String {
-    table::since(shown.map(|condition| &condition.last_transition_time), now)
+fn age_cell(shown: Option<&Condition>, now: Timestamp) -> String {
+    table::age_or_dash(shown.map(|condition| &condition.last_transition_time), now)
 }
 
 #[cfg(test)]
@@ -481,7 +484,10 @@ web         3       1/2         RolloutStarted=False   RolloutNotStartedYet   5m
                 ],
                 "placementStatuses": [{ "clusterName": "west", "conditions": [condition("Available", "True", "", "")] }],
             });
-            assert_eq!(counts(&placement("web", &status)), expected);
+            assert_eq!(
+                count_available_and_selected(&placement("web", &status)),
+                expected
+            );
         }
     }
 
@@ -563,7 +569,7 @@ west           2       Available         ResourceAvailable         5m    -      
         );
         let mut leaving = placement("web", &json!({ "conditions": [deleting] }));
         assert_eq!(
-            state(of_placement(&leaving)),
+            state_cell(of_placement(&leaving)),
             "Pending",
             "not while it is not being deleted"
         );
@@ -587,7 +593,7 @@ west           2       Available         ResourceAvailable         5m    -      
             (172_800, "2d"),
         ] {
             let now = Timestamp::from_second(1_767_225_600 + seconds).unwrap();
-            assert_eq!(age(Some(&since), now), expected);
+            assert_eq!(age_cell(Some(&since), now), expected);
         }
     }
 }

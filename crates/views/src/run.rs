@@ -33,7 +33,9 @@ pub fn may_have_checks(run: &UpdateRun, placement: Option<&Placement>) -> bool {
     let of_run = run.status.iter().flat_map(|status| &status.conditions);
     placement.and_then(class_of).is_some()
         || state::AutoRun::of(run).is_some()
-        || of_run.flatten().any(|it| legacy::names_check(&it.message))
+        || of_run
+            .flatten()
+            .any(|it| legacy::mentions_check(&it.message))
 }
 
 #[cfg(test)]

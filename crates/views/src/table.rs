@@ -15,13 +15,13 @@ pub fn age(since: Timestamp, now: Timestamp) -> String {
 }
 
 /// Formats the age of a timestamp, or a dash if there is none.
-pub(crate) fn since(time: Option<&Time>, now: Timestamp) -> String {
+pub(crate) fn age_or_dash(time: Option<&Time>, now: Timestamp) -> String {
     time.map_or_else(|| "-".to_owned(), |time| age(time.0, now))
 }
 
 /// A table with at most `limit` rows below the heading, followed by the number of omitted rows. Omitted rows are
 /// never formatted.
-pub(crate) fn truncated(
+pub(crate) fn truncated_table(
     heading: Vec<String>,
     mut rows: impl ExactSizeIterator<Item = Vec<String>>,
     limit: Option<usize>,

@@ -60,12 +60,12 @@ impl Ends {
 
 impl Running {
     /// Formats how long the clock has been running.
-    pub(crate) fn waiting(&self, now: Timestamp) -> String {
+    pub(crate) fn elapsed_text(&self, now: Timestamp) -> String {
         table::age(self.since, now)
     }
 
     /// The cell of the column TIMES OUT.
-    pub(crate) fn times_out(&self, now: Timestamp) -> String {
+    pub(crate) fn timeout_text(&self, now: Timestamp) -> String {
         match self.ends {
             Ends::At(at) if at > now => format!("in {}", table::age(now, at)),
             Ends::At(at) => format!("{} ago", table::age(at, now)),
@@ -76,9 +76,9 @@ impl Running {
 }
 
 /// The cells of the columns WAITING and TIMES OUT.
-pub(crate) fn cells(clock: Option<&Running>, now: Timestamp) -> [String; 2] {
+pub(crate) fn clock_cells(clock: Option<&Running>, now: Timestamp) -> [String; 2] {
     match clock {
-        Some(clock) => [clock.waiting(now), clock.times_out(now)],
+        Some(clock) => [clock.elapsed_text(now), clock.timeout_text(now)],
         None => ["-", "-"].map(str::to_owned),
     }
 }
@@ -96,7 +96,7 @@ pub fn of<'a>(
     let reachable: HashMap<String, Timestamp> = clusters
         .filter_map(|cluster| Some((cluster.name_any(), reachable_since(cluster)?)))
         .collect();
-    let awaited = awaited(placement);
+    let awaited = statuses_awaiting_agent(placement);
     bindings
         .filter(|binding| binding.metadata.deletion_timestamp.is_none())
         .filter_map(|binding| {
@@ -106,14 +106,14 @@ pub fn of<'a>(
             let awaited = awaited.get(cluster.as_str());
             let awaited = awaited.filter(|_| stored.is_none() || is_unreported(binding));
             let status = awaited.or(stored)?;
-            let running = running(status, limit, reachable.get(cluster).copied())?;
+            let running = running_clock(status, limit, reachable.get(cluster).copied())?;
             Some((cluster.clone(), running))
         })
         .collect()
 }
 
 /// The clocks of clusters whose agents have not reported yet. Their bindings have no status until the first report.
-fn awaited(placement: &Placement) -> HashMap<&str, BindingStatus> {
+fn statuses_awaiting_agent(placement: &Placement) -> HashMap<&str, BindingStatus> {
     let status = placement.status.iter();
     let entries = status.flat_map(|status| status.placement_statuses.iter().flatten());
     entries
@@ -134,7 +134,7 @@ fn awaited(placement: &Placement) -> HashMap<&str, BindingStatus> {
 }
 
 /// Computes a clock as the hub does: from `processingSince`, or from when the cluster became reachable again.
-fn running(
+fn running_clock(
     status: &BindingStatus,
     limit: Option<SignedDuration>,
     reachable: Option<Timestamp>,
@@ -160,7 +160,8 @@ pub fn any_running(placement: &Placement, bindings: &[Binding]) -> bool {
     let mut statuses = bindings
         .iter()
         .filter_map(|binding| binding.status.as_ref());
-    statuses.any(|status| status.processing_since.is_some()) || !awaited(placement).is_empty()
+    statuses.any(|status| status.processing_since.is_some())
+        || !statuses_awaiting_agent(placement).is_empty()
 }
 
 #[cfg(test)]
@@ -198,18 +199,18 @@ mod tests {
                 "processingSince": "2026-01-01T00:02:00Z", "processingDigest": "d", "conditions": conditions,
             }))
             .unwrap();
-            let running = running(&status, limit, reachable.map(at)).unwrap();
-            assert_eq!(running.times_out(at("04:00")), expected, "{what}");
-            assert_eq!(running.waiting(at("04:00")), "2m", "{what}");
+            let running = running_clock(&status, limit, reachable.map(at)).unwrap();
+            assert_eq!(running.timeout_text(at("04:00")), expected, "{what}");
+            assert_eq!(running.elapsed_text(at("04:00")), "2m", "{what}");
         }
         let ended = Running {
             since: at("00:00"),
             digest: None,
             ends: Ends::At(at("01:00")),
         };
-        assert_eq!(ended.times_out(at("01:30")), "30s ago");
+        assert_eq!(ended.timeout_text(at("01:30")), "30s ago");
         let stands = BindingStatus::default();
-        assert_eq!(running(&stands, ten, Some(at("00:00"))), None);
+        assert_eq!(running_clock(&stands, ten, Some(at("00:00"))), None);
     }
 
     #[test]

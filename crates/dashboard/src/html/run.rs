@@ -71,7 +71,7 @@ pub fn page(
             (origin(view))
         }
         p #message { (truncate_long(&view.message)) " " span.muted { (time_since(view.since.as_ref())) } }
-        div #notes { @for note in view.notes() { p { (truncate_long(note)) } } }
+        div #notes { @for note in view.notes_for_approvers() { p { (truncate_long(note)) } } }
         p.actions #actions {
             @for (action, label) in &shown.actions {
                 // Give the link an id, so that a live update never turns the focused link into another action.

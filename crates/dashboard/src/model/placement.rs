@@ -132,7 +132,7 @@ pub struct PlacementWithEntries {
     restored: Vec<Entry>,
     leaving: Vec<Entry>,
     replicas: Replicas,
-    retained: Vec<retained::Row>,
+    retained: Vec<retained::RetainedObjectRow>,
     target: Option<u64>,
 }
 
@@ -161,7 +161,7 @@ pub struct Overview<'a> {
     /// The hub's message about retained objects, with what to do.
     pub retention: Option<&'a str>,
     /// The retained objects on each cluster. Empty without the bindings.
-    pub retained: &'a [retained::Row],
+    pub retained: &'a [retained::RetainedObjectRow],
     pub policy: String,
     pub strategy: String,
     /// The target version of all clusters, if it is known.

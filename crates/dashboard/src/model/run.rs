@@ -184,7 +184,11 @@ impl Confirmation {
                 view.placement
             ),
         }];
-        effects.extend(view.notes().iter().map(|note| format!("{note}.")));
+        effects.extend(
+            view.notes_for_approvers()
+                .iter()
+                .map(|note| format!("{note}.")),
+        );
         effects.extend(
             (view.state == Phase::Stopped)
                 .then(|| "The run is stopped, so this waits until you resume it.".to_owned()),

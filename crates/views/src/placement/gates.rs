@@ -41,7 +41,7 @@ impl<'a> Gates<'a> {
         let is_closed = |condition: &&Condition| {
             condition.status == "False"
                 && GateCondition::parse(&condition.type_).is_some()
-                && !is_outdated(placement, condition)
+                && !is_outdated_condition(placement, condition)
         };
         let is_move = |condition: &&Condition| {
             condition.type_ == REPLICAS_DIVIDED || MoveCondition::parse(&condition.type_).is_some()
@@ -60,7 +60,7 @@ impl<'a> Gates<'a> {
     }
 
     /// The closed gates and blocked moves that a message doesn't already report.
-    fn besides(&self, message: &str) -> impl Iterator<Item = &'a Condition> {
+    fn blockers_not_in(&self, message: &str) -> impl Iterator<Item = &'a Condition> {
         let blocked = self.moves.iter().filter(|it| it.status == "False");
         let closed = self
             .decisions
@@ -72,8 +72,8 @@ impl<'a> Gates<'a> {
     }
 
     /// Adds the messages of the closed gates and blocked moves to a message.
-    pub(super) fn appended_to(&self, message: &str) -> String {
-        let gates = self.besides(message).map(|it| it.message.as_str());
+    pub(super) fn append_blockers_to(&self, message: &str) -> String {
+        let gates = self.blockers_not_in(message).map(|it| it.message.as_str());
         let parts = [message].into_iter().chain(gates);
         let parts = parts.filter(|part| !part.is_empty()).map(str::to_owned);
         let joined = parts.reduce(|all, next| format!("{}; {next}", all.trim_end_matches('.')));
@@ -99,7 +99,7 @@ fn conditions(placement: &Placement) -> &[Condition] {
 }
 
 /// The hub keeps AutoRun while a change settles. Its advice to create a run is wrong then, because the hub will.
-fn is_outdated(placement: &Placement, condition: &Condition) -> bool {
+fn is_outdated_condition(placement: &Placement, condition: &Condition) -> bool {
     condition.reason == GateReason::VersionNotRolledOut.as_str()
         && Readiness::reported(placement).is_some_and(|ready| UNDECIDED.contains(&&*ready.reason))
 }
@@ -111,7 +111,7 @@ pub fn auto_run(placement: &Placement, reason: GateReason) -> Option<&Condition>
 }
 
 /// Whether the hub will change clusters by itself, or is still checking the version that they have.
-pub(super) fn is_pending(placement: &Placement) -> bool {
+pub(super) fn has_pending_rollout(placement: &Placement) -> bool {
     let list = conditions(placement);
     let reason =
         find(list, condition_types::READY).and_then(|ready| GateReason::parse(&ready.reason));

@@ -11,8 +11,8 @@ use windlass_api::text::{count, natural};
 use super::gates::{Gates, auto_run};
 use super::view::is_complete;
 use super::{
-    cluster_summary_condition, counts, entries, observed_index, of_placement, reason, selected,
-    state, unfinished,
+    cluster_summary_condition, count_available_and_selected, entries, not_ready_condition,
+    observed_index, of_placement, reason_cell, selected, state_cell,
 };
 use crate::table::line;
 
@@ -34,8 +34,8 @@ pub(crate) fn why_unfinished(
 
 /// The progress of a placement's rollout, in one line.
 pub fn progress(placement: &Placement) -> String {
-    let (available, total) = counts(placement);
-    let latest = index(placement);
+    let (available, total) = count_available_and_selected(placement);
+    let latest = rollout_index(placement);
     let (on, rest) = if is_complete(placement) {
         // The total includes the clusters that a large status omits.
         (total, "complete".to_owned())
@@ -49,12 +49,12 @@ pub fn progress(placement: &Placement) -> String {
         ObjectKey::of(placement),
         count(total, "cluster"),
         latest.as_deref().unwrap_or("-"),
-        line(&Gates::of(placement).appended_to(&rest)),
+        line(&Gates::of(placement).append_blockers_to(&rest)),
     )
 }
 
 /// The snapshot index that is rolling out. If the clusters have different indexes, returns the highest.
-fn index(placement: &Placement) -> Option<String> {
+fn rollout_index(placement: &Placement) -> Option<String> {
     let own = observed_index(placement).map(str::to_owned);
     own.filter(|index| !index.is_empty()).or_else(|| {
         let indexes = selected(placement).into_iter();
@@ -65,7 +65,7 @@ fn index(placement: &Placement) -> Option<String> {
 
 /// Returns the hub's summary, or else the first failing or unfinished cluster, or else the placement's condition.
 fn first_problem(placement: &Placement) -> String {
-    if let Some((readiness, _)) = unfinished(placement) {
+    if let Some((readiness, _)) = not_ready_condition(placement) {
         return line(&readiness.message);
     }
     let mut open: Vec<&PerClusterPlacementStatus> = selected(placement)
@@ -85,9 +85,9 @@ fn first_problem(placement: &Placement) -> String {
         || of_placement(placement),
         |entry| cluster_summary_condition(entry),
     );
-    let state = state(shown).replace(placement.kind_text(), "");
+    let state = state_cell(shown).replace(placement.kind_text(), "");
     let message = line(shown.map_or("", |condition| &condition.message));
-    let detail = format!("{state} {} {message}", reason(shown));
+    let detail = format!("{state} {} {message}", reason_cell(shown));
     match first.and_then(|entry| entry.cluster_name.as_deref()) {
         Some(cluster) => format!("{cluster}: {}", detail.trim_end()),
         None => detail.trim_end().to_owned(),

@@ -15,11 +15,11 @@ use windlass_status::conditions::find;
 
 /// The divided workloads of a placement, sorted by key. It is empty if the placement has none.
 #[derive(Serialize, Clone, Debug, Default)]
-pub struct Replicas(Vec<Workload>);
+pub struct Replicas(Vec<WorkloadReplicaCounts>);
 
 #[derive(Serialize, Clone, Debug, Default)]
 #[serde(rename_all = "camelCase")]
-struct Workload {
+struct WorkloadReplicaCounts {
     /// The key in the bindings' records.
     workload: String,
     sum: u64,
@@ -69,7 +69,7 @@ impl Replicas {
         extensions: &BindingExtensions,
         silent: &BTreeSet<&str>,
     ) -> Self {
-        let mut all: BTreeMap<String, Workload> = BTreeMap::new();
+        let mut all: BTreeMap<String, WorkloadReplicaCounts> = BTreeMap::new();
         for binding in bindings {
             let runs = binding.metadata.deletion_timestamp.is_none()
                 && !binding.spec.resource_snapshot_name.is_empty();
@@ -98,7 +98,7 @@ impl Replicas {
         }
         let named = all
             .into_iter()
-            .map(|(workload, rest)| Workload { workload, ..rest });
+            .map(|(workload, rest)| WorkloadReplicaCounts { workload, ..rest });
         Self(named.collect())
     }
 
@@ -110,7 +110,7 @@ impl Replicas {
 
     /// One sentence with the sum of each workload.
     pub fn sums(&self) -> impl Iterator<Item = String> {
-        self.0.iter().map(Workload::text)
+        self.0.iter().map(WorkloadReplicaCounts::text)
     }
 
     /// The heading of the column. It names the workloads if there are several.
@@ -129,7 +129,7 @@ impl Replicas {
     /// The available and the assigned replicas of a cluster, in the order of [`Self::sums`].
     #[must_use]
     pub fn cell(&self, cluster: &str) -> String {
-        let count = |workload: &Workload| match (
+        let count = |workload: &WorkloadReplicaCounts| match (
             workload.clusters.get(cluster),
             workload.available.get(cluster),
         ) {
@@ -141,7 +141,7 @@ impl Replicas {
     }
 }
 
-impl Workload {
+impl WorkloadReplicaCounts {
     fn text(&self) -> String {
         let (kind, name) = self.workload.split_once('/').unwrap_or_default();
         let kind = kind.split_once('.').map_or(kind, |(kind, _)| kind);

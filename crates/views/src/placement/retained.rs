@@ -9,7 +9,7 @@ use windlass_plan::identifier::{id_of, identifier_of};
 use windlass_plan::planner::retention::retained_objects;
 use windlass_status::conditions::find;
 
-use crate::table::{cells, line, truncated};
+use crate::table::{cells, line, truncated_table};
 
 /// How many rows the table has, unless the user asks for all.
 const ROWS: usize = 20;
@@ -17,7 +17,7 @@ const ROWS: usize = 20;
 /// An object that a cluster retains.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
-pub struct Row {
+pub struct RetainedObjectRow {
     /// Identifier of the object.
     #[serde(flatten)]
     pub id: ResourceIdentifier,
@@ -37,19 +37,21 @@ pub fn condition(placement: &Placement) -> Option<&Condition> {
 }
 
 /// The retained objects according to a placement's bindings. The next deadline comes first.
-pub fn rows<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Vec<Row> {
-    let all = retained_objects(bindings).into_iter().map(|one| Row {
-        id: identifier_of(&one.object.id),
-        cluster: one.cluster,
-        since: Time(one.object.since),
-        until: Time(one.object.until),
-    });
+pub fn rows<'a>(bindings: impl IntoIterator<Item = &'a Binding>) -> Vec<RetainedObjectRow> {
+    let all = retained_objects(bindings)
+        .into_iter()
+        .map(|one| RetainedObjectRow {
+            id: identifier_of(&one.object.id),
+            cluster: one.cluster,
+            since: Time(one.object.since),
+            until: Time(one.object.until),
+        });
     all.collect()
 }
 
 /// Formats the table of retained objects; empty if there are none. `all` shows every row.
 #[must_use]
-pub fn text(rows: &[Row], all: bool) -> String {
+pub fn text(rows: &[RetainedObjectRow], all: bool) -> String {
     if rows.is_empty() {
         return String::new();
     }
@@ -58,5 +60,8 @@ pub fn text(rows: &[Row], all: bool) -> String {
         cells([&object, &row.cluster, &row.until.0.to_string()])
     });
     let heading = cells(["RETAINED OBJECT", "CLUSTER", "DELETED AT"]);
-    format!("\n{}", truncated(heading, rows, (!all).then_some(ROWS)))
+    format!(
+        "\n{}",
+        truncated_table(heading, rows, (!all).then_some(ROWS))
+    )
 }

@@ -7,12 +7,12 @@ use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, Time};
 
-use super::gates::{Gates, is_pending};
+use super::gates::{Gates, has_pending_rollout};
 use super::replicas::Replicas;
 use super::retained;
 use super::{
-    cluster_summary_condition, conditions, counts, entries, has_failing_workload, observed_index,
-    of_placement, sorted_entries, unfinished,
+    cluster_summary_condition, conditions, count_available_and_selected, entries,
+    has_failing_workload, not_ready_condition, observed_index, of_placement, sorted_entries,
 };
 use crate::timeouts::{Clocks, Ends, Running};
 
@@ -49,7 +49,7 @@ pub struct View<'a> {
     data_retained: Option<ConditionView<'a>>,
     /// These objects, on each cluster. Absent unless the caller has read the bindings.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    retained: Vec<retained::Row>,
+    retained: Vec<retained::RetainedObjectRow>,
 }
 
 impl View<'_> {
@@ -62,7 +62,7 @@ impl View<'_> {
     /// Adds the retained objects.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_retained(self, retained: Vec<retained::Row>) -> Self {
+    pub fn with_retained(self, retained: Vec<retained::RetainedObjectRow>) -> Self {
         Self { retained, ..self }
     }
 }
@@ -161,7 +161,7 @@ impl<'a> ConditionView<'a> {
 
 /// Builds the view of a placement.
 pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> {
-    let (available_clusters, selected_clusters) = counts(placement);
+    let (available_clusters, selected_clusters) = count_available_and_selected(placement);
     let sorted = sorted_entries(placement).into_iter();
     View {
         placement: placement.metadata.name.as_deref().unwrap_or_default(),
@@ -171,7 +171,7 @@ pub fn of<'a>(placement: &'a Placement, clocks: Option<&'a Clocks>) -> View<'a> 
         available_clusters,
         selected_clusters,
         summary: of_placement(placement).map(ConditionView::of),
-        rollout: unfinished(placement).map(|(_, ready)| ConditionView::of(ready)),
+        rollout: not_ready_condition(placement).map(|(_, ready)| ConditionView::of(ready)),
         gates: Gates::of(placement),
         replicas: Replicas::default(),
         data_retained: retained::condition(placement).map(ConditionView::of),
@@ -186,7 +186,7 @@ pub fn is_complete(placement: &Placement) -> bool {
     let is_well = |entry| mark_of(entry).is_none() && !has_failing_workload(entry);
     is_reported_complete(placement)
         && entries(placement).iter().all(is_well)
-        && !is_pending(placement)
+        && !has_pending_rollout(placement)
 }
 
 /// Whether the placement's index is available, or compared, on every cluster according to their last reports. The

@@ -68,12 +68,12 @@ impl<'a> Request<'a> {
                 "check {} no longer applies to stage {stage}, because the run has moved on; {STARTS}",
                 self.check
             )),
-            ([], None, None) => Err(self.missing(view)),
-            (several, ..) => Err(self.ambiguous(view, several)),
+            ([], None, None) => Err(self.missing_check_message(view)),
+            (several, ..) => Err(self.ambiguous_check_message(view, several)),
         }
     }
 
-    fn ambiguous(&self, view: &View, several: &[(&str, &Check)]) -> String {
+    fn ambiguous_check_message(&self, view: &View, several: &[(&str, &Check)]) -> String {
         let (run, check, flags) = (&view.run, self.check, self.flags);
         let command = |(stage, _): &(&str, &Check)| {
             format!("\n  windlass run skip {run} {check} {stage}{flags}")
@@ -82,7 +82,7 @@ impl<'a> Request<'a> {
         format!("check {check} applies to more than one stage now; choose one:{commands}")
     }
 
-    fn missing(&self, view: &View) -> String {
+    fn missing_check_message(&self, view: &View) -> String {
         let (run, name) = (&view.run, self.check);
         let stages = view.stages.iter().take(view.stages_total);
         let stages = Vec::from_iter(stages.map(|stage| stage.name.as_str()));
@@ -96,19 +96,19 @@ impl<'a> Request<'a> {
         let Some(class) = self.class else {
             let started = view.checks();
             let started = started.map(|(stage, check)| format!("{} in {stage}", check.name));
-            let started = listed("these have started", &Vec::from_iter(started));
+            let started = names_suffix("these have started", &Vec::from_iter(started));
             return format!("{run} has not started a check {name}{place}; {STARTS}{started}");
         };
         let checks = &class.spec.checks;
         let Some(check) = checks.iter().find(|check| check.name == name) else {
             let class = class.metadata.name.as_deref().unwrap_or_default();
             let names = Vec::from_iter(checks.iter().map(|check| check.name.clone()));
-            let names = listed("its checks are", &names);
+            let names = names_suffix("its checks are", &names);
             return format!("PlacementClass {class} has no check {name}{names}");
         };
         match (&check.stages, self.stage) {
             (Some(own), Some(stage)) if own.iter().all(|it| it != stage) => {
-                let own = listed("its stages are", own);
+                let own = names_suffix("its stages are", own);
                 format!("check {name} does not apply to stage {stage}{own}")
             }
             _ => format!("check {name} has not started{place} yet; {STARTS}"),
@@ -116,7 +116,7 @@ impl<'a> Request<'a> {
     }
 }
 
-fn listed(what: &str, names: &[String]) -> String {
+fn names_suffix(what: &str, names: &[String]) -> String {
     match names {
         [] => String::new(),
         names => format!("; {what}: {}", text::list(names)),

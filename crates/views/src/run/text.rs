@@ -14,7 +14,7 @@ use super::check::{Check, describe};
 use super::state::{AutoRun, CheckState, Phase, TaskState};
 use super::view::{Cluster, Counts, Stage, Task, View};
 use crate::naming::fleet_name;
-use crate::table::{age, cells, line, since, table, truncated};
+use crate::table::{age, age_or_dash, cells, line, table, truncated_table};
 
 /// The number of measurements that the text shows of each check.
 const RECENT: usize = 10;
@@ -59,8 +59,8 @@ pub fn list_row(run: &View, wide: bool, now: Timestamp) -> Vec<String> {
         &format!("{}/{}", counts.done, counts.total),
         &counts.failed.to_string(),
         &counts.skipped.to_string(),
-        &format!("{}{}", run.state.text(), origin(run)),
-        &since(run.since.as_ref(), now),
+        &format!("{}{}", run.state.text(), origin_suffix(run)),
+        &age_or_dash(run.since.as_ref(), now),
     ]);
     if wide {
         row.extend([line(&run.strategy), line(&run.message)]);
@@ -68,7 +68,7 @@ pub fn list_row(run: &View, wide: bool, now: Timestamp) -> Vec<String> {
     row
 }
 
-fn origin(run: &View) -> String {
+fn origin_suffix(run: &View) -> String {
     let origin = run.auto_run.map(|origin| format!(" ({})", origin.text()));
     origin.unwrap_or_default()
 }
@@ -120,28 +120,31 @@ pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> St
     let mut text = format!(
         "{}{}: placement {}, index {}, strategy {}\n{} for {}; {}\n",
         run.key(),
-        origin(run),
+        origin_suffix(run),
         run.placement,
         run.index.as_deref().unwrap_or("-"),
         run.strategy,
         run.state.text(),
-        since(run.since.as_ref(), now),
+        age_or_dash(run.since.as_ref(), now),
         reported(run.counts),
     );
     if !run.message.is_empty() {
         let _ = writeln!(text, "  {}", line(&run.message));
     }
-    for note in gate_notes(run, flags).into_iter().chain(hint(run, flags)) {
+    for note in gate_notes(run, flags)
+        .into_iter()
+        .chain(next_step_hint(run, flags))
+    {
         let _ = writeln!(text, "  {note}");
     }
     if !run.stages.is_empty() {
-        let _ = write!(text, "\n{}", stages(&run.stages, now));
+        let _ = write!(text, "\n{}", format_stages(&run.stages, now));
     }
     if run.stages.iter().any(|stage| !stage.tasks.is_empty()) {
-        let _ = write!(text, "\n{}", tasks(run, flags, now));
+        let _ = write!(text, "\n{}", format_tasks(run, flags, now));
     }
-    text.push_str(&checks(run, now));
-    text.push_str(&clusters(&run.stages, now, limit));
+    text.push_str(&format_checks(run, now));
+    text.push_str(&format_clusters(&run.stages, now, limit));
     if !run.joined_clusters.is_empty() {
         let names = text::list(&run.joined_clusters);
         let _ = writeln!(
@@ -153,13 +156,13 @@ pub fn show(run: &View, flags: &str, now: Timestamp, limit: Option<usize>) -> St
         let Counts { done, total, .. } = Counts::of_stages(&run.rollback);
         let back = text::part_are(done, total, "cluster");
         let _ = writeln!(text, "\nRollback: {back} back");
-        text.push_str(&clusters(&run.rollback, now, limit));
+        text.push_str(&format_clusters(&run.rollback, now, limit));
     }
     text
 }
 
 /// The next step for the user, if there is one.
-fn hint(run: &View, flags: &str) -> Option<String> {
+fn next_step_hint(run: &View, flags: &str) -> Option<String> {
     let name = &run.run;
     match run.state {
         Phase::Pending => Some("the hub has not started on it yet; is the hub running?".to_owned()),
@@ -171,7 +174,7 @@ fn hint(run: &View, flags: &str) -> Option<String> {
 
 /// What the state and the message of a run leave out about its class.
 fn gate_notes(run: &View, flags: &str) -> Vec<String> {
-    let mut notes = Vec::from_iter(run.notes().into_iter().map(line));
+    let mut notes = Vec::from_iter(run.notes_for_approvers().into_iter().map(line));
     if run.auto_run == Some(AutoRun::CatchUp) {
         notes.push(
             "this run changes only the clusters that lag behind the last version that succeeded"
@@ -193,7 +196,7 @@ fn gate_notes(run: &View, flags: &str) -> Vec<String> {
 }
 
 /// A table of the checks. Each row is followed by the check's message and its recent measurements.
-fn checks(run: &View, now: Timestamp) -> String {
+fn format_checks(run: &View, now: Timestamp) -> String {
     let mut rows = vec![cells([
         "CHECK", "STAGE", "STATE", "LIMITS", "PASSES", "FAILURES", "NEXT",
     ])];
@@ -251,7 +254,7 @@ fn check_row(stage: &str, check: &Check, now: Timestamp) -> Vec<String> {
     ])
 }
 
-fn stages(stages: &[Stage], now: Timestamp) -> String {
+fn format_stages(stages: &[Stage], now: Timestamp) -> String {
     let mut rows = vec![cells([
         "STAGE", "STATE", "DONE", "FAILED", "SKIPPED", "SINCE",
     ])];
@@ -262,13 +265,13 @@ fn stages(stages: &[Stage], now: Timestamp) -> String {
             &format!("{}/{}", stage.counts.done, stage.counts.total),
             &stage.counts.failed.to_string(),
             &stage.counts.skipped.to_string(),
-            &since(stage.since.as_ref(), now),
+            &age_or_dash(stage.since.as_ref(), now),
         ]));
     }
     table(&rows)
 }
 
-fn tasks(run: &View, flags: &str, now: Timestamp) -> String {
+fn format_tasks(run: &View, flags: &str, now: Timestamp) -> String {
     let mut rows = vec![cells(["TASK", "STATE", "DETAILS"])];
     for stage in &run.stages {
         for task in &stage.tasks {
@@ -311,7 +314,7 @@ fn describe_task(
     }
 }
 
-fn clusters(stages: &[Stage], now: Timestamp, limit: Option<usize>) -> String {
+fn format_clusters(stages: &[Stage], now: Timestamp, limit: Option<usize>) -> String {
     let mut all: Vec<(&Stage, &Cluster)> = stages
         .iter()
         .flat_map(|stage| stage.clusters.iter().map(move |cluster| (stage, cluster)))
@@ -332,9 +335,9 @@ fn clusters(stages: &[Stage], now: Timestamp, limit: Option<usize>) -> String {
             &cluster.name,
             &stage.name,
             cluster.state.text(),
-            &since(cluster.since.as_ref(), now),
+            &age_or_dash(cluster.since.as_ref(), now),
             &message,
         ])
     });
-    format!("\n{}", truncated(head, rows, limit))
+    format!("\n{}", truncated_table(head, rows, limit))
 }

@@ -20,7 +20,7 @@ use super::state::{AutoRun, CheckState, ClusterState, Phase, StageState, TaskSta
 use crate::legacy;
 use crate::placement::progress::why_unfinished;
 
-type List = Option<Vec<Condition>>;
+type OptionalConditions = Option<Vec<Condition>>;
 
 /// An update run, as the CLI and the dashboard show it.
 #[derive(Serialize)]
@@ -108,7 +108,7 @@ impl Counts {
 
 /// The kind of change that a stage makes to its clusters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Direction {
+enum StageChangeKind {
     Forward,
     Removal,
     Back,
@@ -140,7 +140,7 @@ impl Stage {
     /// Why the stage has failed, if a check is the cause. Its clusters don't show that, because they are updated.
     pub fn failed_check(&self) -> Option<&str> {
         let is_cause = match self.checks.as_slice() {
-            [] => legacy::names_check(&self.message),
+            [] => legacy::mentions_check(&self.message),
             all => all
                 .iter()
                 .any(|check| check.state == CheckState::Failed && !check.dry_run),
@@ -201,7 +201,7 @@ impl View {
 
     /// What people should know before they approve: the changed images, a newer version, and decisions of users.
     #[doc(hidden)]
-    pub fn notes(&self) -> Vec<&str> {
+    pub fn notes_for_approvers(&self) -> Vec<&str> {
         let all = self
             .changes
             .iter()
@@ -212,7 +212,7 @@ impl View {
 
     /// Says that a newer version waits, if one does.
     #[doc(hidden)]
-    pub fn newer_version(&self) -> Option<&str> {
+    pub fn newer_version_note(&self) -> Option<&str> {
         self.newer_version.as_deref()
     }
 
@@ -225,7 +225,7 @@ impl View {
     /// Whether the run waits for a metric check.
     pub fn waits_for_check(&self) -> bool {
         let is_measuring = match self.checks().next() {
-            None => legacy::names_check(&self.message),
+            None => legacy::mentions_check(&self.message),
             Some(_) => self
                 .checks()
                 .any(|(_, check)| check.state == CheckState::Measuring && !check.dry_run),
@@ -274,16 +274,16 @@ pub fn of(run: &UpdateRun) -> View {
     let (state, deciding) = phase(run, status);
     let of_stages = |stages: &Option<Vec<StageStatus>>, direction| {
         let stages = stages.iter().flatten();
-        Vec::from_iter(stages.map(|stage| of_stage(stage, status, direction)))
+        Vec::from_iter(stages.map(|stage| stage_view(stage, status, direction)))
     };
-    let mut stages = of_stages(&status.stages_status, Direction::Forward);
+    let mut stages = of_stages(&status.stages_status, StageChangeKind::Forward);
     let counts = Counts::of_stages(&stages);
     let stages_total = stages.len();
     let begun = |stage: &&Stage| stage.state != StageState::Pending;
     let stage = stages.iter().filter(begun).count();
     let removal = status.deletion_stage_status.as_ref();
     let removal = removal.filter(|stage| !stage.clusters.is_empty());
-    stages.extend(removal.map(|stage| of_stage(stage, status, Direction::Removal)));
+    stages.extend(removal.map(|stage| stage_view(stage, status, StageChangeKind::Removal)));
     let index = status.resource_snapshot_index_used.clone();
     View {
         run: run.metadata.name.clone().unwrap_or_default(),
@@ -303,17 +303,17 @@ pub fn of(run: &UpdateRun) -> View {
         counts,
         stages,
         joined_clusters: status.joined_clusters.clone().unwrap_or_default(),
-        rollback: of_stages(&status.rollback_status, Direction::Back),
+        rollback: of_stages(&status.rollback_status, StageChangeKind::Back),
         changes: find_custom_condition(status, condition_types::CHANGES)
             .map(|it| it.message.clone()),
         newer_version: find_custom_condition(status, condition_types::NEWER_VERSION)
             .filter(|_| !has_ended(status))
             .map(|it| it.message.clone()),
-        decisions: decisions(run, status),
+        decisions: describe_decisions(run, status),
     }
 }
 
-fn decisions(run: &UpdateRun, status: &UpdateRunStatus) -> Vec<String> {
+fn describe_decisions(run: &UpdateRun, status: &UpdateRunStatus) -> Vec<String> {
     let annotations = run.metadata.annotations.as_ref();
     let user = |key: &str| Some(by_user_suffix(Some(annotations?.get(key)?)));
     let requested = user(keys::REQUESTED_BY).filter(|it| !it.is_empty());
@@ -332,16 +332,16 @@ fn decisions(run: &UpdateRun, status: &UpdateRunStatus) -> Vec<String> {
     all.flatten().collect()
 }
 
-fn find(list: &List, type_: RunCondition) -> Option<&Condition> {
+fn find_run_condition(list: &OptionalConditions, type_: RunCondition) -> Option<&Condition> {
     conditions::find(list.as_deref()?, type_.as_str())
 }
 
-fn status_of(list: &List, type_: RunCondition) -> Option<Status> {
-    find(list, type_).map(conditions::status)
+fn status_of(list: &OptionalConditions, type_: RunCondition) -> Option<Status> {
+    find_run_condition(list, type_).map(conditions::status)
 }
 
-fn find_true(list: &List, type_: RunCondition) -> Option<&Condition> {
-    find(list, type_).filter(|found| conditions::status(found) == Status::True)
+fn find_true_condition(list: &OptionalConditions, type_: RunCondition) -> Option<&Condition> {
+    find_run_condition(list, type_).filter(|found| conditions::status(found) == Status::True)
 }
 
 /// Whether a run has succeeded or failed.
@@ -357,10 +357,10 @@ pub(crate) fn has_ended(status: &UpdateRunStatus) -> bool {
 /// The phase of a run, and the condition that determines it.
 fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a Condition>) {
     let list = &status.conditions;
-    let initialized = find(list, RunCondition::Initialized);
-    let progressing = find(list, RunCondition::Progressing);
-    let succeeded = find(list, RunCondition::Succeeded);
-    let back = find(list, RunCondition::RolledBack);
+    let initialized = find_run_condition(list, RunCondition::Initialized);
+    let progressing = find_run_condition(list, RunCondition::Progressing);
+    let succeeded = find_run_condition(list, RunCondition::Succeeded);
+    let back = find_run_condition(list, RunCondition::RolledBack);
     if run.metadata.deletion_timestamp.is_some() && !has_ended(status) {
         return (Phase::Deleting, progressing.or(initialized));
     }
@@ -370,7 +370,7 @@ fn phase<'a>(run: &UpdateRun, status: &'a UpdateRunStatus) -> (Phase, Option<&'a
     match succeeded.map(|c| (c, conditions::status(c))) {
         Some((condition, Status::True)) => return (Phase::Succeeded, Some(condition)),
         Some((condition, Status::False)) => {
-            if let Some(by) = find(list, RunCondition::Superseded) {
+            if let Some(by) = find_run_condition(list, RunCondition::Superseded) {
                 return (Phase::Superseded, Some(by));
             }
             return match back.map(|c| (c, conditions::status(c))) {
@@ -416,15 +416,15 @@ fn started_phase(run: &UpdateRun, progressing: &Condition, is_rolling_back: bool
     }
 }
 
-fn of_stage(stage: &StageStatus, status: &UpdateRunStatus, direction: Direction) -> Stage {
+fn stage_view(stage: &StageStatus, status: &UpdateRunStatus, direction: StageChangeKind) -> Stage {
     let clusters: Vec<Cluster> = stage
         .clusters
         .iter()
-        .map(|cluster| of_cluster(cluster, direction))
+        .map(|cluster| cluster_view(cluster, direction))
         .collect();
     let (state, deciding) = stage_state(stage);
     let name = match direction {
-        Direction::Removal => "(removal)".to_owned(),
+        StageChangeKind::Removal => "(removal)".to_owned(),
         _ => stage.stage_name.clone(),
     };
     Stage {
@@ -433,15 +433,15 @@ fn of_stage(stage: &StageStatus, status: &UpdateRunStatus, direction: Direction)
         since: deciding.map(|c| c.last_transition_time.clone()),
         message: deciding.map(|c| c.message.clone()).unwrap_or_default(),
         counts: Counts::of(&clusters),
-        tasks: tasks(stage, status),
+        tasks: task_views(stage, status),
         checks: Vec::new(),
         clusters,
     }
 }
 
 fn stage_state(stage: &StageStatus) -> (StageState, Option<&Condition>) {
-    let end = find(&stage.conditions, RunCondition::Succeeded);
-    let deciding = end.or_else(|| find(&stage.conditions, RunCondition::Progressing));
+    let end = find_run_condition(&stage.conditions, RunCondition::Succeeded);
+    let deciding = end.or_else(|| find_run_condition(&stage.conditions, RunCondition::Progressing));
     let reason = deciding.and_then(|condition| RunReason::parse(&condition.reason));
     let state = match (end.map(conditions::status), reason) {
         (Some(Status::False), _) => StageState::Failed,
@@ -456,16 +456,16 @@ fn stage_state(stage: &StageStatus) -> (StageState, Option<&Condition>) {
     (state, deciding)
 }
 
-fn of_cluster(cluster: &ClusterStatus, direction: Direction) -> Cluster {
+fn cluster_view(cluster: &ClusterStatus, direction: StageChangeKind) -> Cluster {
     let list = &cluster.conditions;
-    let skipped = find_true(list, RunCondition::Skipped);
-    let ended = find(list, RunCondition::Succeeded);
-    let started = find(list, RunCondition::Started);
+    let skipped = find_true_condition(list, RunCondition::Skipped);
+    let ended = find_run_condition(list, RunCondition::Succeeded);
+    let started = find_run_condition(list, RunCondition::Started);
     let deciding = skipped.or(ended).or(started);
     let (in_progress, done) = match direction {
-        Direction::Forward => (ClusterState::Updating, ClusterState::Updated),
-        Direction::Removal => (ClusterState::Removing, ClusterState::Removed),
-        Direction::Back => (ClusterState::GoingBack, ClusterState::Back),
+        StageChangeKind::Forward => (ClusterState::Updating, ClusterState::Updated),
+        StageChangeKind::Removal => (ClusterState::Removing, ClusterState::Removed),
+        StageChangeKind::Back => (ClusterState::GoingBack, ClusterState::Back),
     };
     let state = match (skipped, ended.map(conditions::status), started) {
         (Some(_), ..) => ClusterState::Skipped,
@@ -483,31 +483,31 @@ fn of_cluster(cluster: &ClusterStatus, direction: Direction) -> Cluster {
     }
 }
 
-fn tasks(stage: &StageStatus, status: &UpdateRunStatus) -> Vec<Task> {
+fn task_views(stage: &StageStatus, status: &UpdateRunStatus) -> Vec<Task> {
     let before = stage.before_stage_task_status.iter().flatten();
     let after = stage.after_stage_task_status.iter().flatten();
-    let before = before.map(|task| of_task("before", task, stage, status));
-    let after = after.map(|task| of_task("after", task, stage, status));
+    let before = before.map(|task| task_view("before", task, stage, status));
+    let after = after.map(|task| task_view("after", task, stage, status));
     before.chain(after).collect()
 }
 
-fn of_task(
+fn task_view(
     when: &'static str,
     task: &TaskStatus,
     stage: &StageStatus,
     status: &UpdateRunStatus,
 ) -> Task {
     let list = &task.conditions;
-    let done = find_true(list, RunCondition::ApprovalRequestApproved)
-        .or_else(|| find_true(list, RunCondition::WaitTimeElapsed))
-        .or_else(|| find_true(list, RunCondition::Skipped));
-    let asked = find_true(list, RunCondition::ApprovalRequestCreated).is_some();
+    let done = find_true_condition(list, RunCondition::ApprovalRequestApproved)
+        .or_else(|| find_true_condition(list, RunCondition::WaitTimeElapsed))
+        .or_else(|| find_true_condition(list, RunCondition::Skipped));
+    let asked = find_true_condition(list, RunCondition::ApprovalRequestCreated).is_some();
     let wait_time = (task.type_ == TaskType::TimedWait)
         .then(|| wait_time(&stage.stage_name, status))
         .flatten();
     let has_failed = status_of(&stage.conditions, RunCondition::Succeeded) == Some(Status::False);
     let until = match (&wait_time, done) {
-        (Some(length), None) if !has_failed => until(stage, length),
+        (Some(length), None) if !has_failed => wait_end_time(stage, length),
         _ => None,
     };
     let state = match done {
@@ -538,12 +538,12 @@ fn wait_time(stage: &str, status: &UpdateRunStatus) -> Option<String> {
 }
 
 /// When a timed wait ends. It begins when the last cluster of the stage is done.
-fn until(stage: &StageStatus, length: &str) -> Option<Time> {
+fn wait_end_time(stage: &StageStatus, length: &str) -> Option<Time> {
     let finished = |cluster: &ClusterStatus| -> Option<Timestamp> {
         let list = &cluster.conditions;
         let ends = [RunCondition::Succeeded, RunCondition::Skipped];
         ends.into_iter()
-            .filter_map(|type_| find(list, type_))
+            .filter_map(|type_| find_run_condition(list, type_))
             .map(|condition| condition.last_transition_time.0)
             .max()
     };

@@ -126,7 +126,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             let summary = addon::summary(&addon, now())?;
             let clusters = read::clusters_of_variants(client, &addon).await;
             args.output.print(
-                &(addon::text(&addon, now())? + &addon::details(&addon, &clusters)),
+                &(addon::text(&addon, now())? + &addon::format_render_details(&addon, &clusters)),
                 &summary.view(),
                 [summary.name(ADDON_GROUP)],
             )

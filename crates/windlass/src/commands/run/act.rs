@@ -77,7 +77,7 @@ pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
         return Ok(());
     }
     print_line(&approved(&stage, &request, approval.by.as_deref()));
-    for note in view.notes() {
+    for note in view.notes_for_approvers() {
         print_line(&line(note));
     }
     if view.state == Phase::Stopped {

@@ -156,7 +156,7 @@ pub async fn skip(mut of: Either, gates: &[SkippableGate]) -> Result<(), Failure
     }
     decisions::skip_gates_for_run(&hub, &run, gates).await?;
     print_line(&format!("{} passes the {which}", run_text(&view.key())));
-    if let Some(newer) = view.newer_version() {
+    if let Some(newer) = view.newer_version_note() {
         let (placement, flags) = (&view.placement, of.at.flags());
         print_line(&format!(
             "{newer}. To let that one pass, name the placement instead: {placement}{flags}"

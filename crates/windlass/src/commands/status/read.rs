@@ -89,7 +89,7 @@ pub async fn replicas(client: &Client, placement: &Placement) -> Result<Replicas
 pub async fn retained(
     client: &Client,
     placement: &Placement,
-) -> Result<Vec<retained::Row>, ApiError> {
+) -> Result<Vec<retained::RetainedObjectRow>, ApiError> {
     if retained::condition(placement).is_none() {
         return Ok(Vec::new());
     }
