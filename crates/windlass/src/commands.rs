@@ -36,74 +36,74 @@ use clap::Subcommand;
 use windlass_client::Failure;
 
 #[derive(Subcommand)]
-pub enum Command {
+pub enum CliCommand {
     /// Run the agent, which fetches the placements of a member cluster from the hub and applies them.
-    Agent(agent::Args),
+    Agent(agent::AgentArgs),
     /// Print a script that completes commands, flags and names in your shell.
-    Completion(completion::Args),
+    Completion(completion::CompletionArgs),
     /// Convert HelmClusterAddonRepository and TrussiumRuntime manifests to AddonRepositories and Runtimes.
-    Convert(convert::Args),
+    Convert(convert::ConvertArgs),
     /// Keep new placements off a cluster. Those that are there stay, and are still updated.
-    Cordon(cordon::Args),
+    Cordon(cordon::CordonArgs),
     /// Print the CustomResourceDefinitions as YAML.
-    Crds(crds::Args),
+    Crds(crds::CrdsArgs),
     /// Show the fleet in your browser, with the permissions of your kubeconfig.
-    Dashboard(dashboard::Args),
+    Dashboard(dashboard::DashboardArgs),
     /// Try Windlass: a hub and simulated clusters in one process, with two apps on them.
-    Demo(demo::Args),
+    Demo(demo::DemoArgs),
     /// Show how the objects of a placement on the clusters differ from those on the hub. Nothing is changed.
-    Diff(diff::Args),
+    Diff(diff::DiffArgs),
     /// Join the clusters that Cluster API, Argo CD or ClusterProfiles list, or import those of a kubeconfig.
-    Discover(Box<discover::Args>),
+    Discover(Box<discover::DiscoverArgs>),
     /// Evict placements from a cluster, within their disruption budgets, and keep new ones off it. This deletes their
     /// objects there, including claims and their data.
-    Drain(drain::Args),
+    Drain(drain::DrainArgs),
     /// List the versions of a placement: what each changes, where it runs, and how its update run ended.
-    History(history::Args),
+    History(history::HistoryArgs),
     /// Run a step of the Helm chart: take over from KubeFleet, test, or clean up after uninstalling.
-    Hook(hook::Args),
+    Hook(hook::HookArgs),
     /// Run the hub.
-    Hub(Box<hub::Args>),
+    Hub(Box<hub::HubArgs>),
     /// Add a cluster to the fleet, so that the hub or an agent delivers to it.
-    Join(join::Args),
+    Join(join::JoinArgs),
     /// Remove a cluster from the fleet. What runs there stays, unless you use --purge.
-    Leave(leave::Args),
+    Leave(leave::LeaveArgs),
     /// Change who delivers to a cluster: the hub or an agent. Nothing on the cluster is deleted.
-    Migrate(migrate::Args),
+    Migrate(migrate::MigrateArgs),
     /// Test the notifications of a placement class.
-    Notify(notify::Args),
+    Notify(notify::NotifyArgs),
     /// Run the operator for Runtimes, on the same cluster as the Runtimes.
-    Operator(operator::Args),
+    Operator(operator::OperatorArgs),
     /// List, delete or adopt objects on member clusters that no longer belong to a placement.
-    Orphans(orphans::Args),
+    Orphans(orphans::OrphansArgs),
     /// Keep a placement from rolling out new versions. Repairs, failovers and rollbacks go on.
-    Pause(pause::Args),
+    Pause(pause::PauseArgs),
     /// Place the manifests in files, a folder or a pipe on clusters, and wait until they run.
-    Place(Box<place::Args>),
+    Place(Box<place::PlaceArgs>),
     /// Preview what a new or changed placement, app, override or Addon would do. Nothing is changed.
-    Plan(plan::Args),
+    Plan(plan::PlanArgs),
     /// Move a PickN placement to the clusters that its policy would choose now. It adds before it removes.
-    Rebalance(rebalance::Args),
+    Rebalance(rebalance::RebalanceArgs),
     /// Compare versions that clusters keep because the hub does not know them, and choose which one to use.
-    Recover(recover::Args),
+    Recover(recover::RecoverArgs),
     /// Let a placement roll out the version on the hub again, after pause or rollback.
-    Resume(resume::Args),
+    Resume(resume::ResumeArgs),
     /// Roll a placement back to an earlier version. It is paused if it would roll forward again by itself.
-    Rollback(rollback::Args),
+    Rollback(rollback::RollbackArgs),
     /// Watch and control staged update runs.
-    Run(run::Args),
+    Run(run::RunArgs),
     /// Serve simulated API servers for benchmarks.
     #[command(hide = true)]
-    SimulateFleet(simulate_fleet::Args),
+    SimulateFleet(simulate_fleet::SimulateFleetArgs),
     /// Show the status of placements, Addons or objects of other kinds: what they wait for and when that times out.
-    Status(status::Args),
+    Status(status::StatusArgs),
     /// Allow placements on a cluster again, after cordon or drain.
-    Uncordon(uncordon::Args),
+    Uncordon(uncordon::UncordonArgs),
     /// Wait until the version that you just applied is available on every selected cluster.
-    Wait(wait::Args),
+    Wait(wait::WaitArgs),
 }
 
-impl Command {
+impl CliCommand {
     /// The runtime for the command.
     pub fn runtime(&self) -> std::io::Result<tokio::runtime::Runtime> {
         match self {

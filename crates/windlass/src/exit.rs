@@ -4,13 +4,13 @@ use windlass_client::Failure;
 
 /// An error that ends a command with a specific exit code.
 #[derive(Debug)]
-pub struct Exit {
+pub struct ExitError {
     pub code: u8,
     /// The error to print, if there is one.
     pub cause: Option<Failure>,
 }
 
-impl Exit {
+impl ExitError {
     pub fn failure(code: u8, cause: Option<Failure>) -> Failure {
         Self { code, cause }.into()
     }
@@ -24,7 +24,7 @@ impl Exit {
     }
 }
 
-impl std::fmt::Display for Exit {
+impl std::fmt::Display for ExitError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.cause {
             Some(cause) => cause.fmt(f),
@@ -33,4 +33,4 @@ impl std::fmt::Display for Exit {
     }
 }
 
-impl std::error::Error for Exit {}
+impl std::error::Error for ExitError {}

@@ -58,15 +58,15 @@ use tokio::runtime::Runtime;
 use windlass_client::Failure;
 use windlass_cluster::clock;
 
-use self::commands::{Command, agent, hub};
-use self::exit::Exit;
+use self::commands::{CliCommand, agent, hub};
+use self::exit::ExitError;
 
 /// Places Kubernetes resources on a fleet of clusters, and reports what really runs where.
 #[derive(Parser)]
 #[command(name = "windlass", version, propagate_version = true)]
 struct Cli {
     #[command(subcommand)]
-    command: Command,
+    command: CliCommand,
 }
 
 /// Runs a command within this process: `windlass join member-1 …`.
@@ -85,8 +85,8 @@ pub fn serve(args: Vec<String>) -> BoxFuture<'static, Result<(), Failure>> {
         let forever = Box::pin(std::future::pending());
         let command = Cli::try_parse_from(args)?.command;
         match command {
-            Command::Hub(args) => hub::serve(*args, forever).await,
-            Command::Agent(args) => agent::serve(args, forever).await,
+            CliCommand::Hub(args) => hub::serve(*args, forever).await,
+            CliCommand::Agent(args) => agent::serve(args, forever).await,
             _ => Err("only the hub and the agent can run as a task".into()),
         }
     })
@@ -94,8 +94,10 @@ pub fn serve(args: Vec<String>) -> BoxFuture<'static, Result<(), Failure>> {
 
 /// Reads the process's command line, or exits with a message.
 fn parse() -> Cli {
-    let mut args =
-        flags::global::command_first(std::env::args_os().collect(), Command::has_subcommand);
+    let mut args = flags::global::move_flags_after_command(
+        std::env::args_os().collect(),
+        CliCommand::has_subcommand,
+    );
     let is_plugin = windlass_client::stdio::program_name() == "kubectl-windlass";
     if is_plugin {
         args[0] = "kubectl windlass".into();
@@ -113,15 +115,15 @@ fn parse() -> Cli {
 #[must_use]
 pub fn main() -> ExitCode {
     clock::install_crypto();
-    if let Some(args) = agent::Args::of(std::env::args_os()) {
-        return finish(agent::runtime(), agent::run(args));
+    if let Some(args) = agent::AgentArgs::parse_if_agent_command(std::env::args_os()) {
+        return run_to_exit_code(agent::runtime(), agent::run(args));
     }
-    commands::completion::answer(Cli::command);
+    commands::completion::complete_if_requested(Cli::command);
     let command = parse().command;
-    finish(command.runtime(), command.run())
+    run_to_exit_code(command.runtime(), command.run())
 }
 
-fn finish(
+fn run_to_exit_code(
     runtime: std::io::Result<Runtime>,
     command: impl Future<Output = Result<(), Failure>>,
 ) -> ExitCode {
@@ -141,7 +143,7 @@ fn finish(
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            let exit = error.downcast_ref::<Exit>();
+            let exit = error.downcast_ref::<ExitError>();
             if exit.is_none_or(|exit| exit.cause.is_some()) {
                 eprintln!("windlass: {error}");
             }

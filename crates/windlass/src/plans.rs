@@ -30,7 +30,7 @@ pub enum Format {
 
 impl Format {
     /// The format that other commands have, too; none for Markdown.
-    pub const fn common(self) -> Option<Output> {
+    pub const fn to_common_output(self) -> Option<Output> {
         Some(match self {
             Self::Table => Output::Table,
             Self::Wide => Output::Wide,
@@ -44,7 +44,7 @@ impl Format {
 
 /// What to show of plans.
 #[derive(Clone, Copy)]
-pub struct Shown {
+pub struct PlanPrintOptions {
     pub format: Format,
     /// Long lists in full.
     pub all: bool,
@@ -56,7 +56,7 @@ pub struct Shown {
 /// The complete output. Most plans are about one placement, so the first is at the top.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Report<'a> {
+struct PlansReport<'a> {
     #[serde(flatten)]
     first: Option<&'a Plan>,
     #[serde(skip_serializing_if = "<[Plan]>::is_empty")]
@@ -68,7 +68,7 @@ struct Report<'a> {
     requests: BTreeMap<String, u64>,
 }
 
-impl Shown {
+impl PlanPrintOptions {
     /// Prints the plans, and the warnings about their files. Fails if one has no decision.
     pub fn print(
         self,
@@ -90,7 +90,7 @@ impl Shown {
             (true, true) => "No placement would change.\n",
             (true, false) => "The rest of the files would change no placement.\n",
         };
-        match self.format.common() {
+        match self.format.to_common_output() {
             None => stdio::print(&(pull_request_comment(&plans, &warnings) + nothing))?,
             Some(output) => {
                 let all = self.all || output.is_wide();
@@ -102,11 +102,11 @@ impl Shown {
                     .iter()
                     .flat_map(|it| ["warning: ".to_owned(), line(it), "\n".to_owned()]);
                 let text = lines.collect::<String>() + &text + nothing;
-                let report = Report {
+                let report = PlansReport {
                     first: plans.first(),
                     other_placements: plans.get(1..).unwrap_or_default(),
                     warnings: &warnings,
-                    requests: requests(registry),
+                    requests: request_counts(registry),
                 };
                 let previews = plans.iter().map(|it| &it.view.preview);
                 output.print(
@@ -127,7 +127,7 @@ impl Shown {
 }
 
 /// Counts the requests so far, by verb.
-fn requests(registry: &Registry) -> BTreeMap<String, u64> {
+fn request_counts(registry: &Registry) -> BTreeMap<String, u64> {
     let mut sent = BTreeMap::new();
     for family in registry.gather() {
         for metric in family.get_metric() {

@@ -32,8 +32,8 @@ use windlass_status::conditions::find;
 use windlass_views::naming;
 use windlass_views::table::line;
 
-use self::tolerance::{Silence, Tolerance};
-use crate::exit::Exit;
+use self::tolerance::{MaxUnreachable, UnreachableCount};
+use crate::exit::ExitError;
 use crate::flags::values;
 
 const TIMED_OUT: u8 = 3;
@@ -44,9 +44,9 @@ const RECHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_se
 
 /// How long to wait, and for which clusters.
 #[derive(clap::Args)]
-pub struct Patience {
+pub struct WaitFlags {
     /// How long to wait in total: 60, 60s, 5m or 1h.
-    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::parse_positive_duration)]
     timeout: Duration,
     /// Read only the placement. This needs fewer rights, but can miss a change that the hub hasn't seen yet.
     #[arg(long)]
@@ -59,27 +59,30 @@ pub struct Patience {
         value_name = "N | N%",
         default_value = "0"
     )]
-    max_unreachable: Tolerance,
+    max_unreachable: MaxUnreachable,
 }
 
-impl Patience {
+impl WaitFlags {
     /// Waits for a placement, and returns the line that says it is ready.
     ///
     /// # Errors
     /// It is stalled, or not ready in time; each has its exit code.
-    pub async fn until_ready(
+    pub async fn wait_until_ready(
         &self,
         hub: &Client,
         key: &ObjectKey,
         filter: &ApiFilter,
     ) -> Result<String, Failure> {
-        let criteria = Criteria {
+        let criteria = ReadinessCriteria {
             filter: Some(filter).filter(|_| !self.status_only),
             tolerance: self.max_unreachable,
         };
-        let mut last = waiting("The API server has not answered");
-        let waited =
-            tokio::time::timeout(self.timeout, until_settled(hub, key, criteria, &mut last)).await;
+        let mut last = waiting_readiness("The API server has not answered");
+        let waited = tokio::time::timeout(
+            self.timeout,
+            wait_until_ready_or_stalled(hub, key, criteria, &mut last),
+        )
+        .await;
         waited.unwrap_or(Ok(()))?;
         let (name, why) = (naming::placement_text(key), line(&last.message));
         let (code, problem) = match last.state {
@@ -90,7 +93,7 @@ impl Patience {
                 format!("is not ready after {} s", self.timeout.as_secs()),
             ),
         };
-        Err(Exit::failure(
+        Err(ExitError::failure(
             code,
             Some(format!("{name} {problem}: {why}").into()),
         ))
@@ -99,17 +102,17 @@ impl Patience {
 
 /// The criteria for readiness.
 #[derive(Clone, Copy)]
-struct Criteria<'a> {
+struct ReadinessCriteria<'a> {
     /// The filter for reading the selected objects. If `None`, only the placement's status is read.
     filter: Option<&'a ApiFilter>,
-    tolerance: Tolerance,
+    tolerance: MaxUnreachable,
 }
 
 /// Updates the readiness in `last` until it is Ready or Stalled.
-async fn until_settled(
+async fn wait_until_ready_or_stalled(
     hub: &Client,
     key: &ObjectKey,
-    criteria: Criteria<'_>,
+    criteria: ReadinessCriteria<'_>,
     last: &mut Readiness,
 ) -> Result<(), Failure> {
     let (notifier, mut changes) = watch::channel(());
@@ -133,12 +136,15 @@ async fn until_settled(
                 naming::placement_text(key)
             )
         })?;
-        let (mut found, mut pause) = (reported(&placement, criteria.tolerance), Duration::MAX);
+        let (mut found, mut pause) = (
+            reported_readiness(&placement, criteria.tolerance),
+            Duration::MAX,
+        );
         // A status in KubeFleet's format does not say whether only unreachable clusters remain.
         let may_be_done = found.state != State::Reconciling
             || !criteria.tolerance.is_zero() && Readiness::reported(&placement).is_none();
         if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
-            found = confirmed(hub, &placement, filter, criteria.tolerance, found).await?;
+            found = verify_readiness(hub, &placement, filter, criteria.tolerance, found).await?;
             pause = backoff::delay(RECHECK.0, rechecks, RECHECK.1);
             rechecks += 1;
         }
@@ -146,7 +152,8 @@ async fn until_settled(
             eprintln!("{}: {}", naming::placement_text(key), line(&found.message));
         }
         // A corrected class, annotation or total changes no generation, so give the hub a moment to see it.
-        let is_stall = gates::is_stall(&found) || replicas::is_stall(&placement, &found);
+        let is_stall = gates::is_stalled_by_gate(&found)
+            || replicas::is_stalled_by_division(&placement, &found);
         let may_be_outdated = is_stall && found != *last;
         *last = found;
         if may_be_outdated {
@@ -174,28 +181,30 @@ async fn until_settled(
 }
 
 /// The readiness according to the status. With `--status-form=kubefleet`, it is derived from the conditions.
-fn reported(placement: &Placement, tolerance: Tolerance) -> Readiness {
+fn reported_readiness(placement: &Placement, tolerance: MaxUnreachable) -> Readiness {
     let status = placement.status.clone().unwrap_or_default();
     let reported = Readiness::reported(placement);
     let reported = reported.unwrap_or_else(|| Readiness::of(placement, &status));
-    gates::reported(
+    gates::apply_auto_run_condition(
         placement,
-        tolerance.apply(reported, tolerance::count(&status)),
+        tolerance.apply(reported, tolerance::count_unreachable(&status)),
     )
 }
 
 /// Whether to report this state immediately, and not only after the timeout.
 fn needs_attention(found: &Readiness) -> bool {
     found.state == State::Reconciling
-        && (found.is_blocked() || found.reason == READY_WHERE_REACHABLE || gates::is_reason(found))
+        && (found.is_blocked()
+            || found.reason == READY_WHERE_REACHABLE
+            || gates::is_held_by_gate(found))
 }
 
 /// Checks the readiness in the status against the current objects on the hub.
-async fn confirmed(
+async fn verify_readiness(
     hub: &Client,
     placement: &Placement,
     filter: &ApiFilter,
-    tolerance: Tolerance,
+    tolerance: MaxUnreachable,
     reported: Readiness,
 ) -> Result<Readiness, Failure> {
     let proposal = Proposal {
@@ -211,11 +220,11 @@ async fn confirmed(
     match read.await {
         Ok((visible, known)) => {
             let was_ready = reported.state == State::Ready;
-            let found = compared(&visible, known.gates.as_ref(), reported, tolerance);
-            let unsettled = replicas::unsettled(&visible.state.picture, &known.workloads);
+            let found = compare_with_plan(&visible, known.gates.as_ref(), reported, tolerance);
+            let unsettled = replicas::find_count_mismatch(&visible.state.picture, &known.workloads);
             Ok(
                 match unsettled.filter(|_| was_ready || found.state == State::Ready) {
-                    Some(workload) => waiting(&format!(
+                    Some(workload) => waiting_readiness(&format!(
                         "The hub has not divided the {} replicas of {} yet; check that it runs",
                         workload.total, workload.key
                     )),
@@ -223,7 +232,7 @@ async fn confirmed(
                 },
             )
         }
-        Err(error) if error.is_outage() => Ok(waiting(error.message())),
+        Err(error) if error.is_outage() => Ok(waiting_readiness(error.message())),
         Err(ApiError::Rejected(why)) => {
             Err(format!("{why}; to read only the placement, use --status-only").into())
         }
@@ -233,11 +242,11 @@ async fn confirmed(
 
 /// Compares the reported readiness with that of a plan. If the user may not read the gates, their state comes from the
 /// status.
-fn compared(
+fn compare_with_plan(
     visible: &Visible,
     known: Option<&Gates>,
     reported: Readiness,
-    tolerance: Tolerance,
+    tolerance: MaxUnreachable,
 ) -> Readiness {
     let (state, unknown) = (&visible.state, Gates::default());
     let input = PlannerInput::new(&state.picture, known.unwrap_or(&unknown));
@@ -250,22 +259,24 @@ fn compared(
         return reported;
     }
     if is_new || !state.pending.is_empty() {
-        return waiting(
+        return waiting_readiness(
             "The hub has no snapshot of the current objects and overrides; check that it runs, and that this \
              command has the same flags for what can be placed",
         );
     }
-    if replicas::is_stall(&state.picture.placement, &reported) {
+    if replicas::is_stalled_by_division(&state.picture.placement, &reported) {
         return reported;
     }
-    if let Some(running) = gates::during_run(&state.picture, &reported) {
+    if let Some(running) = gates::readiness_during_run(&state.picture, &reported) {
         return running;
     }
     if visible.refusal.is_some() {
         // Without the clusters, only the hub can tell how far the rollout is.
         return match tenant::is_status_current(state) || reported.state != State::Ready {
             true => reported,
-            false => waiting("The rollout of the latest snapshot has not reached all clusters"),
+            false => {
+                waiting_readiness("The rollout of the latest snapshot has not reached all clusters")
+            }
         };
     }
     let counts = planner::summary_after(&state.picture, &plan).counts();
@@ -273,7 +284,7 @@ fn compared(
     let is_silent = planned.reason == READY_WHERE_REACHABLE;
     let planned = tolerance.apply(
         planned,
-        Silence {
+        UnreachableCount {
             unreachable: counts.unreachable,
             total: counts.total,
         },
@@ -283,16 +294,16 @@ fn compared(
         Some(GateReason::VersionNotRolledOut) => is_latest_tried(&state.picture, &plan.latest),
         _ => known.is_none() && planned.state != State::Ready,
     };
-    if gates::is_stall(&reported) && is_stall_current {
+    if gates::is_stalled_by_gate(&reported) && is_stall_current {
         return reported;
     }
     if is_silent || planned.state == reported.state {
         planned
     } else {
-        waiting(&planned.message)
+        waiting_readiness(&planned.message)
     }
 }
 
-fn waiting(message: &str) -> Readiness {
+fn waiting_readiness(message: &str) -> Readiness {
     Readiness::new(State::Reconciling, "Waiting", message)
 }

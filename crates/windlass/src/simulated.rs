@@ -19,18 +19,18 @@ use crate::flags::join;
 const CONCURRENCY: usize = 16;
 
 #[derive(Parser)]
-struct Join {
+struct SimulatedJoinCli {
     #[command(flatten)]
-    args: join::Args,
+    args: join::JoinArgs,
 }
 
 /// The folder for the kubeconfigs. A temporary one is deleted on drop.
-pub struct Folder {
+pub struct KubeconfigFolder {
     pub path: PathBuf,
     is_temporary: bool,
 }
 
-impl Drop for Folder {
+impl Drop for KubeconfigFolder {
     fn drop(&mut self) {
         if self.is_temporary {
             drop(std::fs::remove_dir_all(&self.path));
@@ -38,7 +38,7 @@ impl Drop for Folder {
     }
 }
 
-pub fn folder(given: Option<PathBuf>) -> Result<Folder, Failure> {
+pub fn create_kubeconfig_folder(given: Option<PathBuf>) -> Result<KubeconfigFolder, Failure> {
     let is_temporary = given.is_none();
     let path = given.unwrap_or_else(|| {
         std::env::temp_dir().join(format!("windlass-demo-{}", std::process::id()))
@@ -48,11 +48,11 @@ pub fn folder(given: Option<PathBuf>) -> Result<Folder, Failure> {
     let builder = builder.mode(0o700).recursive(!is_temporary);
     let made = builder.create(&path);
     made.map_err(|error| format!("{}: {error}", path.display()))?;
-    Ok(Folder { path, is_temporary })
+    Ok(KubeconfigFolder { path, is_temporary })
 }
 
 /// Raises the limit on open files to the maximum, because both ends of every connection are in this process.
-pub fn allow_many_connections() {
+pub fn raise_open_file_limit() {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit {
         current: limit.maximum,
@@ -87,7 +87,7 @@ pub async fn join_all(
                 "--member-kubeconfig",
                 &member,
             ];
-            join::join(Join::try_parse_from(flags)?.args).await
+            join::join(SimulatedJoinCli::try_parse_from(flags)?.args).await
         }
     };
     let all = futures::stream::iter(fleet.members().enumerate().map(join).collect::<Vec<_>>());

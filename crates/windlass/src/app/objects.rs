@@ -28,7 +28,7 @@ const LISTED: usize = 10;
 
 /// The flags about the namespaces of the objects.
 #[derive(clap::Args, Default)]
-pub struct Reading {
+pub struct NamespaceFlags {
     /// The namespace of objects that have none. Default: default.
     #[arg(long, value_name = "NAMESPACE", conflicts_with = "namespace")]
     pub(super) default_namespace: Option<String>,
@@ -61,7 +61,7 @@ pub struct Reading {
     pub(super) namespaced: Vec<String>,
 }
 
-pub struct App {
+pub struct AppObjects {
     /// Each has a namespace if and only if its kind is namespaced.
     pub objects: Vec<Value>,
     /// The reserved namespaces that objects are in.
@@ -71,10 +71,10 @@ pub struct App {
 
 /// The files that were read. A pipe can be read only once.
 #[derive(Default)]
-pub struct Sources(BTreeMap<PathBuf, Vec<LocatedManifest>>);
+pub struct ManifestFiles(BTreeMap<PathBuf, Vec<LocatedManifest>>);
 
-impl Sources {
-    /// The values of a file. They stay for [`Self::of_app`].
+impl ManifestFiles {
+    /// The values of a file. They stay for [`Self::into_app_manifests`].
     pub fn peek(&mut self, file: &Path) -> Result<&[LocatedManifest], String> {
         Ok(match self.0.entry(file.to_owned()) {
             Entry::Occupied(known) => known.into_mut(),
@@ -83,9 +83,11 @@ impl Sources {
     }
 
     /// The values of an app's files and folders. Each of them must have one, because any may be a pipe that failed.
-    pub fn of_app(mut self, paths: &[PathBuf]) -> Result<Vec<LocatedManifest>, String> {
+    pub fn into_app_manifests(mut self, paths: &[PathBuf]) -> Result<Vec<LocatedManifest>, String> {
         let files = located::files(paths)?;
-        files.iter().try_for_each(|it| refuse_source(it))?;
+        files
+            .iter()
+            .try_for_each(|it| refuse_unrendered_source(it))?;
         let is_set = |it: &LocatedManifest| it.value != json!({});
         for path in paths {
             let mut has_any = false;
@@ -102,21 +104,21 @@ impl Sources {
 }
 
 /// The rules for the objects of one app.
-struct Rules<'a> {
+struct AppObjectRules<'a> {
     key: &'a ObjectKey,
-    flags: &'a Reading,
+    flags: &'a NamespaceFlags,
     filter: &'a ApiFilter,
 }
 
-impl App {
+impl AppObjects {
     pub fn read(
         paths: &[PathBuf],
         key: &ObjectKey,
-        flags: &Reading,
+        flags: &NamespaceFlags,
         filter: &ApiFilter,
     ) -> Result<Self, Failure> {
         Ok(Self::of(
-            Sources::default().of_app(paths)?,
+            ManifestFiles::default().into_app_manifests(paths)?,
             key,
             flags,
             filter,
@@ -126,7 +128,7 @@ impl App {
     pub fn of(
         mut all: Vec<LocatedManifest>,
         key: &ObjectKey,
-        flags: &Reading,
+        flags: &NamespaceFlags,
         filter: &ApiFilter,
     ) -> Result<Self, String> {
         match all.len() {
@@ -138,24 +140,24 @@ impl App {
                 ));
             }
         }
-        let rules = Rules { key, flags, filter };
+        let rules = AppObjectRules { key, flags, filter };
         if let Some(namespace) = Some(&key.namespace).filter(|it| filter.is_reserved(it)) {
             return Err(format!(
                 "namespace {namespace} is reserved; {}",
                 windlass_render::reserved_namespace_advice(namespace)
             ));
         }
-        first_problems(
+        fail_on_problems(
             all.iter()
-                .filter_map(|it| Some((&it.at, malformed(&it.value)?))),
+                .filter_map(|it| Some((&it.at, malformed_reason(&it.value)?))),
         )?;
-        let assumed = rules.settle_namespaces(&mut all);
+        let assumed = rules.normalize_namespaces(&mut all);
         let mut seen: BTreeMap<_, &DocumentPosition> = BTreeMap::new();
-        first_problems(all.iter().filter_map(|it| {
+        fail_on_problems(all.iter().filter_map(|it| {
             let id = ObjectId::of(&it.value);
             let twice = seen.insert((id.group, id.kind, id.namespace, id.name), &it.at);
             let twice = twice.map(|first| format!("{id} is also at {first}; remove one of them"));
-            Some((&it.at, twice.or_else(|| rules.refusal(&it.value))?))
+            Some((&it.at, twice.or_else(|| rules.rejection_reason(&it.value))?))
         }))?;
         let mut app = Self {
             objects: all.into_iter().map(|it| it.value).collect(),
@@ -169,13 +171,13 @@ impl App {
                     text::some_of(&assumed, 5)
                 )
             }));
-            app.look_at_namespaces(&rules);
+            app.check_namespaces(&rules);
         }
         Ok(app)
     }
 
     /// Notes the reserved namespaces, and deals with those that the files lack.
-    fn look_at_namespaces(&mut self, rules: &Rules<'_>) {
+    fn check_namespaces(&mut self, rules: &AppObjectRules<'_>) {
         let ids = || self.objects.iter().map(ObjectId::of);
         let placed = BTreeSet::from_iter(
             ids()
@@ -215,7 +217,7 @@ const EMPTY: &str = "the input has no object, so nothing was changed; if it come
                      it. To remove an app, delete its placement";
 
 /// Refuses the sources of other tools, whose files are no manifests, or not the final ones.
-fn refuse_source(file: &Path) -> Result<(), String> {
+fn refuse_unrendered_source(file: &Path) -> Result<(), String> {
     let folder = file
         .parent()
         .filter(|it| !it.as_os_str().is_empty())
@@ -226,9 +228,10 @@ fn refuse_source(file: &Path) -> Result<(), String> {
         file.file_name().unwrap_or_default(),
     );
     match &*name.to_string_lossy() {
-        "kustomization.yaml" | "kustomization.yml" | "Kustomization" => {
-            Err(format!("{file}:1: {}", unbuilt(&folder.to_string())))
-        }
+        "kustomization.yaml" | "kustomization.yml" | "Kustomization" => Err(format!(
+            "{file}:1: {}",
+            unbuilt_kustomization_error(&folder.to_string())
+        )),
         "Chart.yaml" => Err(format!(
             "{file}:1: this is a Helm chart; create an Addon for it, or pipe the output of helm template {folder} into \
              this command with -f -"
@@ -237,14 +240,14 @@ fn refuse_source(file: &Path) -> Result<(), String> {
     }
 }
 
-fn unbuilt(folder: &str) -> String {
+fn unbuilt_kustomization_error(folder: &str) -> String {
     format!(
         "this Kustomization is not built; pipe the output of kubectl kustomize {folder} into this command with -f -"
     )
 }
 
 /// Why a value is no object that could be placed.
-fn malformed(value: &Value) -> Option<String> {
+fn malformed_reason(value: &Value) -> Option<String> {
     let id = ObjectId::of(value);
     let is_map_of_texts = |field: &&str| match &value["metadata"][field] {
         Value::Object(all) => all.values().all(|it| it.is_string() || it.is_null()),
@@ -252,7 +255,7 @@ fn malformed(value: &Value) -> Option<String> {
     };
     if id.group == "kustomize.config.k8s.io" || id.kind == "Kustomization" && id.version.is_empty()
     {
-        Some(unbuilt("FOLDER"))
+        Some(unbuilt_kustomization_error("FOLDER"))
     } else if !value.is_object() {
         Some("this is not a Kubernetes object".to_owned())
     } else if let Err(why) = check_identity_fields(value) {
@@ -269,7 +272,7 @@ fn malformed(value: &Value) -> Option<String> {
             "the namespace of {} {} is not a valid name",
             id.kind, id.name
         ))
-    } else if let Some(events) = untimely_hook(value) {
+    } else if let Some(events) = delete_or_rollback_hook(value) {
         Some(format!(
             "{id} is a Helm hook for {events}, and would run at once; add --no-hooks to helm template, or use an Addon"
         ))
@@ -287,14 +290,14 @@ fn malformed(value: &Value) -> Option<String> {
 }
 
 /// The events of a Job or Pod that Helm runs only to remove or roll back an app. Such a hook may delete the app's data.
-fn untimely_hook(object: &Value) -> Option<&str> {
+fn delete_or_rollback_hook(object: &Value) -> Option<&str> {
     let events = annotation(object, "helm.sh/hook")?;
     let has = |words: [&str; 2]| words.iter().any(|it| events.to_lowercase().contains(it));
     let runs = object["kind"] == "Job" || object["kind"] == "Pod";
     (runs && has(["delete", "rollback"]) && !has(["install", "upgrade"])).then_some(events)
 }
 
-fn first_problems<'a>(
+fn fail_on_problems<'a>(
     problems: impl Iterator<Item = (&'a DocumentPosition, String)>,
 ) -> Result<(), String> {
     let all = Vec::from_iter(problems.map(|(at, why)| line(&format!("{at}: {why}"))));
@@ -311,7 +314,7 @@ fn first_problems<'a>(
 
 /// Whether the name of a kind follows the convention for cluster-scoped ones. An object's namespace proves nothing,
 /// because Kustomize gives one to every kind that it doesn't know.
-fn sounds_cluster_scoped(id: &ObjectId<'_>) -> bool {
+fn has_cluster_scoped_kind_name(id: &ObjectId<'_>) -> bool {
     let has_prefix = id
         .kind
         .strip_prefix("Cluster")
@@ -320,9 +323,9 @@ fn sounds_cluster_scoped(id: &ObjectId<'_>) -> bool {
     (has_prefix || id.kind.ends_with("Class")) && !id.group.ends_with("cluster.x-k8s.io")
 }
 
-impl Rules<'_> {
+impl AppObjectRules<'_> {
     /// Adds and removes namespaces as kubectl does. Returns the guesses that have done so.
-    fn settle_namespaces(&self, all: &mut [LocatedManifest]) -> BTreeSet<String> {
+    fn normalize_namespaces(&self, all: &mut [LocatedManifest]) -> BTreeSet<String> {
         let defined = crd_scopes(all.iter().filter_map(|it| it.value.as_object()));
         let own = Some(self.key.namespace.as_str()).filter(|it| !it.is_empty());
         let usual = own
@@ -347,7 +350,7 @@ impl Rules<'_> {
                 .find(|it| it.0.iter().any(is_named))
                 .map(|it| it.1);
             let is_cluster_wide = known.or(by_flag).unwrap_or_else(|| {
-                let is_so = own.is_none() && sounds_cluster_scoped(&id);
+                let is_so = own.is_none() && has_cluster_scoped_kind_name(&id);
                 let scope = if is_so {
                     "cluster-scoped"
                 } else {
@@ -373,7 +376,7 @@ impl Rules<'_> {
     }
 
     /// Why the hub would not place an object.
-    fn refusal(&self, object: &Value) -> Option<String> {
+    fn rejection_reason(&self, object: &Value) -> Option<String> {
         let id = ObjectId::of(object);
         if let Some(why) = self
             .filter

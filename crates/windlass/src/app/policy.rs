@@ -7,9 +7,9 @@ use windlass_api::registry::keys;
 use super::labels;
 
 #[derive(clap::Args, Default)]
-pub struct Policy {
+pub struct PolicyFlags {
     /// The labels of the clusters, such as env=prod,tier!=edge. A new placement without this flag uses all clusters.
-    #[arg(long, value_name = "SELECTOR", value_parser = labels::selector)]
+    #[arg(long, value_name = "SELECTOR", value_parser = labels::parse_selector)]
     pub(super) clusters: Option<Value>,
     /// Use exactly these clusters, separated by commas.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', conflicts_with_all = ["clusters", "number_of_clusters"])]
@@ -34,7 +34,7 @@ pub struct Policy {
     pub(super) set: Vec<String>,
 }
 
-impl Policy {
+impl PolicyFlags {
     /// Writes the flags, except for `--set`, into the manifest of a placement.
     pub fn apply(&self, placement: &mut Value) {
         let spec = &mut placement["spec"];

@@ -6,13 +6,13 @@ use windlass_cluster::{files, yaml};
 use windlass_hub::ApiFilter;
 use windlass_render::ObjectId;
 
-use super::labels::selector;
-use super::objects::{App, Reading};
+use super::labels::parse_selector;
+use super::objects::{AppObjects, NamespaceFlags};
 
 const A: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n";
 
 /// Reads a folder with these files. Returns the objects' names, or the error without the folder's path.
-fn read(case: &str, files: &[(&str, &str)], flags: &Reading) -> Result<Vec<String>, String> {
+fn read(case: &str, files: &[(&str, &str)], flags: &NamespaceFlags) -> Result<Vec<String>, String> {
     let folder = std::env::temp_dir().join(format!("windlass-place-{}-{case}", std::process::id()));
     std::fs::create_dir_all(&folder).unwrap();
     for (name, text) in files {
@@ -20,7 +20,7 @@ fn read(case: &str, files: &[(&str, &str)], flags: &Reading) -> Result<Vec<Strin
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
-    let app = App::read(
+    let app = AppObjects::read(
         std::slice::from_ref(&folder),
         &ObjectKey::cluster("web"),
         flags,
@@ -58,7 +58,7 @@ fn files_are_read_as_people_save_them() {
         (".github/workflow.yaml", "on: push"),
     ];
     assert_eq!(
-        read("saved", &files, &Reading::default()).unwrap(),
+        read("saved", &files, &NamespaceFlags::default()).unwrap(),
         ["ConfigMap default/a", "ClusterRole c", "Secret x/b"]
     );
 }
@@ -165,7 +165,7 @@ fn refusal_names_the_file_and_the_line() {
         let error = read(
             &format!("refused-{at}"),
             &[(name, &text)],
-            &Reading::default(),
+            &NamespaceFlags::default(),
         )
         .unwrap_err();
         assert!(error.starts_with(expected), "{error}");
@@ -186,10 +186,10 @@ fn scope_of_an_unknown_kind_comes_from_a_flag_or_its_name() {
     ]
     .map(object)
     .concat();
-    let flags = Reading {
+    let flags = NamespaceFlags {
         default_namespace: Some("shop".to_owned()),
         cluster_scoped: vec!["tenant.example.com".to_owned()],
-        ..Reading::default()
+        ..NamespaceFlags::default()
     };
     let expected = [
         "Issuer shop/a",
@@ -217,10 +217,10 @@ fn selector_has_the_syntax_of_kubectl() {
             json!({"matchExpressions": [{"key": "a", "operator": "DoesNotExist"}]}),
         ),
     ] {
-        assert_eq!(selector(text).unwrap(), expected, "{text}");
+        assert_eq!(parse_selector(text).unwrap(), expected, "{text}");
     }
     for wrong in ["", "a=1,", "a in (1", "a is (1)", "a b", "a=1 b=2", "=1"] {
-        assert!(selector(wrong).is_err(), "{wrong}");
+        assert!(parse_selector(wrong).is_err(), "{wrong}");
     }
 }
 

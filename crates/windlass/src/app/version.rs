@@ -13,10 +13,10 @@ use windlass_plan::selection::listed::{AppEnvelopeList, digest, namespace_of};
 use windlass_render::{ObjectId, manifests_or_self};
 use windlass_views::naming::placement_text;
 
-use super::objects::App;
-use super::policy::Policy;
+use super::objects::AppObjects;
+use super::policy::PolicyFlags;
 
-pub struct Version {
+pub struct AppVersion {
     /// The namespace and name of the placement.
     pub key: ObjectKey,
     pub envelopes: Vec<Value>,
@@ -24,7 +24,7 @@ pub struct Version {
 }
 
 /// The list of an app's placement; none if `windlass place` has not written it.
-pub fn list_of(placement: &Placement) -> Option<AppEnvelopeList> {
+pub fn envelope_list_of(placement: &Placement) -> Option<AppEnvelopeList> {
     let mut lists = placement
         .spec
         .resource_selectors
@@ -33,8 +33,8 @@ pub fn list_of(placement: &Placement) -> Option<AppEnvelopeList> {
     lists.find(|it| it.app == placement.name_any())
 }
 
-impl Version {
-    pub fn of(key: &ObjectKey, app: App) -> Result<Self, Failure> {
+impl AppVersion {
+    pub fn of(key: &ObjectKey, app: AppObjects) -> Result<Self, Failure> {
         let mut version = Self {
             key: key.clone(),
             envelopes: Vec::new(),
@@ -44,7 +44,7 @@ impl Version {
             },
         };
         for packed in pack_app(&key.name, version.namespace(), app.objects)? {
-            let mut envelope = version.bare(packed.kind(), &packed.name);
+            let mut envelope = version.skeleton_manifest(packed.kind(), &packed.name);
             envelope["data"] = json!(packed.data);
             let content = digest(&envelope);
             envelope["metadata"]["labels"] = json!({keys::APP: key.name, keys::CONTENT: content});
@@ -82,10 +82,10 @@ impl Version {
     }
 
     pub fn is_listed_by(&self, placement: &Placement) -> bool {
-        list_of(placement).as_ref() == Some(&self.list)
+        envelope_list_of(placement).as_ref() == Some(&self.list)
     }
 
-    fn bare(&self, kind: &str, name: &str) -> Value {
+    fn skeleton_manifest(&self, kind: &str, name: &str) -> Value {
         let mut object = json!({"apiVersion": format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"), "kind": kind, "metadata": {"name": name}});
         if let Some(namespace) = self.namespace() {
             object["metadata"]["namespace"] = json!(namespace);
@@ -95,20 +95,20 @@ impl Version {
 
     /// The manifest of the placement, and the placement as it would be stored. An app's placement keeps the selectors
     /// that somebody has added. Any other placement loses all its selectors.
-    pub fn placement(
+    pub fn build_placement(
         &self,
         existing: Option<&Placement>,
-        policy: &Policy,
+        policy: &PolicyFlags,
     ) -> Result<(Value, Placement), Failure> {
-        let mut manifest = self.bare(
+        let mut manifest = self.skeleton_manifest(
             Placement::default().within(&self.key.namespace).kind_text(),
             &self.key.name,
         );
         let mut selectors = vec![self.list.selector(&self.envelope_kind().kind)];
         if let Some(existing) = existing {
-            refuse_foreign(existing)?;
+            check_placement_replaceable(existing)?;
             manifest["spec"] = json!(existing.spec);
-            let own = list_of(existing);
+            let own = envelope_list_of(existing);
             let added = existing
                 .spec
                 .resource_selectors
@@ -129,7 +129,7 @@ impl Version {
     }
 }
 
-fn refuse_foreign(placement: &Placement) -> Result<(), String> {
+fn check_placement_replaceable(placement: &Placement) -> Result<(), String> {
     let name = placement_text(&ObjectKey::of(placement));
     let selectors = placement
         .spec
@@ -142,7 +142,10 @@ fn refuse_foreign(placement: &Placement) -> Result<(), String> {
             "{name} is being deleted; wait until it is gone, or use another name"
         ));
     }
-    match selected.next().filter(|_| list_of(placement).is_none()) {
+    match selected
+        .next()
+        .filter(|_| envelope_list_of(placement).is_none())
+    {
         Some(addon) => Err(format!(
             "{name} places Addon {addon}; change the Addon, or use another name"
         )),

@@ -12,16 +12,16 @@ use windlass_client::Failure;
 use windlass_cluster::signals::shutdown_signal;
 
 use crate::serve::election;
-use crate::serve::listen::{self, Listen};
+use crate::serve::listen::{self, ListenAddress};
 use crate::serve::log::{self, LogFlags};
 
 /// With a second thread, a long pass does not delay the renewal of the Lease.
 const THREADS: usize = 2;
 
 #[derive(Parser)]
-pub struct Args {
+pub struct AgentArgs {
     /// The cluster's name in the fleet.
-    #[arg(long, env = "WINDLASS_NAME", value_parser = name)]
+    #[arg(long, env = "WINDLASS_NAME", value_parser = parse_name)]
     name: String,
     /// Kubeconfig of the hub. The agent waits for this file, and reads it again when it changes.
     #[arg(long, env = "WINDLASS_HUB_KUBECONFIG", value_name = "FILE")]
@@ -34,25 +34,25 @@ pub struct Args {
     context: Option<String>,
     /// Address of /metrics, /healthz and /readyz, such as 127.0.0.1:8080 or :8080; 0 turns it off. Default: :8080 in
     /// a Pod, 127.0.0.1:8080 outside of one.
-    #[arg(long, env = "WINDLASS_METRICS_BIND_ADDRESS", value_parser = Listen::of)]
-    metrics_bind_address: Option<Listen>,
+    #[arg(long, env = "WINDLASS_METRICS_BIND_ADDRESS", value_parser = ListenAddress::parse)]
+    metrics_bind_address: Option<ListenAddress>,
     #[command(flatten)]
-    election: election::Election,
+    election: election::LeaderElectionFlags,
     #[command(flatten)]
     log: LogFlags,
 }
 
-impl Args {
+impl AgentArgs {
     /// Parses `windlass agent …` without building the parsers of the other commands, whose code would stay in memory.
     /// Returns `None` for other commands, for help and for invalid flags: the complete parser handles those.
-    pub fn of(words: impl Iterator<Item = OsString>) -> Option<Self> {
+    pub fn parse_if_agent_command(words: impl Iterator<Item = OsString>) -> Option<Self> {
         let mut words = words.skip(1).peekable();
         words.peek().filter(|command| *command == "agent")?;
         Self::try_parse_from(words).ok()
     }
 }
 
-fn name(text: &str) -> Result<String, String> {
+fn parse_name(text: &str) -> Result<String, String> {
     match windlass_api::names::is_object_name(text) {
         true => Ok(text.to_owned()),
         false => Err(
@@ -73,17 +73,18 @@ pub fn runtime() -> std::io::Result<Runtime> {
         .build()
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: AgentArgs) -> Result<(), Failure> {
     log::start(args.log.log_format, &args.log.log_level)?;
     serve(args, shutdown_signal()?.boxed()).await
 }
 
 /// Runs the agent until `shutdown` is done.
-pub async fn serve(args: Args, shutdown: BoxFuture<'static, ()>) -> Result<(), Failure> {
+pub async fn serve(args: AgentArgs, shutdown: BoxFuture<'static, ()>) -> Result<(), Failure> {
     let mut options = AgentOptions::new(args.name, args.hub_kubeconfig);
     options.kubeconfig = args.kubeconfig;
     options.context = args.context;
-    options.metrics_bind_address = listen::on(args.metrics_bind_address, 8080, Some(8080));
+    options.metrics_bind_address =
+        listen::address_or_default(args.metrics_bind_address, 8080, Some(8080));
     options.leader_election = args.election.timing()?;
     Ok(windlass_agent::run(options, shutdown).await?)
 }
@@ -101,7 +102,7 @@ mod tests {
             ("w join --name a --hub-kubeconfig f", None),
             ("w", None),
         ] {
-            let args = Args::of(line.split(' ').map(Into::into));
+            let args = AgentArgs::parse_if_agent_command(line.split(' ').map(Into::into));
             assert_eq!(args.map(|it| it.name).as_deref(), expected, "{line}");
         }
     }

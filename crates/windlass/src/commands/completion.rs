@@ -47,7 +47,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
   source <(windlass completion bash)
   source <(windlass completion zsh)
   windlass completion fish | source")]
-pub struct Args {
+pub struct CompletionArgs {
     /// Your shell.
     shell: Shell,
 }
@@ -59,7 +59,7 @@ enum Shell {
     Fish,
 }
 
-pub fn run(args: &Args) -> Result<(), Failure> {
+pub fn run(args: &CompletionArgs) -> Result<(), Failure> {
     let shell: &dyn EnvCompleter = match args.shell {
         Shell::Bash => return stdio::print(&BASH.replace("PROGRAM", &stdio::program_name())),
         Shell::Zsh => &Zsh,
@@ -71,7 +71,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
 }
 
 /// If a shell or kubectl asks for candidates, prints them and exits.
-pub fn answer(command: fn() -> Command) {
+pub fn complete_if_requested(command: fn() -> Command) {
     // Accept the global flags, which may come before the command.
     let flag = |name: &'static str| Arg::new(name).long(name);
     let command = || {
@@ -81,14 +81,14 @@ pub fn answer(command: fn() -> Command) {
             flag("namespace").short('n'),
         ])
     };
-    CompleteEnv::with_factory(|| with_names(command()))
+    CompleteEnv::with_factory(|| add_name_completers(command()))
         .var(VARIABLE)
         .complete();
     if stdio::program_name() == FOR_KUBECTL {
         let words: Vec<OsString> = std::env::args_os().collect();
         let (last, here) = (words.len() - 1, std::env::current_dir().ok());
         let found = clap_complete::engine::complete(
-            &mut with_names(command()),
+            &mut add_name_completers(command()),
             words,
             last,
             here.as_deref(),
@@ -104,7 +104,7 @@ pub fn answer(command: fn() -> Command) {
 
 /// The kind of name that an argument takes.
 #[derive(Clone, Copy)]
-enum Names {
+enum NameKind {
     Placements,
     Clusters,
     Runs,
@@ -113,7 +113,7 @@ enum Names {
     Contexts,
 }
 
-fn with_names(command: Command) -> Command {
+fn add_name_completers(command: Command) -> Command {
     let name = command.get_name().to_owned();
     // The environment variables that the command reads, in order of precedence.
     let is_about_members = command
@@ -126,32 +126,38 @@ fn with_names(command: Command) -> Command {
     };
     let complete = |arg: Arg| {
         let names = match (name.as_str(), arg.get_id().as_str()) {
-            (_, "placement" | "what") => Names::Placements,
+            (_, "placement" | "what") => NameKind::Placements,
             (_, "cluster" | "without")
-            | ("cordon" | "drain" | "leave" | "migrate" | "uncordon", "name") => Names::Clusters,
-            (_, "run") => Names::Runs,
-            (_, "strategy") => Names::Strategies,
-            (_, "namespace") => Names::Namespaces,
-            (_, "context" | "hub_context" | "member_context") => Names::Contexts,
+            | ("cordon" | "drain" | "leave" | "migrate" | "uncordon", "name") => NameKind::Clusters,
+            (_, "run") => NameKind::Runs,
+            (_, "strategy") => NameKind::Strategies,
+            (_, "namespace") => NameKind::Namespaces,
+            (_, "context" | "hub_context" | "member_context") => NameKind::Contexts,
             _ => return arg,
         };
         // An error message would garble the prompt, so a failure means no candidates.
         arg.add(ArgValueCandidates::new(move || {
             names
-                .read(variables)
+                .list_names(variables)
                 .unwrap_or_default()
                 .into_iter()
                 .map(CompletionCandidate::new)
                 .collect()
         }))
     };
-    command.mut_args(complete).mut_subcommands(with_names)
+    command
+        .mut_args(complete)
+        .mut_subcommands(add_name_completers)
 }
 
-impl Names {
+impl NameKind {
     /// Returns the typed part of a placement or run name up to its last slash, and the namespace to list. `chosen` is
     /// the value of `-n`. Returns `None` if the word can't be completed.
-    fn prefix(self, words: &[String], chosen: Option<String>) -> Option<(String, Option<String>)> {
+    fn prefix_and_namespace(
+        self,
+        words: &[String],
+        chosen: Option<String>,
+    ) -> Option<(String, Option<String>)> {
         let kinds = match self {
             Self::Placements => &PLACEMENTS,
             Self::Runs => &RUNS,
@@ -169,12 +175,12 @@ impl Names {
     }
 
     /// Reads the names from the hub that the command line has chosen so far.
-    fn read(self, file_variables: &[&str]) -> Result<Vec<String>, Failure> {
+    fn list_names(self, file_variables: &[&str]) -> Result<Vec<String>, Failure> {
         let words: Vec<String> = std::env::args_os()
             .map(|word| word.to_string_lossy().into_owned())
             .collect();
         let setting = |flags: &[&str], variables: &[&str]| {
-            value_of(&words, flags)
+            flag_value(&words, flags)
                 .or_else(|| variables.iter().find_map(|name| std::env::var(name).ok()))
         };
         let path = setting(&["--kubeconfig", "--hub-kubeconfig"], file_variables);
@@ -185,10 +191,10 @@ impl Names {
                 _ => Path::new(&path).to_owned(),
             },
         );
-        let files = connection::files(path.as_deref(), None);
+        let files = connection::kubeconfig_files(path.as_deref(), None);
         let namespace = setting(&["--namespace", "-n"], &["WINDLASS_NAMESPACE"])
             .filter(|name| !name.is_empty());
-        let Some((prefix, namespace)) = self.prefix(&words, namespace) else {
+        let Some((prefix, namespace)) = self.prefix_and_namespace(&words, namespace) else {
             return Ok(Vec::new());
         };
         let scope = Scope::of_namespace(namespace.as_deref());
@@ -233,7 +239,7 @@ impl Names {
 }
 
 /// The value of a flag in an unfinished command line.
-fn value_of(words: &[String], flags: &[&str]) -> Option<String> {
+fn flag_value(words: &[String], flags: &[&str]) -> Option<String> {
     let mut words = words.iter().map(String::as_str);
     while let Some(word) = words.next() {
         let (flag, value) = word
@@ -262,7 +268,7 @@ mod tests {
         ] {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
             assert_eq!(
-                super::value_of(&words, &["--context"]).as_deref(),
+                super::flag_value(&words, &["--context"]).as_deref(),
                 expected,
                 "{line}"
             );

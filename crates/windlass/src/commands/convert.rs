@@ -10,24 +10,24 @@ use windlass_client::{Failure, stdio};
 use windlass_cluster::files;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct ConvertArgs {
     /// Manifests in YAML or JSON; - reads standard input. Objects of other kinds are printed unchanged.
     #[arg(long, short, env = "WINDLASS_FILE", value_name = "FILE")]
     file: PathBuf,
 }
 
 #[derive(Debug, Default, PartialEq)]
-struct Converted {
+struct ConvertedObject {
     objects: Vec<Value>,
     /// The input fields that have no counterpart in Windlass.
     left_out: Vec<String>,
 }
 
-pub fn run(args: &Args) -> Result<(), Failure> {
+pub fn run(args: &ConvertArgs) -> Result<(), Failure> {
     let mut text = String::new();
     let crds = crd::all_crds()?;
     for object in files::read(&args.file)? {
-        let name = named(&object);
+        let name = kind_and_name(&object);
         let converted = convert(object, &crds).map_err(|error| format!("{name}: {error}"))?;
         for field in converted.left_out {
             // Write to stderr, because kubectl reads stdout.
@@ -41,7 +41,7 @@ pub fn run(args: &Args) -> Result<(), Failure> {
 }
 
 /// Removes the field at a path such as `spec.list[0].field`.
-fn remove(object: &mut Value, field: &str) {
+fn remove_field(object: &mut Value, field: &str) {
     let pointer = format!(
         "/{}",
         field.replace('[', ".").replace(']', "").replace('.', "/")
@@ -53,23 +53,23 @@ fn remove(object: &mut Value, field: &str) {
     }
 }
 
-fn named(object: &Value) -> String {
+fn kind_and_name(object: &Value) -> String {
     let text = |path: &str| object.pointer(path).and_then(Value::as_str);
     let kind = text("/kind").unwrap_or("an object");
     format!("{kind} {}", text("/metadata/name").unwrap_or_default())
 }
 
-fn convert(object: Value, crds: &[Value]) -> Result<Converted, Failure> {
+fn convert(object: Value, crds: &[Value]) -> Result<ConvertedObject, Failure> {
     let version = object["apiVersion"].as_str().unwrap_or_default();
     let group = version.split('/').next().unwrap_or_default().to_owned();
     let mut converted = match (group.as_str(), object["kind"].as_str()) {
-        ("helm.deckhouse.io", Some("HelmClusterAddonRepository")) => repository(object),
-        ("runtime.trussium.io", Some("TrussiumRuntime")) => runtime(object),
+        ("helm.deckhouse.io", Some("HelmClusterAddonRepository")) => convert_repository(object),
+        ("runtime.trussium.io", Some("TrussiumRuntime")) => convert_runtime(object),
         ("helm.deckhouse.io" | "runtime.trussium.io", _) => {
             return Err("this kind can't be converted; see docs/reference/convert.md".into());
         }
         _ => {
-            return Ok(Converted {
+            return Ok(ConvertedObject {
                 objects: vec![object],
                 left_out: Vec::new(),
             });
@@ -84,19 +84,19 @@ fn convert(object: Value, crds: &[Value]) -> Result<Converted, Failure> {
         admitted
             .unknown
             .iter()
-            .for_each(|field| remove(object, field));
+            .for_each(|field| remove_field(object, field));
         converted.left_out.extend(admitted.unknown);
     }
     Ok(converted)
 }
 
 /// The fields of a spec. Conversion takes the ones it knows; the remaining ones have no counterpart.
-struct Fields {
+struct SpecFields {
     metadata: Value,
     spec: Map<String, Value>,
 }
 
-impl Fields {
+impl SpecFields {
     fn of(mut object: Value) -> Self {
         let mut metadata = Map::new();
         for field in ["name", "namespace", "labels", "annotations"] {
@@ -121,7 +121,7 @@ impl Fields {
         self.spec.remove(field).filter(|value| !value.is_null())
     }
 
-    fn left(self) -> Vec<String> {
+    fn into_remaining_fields(self) -> Vec<String> {
         self.spec
             .into_iter()
             .map(|(field, _)| format!("spec.{field}"))
@@ -129,8 +129,8 @@ impl Fields {
     }
 }
 
-fn repository(object: Value) -> Converted {
-    let mut fields = Fields::of(object);
+fn convert_repository(object: Value) -> ConvertedObject {
+    let mut fields = SpecFields::of(object);
     let name = fields.metadata["name"]
         .as_str()
         .unwrap_or_default()
@@ -165,13 +165,13 @@ fn repository(object: Value) -> Converted {
         "apiVersion": format!("{}/{}", addon::GROUP, addon::VERSION),
         "kind": "AddonRepository", "metadata": fields.metadata, "spec": spec,
     }));
-    Converted {
+    ConvertedObject {
         objects,
-        left_out: fields.left(),
+        left_out: fields.into_remaining_fields(),
     }
 }
 
-fn runtime(object: Value) -> Converted {
+fn convert_runtime(object: Value) -> ConvertedObject {
     const SAME: [&str; 8] = [
         "image",
         "replicas",
@@ -187,7 +187,7 @@ fn runtime(object: Value) -> Converted {
         ("streamIdleTimeoutSeconds", "streamIdleSeconds"),
         ("shutdownDrainTimeoutSeconds", "shutdownDrainSeconds"),
     ];
-    let mut fields = Fields::of(object);
+    let mut fields = SpecFields::of(object);
     let mut spec = Map::new();
     for field in SAME {
         spec.extend(fields.take(field).map(|value| (field.to_owned(), value)));
@@ -207,8 +207,8 @@ fn runtime(object: Value) -> Converted {
         "apiVersion": format!("{}/{}", runtime::GROUP, runtime::VERSION),
         "kind": "Runtime", "metadata": fields.metadata, "spec": spec,
     });
-    left_out.extend(fields.left());
-    Converted {
+    left_out.extend(fields.into_remaining_fields());
+    ConvertedObject {
         objects: vec![object],
         left_out,
     }
@@ -218,7 +218,7 @@ fn runtime(object: Value) -> Converted {
 mod tests {
     use super::*;
 
-    fn converted(text: &str) -> Result<Converted, String> {
+    fn converted(text: &str) -> Result<ConvertedObject, String> {
         let mut objects = files::values(text).unwrap();
         convert(objects.remove(0), &crd::all_crds().unwrap()).map_err(|error| error.to_string())
     }

@@ -5,17 +5,17 @@ use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
 use windlass_lifecycle::taint::cordon;
 
-use crate::flags::connection::HubConnection;
+use crate::flags::connection::HubConnectionFlags;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct CordonArgs {
     /// Name of the cluster.
     name: String,
     #[command(flatten)]
-    hub: HubConnection,
+    hub: HubConnectionFlags,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: CordonArgs) -> Result<(), Failure> {
     let hub = connect::hub(args.hub.files(), "windlass-cordon").await?;
     cordon(&hub, &args.name, "cordoned").await?;
     print_line(&format!(

@@ -9,13 +9,13 @@ use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{ApiError, clock};
 use windlass_dashboard::Dashboard;
 
-use crate::exit::Exit;
-use crate::flags::connection::Connection;
+use crate::exit::ExitError;
+use crate::flags::connection::ConnectionFlags;
 use crate::flags::selection::SelectionFlags;
 use crate::serve::dashboard::bind;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct DashboardArgs {
     /// Port on 127.0.0.1; 0 picks a free one. Default: 8082, or a free one if that is in use.
     #[arg(long, short, env = "WINDLASS_DASHBOARD_PORT")]
     port: Option<u16>,
@@ -27,7 +27,7 @@ pub struct Args {
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
     namespace: Option<String>,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     /// Use the same values as the hub.
     #[command(
         flatten,
@@ -36,10 +36,12 @@ pub struct Args {
     selection: SelectionFlags,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: DashboardArgs) -> Result<(), Failure> {
     let namespace = args.namespace.unwrap_or_default();
     if !namespace.is_empty() && !windlass_dashboard::is_namespace(&namespace) {
-        return Err(Exit::usage(&format!("{namespace:?} is not a valid namespace name")).into());
+        return Err(
+            ExitError::usage(&format!("{namespace:?} is not a valid namespace name")).into(),
+        );
     }
     let end = shutdown_signal()?;
     let files = args.connection.files();
@@ -57,7 +59,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         "The dashboard is at {url}\nPress Ctrl-C to stop it."
     ));
     if !args.no_browser {
-        clock::spawn("browser", open(url));
+        clock::spawn("browser", open_browser(url));
     }
     let served = dashboard.serve(listener, Vec::new(), args.selection.filter()?);
     tokio::select! {
@@ -68,7 +70,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 }
 
 /// Opens the user's browser. Without one, the dashboard still works, for example through an SSH tunnel.
-async fn open(url: String) {
+async fn open_browser(url: String) {
     let usual = if cfg!(target_os = "macos") {
         "open"
     } else {

@@ -17,16 +17,16 @@ use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{Writer, clock};
 use windlass_sim::Certificate;
 
-use self::step::Steps;
+use self::step::StepWatcher;
 use crate::serve::log::{self, LogFormat};
 use crate::serve::{dashboard, hub};
-use crate::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
+use crate::simulated::{SimulatedFleet, create_kubeconfig_folder, join_all, raise_open_file_limit};
 
 /// The same manager as `kubectl apply --server-side`, so that users can change the demo's objects without conflicts.
 const FIELD_MANAGER: &str = "kubectl";
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct DemoArgs {
     /// Number of clusters to start, from 2 to 1000.
     #[arg(long, env = "WINDLASS_CLUSTERS", default_value_t = 5, value_parser = clap::value_parser!(u16).range(2..=1000))]
     clusters: u16,
@@ -39,21 +39,21 @@ pub struct Args {
 }
 
 #[derive(Parser)]
-struct Hub {
+struct DemoHubCli {
     #[command(flatten)]
-    args: hub::Args,
+    args: hub::HubArgs,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: DemoArgs) -> Result<(), Failure> {
     log::start(LogFormat::Text, "error")?;
     let end = shutdown_signal()?;
-    let folder = folder(args.dir)?;
+    let folder = create_kubeconfig_folder(args.dir)?;
     let shown = async {
         print_line(&format!(
             "A hub and {} clusters run in this process. The clusters are simulated; the hub is the real one.",
             args.clusters
         ));
-        allow_many_connections();
+        raise_open_file_limit();
         let fleet = SimulatedFleet::start(&folder.path, args.clusters, Certificate::new()?).await?;
         let options = hub_options(&fleet.kubeconfig("hub"))?;
         let filter = options.filter.clone();
@@ -66,7 +66,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             print_line(&format!(
                 "You can follow the steps in the dashboard: {url}\n"
             ));
-            let run = show(&fleet, &client).await?;
+            let run = play_steps(&fleet, &client).await?;
             if args.once {
                 return Ok(());
             }
@@ -90,14 +90,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
 }
 
 /// Plays the steps. Returns the name of the update run that has rolled back.
-async fn show(fleet: &SimulatedFleet, client: &Client) -> Result<String, Failure> {
+async fn play_steps(fleet: &SimulatedFleet, client: &Client) -> Result<String, Failure> {
     let writer = Writer::new(client.clone(), FIELD_MANAGER);
-    let steps = Steps::watch(client, fleet.members().count());
-    let labels = |position| app::labels(position, fleet.members().count());
-    tokio::try_join!(biased; join_all(fleet, labels), steps.joined("Join the clusters"))?;
+    let steps = StepWatcher::watch(client, fleet.members().count());
+    let labels = |position| app::cluster_labels(position, fleet.members().count());
+    tokio::try_join!(biased; join_all(fleet, labels), steps.wait_until_joined("Join the clusters"))?;
 
     app::place_web(&writer, "example/web:1").await?;
-    steps.ready("Place an app on all of them", 0).await?;
+    steps
+        .wait_until_ready("Place an app on all of them", 0)
+        .await?;
 
     // A rollback needs an earlier version. Its run happens during the next steps, so that nobody waits for it.
     let prometheus = prometheus::start(fleet).await?;
@@ -105,7 +107,7 @@ async fn show(fleet: &SimulatedFleet, client: &Client) -> Result<String, Failure
 
     app::place_web(&writer, "example/web:2").await?;
     steps
-        .ready("Roll out a new image, 20% at a time", 1)
+        .wait_until_ready("Roll out a new image, 20% at a time", 1)
         .await?;
 
     let broken = fleet.break_image("example/web:3");
@@ -114,19 +116,19 @@ async fn show(fleet: &SimulatedFleet, client: &Client) -> Result<String, Failure
         "Roll out an image that {} can't pull",
         text::count(broken, "cluster")
     );
-    let summary = steps.blocked(&title, 2, broken).await?;
+    let summary = steps.wait_until_blocked(&title, 2, broken).await?;
     print_line(&format!("\n{summary}"));
 
     print_line(
         "\nA second app, shop, has a class. Each version goes to the canaries first, and\n\
          a check measures their error ratio. A stand-in for Prometheus answers it.\n",
     );
-    steps.succeeded(0).await?;
+    steps.wait_until_run_succeeded(0).await?;
     app::place_shop(&writer, app::FAULTY_IMAGE, &prometheus).await?;
     let title = "Roll out an image that answers with errors";
-    let canaries = steps.on_canaries(title, 1).await?;
+    let canaries = steps.wait_until_canaries_updated(title, 1).await?;
     let title = format!("Measure and roll back {}", text::count(canaries, "cluster"));
-    let end = steps.rolled_back(&title, 1, canaries).await?;
+    let end = steps.wait_until_rolled_back(&title, 1, canaries).await?;
     print_line(&format!("\n{}", end.summary));
     Ok(end.run)
 }
@@ -173,5 +175,5 @@ fn hub_options(kubeconfig: &Path) -> Result<windlass_hub::HubOptions, Failure> {
         "--health-probe-bind-address=0",
         "--leader-elect=false",
     ];
-    hub::options(Hub::try_parse_from(flags)?.args)
+    hub::options(DemoHubCli::try_parse_from(flags)?.args)
 }

@@ -23,9 +23,9 @@ use windlass_member::preview::Question;
 use windlass_views::naming;
 use windlass_views::table::line;
 
-use crate::exit::Exit;
-use crate::flags::connection::Connection;
-use crate::flags::members::MemberAccess;
+use crate::exit::ExitError;
+use crate::flags::connection::ConnectionFlags;
+use crate::flags::members::MemberAccessFlags;
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
 
@@ -38,7 +38,7 @@ use crate::flags::selection::SelectionFlags;
 Lines with - are on the cluster, and lines with + are on the hub. The command changes nothing.
 
 Exit codes: 0 if nothing differs, 1 if something differs, 2 if something could not be compared.")]
-pub struct Args {
+pub struct DiffArgs {
     /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
     placement: String,
     /// Namespace of a ResourcePlacement.
@@ -48,31 +48,31 @@ pub struct Args {
     #[arg(long)]
     cluster: Option<String>,
     #[command(flatten)]
-    members: MemberAccess,
+    members: MemberAccessFlags,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
     selection: SelectionFlags,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: DiffArgs) -> Result<(), Failure> {
     match print_differences(&args).await {
         Ok(false) => Ok(()),
-        Ok(true) => Err(Exit::failure(1, None)),
-        Err(cause) => Err(Exit::failure(2, Some(cause))),
+        Ok(true) => Err(ExitError::failure(1, None)),
+        Err(cause) => Err(ExitError::failure(2, Some(cause))),
     }
 }
 
 /// Prints the differences, and returns whether there are any.
-async fn print_differences(args: &Args) -> Result<bool, Failure> {
+async fn print_differences(args: &DiffArgs) -> Result<bool, Failure> {
     let namespace = args.namespace.as_deref().unwrap_or_default();
-    let key = reference::placement(&args.placement, namespace, &args.connection)?;
+    let key = reference::resolve_placement(&args.placement, namespace, &args.connection)?;
     let files = args.connection.files();
     let hub = read_only_hub(&files, &Registry::new(), !key.namespace.is_empty()).await?;
-    let visible = read(&hub, &key, args).await?;
+    let visible = read_visible_state(&hub, &key, args).await?;
     let state = &visible.state;
-    let targets = targets(&visible, args.cluster.as_deref())?;
+    let targets = targets_by_cluster(&visible, args.cluster.as_deref())?;
     let own = args.members.credentials(&files, args.cluster.as_deref())?;
     let members = Members::new(&hub, state.picture.clusters.clone())?;
     let members = members.with(own).await?;
@@ -106,8 +106,8 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
         members,
         None,
     );
-    let reports = stream::iter(from_statuses(state, unread));
-    let printed = print(comparison.all(asked).chain(reports).boxed()).await;
+    let reports = stream::iter(comparisons_from_status(state, unread));
+    let printed = print_comparisons(comparison.all(asked).chain(reports).boxed()).await;
     printed.map_err(|error| match advice {
         Some(advice) => format!("{error}; {advice}").into(),
         None => error,
@@ -115,7 +115,10 @@ async fn print_differences(args: &Args) -> Result<bool, Failure> {
 }
 
 /// The desired state of each chosen cluster.
-fn targets(visible: &Visible, cluster: Option<&str>) -> Result<BTreeMap<String, Target>, Failure> {
+fn targets_by_cluster(
+    visible: &Visible,
+    cluster: Option<&str>,
+) -> Result<BTreeMap<String, Target>, Failure> {
     let (state, key) = (&visible.state, visible.state.picture.key());
     let targets = match visible.refusal {
         None => preview::targets(state),
@@ -142,7 +145,7 @@ fn targets(visible: &Visible, cluster: Option<&str>) -> Result<BTreeMap<String, 
 
 /// Builds the results from the placement's status, for a user who can't read the clusters. For that user, only `Ready`
 /// proves that no override is pending.
-fn from_statuses(state: &HubState, targets: BTreeMap<String, Target>) -> Vec<Compared> {
+fn comparisons_from_status(state: &HubState, targets: BTreeMap<String, Target>) -> Vec<Compared> {
     let placement = &state.picture.placement;
     let of_conditions = || Readiness::of(placement, &placement.status.clone().unwrap_or_default());
     let readiness = Readiness::reported(placement).unwrap_or_else(of_conditions);
@@ -168,13 +171,13 @@ fn from_statuses(state: &HubState, targets: BTreeMap<String, Target>) -> Vec<Com
 }
 
 /// Prints the result for each cluster, and returns whether any object differs.
-async fn print(mut results: BoxStream<'_, Compared>) -> Result<bool, Failure> {
+async fn print_comparisons(mut results: BoxStream<'_, Compared>) -> Result<bool, Failure> {
     let (mut differs, mut incomplete) = (false, 0);
     while let Some(compared) = results.next().await {
-        let text = text::of(&compared);
+        let text = text::format_cluster_diff(&compared);
         differs |= !text.is_empty();
         stdio::print(&if stdio::has_colour(&std::io::stdout()) {
-            text::coloured(&text)
+            text::colour_diff(&text)
         } else {
             text
         })?;
@@ -199,7 +202,11 @@ async fn print(mut results: BoxStream<'_, Compared>) -> Result<bool, Failure> {
     }
 }
 
-async fn read(hub: &kube::Client, key: &ObjectKey, args: &Args) -> Result<Visible, Failure> {
+async fn read_visible_state(
+    hub: &kube::Client,
+    key: &ObjectKey,
+    args: &DiffArgs,
+) -> Result<Visible, Failure> {
     let (name, flags) = (naming::placement_text(key), suggest::flags());
     let placement = existing(hub, key).await?;
     let placement = placement.ok_or_else(|| {

@@ -13,13 +13,13 @@ use windlass_lifecycle::discover::{
 };
 use windlass_views::table;
 
-use crate::exit::Exit;
+use crate::exit::ExitError;
 use crate::flags::connection;
 use crate::flags::join::marks;
-use crate::flags::join::unattended::Flags;
+use crate::flags::join::unattended::UnattendedJoinFlags;
 use crate::flags::providers::ProvidersFile;
-use crate::serve::election::Election;
-use crate::serve::listen::{self, Listen};
+use crate::serve::election::LeaderElectionFlags;
+use crate::serve::listen::{self, ListenAddress};
 use crate::serve::log::{self, LogFlags};
 use crate::terminal::output::Output;
 
@@ -27,7 +27,7 @@ use crate::terminal::output::Output;
 const LONGEST_ID: usize = 40;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct DiscoverArgs {
     /// With --once, import only the objects or contexts with these names; * stands for any text.
     #[arg(value_name = "SOURCE", requires = "once")]
     patterns: Vec<String>,
@@ -36,17 +36,17 @@ pub struct Args {
     from: SourceFlag,
     /// Namespaces of the sources. Repeat the flag, or separate them with commas. Default for Argo CD:
     /// argocd.
-    #[arg(long = "namespace", short, value_name = "NAMESPACE", value_delimiter = ',', value_parser = namespace)]
+    #[arg(long = "namespace", short, value_name = "NAMESPACE", value_delimiter = ',', value_parser = parse_namespace)]
     namespaces: Vec<String>,
     /// Label selector for the sources, such as fleet=true. Default: all in the namespaces.
     #[arg(long, short = 'l', value_parser = NonEmptyStringValueParser::new())]
     selector: Option<String>,
     /// Keep this label of a MemberCluster equal to that of its source. Repeat the flag, or separate keys with commas.
-    #[arg(long = "copy-label", value_name = "KEY", value_delimiter = ',', value_parser = marks::label_key)]
+    #[arg(long = "copy-label", value_name = "KEY", value_delimiter = ',', value_parser = marks::parse_label_key)]
     copied: Vec<String>,
     /// Keep a value of a MemberCluster equal to an annotation of its source: KEY=ANNOTATION, or KEY if both have the
     /// same name. Repeat the flag, or separate entries with commas.
-    #[arg(long = "copy-value", value_name = "KEY[=ANNOTATION]", value_delimiter = ',', value_parser = copied_value)]
+    #[arg(long = "copy-value", value_name = "KEY[=ANNOTATION]", value_delimiter = ',', value_parser = parse_copied_value)]
     copied_values: Vec<CopiedValue>,
     /// Kubeconfig of the cluster that has the sources, or the one to import. Default: the hub's.
     #[arg(long, value_name = "FILE")]
@@ -56,7 +56,7 @@ pub struct Args {
     source_context: Option<String>,
     /// Name of this inventory. If several processes watch the same kind for one hub, give each its own. Default: the
     /// value of --from.
-    #[arg(long, value_parser = id)]
+    #[arg(long, value_parser = parse_id)]
     id: Option<String>,
     /// Import the clusters that are listed now, print the results and exit. This runs the credential plugins and reads
     /// the files that the sources name.
@@ -72,14 +72,14 @@ pub struct Args {
     providers: ProvidersFile,
     /// Address of /metrics, /healthz and /readyz, such as 127.0.0.1:8080 or :8080; 0 turns it off. Default: :8080 in
     /// a Pod, 127.0.0.1:8080 outside of one.
-    #[arg(long, env = "WINDLASS_METRICS_BIND_ADDRESS", value_parser = Listen::of)]
-    metrics_bind_address: Option<Listen>,
+    #[arg(long, env = "WINDLASS_METRICS_BIND_ADDRESS", value_parser = ListenAddress::parse)]
+    metrics_bind_address: Option<ListenAddress>,
     #[command(flatten)]
-    election: Election,
+    election: LeaderElectionFlags,
     #[command(flatten)]
     log: LogFlags,
     #[command(flatten)]
-    join: Flags,
+    join: UnattendedJoinFlags,
 }
 
 /// Where clusters are listed.
@@ -95,11 +95,11 @@ enum SourceFlag {
     Kubeconfig,
 }
 
-fn copied_value(text: &str) -> Result<CopiedValue, String> {
+fn parse_copied_value(text: &str) -> Result<CopiedValue, String> {
     let (key, annotation) = text.split_once('=').unwrap_or((text, text));
     Ok(CopiedValue {
-        key: marks::value_key(key.trim())?,
-        annotation: marks::label_key(annotation)?,
+        key: marks::parse_value_key(key.trim())?,
+        annotation: marks::parse_label_key(annotation)?,
     })
 }
 
@@ -107,14 +107,14 @@ fn is_dns_label(text: &str, longest: usize) -> bool {
     text.len() <= longest && !text.contains('.') && names::is_object_name(text)
 }
 
-fn namespace(text: &str) -> Result<String, String> {
+fn parse_namespace(text: &str) -> Result<String, String> {
     match is_dns_label(text.trim(), 63) {
         true => Ok(text.trim().to_owned()),
         false => Err("use the name of a namespace, such as argocd".into()),
     }
 }
 
-fn id(text: &str) -> Result<String, String> {
+fn parse_id(text: &str) -> Result<String, String> {
     match is_dns_label(text, LONGEST_ID) {
         true => Ok(text.to_owned()),
         false => Err(format!(
@@ -123,7 +123,7 @@ fn id(text: &str) -> Result<String, String> {
     }
 }
 
-impl Args {
+impl DiscoverArgs {
     pub fn check(&self) -> Result<(), Failure> {
         let has_object_flags = !self.namespaces.is_empty()
             || !self.copied.is_empty()
@@ -147,7 +147,7 @@ impl Args {
                 return self.join.check(&self.copied, &values);
             }
         };
-        Err(Exit::usage(problem).into())
+        Err(ExitError::usage(problem).into())
     }
 
     fn settings(&self) -> Settings {
@@ -180,11 +180,15 @@ impl Args {
     /// The kubeconfig that the sources come from, unless it is the hub's.
     fn source_files(&self) -> Option<Files> {
         let (file, context) = (&self.source_kubeconfig, &self.source_context);
-        connection::member(&self.join.hub_files(), file.as_deref(), context.as_deref())
+        connection::member_kubeconfig_files(
+            &self.join.hub_files(),
+            file.as_deref(),
+            context.as_deref(),
+        )
     }
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: DiscoverArgs) -> Result<(), Failure> {
     let join = args.join.options();
     join.check_files()?;
     args.join.check_hub_server()?;
@@ -205,7 +209,7 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let options = watch::Options {
         source,
         keys,
-        metrics: listen::on(args.metrics_bind_address, 8080, Some(8080)),
+        metrics: listen::address_or_default(args.metrics_bind_address, 8080, Some(8080)),
         election: args.election.timing()?,
     };
     Box::pin(watch::run(settings, join, options)).await

@@ -5,15 +5,15 @@ use std::time::Duration;
 use windlass_client::Failure;
 use windlass_lifecycle::drain::{self, DrainOptions};
 
-use crate::flags::connection::HubConnection;
+use crate::flags::connection::HubConnectionFlags;
 use crate::flags::values;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct DrainArgs {
     /// Name of the cluster.
     name: String,
     #[command(flatten)]
-    hub: HubConnection,
+    hub: HubConnectionFlags,
     /// Succeed even if placements that name their clusters (PickFixed) stay.
     #[arg(long)]
     ignore_fixed: bool,
@@ -22,11 +22,11 @@ pub struct Args {
     ignore_namespaced: bool,
     /// How long to wait: 120, 120s or 2m. After that, the hub continues the drain; run the command again to follow
     /// it.
-    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::parse_positive_duration)]
     timeout: Duration,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: DrainArgs) -> Result<(), Failure> {
     let options = DrainOptions {
         name: args.name,
         ignore_fixed: args.ignore_fixed,

@@ -7,19 +7,19 @@ use windlass_client::{Failure, history};
 use windlass_cluster::clock;
 use windlass_views::naming::fleet_name;
 
-use crate::flags::placement::Which;
+use crate::flags::placement::PlacementRefArgs;
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct HistoryArgs {
     #[command(flatten)]
-    of: Which,
+    of: PlacementRefArgs,
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
 }
 
-pub async fn run(mut args: Args) -> Result<(), Failure> {
+pub async fn run(mut args: HistoryArgs) -> Result<(), Failure> {
     let (hub, placement) = args.of.read("windlass-history").await?;
     let history = history::read(&hub, &ObjectKey::of(&placement)).await?;
     let scope = Scope::of(&placement);

@@ -16,8 +16,8 @@ use windlass_client::{Failure, objects};
 use windlass_cluster::{Writer, clock};
 use windlass_hub::installed;
 
-use self::finalizers::Successor;
-use crate::flags::connection::Connection;
+use self::finalizers::SuccessorHub;
+use crate::flags::connection::ConnectionFlags;
 
 /// The name of the hub's Deployment and Lease.
 const HUB: &str = windlass_hub::FIELD_MANAGER;
@@ -26,13 +26,13 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct HookArgs {
     #[command(subcommand)]
-    command: Command,
+    command: HookCommand,
 }
 
 #[derive(clap::Subcommand)]
-enum Command {
+enum HookCommand {
     /// Stop KubeFleet's hub and delete its webhooks, before Windlass is installed.
     TakeOver {
         /// Name of KubeFleet's Deployment in fleet-system.
@@ -42,56 +42,56 @@ enum Command {
         #[arg(last = true)]
         flags: Vec<String>,
         #[command(flatten)]
-        connection: Connection,
+        connection: ConnectionFlags,
     },
     /// Check that the CRDs are current and that a hub leads.
-    Test(Connection),
+    Test(ConnectionFlags),
     /// After the hub is deleted, remove its finalizers, or start KubeFleet's hub again. Members don't change.
-    Uninstall(Connection),
+    Uninstall(ConnectionFlags),
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
-    let (Command::TakeOver { connection, .. }
-    | Command::Test(connection)
-    | Command::Uninstall(connection)) = &args.command;
+pub async fn run(args: HookArgs) -> Result<(), Failure> {
+    let (HookCommand::TakeOver { connection, .. }
+    | HookCommand::Test(connection)
+    | HookCommand::Uninstall(connection)) = &args.command;
     let hub = connection.writer("windlass-hook").await?;
     match args.command {
-        Command::TakeOver {
+        HookCommand::TakeOver {
             deployment, flags, ..
         } => kubefleet::stop(&hub, &deployment, &flags).await,
-        Command::Test(_) => test(&hub).await,
-        Command::Uninstall(_) => uninstall(&hub).await,
+        HookCommand::Test(_) => test_installation(&hub).await,
+        HookCommand::Uninstall(_) => uninstall(&hub).await,
     }
 }
 
 async fn uninstall(hub: &Writer) -> Result<(), Failure> {
     // A running hub would add its finalizers again. Only its Lease shows a hub outside the cluster.
     wait_for_end_of_pods(hub, "app.kubernetes.io/name=windlass-hub").await?;
-    let expired = poll(async || Ok((!is_held(hub, HUB).await?).then_some(())));
+    let expired = poll(async || Ok((!is_lease_held(hub, HUB).await?).then_some(())));
     expired
         .await?
         .ok_or("a hub still holds the Lease fleet-system/windlass-hub; stop it first")?;
-    if let Some(name) = kubefleet::stopped(hub).await? {
-        finalizers::remove(hub, Successor::KubeFleet).await?;
+    if let Some(name) = kubefleet::stopped_deployment_name(hub).await? {
+        finalizers::remove(hub, SuccessorHub::KubeFleet).await?;
         return kubefleet::start(hub, &name).await;
     }
     // After a failed takeover, KubeFleet's hub is still running.
-    let successor = if is_held(hub, windlass_hub::run::KUBEFLEET_LEASE).await? {
-        Successor::KubeFleet
+    let successor = if is_lease_held(hub, windlass_hub::run::KUBEFLEET_LEASE).await? {
+        SuccessorHub::KubeFleet
     } else {
-        Successor::None
+        SuccessorHub::None
     };
     finalizers::remove(hub, successor).await
 }
 
-async fn lease(hub: &Writer, name: &str) -> Result<LeaseSpec, Failure> {
+async fn read_lease(hub: &Writer, name: &str) -> Result<LeaseSpec, Failure> {
     let lease = hub.get::<Lease>(Some(HUB_NAMESPACE), name).await;
     let lease = lease.context(&format!("reading Lease {name}"))?;
     Ok(lease.and_then(|lease| lease.spec).unwrap_or_default())
 }
 
-async fn is_held(hub: &Writer, name: &str) -> Result<bool, Failure> {
-    let lease = lease(hub, name).await?;
+async fn is_lease_held(hub: &Writer, name: &str) -> Result<bool, Failure> {
+    let lease = read_lease(hub, name).await?;
     let lasts = i64::from(lease.lease_duration_seconds.unwrap_or_default());
     Ok(lease
         .holder_identity
@@ -101,12 +101,12 @@ async fn is_held(hub: &Writer, name: &str) -> Result<bool, Failure> {
             .is_some_and(|time| clock::now().duration_since(time.0).as_secs() <= lasts))
 }
 
-async fn test(hub: &Writer) -> Result<(), Failure> {
+async fn test_installation(hub: &Writer) -> Result<(), Failure> {
     installed::check(hub).await?;
     // Compare two renewals, because the clocks of two nodes may differ.
-    let first = lease(hub, HUB).await?.renew_time;
+    let first = read_lease(hub, HUB).await?.renew_time;
     let leader = poll(async || {
-        let lease = lease(hub, HUB).await?;
+        let lease = read_lease(hub, HUB).await?;
         Ok(lease
             .holder_identity
             .filter(|holder| !holder.is_empty() && lease.renew_time != first))

@@ -7,17 +7,17 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
 use windlass_hub::run::{ExtraHubOptions, run_with_settings};
 
-pub use crate::serve::hub::Args;
+pub use crate::serve::hub::HubArgs;
 use crate::serve::hub::options;
 use crate::serve::{log, otlp};
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: HubArgs) -> Result<(), Failure> {
     log::start(args.log.log_format, &args.log.log_level)?;
     serve(args, shutdown_signal()?.boxed()).await
 }
 
 /// Runs the hub until `shutdown` is done.
-pub async fn serve(args: Args, shutdown: BoxFuture<'static, ()>) -> Result<(), Failure> {
+pub async fn serve(args: HubArgs, shutdown: BoxFuture<'static, ()>) -> Result<(), Failure> {
     for warning in args.without_effect.warnings() {
         tracing::warn!("{warning}");
     }

@@ -7,15 +7,15 @@ use clap::builder::NonEmptyStringValueParser;
 use windlass_client::Failure;
 use windlass_lifecycle::leave::{self, LeaveOptions};
 
-use crate::flags::connection::{self, HubConnection};
+use crate::flags::connection::{self, HubConnectionFlags};
 use crate::flags::values;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct LeaveArgs {
     /// Name of the cluster.
     name: String,
     #[command(flatten)]
-    hub: HubConnection,
+    hub: HubConnectionFlags,
     /// Kubeconfig of the member, to uninstall its Windlass agent after it has left.
     #[arg(long)]
     member_kubeconfig: Option<PathBuf>,
@@ -33,18 +33,18 @@ pub struct Args {
     #[arg(long)]
     ignore_not_found: bool,
     /// How long to wait: 120, 120s or 2m.
-    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::seconds)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::parse_positive_duration)]
     timeout: Duration,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
-    values::warn_if_set("purge", args.purge);
-    values::warn_if_set("force", args.force);
+pub async fn run(args: LeaveArgs) -> Result<(), Failure> {
+    values::warn_if_env_var_set("purge", args.purge);
+    values::warn_if_env_var_set("force", args.force);
     let (path, context) = (
         args.member_kubeconfig.as_deref(),
         args.member_context.as_deref(),
     );
-    let member = connection::member(&args.hub.files(), path, context);
+    let member = connection::member_kubeconfig_files(&args.hub.files(), path, context);
     let options = LeaveOptions {
         name: args.name,
         purge: args.purge,

@@ -6,23 +6,23 @@ use windlass_api::member::Identity;
 use windlass_client::Failure;
 use windlass_lifecycle::migrate::{self, MigrateOptions, MigrationMode};
 
-use crate::flags::connection::{HubConnection, MemberConnection};
+use crate::flags::connection::{HubConnectionFlags, MemberConnectionFlags};
 use crate::flags::join::address::AddressFlags;
 use crate::flags::join::agent::AgentFlags;
-use crate::flags::join::method::MethodFlags;
+use crate::flags::join::method::AuthMethodFlags;
 use crate::flags::values;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct MigrateArgs {
     /// Name of the cluster.
     name: String,
     /// Who delivers to the cluster: the hub (push) or an agent on the cluster (pull).
     #[arg(long, env = "WINDLASS_TO", value_enum)]
     to: ModeFlag,
     #[command(flatten)]
-    hub: HubConnection,
+    hub: HubConnectionFlags,
     #[command(flatten)]
-    member: MemberConnection,
+    member: MemberConnectionFlags,
     #[command(flatten)]
     address: AddressFlags,
     /// Rights of the hub or the Windlass agent on the member, as in windlass join.
@@ -36,18 +36,18 @@ pub struct Args {
     replace: bool,
     /// With --to pull: the identity on the hub of an agent that you install yourself: User:NAME, Group:NAME or
     /// ServiceAccount:NAMESPACE/NAME. Without this flag, the command installs the Windlass agent.
-    #[arg(long, env = "WINDLASS_AGENT", value_parser = identity)]
+    #[arg(long, env = "WINDLASS_AGENT", value_parser = parse_identity)]
     agent: Option<Identity>,
     /// How long to wait: 120, 120s or 2m.
-    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::parse_positive_duration)]
     timeout: Duration,
     #[command(flatten)]
-    method: MethodFlags,
+    method: AuthMethodFlags,
     #[command(flatten)]
     install: AgentFlags,
 }
 
-impl Args {
+impl MigrateArgs {
     pub fn check(&self) -> Result<(), Failure> {
         match self.to {
             ModeFlag::Push => self.method.check_for_push()?,
@@ -56,7 +56,7 @@ impl Args {
         if self.installs_agent() {
             return self.install.check(&self.name, &self.member, &self.address);
         }
-        self.install.refuse("--to pull without --agent")?;
+        self.install.refuse_if_given("--to pull without --agent")?;
         match self.to {
             ModeFlag::Push => self.member.require(),
             ModeFlag::Pull => Ok(()),
@@ -76,7 +76,7 @@ enum ModeFlag {
     Pull,
 }
 
-fn identity(text: &str) -> Result<Identity, String> {
+fn parse_identity(text: &str) -> Result<Identity, String> {
     let what = "use User:NAME, Group:NAME or ServiceAccount:NAMESPACE/NAME";
     let (kind, name) = text.split_once(':').ok_or(what)?;
     let (namespace, name) = match (kind, name.split_once('/')) {
@@ -97,9 +97,9 @@ fn identity(text: &str) -> Result<Identity, String> {
     })
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
-    values::warn_if_set("take-over", args.take_over);
-    values::warn_if_set("replace", args.replace);
+pub async fn run(args: MigrateArgs) -> Result<(), Failure> {
+    values::warn_if_env_var_set("take-over", args.take_over);
+    values::warn_if_env_var_set("replace", args.replace);
     let member = (args.to == ModeFlag::Push || args.installs_agent() && !args.install.print)
         .then(|| args.member.files(&args.hub.files()))
         .transpose()?;
@@ -128,8 +128,9 @@ mod tests {
 
     #[test]
     fn agent_identity_accepts_users_groups_and_service_accounts() {
-        let read =
-            |text: &str| identity(text).map(|i| (i.kind, i.namespace.unwrap_or_default(), i.name));
+        let read = |text: &str| {
+            parse_identity(text).map(|i| (i.kind, i.namespace.unwrap_or_default(), i.name))
+        };
         let of = |kind: &str, namespace: &str, name: &str| {
             Ok((kind.to_owned(), namespace.to_owned(), name.to_owned()))
         };

@@ -8,17 +8,17 @@ use windlass_client::{Failure, suggest};
 use windlass_hub::trial::{ReceiverTestResult, test_receivers};
 use windlass_views::table;
 
-use crate::flags::connection::HubConnection;
+use crate::flags::connection::HubConnectionFlags;
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct NotifyArgs {
     #[command(subcommand)]
-    command: Command,
+    command: NotifyCommand,
 }
 
 #[derive(clap::Subcommand)]
-enum Command {
+enum NotifyCommand {
     /// Send a test event from this machine to each receiver of a PlacementClass, and print the results.
     Test(TestArgs),
 }
@@ -28,14 +28,14 @@ struct TestArgs {
     /// Name of the PlacementClass.
     class: String,
     #[command(flatten)]
-    hub: HubConnection,
+    hub: HubConnectionFlags,
     /// Output format.
     #[arg(long, short, default_value = "table")]
     output: Output,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
-    let Command::Test(args) = args.command;
+pub async fn run(args: NotifyArgs) -> Result<(), Failure> {
+    let NotifyCommand::Test(args) = args.command;
     let (name, flags) = (&args.class, suggest::flags());
     let hub = connect::hub(args.hub.files(), "windlass-notify").await?;
     let class = hub

@@ -7,14 +7,14 @@ use windlass_cluster::signals::shutdown_signal;
 use windlass_operator::OperatorOptions;
 
 use crate::serve::election;
-use crate::serve::listen::{self, Listen};
+use crate::serve::listen::{self, ListenAddress};
 use crate::serve::log::{self, LogFlags};
 
 /// Namespace of the lease, as in deploy/operator.
 const NAMESPACE: &str = "runtime-operator";
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct OperatorArgs {
     /// Kubeconfig of the cluster. Default: the Pod's ServiceAccount; outside of a Pod, KUBECONFIG or ~/.kube/config.
     #[arg(long, env = "WINDLASS_KUBECONFIG")]
     kubeconfig: Option<PathBuf>,
@@ -26,10 +26,10 @@ pub struct Args {
     namespace: Option<String>,
     /// Address of /metrics, /healthz and /readyz, such as 127.0.0.1:8080 or :8080; 0 turns it off. Default: :8080 in
     /// a Pod, 127.0.0.1:8080 outside of one.
-    #[arg(long, env = "WINDLASS_METRICS_BIND_ADDRESS", value_parser = Listen::of)]
-    metrics_bind_address: Option<Listen>,
+    #[arg(long, env = "WINDLASS_METRICS_BIND_ADDRESS", value_parser = ListenAddress::parse)]
+    metrics_bind_address: Option<ListenAddress>,
     #[command(flatten)]
-    election: election::Election,
+    election: election::LeaderElectionFlags,
     /// Namespace of the Lease windlass-operator. Default: the namespace in --namespace, or runtime-operator.
     #[arg(long, env = "WINDLASS_LEADER_ELECTION_NAMESPACE")]
     leader_election_namespace: Option<String>,
@@ -37,7 +37,7 @@ pub struct Args {
     log: LogFlags,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: OperatorArgs) -> Result<(), Failure> {
     log::start(args.log.log_format, &args.log.log_level)?;
     let lease_in = args
         .leader_election_namespace
@@ -47,7 +47,11 @@ pub async fn run(args: Args) -> Result<(), Failure> {
         leader_election: args.election.timing()?,
         kubeconfig: args.kubeconfig,
         namespace: args.namespace,
-        metrics_bind_address: listen::on(args.metrics_bind_address, 8080, Some(8080)),
+        metrics_bind_address: listen::address_or_default(
+            args.metrics_bind_address,
+            8080,
+            Some(8080),
+        ),
         leader_election_namespace: lease_in,
     };
     Ok(

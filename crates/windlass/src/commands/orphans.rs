@@ -18,8 +18,8 @@ use windlass_lifecycle::orphans::{
 use windlass_views::naming::fleet_name;
 use windlass_views::table::{age, cells, line, table};
 
-use crate::flags::connection::Connection;
-use crate::flags::members::MemberAccess;
+use crate::flags::connection::ConnectionFlags;
+use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::values;
 use crate::terminal::output::Output;
@@ -34,34 +34,34 @@ use crate::terminal::output::Output;
   windlass orphans adopt web-work --cluster east        bring the objects back to the hub, with a placement
   windlass orphans delete web-work --cluster east       delete the objects and their data on the cluster"
 )]
-pub struct Args {
+pub struct OrphansArgs {
     #[command(subcommand)]
-    command: Option<Command>,
+    command: Option<OrphansCommand>,
     #[command(flatten)]
-    list: List,
+    list: ListOrphansArgs,
 }
 
 #[derive(clap::Args)]
-struct List {
+struct ListOrphansArgs {
     /// List only orphans on this cluster.
     #[arg(long)]
     cluster: Option<String>,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     #[command(flatten)]
-    members: MemberAccess,
+    members: MemberAccessFlags,
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
 }
 
 #[derive(clap::Subcommand)]
-enum Command {
+enum OrphansCommand {
     /// Delete the objects of an AppliedWork from its cluster, including claims and their data. Objects that the hub
     /// only took over stay, and so do those that an annotation keeps.
     Delete {
         #[command(flatten)]
-        which: Which,
+        which: OrphanRefArgs,
         /// Don't ask for confirmation.
         #[arg(long, short)]
         yes: bool,
@@ -69,7 +69,7 @@ enum Command {
     /// Bring the objects back to the hub, with a placement that selects them. Nothing changes on the cluster.
     Adopt {
         #[command(flatten)]
-        which: Which,
+        which: OrphanRefArgs,
         /// Use the same values as the hub.
         #[command(flatten, next_help_heading = "Use the same values as the hub")]
         selection: Box<SelectionFlags>,
@@ -78,22 +78,22 @@ enum Command {
 
 /// Which AppliedWork a command is about.
 #[derive(clap::Args)]
-struct Which {
+struct OrphanRefArgs {
     /// Name of the AppliedWork, as listed.
     name: String,
     /// Cluster of the AppliedWork.
     #[arg(long)]
     cluster: String,
     /// How long to wait for the result: 120, 120s or 2m.
-    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::seconds)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::parse_positive_duration)]
     timeout: Duration,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     #[command(flatten)]
-    members: MemberAccess,
+    members: MemberAccessFlags,
 }
 
-impl Which {
+impl OrphanRefArgs {
     fn options(&self) -> OrphanOptions {
         OrphanOptions {
             name: self.name.clone(),
@@ -109,15 +109,15 @@ impl Which {
     }
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: OrphansArgs) -> Result<(), Failure> {
     match args.command {
         None => list(args.list).await,
-        Some(Command::Delete { which, yes }) => {
+        Some(OrphansCommand::Delete { which, yes }) => {
             let hub = which.connection.writer(FIELD_MANAGER).await?;
             let confirm = (!yes).then_some(confirm as delete::ConfirmDeletion);
             delete::run(&hub, which.credentials()?, &which.options(), confirm).await
         }
-        Some(Command::Adopt { which, selection }) => {
+        Some(OrphansCommand::Adopt { which, selection }) => {
             let filter = selection.filter()?;
             let hub = which.connection.writer(FIELD_MANAGER).await?;
             adopt::run(&hub, which.credentials()?, &which.options(), filter).await
@@ -139,8 +139,8 @@ fn confirm() -> Result<bool, Failure> {
 /// The list of orphans in JSON or YAML output.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Listed<'a> {
-    orphans: Vec<View<'a>>,
+struct OrphanListView<'a> {
+    orphans: Vec<OrphanView<'a>>,
     /// Bindings whose placement does not exist and has no objects on the cluster.
     bindings: Vec<BindingView<'a>>,
     /// Clusters that could not be checked.
@@ -161,7 +161,7 @@ struct BindingView<'a> {
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct View<'a> {
+struct OrphanView<'a> {
     cluster: &'a str,
     applied_work: &'a str,
     /// `NAMESPACE/NAME` for a ResourcePlacement; null if the placement is unknown.
@@ -171,7 +171,7 @@ struct View<'a> {
     created: Option<Time>,
 }
 
-async fn list(args: List) -> Result<(), Failure> {
+async fn list(args: ListOrphansArgs) -> Result<(), Failure> {
     let hub = args.connection.writer(FIELD_MANAGER).await?;
     let only = args.cluster.as_deref();
     let command = |cluster: &str| format!("{COMMAND} --cluster {cluster}{}", suggest::flags());
@@ -180,7 +180,7 @@ async fn list(args: List) -> Result<(), Failure> {
     let members = read_members(&hub, own, only, &retry).await?;
     let found = find(&hub, Arc::clone(&members), only).await?;
     let lacking: Vec<&str> = found.without_credentials.iter().map(|it| &**it).collect();
-    let mut text = text(&found);
+    let mut text = format_orphans(&found);
     if !lacking.is_empty() {
         let command = format!("{COMMAND}{}", suggest::flags());
         text += &format!(
@@ -193,8 +193,8 @@ async fn list(args: List) -> Result<(), Failure> {
         cluster: cluster.to_owned(),
         error: members.ask_for_credentials(&[cluster], &command(cluster)),
     }));
-    let listed = Listed {
-        orphans: found.orphans.iter().map(View::of).collect(),
+    let listed = OrphanListView {
+        orphans: found.orphans.iter().map(OrphanView::of).collect(),
         bindings: found.idle.iter().map(BindingView::of).collect(),
         unasked: &unasked,
         unreadable: &found.unreadable,
@@ -217,7 +217,7 @@ impl<'a> BindingView<'a> {
     }
 }
 
-fn explain(idle: &StaleBinding) -> String {
+fn describe_stale_binding(idle: &StaleBinding) -> String {
     let StaleBinding {
         kind,
         binding,
@@ -236,7 +236,7 @@ fn explain(idle: &StaleBinding) -> String {
     )
 }
 
-impl<'a> View<'a> {
+impl<'a> OrphanView<'a> {
     fn of(orphan: &'a Orphan) -> Self {
         Self {
             cluster: &orphan.cluster,
@@ -248,7 +248,7 @@ impl<'a> View<'a> {
     }
 }
 
-fn text(found: &OrphanSearch) -> String {
+fn format_orphans(found: &OrphanSearch) -> String {
     let mut text = String::new();
     if found.orphans.is_empty() {
         text += if !found.unreadable.is_empty() {
@@ -267,7 +267,7 @@ fn text(found: &OrphanSearch) -> String {
             "AGE",
         ])];
         rows.extend(found.orphans.iter().map(|orphan| {
-            let view = View::of(orphan);
+            let view = OrphanView::of(orphan);
             let created = view.created.as_ref();
             vec![
                 view.cluster.to_owned(),
@@ -280,7 +280,7 @@ fn text(found: &OrphanSearch) -> String {
         text += &table(&rows);
     }
     for idle in &found.idle {
-        text += &explain(idle);
+        text += &describe_stale_binding(idle);
     }
     for UncheckedCluster { cluster, error } in &found.unasked {
         text += &format!("checking {cluster} failed: {}\n", line(error));

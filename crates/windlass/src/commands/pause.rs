@@ -8,24 +8,24 @@ use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions};
 use windlass_views::table::line;
 
-use crate::flags::placement::{UNCONFIRMED, Which};
+use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct PauseArgs {
     #[command(flatten)]
-    of: Which,
+    of: PlacementRefArgs,
     /// Why the placement is paused. Its status shows this.
     #[arg(long)]
     reason: Option<String>,
 }
 
-pub async fn run(mut args: Args) -> Result<(), Failure> {
+pub async fn run(mut args: PauseArgs) -> Result<(), Failure> {
     let (hub, placement) = args.of.read("windlass-pause").await?;
     let key = ObjectKey::of(&placement);
     let resume = format!(
         "To continue: windlass resume {}{}",
         key.name,
-        args.of.at.flags()
+        args.of.at.suggested_flags()
     );
     if decisions::is_paused(&placement) {
         let user = by_user_suffix(

@@ -23,14 +23,14 @@ use windlass_hub::ApiFilter;
 use windlass_views::naming::placement_text;
 use windlass_views::table::line;
 
-use self::store::Stored;
-use crate::app::objects::{App, Reading};
-use crate::app::policy::Policy;
-use crate::app::version::Version;
-use crate::flags::connection::Connection;
+use self::store::StoredApp;
+use crate::app::objects::{AppObjects, NamespaceFlags};
+use crate::app::policy::PolicyFlags;
+use crate::app::version::AppVersion;
+use crate::flags::connection::ConnectionFlags;
 use crate::flags::selection::SelectionFlags;
-use crate::plans::{Format, Shown};
-use crate::ready::Patience;
+use crate::plans::{Format, PlanPrintOptions};
+use crate::ready::WaitFlags;
 
 const FIELD_MANAGER: &str = "windlass-place";
 /// A client-side apply copies an object into an annotation, and all of them may have 256 KiB.
@@ -48,7 +48,7 @@ const LARGEST_ANNOTATION: usize = 250 * 1024;
 Run it again to change the app. To remove the app, delete its placement: kubectl delete crp NAME.
 
 Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled.")]
-pub struct Args {
+pub struct PlaceArgs {
     /// The name of the app and of its placement.
     placement: String,
     /// A file, or a folder with its subfolders; - reads standard input. Can be repeated.
@@ -58,9 +58,9 @@ pub struct Args {
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
     namespace: Option<String>,
     #[command(flatten)]
-    reading: Reading,
+    reading: NamespaceFlags,
     #[command(flatten)]
-    policy: Policy,
+    policy: PolicyFlags,
     /// Let the new version drop workloads or data, or leave clusters, without a question.
     #[arg(long)]
     prune: bool,
@@ -77,9 +77,9 @@ pub struct Args {
     #[arg(long)]
     no_wait: bool,
     #[command(flatten)]
-    patience: Patience,
+    patience: WaitFlags,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
     selection: SelectionFlags,
 }
@@ -90,26 +90,26 @@ fn warn(warnings: &[String]) {
     }
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
     let key = ObjectKey::namespaced(
         args.namespace.as_deref().unwrap_or_default(),
         &args.placement,
     );
     let filter = args.selection.filter()?;
-    let app = App::read(&args.file, &key, &args.reading, &filter)?;
+    let app = AppObjects::read(&args.file, &key, &args.reading, &filter)?;
     warn(&app.warnings);
-    let version = Version::of(&key, app)?;
+    let version = AppVersion::of(&key, app)?;
     if args.print {
-        return print(&args, &version);
+        return print_manifests(&args, &version);
     }
     let (files, is_namespaced) = (args.connection.files(), !key.namespace.is_empty());
     if args.dry_run {
         let registry = Registry::new();
         let client = read_only_hub(&files, &registry, is_namespaced).await?;
         let existing = objects::existing(&client, &key).await?;
-        let (manifest, _) = version.placement(existing.as_ref(), &args.policy)?;
+        let (manifest, _) = version.build_placement(existing.as_ref(), &args.policy)?;
         let (plan, warnings) = plan(&client, &version, manifest, filter).await?;
-        let shown = Shown {
+        let shown = PlanPrintOptions {
             format: args.output,
             all: false,
             manifests: false,
@@ -122,8 +122,8 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     place(&args, &hub, &version, &filter).await
 }
 
-fn print(args: &Args, version: &Version) -> Result<(), Failure> {
-    let (manifest, _) = version.placement(None, &args.policy)?;
+fn print_manifests(args: &PlaceArgs, version: &AppVersion) -> Result<(), Failure> {
+    let (manifest, _) = version.build_placement(None, &args.policy)?;
     let mut text = String::new();
     for object in version.envelopes.iter().chain([&manifest]) {
         text = text + "---\n" + &yaml::write(object)?;
@@ -144,7 +144,7 @@ fn print(args: &Args, version: &Version) -> Result<(), Failure> {
 /// The plan of the app's placement, and the warnings about it.
 async fn plan(
     client: &Client,
-    version: &Version,
+    version: &AppVersion,
     manifest: Value,
     filter: ApiFilter,
 ) -> Result<(Plan, Vec<String>), Failure> {
@@ -172,19 +172,20 @@ async fn plan(
 }
 
 async fn place(
-    args: &Args,
+    args: &PlaceArgs,
     hub: &Writer,
-    version: &Version,
+    version: &AppVersion,
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
     let (client, key) = (hub.client(), &version.key);
-    let stored = Stored::read(hub, version).await?;
-    let (manifest, wanted) = version.placement(stored.placement.as_ref(), &args.policy)?;
+    let stored = StoredApp::read(hub, version).await?;
+    let (manifest, wanted) = version.build_placement(stored.placement.as_ref(), &args.policy)?;
     if let Some(existing) = stored.placement.as_ref().filter(|_| !args.prune) {
-        let mut losses = dropped::objects(client, existing, &stored, version).await?;
+        let mut losses =
+            dropped::dropped_workloads_and_data(client, existing, &stored, version).await?;
         if existing.spec.policy != wanted.spec.policy {
             let (plan, _) = plan(client, version, manifest, filter.clone()).await?;
-            losses.extend(dropped::clusters(&plan.view));
+            losses.extend(dropped::describe_dropped_clusters(&plan.view));
         }
         dropped::confirm(&losses).await?;
     }
@@ -203,7 +204,7 @@ async fn place(
         ));
         return Ok(());
     }
-    let ready = args.patience.until_ready(client, key, filter).await?;
+    let ready = args.patience.wait_until_ready(client, key, filter).await?;
     let is_ours = |it: Placement| version.is_listed_by(&it);
     if !objects::existing(client, key).await?.is_some_and(is_ours) {
         return Err(

@@ -22,15 +22,15 @@ use windlass_views::naming;
 use windlass_views::reference::{PLACEMENTS, Reference};
 use windlass_views::table::line;
 
-use crate::app::objects::{App, Reading, Sources};
-use crate::app::policy::Policy;
-use crate::app::version::{Version, list_of};
-use crate::exit::Exit;
-use crate::flags::connection::Connection;
-use crate::flags::members::MemberAccess;
+use crate::app::objects::{AppObjects, ManifestFiles, NamespaceFlags};
+use crate::app::policy::PolicyFlags;
+use crate::app::version::{AppVersion, envelope_list_of};
+use crate::exit::ExitError;
+use crate::flags::connection::ConnectionFlags;
+use crate::flags::members::MemberAccessFlags;
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
-use crate::plans::{Format, Shown};
+use crate::plans::{Format, PlanPrintOptions};
 
 #[derive(clap::Args)]
 #[allow(clippy::struct_excessive_bools, reason = "they are flags")]
@@ -44,7 +44,7 @@ use crate::plans::{Format, Shown};
 
 The command changes nothing. It does not check rules that only the API server can check; for these, use
 kubectl apply --dry-run=server.")]
-pub struct Args {
+pub struct PlanArgs {
     /// An existing placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Without it, the plan is about the placements
     /// that --file has or changes.
     placement: Option<String>,
@@ -75,9 +75,9 @@ pub struct Args {
     #[arg(long, value_name = "CLUSTER", conflicts_with_all = ["delete", "manifests"])]
     without: Vec<String>,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     #[command(flatten)]
-    members: MemberAccess,
+    members: MemberAccessFlags,
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Format,
@@ -91,18 +91,18 @@ pub struct Args {
         flatten,
         next_help_heading = "For a placed app, use the same values as for place"
     )]
-    reading: Reading,
+    reading: NamespaceFlags,
     /// Use the same values as the hub.
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
     selection: SelectionFlags,
 }
 
-impl Args {
+impl PlanArgs {
     pub fn check(&self) -> Result<(), Failure> {
         match (&self.placement, &self.file[..]) {
             (None, []) if self.without.is_empty() => Err(proposal::UNNAMED.into()),
             (None, _) if !self.without.is_empty() && !self.set.is_empty() => {
-                Err(Exit::usage("with --without, --set needs the name of a placement").into())
+                Err(ExitError::usage("with --without, --set needs the name of a placement").into())
             }
             _ => Ok(()),
         }
@@ -125,11 +125,11 @@ impl Args {
                 .filter(|namespace| !namespace.is_empty() && own["name"] == *named.name)
         });
         let chosen = chosen.or(of_manifest.filter(|_| named.namespace.is_none()));
-        let key = reference::key(named, chosen.unwrap_or_default(), &self.connection)?;
+        let key = reference::resolve_key(named, chosen.unwrap_or_default(), &self.connection)?;
         Ok(Some(key.namespace).filter(|namespace| !namespace.is_empty()))
     }
 
-    fn named(&self) -> Result<Option<Reference>, Failure> {
+    fn placement_reference(&self) -> Result<Option<Reference>, Failure> {
         let word = self.placement.as_deref();
         Ok(word
             .map(|word| reference::parse(word, &PLACEMENTS))
@@ -137,7 +137,7 @@ impl Args {
     }
 
     /// The values in the files.
-    fn values(&self, sources: &mut Sources) -> Result<Vec<Value>, Failure> {
+    fn read_manifests(&self, sources: &mut ManifestFiles) -> Result<Vec<Value>, Failure> {
         let mut all = Vec::new();
         for path in &self.file {
             let mut files = located::files(std::slice::from_ref(path))?;
@@ -149,7 +149,7 @@ impl Args {
         Ok(all)
     }
 
-    fn review(&self, values: Vec<Value>) -> Result<ProposedFiles, Failure> {
+    fn build_review(&self, values: Vec<Value>) -> Result<ProposedFiles, Failure> {
         if self.file.is_empty() {
             return Ok(ProposedFiles::default());
         }
@@ -160,15 +160,15 @@ impl Args {
     }
 
     /// Reads the files, and connects. If they are those of an app from `windlass place`, this packs them as that command does.
-    async fn read(
+    async fn read_files_and_connect(
         &self,
         filter: &ApiFilter,
         registry: &Registry,
     ) -> Result<(Client, ProposedFiles), Failure> {
-        let mut sources = Sources::default();
-        let values = self.values(&mut sources)?;
-        let mut review = self.review(values.clone())?;
-        let (manifests, named) = (&review.files.placements, self.named()?);
+        let mut sources = ManifestFiles::default();
+        let values = self.read_manifests(&mut sources)?;
+        let mut review = self.build_review(values.clone())?;
+        let (manifests, named) = (&review.files.placements, self.placement_reference()?);
         let namespace = self
             .namespace(named.as_ref(), manifests)?
             .filter(|it| !it.is_empty());
@@ -176,7 +176,7 @@ impl Args {
             || manifests.iter().any(|it| it["kind"] == "ResourcePlacement")
             || named.is_none() && manifests.is_empty();
         let client = read_only_hub(&self.connection.files(), registry, is_namespaced).await?;
-        if !manifests.is_empty() || self.delete || !values.iter().any(apps::is_plain) {
+        if !manifests.is_empty() || self.delete || !values.iter().any(apps::is_placeable_object) {
             return Ok((client, review));
         }
         let keys = match &named {
@@ -185,12 +185,12 @@ impl Args {
                 &named.name,
             )]
             .into(),
-            None => apps::having(&client, &values, namespace.as_deref()).await?,
+            None => apps::find_apps_containing(&client, &values, namespace.as_deref()).await?,
         };
         for key in &keys {
             let Some(placement) = existing(&client, key)
                 .await?
-                .filter(|it| list_of(it).is_some())
+                .filter(|it| envelope_list_of(it).is_some())
             else {
                 continue;
             };
@@ -199,30 +199,31 @@ impl Args {
                 continue;
             }
             let (plain, others): (Vec<_>, Vec<_>) = sources
-                .of_app(&self.file)?
+                .into_app_manifests(&self.file)?
                 .into_iter()
-                .partition(|it| apps::is_plain(&it.value) || it.value["kind"].is_null());
-            let version = Version::of(key, App::of(plain, key, &self.reading, filter)?)?;
-            let (manifest, _) = version.placement(Some(&placement), &Policy::default())?;
+                .partition(|it| apps::is_placeable_object(&it.value) || it.value["kind"].is_null());
+            let version = AppVersion::of(key, AppObjects::of(plain, key, &self.reading, filter)?)?;
+            let (manifest, _) =
+                version.build_placement(Some(&placement), &PolicyFlags::default())?;
             let all = others
                 .into_iter()
                 .map(|it| it.value)
                 .chain(version.envelopes)
                 .chain([manifest]);
-            return Ok((client, self.review(all.collect())?));
+            return Ok((client, self.build_review(all.collect())?));
         }
         Ok((client, review))
     }
 
     /// The namespace of objects without one.
-    fn usual_namespace<'a>(&'a self, client: &'a Client) -> &'a str {
+    fn default_namespace<'a>(&'a self, client: &'a Client) -> &'a str {
         let chosen = self.namespace.as_deref().filter(|it| !it.is_empty());
         chosen.unwrap_or(client.default_namespace())
     }
 
     /// Finds out which placement the arguments mean.
-    async fn input(&self, client: &Client, files: &Files) -> Result<Input, Failure> {
-        let (named, manifests) = (self.named()?, files.placements.clone());
+    async fn resolve_input(&self, client: &Client, files: &Files) -> Result<Input, Failure> {
+        let (named, manifests) = (self.placement_reference()?, files.placements.clone());
         let namespace = self.namespace(named.as_ref(), &manifests)?;
         let which = (
             named.as_ref().map(|named| &*named.name),
@@ -246,14 +247,17 @@ impl Args {
 }
 
 /// Answers "what if these clusters fail?".
-async fn what_if(
-    args: &Args,
+async fn preview_outage(
+    args: &PlanArgs,
     client: &Client,
     review: ProposedFiles,
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
     let subject = match args.placement {
-        Some(_) => Subject::One(args.input(client, &review.files).await?, args.set.clone()),
+        Some(_) => Subject::One(
+            args.resolve_input(client, &review.files).await?,
+            args.set.clone(),
+        ),
         None => Subject::Fleet(
             review.files,
             args.namespace.clone().filter(|it| !it.is_empty()),
@@ -262,21 +266,21 @@ async fn what_if(
     let answer = WhatIf::read(client, &args.without, subject, filter).await?;
     let output = args
         .output
-        .common()
-        .ok_or_else(|| Exit::usage("--without has no output in Markdown"))?;
+        .to_common_output()
+        .ok_or_else(|| ExitError::usage("--without has no output in Markdown"))?;
     let text = answer.text(args.all || output.is_wide());
     output.print(&text, &answer, answer.names())
 }
 
-async fn plans(
-    args: &Args,
+async fn compute_plans(
+    args: &PlanArgs,
     client: &Client,
     review: &ProposedFiles,
     filter: &ApiFilter,
     has_several: bool,
 ) -> Result<Vec<Plan>, Failure> {
     let own = &args.members.credentials(&args.connection.files(), None)?;
-    let input = args.input(client, &review.files).await;
+    let input = args.resolve_input(client, &review.files).await;
     if !has_several || input.is_err() && review.files.placements.len() == 1 {
         return Ok(vec![
             Plan::read(client, input?, &args.set, filter, own).await?,
@@ -284,19 +288,19 @@ async fn plans(
     }
     let first = input.as_ref().ok().map(Input::key);
     review
-        .plan_all_placements(client, filter, args.usual_namespace(client), first, own)
+        .plan_all_placements(client, filter, args.default_namespace(client), first, own)
         .await
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: PlanArgs) -> Result<(), Failure> {
     let (registry, filter) = (Registry::new(), args.selection.filter()?);
-    let (client, mut review) = args.read(&filter, &registry).await?;
+    let (client, mut review) = args.read_files_and_connect(&filter, &registry).await?;
     let has_several = review.has_app_objects() && args.placement.is_none() && args.set.is_empty();
     // Earlier releases read only the placement of such files, and their scripts must keep working.
     let needs_all = args.output == Format::Markdown
         || args.placement.is_none() && review.files.placements.is_empty();
     let how = ProposedApplyOptions {
-        namespace: args.usual_namespace(&client),
+        namespace: args.default_namespace(&client),
         prunes: args.prune,
         compares: args.output == Format::Markdown,
         helm: args.helm_binary.clone(),
@@ -307,16 +311,16 @@ pub async fn run(args: Args) -> Result<(), Failure> {
             .warnings()
             .iter()
             .for_each(|it| eprintln!("warning: {}", line(it)));
-        return what_if(&args, &client, review, filter).await;
+        return preview_outage(&args, &client, review, filter).await;
     }
-    let shown = Shown {
+    let shown = PlanPrintOptions {
         format: args.output,
         all: args.all,
         manifests: args.manifests,
         deletes: args.delete,
     };
     shown.print(
-        plans(&args, &client, &review, filter, has_several).await?,
+        compute_plans(&args, &client, &review, filter, has_several).await?,
         review.warnings(),
         &registry,
     )?;

@@ -23,7 +23,7 @@ use windlass_status::conditions::{find, status};
 use windlass_views::naming::{fleet_name, placement_text};
 use windlass_views::table::line;
 
-use crate::flags::connection::Connection;
+use crate::flags::connection::ConnectionFlags;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{namespace, reference, values};
 use crate::terminal::output::Output;
@@ -36,7 +36,7 @@ const FIELD_MANAGER: &str = "windlass-rebalance";
   windlass rebalance web              request them, and wait
 
 The hub removes a copy only after the new one is available, and within the placement's disruption budget.")]
-pub struct Args {
+pub struct RebalanceArgs {
     /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. That of an Addon is addon-NAME.
     placement: String,
     /// Namespace of a ResourcePlacement; without it, PLACEMENT is a ClusterResourcePlacement.
@@ -50,20 +50,20 @@ pub struct Args {
     #[arg(long)]
     allow_volumes: bool,
     /// How long to wait: 120, 120s or 2m. After that, the hub continues; run the command again to follow it.
-    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::seconds)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::parse_positive_duration)]
     timeout: Duration,
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
     selection: SelectionFlags,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Report<'a> {
+struct RebalanceReport<'a> {
     kind: &'a str,
     #[serde(skip_serializing_if = "str::is_empty")]
     namespace: &'a str,
@@ -77,7 +77,7 @@ struct Report<'a> {
 
 /// Why the command stops waiting.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum End {
+enum RebalanceWaitOutcome {
     /// The request is no longer on the placement.
     Over,
     /// The hub can't continue until a user acts.
@@ -85,55 +85,61 @@ enum End {
     TimedOut,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: RebalanceArgs) -> Result<(), Failure> {
     let chosen = args.namespace.as_deref().unwrap_or_default();
-    let key = reference::placement(&args.placement, chosen, &args.connection)?;
+    let key = reference::resolve_placement(&args.placement, chosen, &args.connection)?;
     let hub = args.connection.writer(FIELD_MANAGER).await?;
     let client = hub.client();
-    let placement = staying(objects::existing(client, &key).await?, &key)?;
-    let request = args.request(client, &placement).await?;
+    let placement = require_live_placement(objects::existing(client, &key).await?, &key)?;
+    let request = args.current_or_new_request(client, &placement).await?;
     // An empty request ends an earlier one that can't continue.
     let is_requested = placement.annotations().contains_key(REBALANCE);
     if args.dry_run || request.moves.is_empty() && !is_requested {
         let moves = progress(client, &key, &request.moves).await?;
         return args.print(&placement, &moves, None);
     }
-    let outdated = write(&hub, &placement, &request).await?;
+    let outdated = write_request(&hub, &placement, &request).await?;
     let requested = text::count(request.moves.len(), "move");
-    args.say(&format!("requested {requested}"));
+    args.print_progress(&format!("requested {requested}"));
     let mut message = None;
     let followed = args.follow(client, &key, &request, outdated, &mut message);
     let end = tokio::time::timeout(args.timeout, followed).await;
-    let end = end.unwrap_or(Ok(End::TimedOut))?;
+    let end = end.unwrap_or(Ok(RebalanceWaitOutcome::TimedOut))?;
     let moves = progress(client, &key, &request.moves).await?;
     // The hub ends a request although it keeps an old copy, if that has volumes or is on an unhealthy cluster.
-    let is_open =
-        |it: &&Move| it.state == State::NotStarted || it.state == State::Added && end != End::Over;
+    let is_open = |it: &&Move| {
+        it.state == State::NotStarted
+            || it.state == State::Added && end != RebalanceWaitOutcome::Over
+    };
     let open = moves.iter().filter(is_open).count();
     args.print(&placement, &moves, message.as_deref().filter(|_| open > 0))?;
     if open == 0 && moves.iter().any(|it| it.state == State::Added) {
-        let flags = namespace::flags(&key.namespace);
-        args.say(&format!(
+        let flags = namespace::suggested_flags(&key.namespace);
+        args.print_progress(&format!(
             "To see why an old copy stays: windlass status {}{flags}",
             key.name
         ));
     }
     match open {
         0 => Ok(()),
-        _ => Err(args.failure(&placement, open, end, message.as_deref())),
+        _ => Err(args.unfinished_error(&placement, open, end, message.as_deref())),
     }
 }
 
-impl Args {
+impl RebalanceArgs {
     /// The request that is in progress. If there is none, or if it can't continue, the moves are chosen now.
-    async fn request(&self, client: &Client, placement: &Placement) -> Result<Rebalance, Failure> {
+    async fn current_or_new_request(
+        &self,
+        client: &Client,
+        placement: &Placement,
+    ) -> Result<Rebalance, Failure> {
         let mut request = Rebalance::of(placement)
             .and_then(Result::ok)
             .unwrap_or_default();
         if !request.moves.is_empty()
-            && !condition(placement).is_some_and(|it| needs_user(it, &request))
+            && !rebalance_condition(placement).is_some_and(|it| needs_user_action(it, &request))
         {
-            self.say("a rebalance is already in progress");
+            self.print_progress("a rebalance is already in progress");
             request.allow_volumes |= self.allow_volumes;
             return Ok(request);
         }
@@ -159,7 +165,7 @@ impl Args {
         request: &Rebalance,
         outdated: Option<Condition>,
         message: &mut Option<String>,
-    ) -> Result<End, Failure> {
+    ) -> Result<RebalanceWaitOutcome, Failure> {
         let (notifier, mut changes) = watch::channel(());
         let api = api_in(client.clone(), &key.namespace);
         let cache: Cache<Placement> = wait::watch_one(
@@ -172,21 +178,22 @@ impl Args {
         wait::for_cache_sync(&cache, "watching the placement", until, None).await?;
         loop {
             changes.mark_unchanged();
-            let placement = staying(objects::current(&cache, key)?.as_deref().cloned(), key)?;
+            let placement =
+                require_live_placement(objects::current(&cache, key)?.as_deref().cloned(), key)?;
             let stored = Rebalance::of(&placement).and_then(Result::ok);
             if stored.is_none_or(|stored| stored.moves != request.moves) {
-                return Ok(End::Over);
+                return Ok(RebalanceWaitOutcome::Over);
             }
             if let Some(condition) =
-                condition(&placement).filter(|it| Some(*it) != outdated.as_ref())
+                rebalance_condition(&placement).filter(|it| Some(*it) != outdated.as_ref())
             {
                 let now = line(&condition.message);
                 let before = message.replace(now.clone());
-                if needs_user(condition, request) {
-                    return Ok(End::Refused);
+                if needs_user_action(condition, request) {
+                    return Ok(RebalanceWaitOutcome::Refused);
                 }
                 if before.as_ref() != Some(&now) {
-                    self.say(&now);
+                    self.print_progress(&now);
                 }
             }
             changes.changed().await?;
@@ -194,7 +201,7 @@ impl Args {
     }
 
     /// Prints progress. Data formats keep standard output for the result.
-    fn say(&self, text: &str) {
+    fn print_progress(&self, text: &str) {
         match self.output.is_text() {
             true => print_line(text),
             false => eprintln!("{text}"),
@@ -213,9 +220,12 @@ impl Args {
                 "nothing needs to move: {} is on the clusters that its policy would choose now\n",
                 placement_text(&key)
             ),
-            moves => moves.iter().map(|it| sentence(it, self.dry_run)).collect(),
+            moves => moves
+                .iter()
+                .map(|it| describe_move(it, self.dry_run))
+                .collect(),
         };
-        let report = Report {
+        let report = RebalanceReport {
             kind,
             namespace: &key.namespace,
             name: &key.name,
@@ -227,27 +237,27 @@ impl Args {
             .print(&text, &report, [fleet_name(kind, &key.name)])
     }
 
-    fn failure(
+    fn unfinished_error(
         &self,
         placement: &Placement,
         open: usize,
-        end: End,
+        end: RebalanceWaitOutcome,
         message: Option<&str>,
     ) -> Failure {
         let key = ObjectKey::of(placement);
-        let (name, flags) = (&key.name, namespace::flags(&key.namespace));
+        let (name, flags) = (&key.name, namespace::suggested_flags(&key.namespace));
         let (what, open) = (placement_text(&key), text::count(open, "move"));
         let why = message.unwrap_or("The hub has not reported on the request; check that it runs");
         let kind = placement.kind_text().to_lowercase();
         let cancel =
             format!("To cancel the request: kubectl annotate {kind} {name} {REBALANCE}-{flags}");
         match end {
-            End::Over => format!(
+            RebalanceWaitOutcome::Over => format!(
                 "the rebalance of {what} has ended, but {open} did not happen: the request was withdrawn, or the \
                  fleet has changed\nTo see what the policy chooses now: windlass rebalance {name} --dry-run{flags}"
             ),
-            End::Refused => format!("the hub can't rebalance {what}: {why}\n{cancel}"),
-            End::TimedOut => format!(
+            RebalanceWaitOutcome::Refused => format!("the hub can't rebalance {what}: {why}\n{cancel}"),
+            RebalanceWaitOutcome::TimedOut => format!(
                 "{open} of {what} did not finish within {} s: {why}\nThe hub continues. To follow it: windlass \
                  rebalance {name}{flags}\n{cancel}",
                 self.timeout.as_secs()
@@ -257,7 +267,10 @@ impl Args {
     }
 }
 
-fn staying(placement: Option<Placement>, key: &ObjectKey) -> Result<Placement, Failure> {
+fn require_live_placement(
+    placement: Option<Placement>,
+    key: &ObjectKey,
+) -> Result<Placement, Failure> {
     let placement = placement.filter(|it| it.metadata.deletion_timestamp.is_none());
     placement.ok_or_else(|| {
         format!(
@@ -269,7 +282,7 @@ fn staying(placement: Option<Placement>, key: &ObjectKey) -> Result<Placement, F
 }
 
 /// Stores the request, unless the placement has it. Returns the condition about an earlier request, if there is one.
-async fn write(
+async fn write_request(
     hub: &Writer,
     seen: &Placement,
     request: &Rebalance,
@@ -283,12 +296,12 @@ async fn write(
     loop {
         update::annotate(&mut live, REBALANCE, &json);
         match hub.replace(&live).await {
-            Ok(written) => return Ok(condition(&written).cloned()),
+            Ok(written) => return Ok(rebalance_condition(&written).cloned()),
             Err(ApiError::Conflict(_)) if retry.next_attempt().await => {}
             Err(ApiError::Conflict(_)) => break,
             Err(error) => return Err(api_failure("requesting the rebalance", &error)),
         }
-        live = staying(objects::existing(hub.client(), &key).await?, &key)?;
+        live = require_live_placement(objects::existing(hub.client(), &key).await?, &key)?;
         let is_same = (live.uid(), &live.spec) == (seen.uid(), &seen.spec)
             && live.annotations().get(REBALANCE) == seen.annotations().get(REBALANCE);
         if !is_same {
@@ -302,13 +315,13 @@ async fn write(
     )
 }
 
-fn condition(placement: &Placement) -> Option<&Condition> {
+fn rebalance_condition(placement: &Placement) -> Option<&Condition> {
     let conditions = placement.status.as_ref()?.conditions.as_deref()?;
     find(conditions, MoveCondition::Rebalance.as_str())
 }
 
 /// Whether waiting is of no use. A budget may still allow a removal. With consent, volumes only keep the old copies.
-fn needs_user(condition: &Condition, request: &Rebalance) -> bool {
+fn needs_user_action(condition: &Condition, request: &Rebalance) -> bool {
     match MoveState::parse(&condition.reason) {
         Some(MoveState::RemovalBlocked) => false,
         Some(MoveState::HasVolumes) => !request.allow_volumes,
@@ -316,7 +329,7 @@ fn needs_user(condition: &Condition, request: &Rebalance) -> bool {
     }
 }
 
-fn sentence(Move { route, state, .. }: &Move, is_dry_run: bool) -> String {
+fn describe_move(Move { route, state, .. }: &Move, is_dry_run: bool) -> String {
     let (from, to) = (&route.from, &route.to);
     match state {
         State::Moved => format!("moved from {from} to {to}\n"),

@@ -11,8 +11,8 @@ use windlass_cluster::clock;
 use windlass_hub::ApiFilter;
 use windlass_lifecycle::recover::{BindingSelection, FIELD_MANAGER, KeptVersions};
 
-use crate::flags::connection::Connection;
-use crate::flags::members::MemberAccess;
+use crate::flags::connection::ConnectionFlags;
+use crate::flags::members::MemberAccessFlags;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{namespace, reference, values};
 use crate::terminal::output::Output;
@@ -23,7 +23,7 @@ use crate::terminal::output::Output;
   windlass recover web --accept hub         deliver the hub's version of placement web
   windlass recover web --accept cluster     bring the cluster's version back to the hub
   windlass recover --member-context '{cluster}'     read clusters with an agent through your own contexts")]
-pub struct Args {
+pub struct RecoverArgs {
     /// The placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME. Default: all placements.
     placement: Option<String>,
     /// Namespace of ResourcePlacements.
@@ -40,15 +40,15 @@ pub struct Args {
     cluster: Option<String>,
     /// Which version to use. Without this flag, the command shows the differences and changes nothing.
     #[arg(long)]
-    accept: Option<Accept>,
+    accept: Option<AcceptedVersion>,
     /// How long to wait for the result: 120, 120s or 2m. With --accept hub, this is the time for each group of
     /// clusters.
-    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::seconds)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::parse_positive_duration)]
     timeout: Duration,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     #[command(flatten)]
-    members: MemberAccess,
+    members: MemberAccessFlags,
     /// Output format, if you don't use --accept.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
@@ -59,17 +59,18 @@ pub struct Args {
 
 /// Which version to use.
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-enum Accept {
+enum AcceptedVersion {
     /// The hub's version. It is delivered to the cluster.
     Hub,
     /// The cluster's version. It is brought back to the hub, and nothing changes on the cluster.
     Cluster,
 }
 
-impl Args {
-    fn of(&self) -> Result<BindingSelection, Failure> {
+impl RecoverArgs {
+    fn selection(&self) -> Result<BindingSelection, Failure> {
         let named = self.placement.as_deref();
-        let named = named.map(|word| reference::placement(word, &self.namespace, &self.connection));
+        let named =
+            named.map(|word| reference::resolve_placement(word, &self.namespace, &self.connection));
         let named = named.transpose()?;
         Ok(BindingSelection {
             namespace: match &named {
@@ -87,7 +88,7 @@ impl Args {
     }
 
     /// This command line without `--accept`, and without the flags for members.
-    fn command(&self) -> String {
+    fn base_command_line(&self) -> String {
         let mut command = "windlass recover".to_owned();
         if let Some(placement) = &self.placement {
             command += &format!(" {placement}");
@@ -95,12 +96,12 @@ impl Args {
         if let Some(cluster) = &self.cluster {
             command += &format!(" --cluster {cluster}");
         }
-        command + &namespace::flags(&self.namespace)
+        command + &namespace::suggested_flags(&self.namespace)
     }
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
-    let of = args.of()?;
+pub async fn run(args: RecoverArgs) -> Result<(), Failure> {
+    let of = args.selection()?;
     let hub = args.connection.writer(FIELD_MANAGER).await?;
     let until = clock::monotonic() + args.timeout;
     let kept = KeptVersions::read(&hub, &of).await?;
@@ -116,18 +117,22 @@ pub async fn run(args: Args) -> Result<(), Failure> {
     let filter = args.selection.filter()?;
     match args.accept {
         None => show(&args, &kept, &filter).await,
-        Some(Accept::Hub) => kept.accept_hub_version(args.timeout).await,
-        Some(Accept::Cluster) => {
+        Some(AcceptedVersion::Hub) => kept.accept_hub_version(args.timeout).await,
+        Some(AcceptedVersion::Cluster) => {
             let members = Members::of(hub.client()).await?;
             let members = members.with(args.credentials()?).await?;
-            kept.accept_cluster_version(members, filter, &args.command(), until)
+            kept.accept_cluster_version(members, filter, &args.base_command_line(), until)
                 .await
         }
     }
 }
 
-async fn show(args: &Args, kept: &KeptVersions<'_>, filter: &ApiFilter) -> Result<(), Failure> {
-    let (command, own) = (args.command(), args.credentials()?);
+async fn show(
+    args: &RecoverArgs,
+    kept: &KeptVersions<'_>,
+    filter: &ApiFilter,
+) -> Result<(), Failure> {
+    let (command, own) = (args.base_command_line(), args.credentials()?);
     let report = kept
         .compare(own, filter, &command, args.members.flags())
         .await?;

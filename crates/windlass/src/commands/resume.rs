@@ -8,15 +8,15 @@ use windlass_status::decisions::paused_condition;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::table::line;
 
-use crate::flags::placement::{UNCONFIRMED, Which};
+use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct ResumeArgs {
     #[command(flatten)]
-    of: Which,
+    of: PlacementRefArgs,
 }
 
-pub async fn run(mut args: Args) -> Result<(), Failure> {
+pub async fn run(mut args: ResumeArgs) -> Result<(), Failure> {
     let (hub, placement) = args.of.read("windlass-resume").await?;
     let key = ObjectKey::of(&placement);
     // If a tool has just replaced the placement, only its status shows the pause.
@@ -36,7 +36,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         Some(None) => format!(
             "To follow it: windlass status {}{} --watch",
             key.name,
-            args.of.at.flags()
+            args.of.at.suggested_flags()
         ),
     });
     Ok(())

@@ -13,14 +13,14 @@ use windlass_views::placement::is_external;
 use windlass_views::run::state::Phase;
 use windlass_views::run::{has_ended, is_under_way, view};
 
-use crate::flags::placement::{UNCONFIRMED, Which};
+use crate::flags::placement::{PlacementRefArgs, UNCONFIRMED};
 
 const FIELD_MANAGER: &str = "windlass-rollback";
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct RollbackArgs {
     #[command(flatten)]
-    of: Which,
+    of: PlacementRefArgs,
     /// Index of the resource snapshot to go back to. Default: the version that the clusters ran before, also if
     /// only overrides have changed since.
     #[arg(long)]
@@ -37,9 +37,9 @@ pub struct Args {
     now: bool,
 }
 
-pub async fn run(mut args: Args) -> Result<(), Failure> {
+pub async fn run(mut args: RollbackArgs) -> Result<(), Failure> {
     let (hub, placement) = args.of.read(FIELD_MANAGER).await?;
-    let (key, flags) = (ObjectKey::of(&placement), args.of.at.flags());
+    let (key, flags) = (ObjectKey::of(&placement), args.of.at.suggested_flags());
     let mut request = Request::new(key.clone());
     (request.to, request.strategy) = (args.to, args.strategy);
     request.current_overrides = args.current_overrides;
@@ -49,7 +49,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
                 "A rolling update has no waiting times or approvals to skip; its maxUnavailable still applies",
             );
         }
-        return without_run(&hub, &placement, &request, &flags).await;
+        return roll_back_rolling_update(&hub, &placement, &request, &flags).await;
     }
     if args.now {
         decisions::require_approver(&hub, &key.namespace).await?;
@@ -60,7 +60,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
                 .run
                 .annotations_mut()
                 .extend(args.now.then(|| (keys::NOW.to_owned(), "true".to_owned())));
-            start(&hub, &key, rollback).await?
+            create_run(&hub, &key, rollback).await?
         }
         Err(UnderWay { name, index, .. }) => {
             print_line(&format!("{name} already goes back to index {index}"));
@@ -75,14 +75,18 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
     if placement.annotations().contains_key(AUTO_RUN_RECORD)
         && is_paused_for(&hub, &key, &run).await
     {
-        print_line(&paused(&key, &flags));
+        print_line(&paused_message(&key, &flags));
     }
     print_line(&format!("To follow it: windlass run watch {name}{flags}"));
     Ok(())
 }
 
 /// Creates the run, and returns its name.
-async fn start(hub: &Writer, placement: &ObjectKey, rollback: Rollback) -> Result<String, Failure> {
+async fn create_run(
+    hub: &Writer,
+    placement: &ObjectKey,
+    rollback: Rollback,
+) -> Result<String, Failure> {
     let Rollback {
         run,
         from,
@@ -126,7 +130,7 @@ async fn is_paused_for(hub: &Writer, placement: &ObjectKey, run: &ObjectKey) -> 
     placement.is_some_and(|it| decisions::is_paused(&it))
 }
 
-fn paused(placement: &ObjectKey, flags: &str) -> String {
+fn paused_message(placement: &ObjectKey, flags: &str) -> String {
     format!(
         "The placement is paused, so that the version on the hub doesn't come back. After you have fixed or reverted \
          it: windlass resume {}{flags}",
@@ -134,7 +138,7 @@ fn paused(placement: &ObjectKey, flags: &str) -> String {
     )
 }
 
-async fn without_run(
+async fn roll_back_rolling_update(
     hub: &Writer,
     placement: &Placement,
     request: &Request,
@@ -161,7 +165,7 @@ async fn without_run(
     let is_confirmed = decisions::confirm_pause(hub, key, true).await.is_some();
     print_line(&format!(
         "placement {key} rolls back {way}\n{}\n{follow}",
-        paused(key, flags)
+        paused_message(key, flags)
     ));
     if !is_confirmed {
         print_line(UNCONFIRMED);

@@ -19,25 +19,25 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_views::reference::{PLACEMENTS, RUNS, Reference};
 use windlass_views::run::{text, view};
 
-use self::decide::Either;
-use crate::flags::namespace::At;
+use self::decide::RunOrPlacementArgs;
+use crate::flags::namespace::HubNamespaceFlags;
 use crate::flags::{reference, values};
 use crate::terminal::output::Output;
 
 const FIELD_MANAGER: &str = "windlass-run";
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct RunArgs {
     #[command(subcommand)]
-    command: Command,
+    command: RunCommand,
 }
 
 #[derive(clap::Subcommand)]
-enum Command {
+enum RunCommand {
     /// List update runs.
     List {
         #[command(flatten)]
-        at: At,
+        at: HubNamespaceFlags,
         /// List only the runs of this placement: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
         placement: Option<String>,
         /// List all namespaces, even if one is set.
@@ -56,7 +56,7 @@ enum Command {
         #[arg(long, short)]
         watch: bool,
         #[command(flatten)]
-        of: Which,
+        of: RunRefArgs,
         /// Output format.
         #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
         output: Output,
@@ -65,18 +65,18 @@ enum Command {
     /// Otherwise, each change is a line with the time in UTC.
     Watch {
         #[command(flatten)]
-        of: Which,
+        of: RunRefArgs,
         /// Output format.
         #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
         output: Output,
         /// Fail if the run takes longer: 60, 60s, 5m or 1h.
-        #[arg(long, env = "WINDLASS_TIMEOUT", value_parser = values::seconds)]
+        #[arg(long, env = "WINDLASS_TIMEOUT", value_parser = values::parse_positive_duration)]
         timeout: Option<Duration>,
     },
     /// Approve a stage of a run that waits for approval.
     Approve {
         #[command(flatten)]
-        of: Which,
+        of: RunRefArgs,
         /// Name of the stage; not needed if only one approval is pending.
         stage: Option<String>,
     },
@@ -87,7 +87,7 @@ enum Command {
                           windlass run skip <RUN> --dependencies")]
     Skip {
         #[command(flatten)]
-        of: Either,
+        of: RunOrPlacementArgs,
         /// Name of the check.
         #[arg(required_unless_present_any = ["windows", "dependencies"], conflicts_with_all = ["windows", "dependencies"])]
         check: Option<String>,
@@ -101,27 +101,27 @@ enum Command {
         dependencies: bool,
     },
     /// End a run, and take its clusters back to the version that they had.
-    Abort(Either),
+    Abort(RunOrPlacementArgs),
     /// Start another run for the version of one that has failed, with all gates. A placement means the version on the hub.
-    Retry(Either),
+    Retry(RunOrPlacementArgs),
     /// Stop a run: it starts no more clusters, and waits for those in progress.
-    Stop(Which),
+    Stop(RunRefArgs),
     /// Resume a stopped run, or start an initialized one.
-    Resume(Which),
+    Resume(RunRefArgs),
     /// Start an initialized run, or resume a stopped one.
-    Start(Which),
+    Start(RunRefArgs),
 }
 
 /// Which run a command is about.
 #[derive(clap::Args)]
-struct Which {
+struct RunRefArgs {
     /// The run: NAME, csur/NAME, sur/NAME or NAMESPACE/NAME.
     run: String,
     #[command(flatten)]
-    at: At,
+    at: HubNamespaceFlags,
 }
 
-impl Which {
+impl RunRefArgs {
     fn key(&self) -> ObjectKey {
         ObjectKey::namespaced(&self.at.namespace, &self.run)
     }
@@ -135,52 +135,52 @@ impl Which {
     }
 
     /// The run's placement. Users who can't read it still see the run's own status.
-    async fn placement(&self, hub: &Writer, run: &UpdateRun) -> Option<Placement> {
+    async fn read_placement(&self, hub: &Writer, run: &UpdateRun) -> Option<Placement> {
         let api: Api<Placement> = api_in(hub.client().clone(), &self.at.namespace);
         api.get_opt(&run.spec.placement_name).await.ok()?
     }
 }
 
-pub async fn run(mut args: Args) -> Result<(), Failure> {
-    if let Command::Show { of, .. }
-    | Command::Watch { of, .. }
-    | Command::Approve { of, .. }
-    | Command::Stop(of)
-    | Command::Resume(of)
-    | Command::Start(of) = &mut args.command
+pub async fn run(mut args: RunArgs) -> Result<(), Failure> {
+    if let RunCommand::Show { of, .. }
+    | RunCommand::Watch { of, .. }
+    | RunCommand::Approve { of, .. }
+    | RunCommand::Stop(of)
+    | RunCommand::Resume(of)
+    | RunCommand::Start(of) = &mut args.command
     {
-        of.run = of.at.enter(&of.run, &RUNS)?.name;
+        of.run = of.at.resolve_and_set_namespace(&of.run, &RUNS)?.name;
     }
     match args.command {
-        Command::List {
+        RunCommand::List {
             mut at,
             placement,
             all_namespaces,
             watch,
             output,
         } => {
-            let of = listed(&mut at, placement.as_deref(), all_namespaces)?;
+            let of = resolve_placement_filter(&mut at, placement.as_deref(), all_namespaces)?;
             list::run(&at, of.as_ref(), output, watch).await
         }
-        Command::Show {
+        RunCommand::Show {
             of,
             output,
             watch: true,
         } => follow(&of, output, None).await,
-        Command::Show { of, output, .. } => show(&of, output).await,
-        Command::Watch {
+        RunCommand::Show { of, output, .. } => show(&of, output).await,
+        RunCommand::Watch {
             of,
             output,
             timeout,
         } => follow(&of, output, timeout).await,
-        Command::Approve { of, stage } => act::approve(&of, stage.as_deref()).await,
-        Command::Skip {
+        RunCommand::Approve { of, stage } => act::approve(&of, stage.as_deref()).await,
+        RunCommand::Skip {
             of,
             check: Some(check),
             stage,
             ..
         } => checks::skip(of, &check, stage.as_deref()).await,
-        Command::Skip {
+        RunCommand::Skip {
             of,
             windows,
             dependencies,
@@ -192,16 +192,16 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             ];
             decide::skip(of, &Vec::from_iter(gates.into_iter().flatten())).await
         }
-        Command::Abort(of) => decide::abort(of).await,
-        Command::Retry(of) => decide::retry(of).await,
-        Command::Stop(of) => act::stop(&of).await,
-        Command::Resume(of) | Command::Start(of) => act::resume(&of).await,
+        RunCommand::Abort(of) => decide::abort(of).await,
+        RunCommand::Retry(of) => decide::retry(of).await,
+        RunCommand::Stop(of) => act::stop(&of).await,
+        RunCommand::Resume(of) | RunCommand::Start(of) => act::resume(&of).await,
     }
 }
 
 /// The placement whose runs are listed. Sets the namespace to list.
-fn listed(
-    at: &mut At,
+fn resolve_placement_filter(
+    at: &mut HubNamespaceFlags,
     placement: Option<&str>,
     all_namespaces: bool,
 ) -> Result<Option<Reference>, Failure> {
@@ -214,32 +214,32 @@ fn listed(
     // A name alone, and `rp/NAME` with -A, mean the placements of that name in all namespaces.
     let is_one = |of: &&Reference| !of.is_bare() && (!all_namespaces || of.namespace.is_some());
     if let Some(of) = of.as_ref().filter(is_one) {
-        at.namespace = reference::key(of, &at.namespace, &at.connection)?.namespace;
+        at.namespace = reference::resolve_key(of, &at.namespace, &at.connection)?.namespace;
     }
     Ok(of)
 }
 
-async fn show(of: &Which, output: Output) -> Result<(), Failure> {
+async fn show(of: &RunRefArgs, output: Output) -> Result<(), Failure> {
     let hub = of.at.connection.writer(FIELD_MANAGER).await?;
     let run = of.read(&hub).await?;
-    let placement = of.placement(&hub, &run).await;
+    let placement = of.read_placement(&hub, &run).await;
     let checks = checks::read(hub.client(), &run, placement.as_ref()).await;
     let mut view = view::with_checks(&run, &checks);
     if let Some(placement) = &placement {
         view.explain(placement);
     }
-    let text = text::show(&view, &of.at.flags(), clock::now(), None);
+    let text = text::show(&view, &of.at.suggested_flags(), clock::now(), None);
     output.print(&text, &view, [text::name(&view)])
 }
 
-async fn follow(of: &Which, output: Output, timeout: Option<Duration>) -> Result<(), Failure> {
+async fn follow(of: &RunRefArgs, output: Output, timeout: Option<Duration>) -> Result<(), Failure> {
     let hub = of.at.connection.writer(FIELD_MANAGER).await?;
     let name = of.read(&hub).await?.spec.placement_name;
     let placements = api_in(hub.client().clone(), &of.at.namespace);
     let target = watch::FollowedRun {
         key: of.key(),
         placement: ObjectKey::namespaced(&of.at.namespace, &name),
-        flags: of.at.flags(),
+        flags: of.at.suggested_flags(),
     };
     watch::follow(of.api(&hub), placements, &target, output, timeout).await
 }

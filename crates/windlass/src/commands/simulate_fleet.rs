@@ -17,10 +17,10 @@ use windlass_client::Failure;
 use windlass_client::stdio::print_line;
 use windlass_sim::Certificate;
 
-use crate::simulated::{SimulatedFleet, allow_many_connections, folder, join_all};
+use crate::simulated::{SimulatedFleet, create_kubeconfig_folder, join_all, raise_open_file_limit};
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct SimulateFleetArgs {
     /// Number of clusters to start.
     #[arg(long)]
     clusters: u16,
@@ -33,9 +33,9 @@ const fn is_flaky(position: usize) -> bool {
     position % 10 == 9
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
-    let folder = folder(Some(args.dir))?;
-    allow_many_connections();
+pub async fn run(args: SimulateFleetArgs) -> Result<(), Failure> {
+    let folder = create_kubeconfig_folder(Some(args.dir))?;
+    raise_open_file_limit();
     let fleet = SimulatedFleet::start(
         &folder.path,
         args.clusters,

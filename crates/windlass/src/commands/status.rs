@@ -30,18 +30,18 @@ use windlass_views::placement::{self, of_clusters_with, of_placements, view};
 use windlass_views::reference::{PLACEMENTS, Reference};
 use windlass_views::table::line;
 
-use self::idle::Among;
-use self::target::{KindNames, StatusTarget};
-use crate::exit::Exit;
-use crate::flags::connection::Connection;
+use self::idle::PlacementCoverage;
+use self::target::{KindArgument, StatusTarget};
+use crate::exit::ExitError;
+use crate::flags::connection::ConnectionFlags;
 use crate::flags::selection::SelectionFlags;
 use crate::flags::{reference, values};
 use crate::terminal::list::{UnreadableEntry, print_list};
-use crate::terminal::list_watch::{self, Listing, ObjectRow};
+use crate::terminal::list_watch::{self, ObjectRow, WatchedList};
 use crate::terminal::output::Output;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct StatusArgs {
     /// What to show: a placement (`web`, `crp/web`, `rp/app`, `team/app`), all Addons (`addons`), one Addon
     /// (`addon/web`), or an object of any kind (`runtimes.workloads.windlass.dev/web`). Default: all placements.
     #[arg(value_name = "NAME | KIND.GROUP/NAME")]
@@ -64,7 +64,7 @@ pub struct Args {
     #[arg(long, short = 'A')]
     all_namespaces: bool,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     /// Output format.
     #[arg(long, short, env = "WINDLASS_OUTPUT", default_value = "table")]
     output: Output,
@@ -74,7 +74,7 @@ pub struct Args {
     #[arg(long, short, env = "WINDLASS_WATCH")]
     watch: bool,
     /// With --watch: fail if it takes longer: 60, 60s, 5m or 1h.
-    #[arg(long, env = "WINDLASS_TIMEOUT", requires = "watch", value_parser = values::seconds)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", requires = "watch", value_parser = values::parse_positive_duration)]
     timeout: Option<Duration>,
     /// For the list of what is left out.
     #[command(
@@ -84,14 +84,15 @@ pub struct Args {
     selection: SelectionFlags,
 }
 
-pub async fn run(mut args: Args) -> Result<(), Failure> {
+pub async fn run(mut args: StatusArgs) -> Result<(), Failure> {
     let target = StatusTarget::parse(args.what.as_deref(), args.name.as_deref())
-        .map_err(|why| Exit::usage(&why))?;
+        .map_err(|why| ExitError::usage(&why))?;
     if args.all_namespaces {
         if args.what.is_some() && target != StatusTarget::Addons {
-            return Err(
-                Exit::usage("--all-namespaces works only for lists; use -n NAMESPACE").into(),
-            );
+            return Err(ExitError::usage(
+                "--all-namespaces works only for lists; use -n NAMESPACE",
+            )
+            .into());
         }
         args.namespace.clear();
     }
@@ -108,16 +109,16 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
         connect::require_hub_for(client, &kubeconfig, false).await?;
     }
     match target {
-        StatusTarget::Object(kind, name) => of_object(client, &kind, &name, &args).await,
+        StatusTarget::Object(kind, name) => show_object(client, &kind, &name, &args).await,
         StatusTarget::Placement(reference) => {
-            let key = reference::key(&reference, &args.namespace, &args.connection)?;
+            let key = reference::resolve_key(&reference, &args.namespace, &args.connection)?;
             if key.namespace.is_empty() && args.namespace.is_empty() {
                 connect::require_hub_for(client, &kubeconfig, false).await?;
             }
-            of_named(client, &key, &args).await
+            show_placement(client, &key, &args).await
         }
         StatusTarget::Placements if args.watch => watch_placements(client, &args).await,
-        StatusTarget::Placements => of_all(client, &args).await,
+        StatusTarget::Placements => show_all_placements(client, &args).await,
         StatusTarget::Addon(name) => {
             let addon = read::addon(client, &name).await?;
             if args.watch {
@@ -132,7 +133,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
             )
         }
         StatusTarget::Addons if args.watch => watch_addons(client, None, &args).await,
-        StatusTarget::Addons => of_addons(client, &args).await,
+        StatusTarget::Addons => show_addons(client, &args).await,
     }
 }
 
@@ -140,7 +141,7 @@ pub async fn run(mut args: Args) -> Result<(), Failure> {
 async fn disambiguate(
     client: &Client,
     target: StatusTarget,
-    args: &Args,
+    args: &StatusArgs,
 ) -> Result<StatusTarget, Failure> {
     let word = args.what.as_deref().filter(|_| args.name.is_none());
     let reference = word.and_then(|word| Reference::parse(word, &PLACEMENTS).ok());
@@ -148,7 +149,7 @@ async fn disambiguate(
     else {
         return Ok(target);
     };
-    let key = reference::key(&reference, "", &args.connection)?;
+    let key = reference::resolve_key(&reference, "", &args.connection)?;
     let api: Api<Placement> = api_in(client.clone(), &key.namespace);
     let placement = api
         .get_metadata_opt(&key.name)
@@ -182,7 +183,7 @@ async fn disambiguate(
     })
 }
 
-async fn of_addons(client: &Client, args: &Args) -> Result<(), Failure> {
+async fn show_addons(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
     let found = read::addons(client).await?;
     let summaries = found
         .objects
@@ -197,19 +198,21 @@ async fn of_addons(client: &Client, args: &Args) -> Result<(), Failure> {
     print_list(args.output, &table, "", &views, names, &unreadable)
 }
 
-async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
-    let mut found = list(client, &args.namespace).await?;
-    silence::mark(client, &mut found.objects).await;
+async fn show_all_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
+    let mut found = list_placements(client, &args.namespace).await?;
+    silence::mark_unreachable_clusters(client, &mut found.objects).await;
     let list = &found.objects;
     let mut notes = String::new();
     if args.output.is_text() {
         // An override may target a placement that can't be read.
         let among = match args.namespace.is_empty() && found.unreadable.is_empty() {
-            true => Among::All,
-            false => Among::Some,
+            true => PlacementCoverage::All,
+            false => PlacementCoverage::Some,
         };
-        notes += &missing::text(&missing::read(client, &args.namespace, &found).await?);
-        notes += &idle::read(client, list, among).await?;
+        notes += &missing::format_missing_placements(
+            &missing::find_missing_placements(client, &args.namespace, &found).await?,
+        );
+        notes += &idle::report_unused_overrides(client, list, among).await?;
         notes += &lease::warning(client, now()).await;
     }
     let views: Vec<_> = list
@@ -222,19 +225,19 @@ async fn of_all(client: &Client, args: &Args) -> Result<(), Failure> {
         &notes,
         &views,
         list.iter().map(placement::name),
-        &UnreadableEntry::scoped::<Placement>("placement", &found.unreadable),
+        &UnreadableEntry::from_scoped_objects::<Placement>("placement", &found.unreadable),
     )
 }
 
-async fn watch_placements(client: &Client, args: &Args) -> Result<(), Failure> {
-    let listing = Listing {
-        kinds: list_watch::scopes::<Placement>(&args.namespace),
+async fn watch_placements(client: &Client, args: &StatusArgs) -> Result<(), Failure> {
+    let listing = WatchedList {
+        kinds: list_watch::kinds_to_watch::<Placement>(&args.namespace),
         namespace: &args.namespace,
         name: None,
         heading: placement::heading(args.output.is_wide()),
         name_field: "placement",
         describe: &|object, now| {
-            let placement: Placement = list_watch::typed(object)?;
+            let placement: Placement = list_watch::decode_object(object)?;
             Ok(Some(ObjectRow {
                 name: placement::name(&placement),
                 cells: placement::list_row(&placement, args.output.is_wide(), now),
@@ -246,8 +249,12 @@ async fn watch_placements(client: &Client, args: &Args) -> Result<(), Failure> {
     listing.watch(client, args.timeout).await
 }
 
-async fn watch_addons(client: &Client, name: Option<&str>, args: &Args) -> Result<(), Failure> {
-    let listing = Listing {
+async fn watch_addons(
+    client: &Client,
+    name: Option<&str>,
+    args: &StatusArgs,
+) -> Result<(), Failure> {
+    let listing = WatchedList {
         kinds: vec![ApiResource::erase::<Addon>(&())],
         namespace: "",
         name,
@@ -255,7 +262,7 @@ async fn watch_addons(client: &Client, name: Option<&str>, args: &Args) -> Resul
         name_field: "name",
         describe: &|object, now| {
             row(
-                &addon::summary(&list_watch::typed(object)?, now)?,
+                &addon::summary(&list_watch::decode_object(object)?, now)?,
                 ADDON_GROUP,
                 now,
             )
@@ -265,11 +272,11 @@ async fn watch_addons(client: &Client, name: Option<&str>, args: &Args) -> Resul
     listing.watch(client, args.timeout).await
 }
 
-async fn of_object(
+async fn show_object(
     client: &Client,
-    kind: &KindNames,
+    kind: &KindArgument,
     name: &str,
-    args: &Args,
+    args: &StatusArgs,
 ) -> Result<(), Failure> {
     let (kind, object) = read::object(client, kind, &args.namespace, name).await?;
     if !args.watch {
@@ -280,7 +287,7 @@ async fn of_object(
             [summary.name(&kind.group)],
         );
     }
-    let listing = Listing {
+    let listing = WatchedList {
         kinds: vec![kind.clone()],
         namespace: object["metadata"]["namespace"].as_str().unwrap_or_default(),
         name: Some(name),
@@ -292,7 +299,11 @@ async fn of_object(
     listing.watch(client, args.timeout).await
 }
 
-async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), Failure> {
+async fn show_placement(
+    client: &Client,
+    key: &ObjectKey,
+    args: &StatusArgs,
+) -> Result<(), Failure> {
     let placement = objects::existing(client, key).await?;
     let mut placement = placement.ok_or_else(|| {
         format!(
@@ -308,7 +319,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
         let api = api_in(client.clone(), &key.namespace);
         return watch::follow(api, key, args.output, args.timeout).await;
     }
-    silence::mark(client, std::slice::from_mut(&mut placement)).await;
+    silence::mark_unreachable_clusters(client, std::slice::from_mut(&mut placement)).await;
     let (clocks, mut unknown) = match read::clocks(client, &placement).await {
         Ok(clocks) => (Some(clocks), String::new()),
         // Users who can read only placements still see the status.
@@ -345,7 +356,12 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
         };
     }
     if args.output.is_text() {
-        text += &idle::read(client, std::slice::from_ref(&placement), Among::Some).await?;
+        text += &idle::report_unused_overrides(
+            client,
+            std::slice::from_ref(&placement),
+            PlacementCoverage::Some,
+        )
+        .await?;
         text += &lease::warning(client, now()).await;
     }
     args.output.print(
@@ -359,7 +375,7 @@ async fn of_named(client: &Client, key: &ObjectKey, args: &Args) -> Result<(), F
 
 /// The placements of a namespace; without one, those of both scopes. A hub without ResourcePlacements has
 /// none.
-async fn list(client: &Client, namespace: &str) -> Result<Found<Placement>, Failure> {
+async fn list_placements(client: &Client, namespace: &str) -> Result<Found<Placement>, Failure> {
     let mut all = Found::default();
     for (scope, api) in scoped_apis::<Placement>(client, namespace) {
         match once::list(&api, None).await {

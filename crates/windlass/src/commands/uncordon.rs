@@ -4,17 +4,17 @@ use windlass_client::Failure;
 use windlass_client::kubernetes::connect;
 use windlass_lifecycle::taint::uncordon;
 
-use crate::flags::connection::HubConnection;
+use crate::flags::connection::HubConnectionFlags;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct UncordonArgs {
     /// Name of the cluster.
     name: String,
     #[command(flatten)]
-    hub: HubConnection,
+    hub: HubConnectionFlags,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: UncordonArgs) -> Result<(), Failure> {
     let hub = connect::hub(args.hub.files(), "windlass-uncordon").await?;
     uncordon(&hub, &args.name).await
 }

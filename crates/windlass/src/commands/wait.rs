@@ -5,17 +5,17 @@ use futures::stream::FuturesUnordered;
 use windlass_api::ObjectKey;
 use windlass_client::{Failure, stdio};
 
-use crate::flags::connection::Connection;
+use crate::flags::connection::ConnectionFlags;
 use crate::flags::reference;
 use crate::flags::selection::SelectionFlags;
-use crate::ready::Patience;
+use crate::ready::WaitFlags;
 
 #[derive(clap::Args)]
 #[command(after_help = "Example:
   kubectl apply -f app.yaml && windlass wait web --timeout 10m
 
 Exit codes: 0 if all are ready, 1 after an error, 3 after the timeout, 4 if one is stalled.")]
-pub struct Args {
+pub struct WaitArgs {
     /// The placements: NAME, crp/NAME, rp/NAME or NAMESPACE/NAME.
     #[arg(required = true)]
     placement: Vec<String>,
@@ -23,24 +23,24 @@ pub struct Args {
     #[arg(long, short, env = "WINDLASS_NAMESPACE")]
     namespace: Option<String>,
     #[command(flatten)]
-    patience: Patience,
+    patience: WaitFlags,
     #[command(flatten)]
-    connection: Connection,
+    connection: ConnectionFlags,
     #[command(flatten, next_help_heading = "Use the same values as the hub")]
     selection: SelectionFlags,
 }
 
-pub async fn run(args: Args) -> Result<(), Failure> {
+pub async fn run(args: WaitArgs) -> Result<(), Failure> {
     let namespace = args.namespace.as_deref().unwrap_or_default();
     let keys = args
         .placement
         .iter()
-        .map(|what| reference::placement(what, namespace, &args.connection));
+        .map(|what| reference::resolve_placement(what, namespace, &args.connection));
     let keys = keys.collect::<Result<Vec<_>, _>>()?;
     let filter = args.selection.filter()?;
     let hub = args.connection.client().await?;
     let wait_for = async |key: ObjectKey| -> Result<(), Failure> {
-        stdio::print_line(&args.patience.until_ready(&hub, &key, &filter).await?);
+        stdio::print_line(&args.patience.wait_until_ready(&hub, &key, &filter).await?);
         Ok(())
     };
     let all: FuturesUnordered<_> = keys.into_iter().map(wait_for).collect();

@@ -8,11 +8,11 @@ use windlass_client::Failure;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::Files;
 
-use crate::exit::Exit;
+use crate::exit::ExitError;
 
 /// The hub, in commands about placements.
 #[derive(Clone, clap::Args)]
-pub struct Connection {
+pub struct ConnectionFlags {
     /// Kubeconfig file. Default: the one that kubectl uses.
     #[arg(long, alias = "hub-kubeconfig", env = "WINDLASS_KUBECONFIG")]
     kubeconfig: Option<PathBuf>,
@@ -21,9 +21,9 @@ pub struct Connection {
     context: Option<String>,
 }
 
-impl Connection {
+impl ConnectionFlags {
     pub fn files(&self) -> Files {
-        files(self.kubeconfig.as_deref(), self.context.as_deref())
+        kubeconfig_files(self.kubeconfig.as_deref(), self.context.as_deref())
     }
 
     pub async fn client(&self) -> Result<Client, Failure> {
@@ -50,7 +50,7 @@ impl Connection {
 
 /// The hub, in commands about member clusters.
 #[derive(Default, clap::Args)]
-pub struct HubConnection {
+pub struct HubConnectionFlags {
     /// Kubeconfig of the hub. Default: the one that kubectl uses.
     #[arg(long, visible_alias = "kubeconfig", env = "WINDLASS_HUB_KUBECONFIG")]
     hub_kubeconfig: Option<PathBuf>,
@@ -59,11 +59,11 @@ pub struct HubConnection {
     hub_context: Option<String>,
 }
 
-impl HubConnection {
+impl HubConnectionFlags {
     pub fn files(&self) -> Files {
         // `WINDLASS_KUBECONFIG` selects the hub for `status`, so users expect `leave` to honour it, too.
         let shared = || std::env::var_os("WINDLASS_KUBECONFIG").map(PathBuf::from);
-        files(
+        kubeconfig_files(
             self.hub_kubeconfig.clone().or_else(shared).as_deref(),
             self.hub_context.as_deref(),
         )
@@ -72,7 +72,7 @@ impl HubConnection {
 
 /// A member that gives the hub credentials.
 #[derive(Default, clap::Args)]
-pub struct MemberConnection {
+pub struct MemberConnectionFlags {
     /// Kubeconfig of the member, with administrator rights. Its credentials are not stored.
     #[arg(long, env = "WINDLASS_MEMBER_KUBECONFIG")]
     member_kubeconfig: Option<PathBuf>,
@@ -81,42 +81,46 @@ pub struct MemberConnection {
     member_context: Option<String>,
 }
 
-impl MemberConnection {
+impl MemberConnectionFlags {
     /// Requires a flag that selects the member. There is no default, because the current context is usually the hub.
     pub fn require(&self) -> Result<(), Failure> {
         match (&self.member_kubeconfig, &self.member_context) {
-            (None, None) => Err(no_member()),
+            (None, None) => Err(missing_member_flag_error()),
             _ => Ok(()),
         }
     }
 
     pub fn files(&self, hub: &Files) -> Result<Files, Failure> {
-        let chosen = member(
+        let chosen = member_kubeconfig_files(
             hub,
             self.member_kubeconfig.as_deref(),
             self.member_context.as_deref(),
         );
-        let files = chosen.ok_or_else(no_member)?;
+        let files = chosen.ok_or_else(missing_member_flag_error)?;
         // Report a mistyped name before anything changes.
         files.read()?;
         Ok(files)
     }
 }
 
-fn no_member() -> Failure {
-    Exit::usage("choose the member with --member-context or --member-kubeconfig").into()
+fn missing_member_flag_error() -> Failure {
+    ExitError::usage("choose the member with --member-context or --member-kubeconfig").into()
 }
 
 /// Selects a context in the given kubeconfig file, or in kubectl's default files.
-pub fn files(path: Option<&Path>, context: Option<&str>) -> Files {
+pub fn kubeconfig_files(path: Option<&Path>, context: Option<&str>) -> Files {
     path.map_or_else(Files::kubectls, Files::from)
         .with_context(context)
 }
 
 /// The kubeconfig of a member; none if neither flag is set.
-pub fn member(hub: &Files, path: Option<&Path>, context: Option<&str>) -> Option<Files> {
+pub fn member_kubeconfig_files(
+    hub: &Files,
+    path: Option<&Path>,
+    context: Option<&str>,
+) -> Option<Files> {
     if path.is_some() {
-        return Some(files(path, context));
+        return Some(kubeconfig_files(path, context));
     }
     let shared = hub
         .clone()
@@ -124,6 +128,6 @@ pub fn member(hub: &Files, path: Option<&Path>, context: Option<&str>) -> Option
     Some(if shared.read().is_ok() {
         shared
     } else {
-        files(None, context)
+        kubeconfig_files(None, context)
     })
 }

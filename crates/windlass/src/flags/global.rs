@@ -14,7 +14,10 @@ const OTHERS: [&str; 6] = [
 
 /// Moves these flags to after the command. If a context has no command after it, only the program's name is left, so
 /// that the user gets the list of commands. Otherwise, the flags would start a hub on that cluster.
-pub fn command_first(mut args: Vec<OsString>, is_command: impl Fn(&str) -> bool) -> Vec<OsString> {
+pub fn move_flags_after_command(
+    mut args: Vec<OsString>,
+    is_command: impl Fn(&str) -> bool,
+) -> Vec<OsString> {
     let has_command = args
         .iter()
         .skip(1)
@@ -65,7 +68,7 @@ mod tests {
         ] {
             let is_command = |word: &str| ["run", "status"].contains(&word);
             assert_eq!(
-                super::command_first(words(given), is_command),
+                super::move_flags_after_command(words(given), is_command),
                 words(expected)
             );
         }

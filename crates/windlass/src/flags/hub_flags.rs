@@ -4,12 +4,15 @@ use clap::ArgMatches;
 use windlass_client::suggest::set_flags;
 
 pub fn remember(matches: &ArgMatches) {
-    set_flags(of(matches, std::env::var("WINDLASS_KUBECONFIG").ok()));
+    set_flags(format_hub_flags(
+        matches,
+        std::env::var("WINDLASS_KUBECONFIG").ok(),
+    ));
 }
 
-fn of(matches: &ArgMatches, default_file: Option<String>) -> String {
+fn format_hub_flags(matches: &ArgMatches, default_file: Option<String>) -> String {
     if let Some((_, inner)) = matches.subcommand() {
-        return of(inner, default_file);
+        return format_hub_flags(inner, default_file);
     }
     let value = |name: &str| {
         let raw = |id: &str| matches.try_get_raw(id).ok()??.next();
@@ -22,12 +25,12 @@ fn of(matches: &ArgMatches, default_file: Option<String>) -> String {
     ];
     chosen
         .into_iter()
-        .filter_map(|(flag, value)| Some(format!(" --{flag} {}", quoted(&value?))))
+        .filter_map(|(flag, value)| Some(format!(" --{flag} {}", shell_quote(&value?))))
         .collect()
 }
 
 /// Quotes a word for the shell, if it needs that.
-pub(super) fn quoted(word: &str) -> String {
+pub(super) fn shell_quote(word: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "/._-:@+=,".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
         return word.to_owned();
@@ -56,7 +59,7 @@ mod tests {
             let words = ["windlass"].into_iter().chain(line.split('|'));
             let matches = crate::Cli::command().get_matches_from(words);
             assert_eq!(
-                super::of(&matches, variable.map(str::to_owned)),
+                super::format_hub_flags(&matches, variable.map(str::to_owned)),
                 expected,
                 "{line}"
             );

@@ -14,20 +14,20 @@ use windlass_lifecycle::join::{JoinOptions, Verbosity, join_with_kubeconfigs};
 
 use self::address::AddressFlags;
 use self::agent::AgentFlags;
-use self::marks::MarkFlags;
-use self::method::MethodFlags;
-use crate::flags::connection::{HubConnection, MemberConnection};
+use self::marks::ClusterMetadataFlags;
+use self::method::AuthMethodFlags;
+use crate::flags::connection::{HubConnectionFlags, MemberConnectionFlags};
 use crate::flags::values;
 
 #[derive(clap::Args)]
-pub struct Args {
+pub struct JoinArgs {
     /// Name of the cluster in the fleet.
-    #[arg(value_parser = cluster_name)]
+    #[arg(value_parser = parse_cluster_name)]
     name: String,
     #[command(flatten)]
-    hub: HubConnection,
+    hub: HubConnectionFlags,
     #[command(flatten)]
-    member: MemberConnection,
+    member: MemberConnectionFlags,
     #[command(flatten)]
     address: AddressFlags,
     /// Rights of the hub or the agent on the member: all, or a YAML file with a list of RBAC rules or a ClusterRole.
@@ -43,7 +43,7 @@ pub struct Args {
     #[arg(long)]
     pub replace: bool,
     #[command(flatten)]
-    marks: MarkFlags,
+    marks: ClusterMetadataFlags,
     /// How often the cluster's status is refreshed, in seconds.
     #[arg(long, env = "WINDLASS_HEARTBEAT_PERIOD_SECONDS", value_parser = clap::value_parser!(i32).range(1..=600))]
     heartbeat_period_seconds: Option<i32>,
@@ -55,7 +55,7 @@ pub struct Args {
     verbose: bool,
     /// How long to wait for an earlier cluster of this name that is still leaving, for the agent, and for the
     /// hub to test a credential provider.
-    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::seconds)]
+    #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "120s", value_parser = values::parse_positive_duration)]
     timeout: Duration,
     /// Install an agent on the member, which connects to the hub. The hub then needs no access to the member.
     #[arg(long)]
@@ -64,12 +64,12 @@ pub struct Args {
     #[arg(long, requires = "pull")]
     no_wait: bool,
     #[command(flatten)]
-    method: MethodFlags,
+    method: AuthMethodFlags,
     #[command(flatten)]
     agent: AgentFlags,
 }
 
-impl Args {
+impl JoinArgs {
     pub fn check(&self) -> Result<(), Failure> {
         self.marks.check()?;
         if self.pull {
@@ -77,7 +77,7 @@ impl Args {
             return self.agent.check(&self.name, &self.member, &self.address);
         }
         self.method.check_for_push()?;
-        self.agent.refuse("--pull")?;
+        self.agent.refuse_if_given("--pull")?;
         self.member.require()
     }
 
@@ -109,14 +109,14 @@ impl Args {
 }
 
 /// Accepts a name that is valid both for a MemberCluster and as a label value.
-fn cluster_name(text: &str) -> Result<String, String> {
+fn parse_cluster_name(text: &str) -> Result<String, String> {
     if text.len() < 64 && names::is_object_name(text) {
         return Ok(text.to_owned());
     }
     Err("a cluster's name must have 1 to 63 characters (a-z, 0-9, - and .), and begin and end with a letter or digit".into())
 }
 
-pub async fn join(args: Args) -> Result<(), Failure> {
+pub async fn join(args: JoinArgs) -> Result<(), Failure> {
     let hub = args.hub.files();
     let member = (!args.agent.print).then(|| args.member.files(&hub));
     join_with_kubeconfigs(&args.options(), &hub, member.transpose()?.as_ref()).await
@@ -129,7 +129,7 @@ mod tests {
     #[test]
     fn cluster_name_must_be_a_valid_name_and_label() {
         for name in ["a", "member-1", "eu.west-1", &"a".repeat(63)] {
-            assert!(cluster_name(name).is_ok(), "{name}");
+            assert!(parse_cluster_name(name).is_ok(), "{name}");
         }
         for name in [
             "",
@@ -143,7 +143,7 @@ mod tests {
             "é",
             &"a".repeat(64),
         ] {
-            assert!(cluster_name(name).is_err(), "{name:?}");
+            assert!(parse_cluster_name(name).is_err(), "{name:?}");
         }
     }
 }

@@ -7,12 +7,12 @@ use windlass_client::Failure;
 use windlass_client::member_credentials::{Credentials, PLACEHOLDER};
 use windlass_cluster::kubeconfig::Files;
 
-use super::connection::{files, member};
-use super::hub_flags::quoted;
+use super::connection::{kubeconfig_files, member_kubeconfig_files};
+use super::hub_flags::shell_quote;
 
 /// The members, in commands that use the hub's credentials for them by default.
 #[derive(clap::Args)]
-pub struct MemberAccess {
+pub struct MemberAccessFlags {
     /// Kubeconfig of a member, for a cluster with an agent. In the path, {cluster} stands for the name of each
     /// cluster. Default: the credentials that the hub has.
     #[arg(long)]
@@ -23,7 +23,7 @@ pub struct MemberAccess {
     member_context: Option<String>,
 }
 
-impl MemberAccess {
+impl MemberAccessFlags {
     /// The chosen credentials. `cluster` is the one that the command is about, if it names one.
     pub fn credentials(&self, hub: &Files, cluster: Option<&str>) -> Result<Credentials, Failure> {
         let (path, context) = (
@@ -39,7 +39,7 @@ impl MemberAccess {
             return Ok(Credentials::each(move |cluster| {
                 let fill = |pattern: &String| pattern.replace(PLACEHOLDER, cluster);
                 let context = context.as_ref().map(fill);
-                files(Some(Path::new(&fill(&path))), context.as_deref()).read()
+                kubeconfig_files(Some(Path::new(&fill(&path))), context.as_deref()).read()
             }));
         }
         if let Some(context) = pattern(context) {
@@ -53,11 +53,13 @@ impl MemberAccess {
             };
             return Ok(Credentials::each(move |cluster| {
                 let name = context.replace(PLACEHOLDER, cluster);
-                let found = sources.iter().find_map(|source| only(source, &name));
+                let found = sources
+                    .iter()
+                    .find_map(|source| minify_kubeconfig(source, &name));
                 found.ok_or_else(|| format!("the context {name} does not exist"))
             }));
         }
-        Ok(match member(hub, path, context) {
+        Ok(match member_kubeconfig_files(hub, path, context) {
             Some(files) => Credentials::one(cluster, files.read()?),
             None => Credentials::default(),
         })
@@ -72,13 +74,13 @@ impl MemberAccess {
         ];
         given
             .into_iter()
-            .filter_map(|(flag, value)| Some(format!(" --member-{flag} {}", quoted(value?))))
+            .filter_map(|(flag, value)| Some(format!(" --member-{flag} {}", shell_quote(value?))))
             .collect()
     }
 }
 
 /// The part of a kubeconfig that one context needs.
-fn only(all: &Kubeconfig, name: &str) -> Option<Kubeconfig> {
+fn minify_kubeconfig(all: &Kubeconfig, name: &str) -> Option<Kubeconfig> {
     let named = all.contexts.iter().find(|it| it.name == name)?;
     let context = named.context.as_ref()?;
     let cluster = all.clusters.iter().find(|it| it.name == context.cluster);

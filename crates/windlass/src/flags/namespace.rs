@@ -4,12 +4,12 @@ use windlass_api::ObjectKey;
 use windlass_client::{Failure, suggest};
 use windlass_views::reference::Kinds;
 
-use super::connection::Connection;
+use super::connection::ConnectionFlags;
 use super::reference;
 
 /// Where runs are looked for.
 #[derive(clap::Args)]
-pub struct At {
+pub struct HubNamespaceFlags {
     /// Namespace of ResourcePlacements and StagedUpdateRuns. Without it, commands use the cluster-scoped kinds, and lists
     /// show both.
     #[arg(
@@ -21,13 +21,17 @@ pub struct At {
     )]
     pub namespace: String,
     #[command(flatten)]
-    pub connection: Connection,
+    pub connection: ConnectionFlags,
 }
 
-impl At {
+impl HubNamespaceFlags {
     /// Resolves an object's name, and makes its namespace the namespace of the command.
-    pub fn enter(&mut self, word: &str, kinds: &'static Kinds) -> Result<ObjectKey, Failure> {
-        let key = reference::key(
+    pub fn resolve_and_set_namespace(
+        &mut self,
+        word: &str,
+        kinds: &'static Kinds,
+    ) -> Result<ObjectKey, Failure> {
+        let key = reference::resolve_key(
             &reference::parse(word, kinds)?,
             &self.namespace,
             &self.connection,
@@ -37,13 +41,13 @@ impl At {
     }
 
     /// The flags that a suggested command needs to reach the same hub and namespace.
-    pub fn flags(&self) -> String {
-        flags(&self.namespace)
+    pub fn suggested_flags(&self) -> String {
+        suggested_flags(&self.namespace)
     }
 }
 
-/// Like [`At::flags`], for commands that have their own namespace flag.
-pub fn flags(namespace: &str) -> String {
+/// Like [`HubNamespaceFlags::suggested_flags`], for commands that have their own namespace flag.
+pub fn suggested_flags(namespace: &str) -> String {
     let has_default = std::env::var_os("WINDLASS_NAMESPACE").is_some_and(|name| !name.is_empty());
     match namespace {
         "" if has_default => format!(" --namespace={}", suggest::flags()),

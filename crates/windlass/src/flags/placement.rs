@@ -8,7 +8,7 @@ use windlass_client::{Failure, objects};
 use windlass_cluster::Writer;
 use windlass_views::reference::PLACEMENTS;
 
-use super::namespace::At;
+use super::namespace::HubNamespaceFlags;
 
 /// What a command says if the hub has not confirmed a decision.
 pub const UNCONFIRMED: &str =
@@ -16,22 +16,23 @@ pub const UNCONFIRMED: &str =
 
 /// Which placement a command is about.
 #[derive(clap::Args)]
-pub struct Which {
+pub struct PlacementRefArgs {
     /// The placement: NAME, crp/NAME, rp/NAME, NAMESPACE/NAME or addon/NAME.
     placement: String,
     #[command(flatten)]
-    pub at: At,
+    pub at: HubNamespaceFlags,
 }
 
-impl Which {
+impl PlacementRefArgs {
     /// Connects to the hub, and reads the placement.
     pub async fn read(
         &mut self,
         field_manager: &'static str,
     ) -> Result<(Writer, Placement), Failure> {
         // A mistake in the name needs no connection.
-        if addon_in(&self.placement).is_none() {
-            self.at.enter(&self.placement, &PLACEMENTS)?;
+        if parse_addon_name(&self.placement).is_none() {
+            self.at
+                .resolve_and_set_namespace(&self.placement, &PLACEMENTS)?;
         }
         let hub = self.at.connection.writer(field_manager).await?;
         let placement = read(&hub, &mut self.at, &self.placement).await?;
@@ -40,7 +41,7 @@ impl Which {
 }
 
 /// The name in `addon/NAME`.
-pub fn addon_in(word: &str) -> Option<&str> {
+pub fn parse_addon_name(word: &str) -> Option<&str> {
     let (kind, name) = word.split_once('/')?;
     let kind = kind
         .strip_suffix(windlass_api::addon::GROUP)
@@ -52,8 +53,12 @@ pub fn addon_in(word: &str) -> Option<&str> {
 }
 
 /// Reads the placement that a word names. A bare name means an Addon if no ClusterResourcePlacement has it.
-pub async fn read(hub: &Writer, at: &mut At, word: &str) -> Result<Placement, Failure> {
-    if let Some(name) = addon_in(word) {
+pub async fn read(
+    hub: &Writer,
+    at: &mut HubNamespaceFlags,
+    word: &str,
+) -> Result<Placement, Failure> {
+    if let Some(name) = parse_addon_name(word) {
         at.namespace.clear();
         let key = placement_of_addon(hub, name).await?;
         return read_placement(
@@ -62,7 +67,7 @@ pub async fn read(hub: &Writer, at: &mut At, word: &str) -> Result<Placement, Fa
         )
         .await;
     }
-    let key = at.enter(word, &PLACEMENTS)?;
+    let key = at.resolve_and_set_namespace(word, &PLACEMENTS)?;
     if let Some(placement) = objects::existing(hub.client(), &key).await? {
         return Ok(placement);
     }

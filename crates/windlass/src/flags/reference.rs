@@ -4,32 +4,36 @@ use windlass_api::ObjectKey;
 use windlass_client::Failure;
 use windlass_views::reference::{Kinds, PLACEMENTS, Reference};
 
-use super::connection::Connection;
-use crate::exit::Exit;
+use super::connection::ConnectionFlags;
+use crate::exit::ExitError;
 
 /// Resolves a command-line argument to a placement. `namespace` is the value of `-n`, or empty.
-pub fn placement(
+pub fn resolve_placement(
     word: &str,
     namespace: &str,
-    connection: &Connection,
+    connection: &ConnectionFlags,
 ) -> Result<ObjectKey, Failure> {
-    Ok(key(&parse(word, &PLACEMENTS)?, namespace, connection)?)
+    Ok(resolve_key(
+        &parse(word, &PLACEMENTS)?,
+        namespace,
+        connection,
+    )?)
 }
 
-pub fn parse(word: &str, kinds: &'static Kinds) -> Result<Reference, Exit> {
-    Reference::parse(word, kinds).map_err(|why| Exit::usage(&why))
+pub fn parse(word: &str, kinds: &'static Kinds) -> Result<Reference, ExitError> {
+    Reference::parse(word, kinds).map_err(|why| ExitError::usage(&why))
 }
 
 /// Resolves a reference to the object's key. `chosen` is the value of `-n`, or empty.
-pub fn key(
+pub fn resolve_key(
     reference: &Reference,
     chosen: &str,
-    connection: &Connection,
-) -> Result<ObjectKey, Exit> {
+    connection: &ConnectionFlags,
+) -> Result<ObjectKey, ExitError> {
     // `WINDLASS_NAMESPACE` is only a default, so it never conflicts with the namespace in a reference.
     let is_default = std::env::var("WINDLASS_NAMESPACE").is_ok_and(|default| default == chosen);
     let key = reference.resolve(chosen, is_default, || connection.namespace());
-    key.map_err(|why| Exit::usage(&why))
+    key.map_err(|why| ExitError::usage(&why))
 }
 
 #[cfg(test)]

@@ -46,7 +46,7 @@ pub struct SelectionFlags {
     /// Set this if the hub's cluster runs its own workloads: PersistentVolumeClaims are then not placed.
     #[arg(long, alias = "enable-custom-workload", env = "WINDLASS_ENABLE_WORKLOAD", default_value = "false",
         action = clap::ArgAction::Set, num_args = 0..=1, require_equals = true, default_missing_value = "true",
-        value_parser = values::yes)]
+        value_parser = values::parse_bool)]
     enable_workload: bool,
 }
 

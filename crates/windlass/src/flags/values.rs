@@ -8,9 +8,9 @@ use windlass_status::duration;
 
 /// Warns if the user seems to rely on an environment variable for a flag that deletes or forces something. Such flags
 /// have no variable, because an exported one would affect later commands.
-pub fn warn_if_set(flag: &str, is_given: bool) {
+pub fn warn_if_env_var_set(flag: &str, is_given: bool) {
     let variable = format!("WINDLASS_{}", flag.to_uppercase().replace('-', "_"));
-    if !is_given && std::env::var(&variable).is_ok_and(|value| yes(&value) == Ok(true)) {
+    if !is_given && std::env::var(&variable).is_ok_and(|value| parse_bool(&value) == Ok(true)) {
         eprintln!("windlass: {variable} is ignored; use --{flag}");
     }
 }
@@ -19,7 +19,7 @@ pub fn warn_if_set(flag: &str, is_given: bool) {
 ///
 /// # Errors
 /// The text is not a positive duration.
-pub fn seconds(text: &str) -> Result<Duration, String> {
+pub fn parse_positive_duration(text: &str) -> Result<Duration, String> {
     let whole = text
         .parse::<u32>()
         .map(|number| SignedDuration::from_secs(number.into()));
@@ -33,7 +33,7 @@ pub fn seconds(text: &str) -> Result<Duration, String> {
 ///
 /// # Errors
 /// The text is invalid. The message shows valid examples.
-pub fn yes(text: &str) -> Result<bool, String> {
+pub fn parse_bool(text: &str) -> Result<bool, String> {
     match text {
         "1" | "t" | "T" | "true" | "TRUE" | "True" => Ok(true),
         "0" | "f" | "F" | "false" | "FALSE" | "False" => Ok(false),
@@ -45,7 +45,7 @@ pub fn yes(text: &str) -> Result<bool, String> {
 ///
 /// # Errors
 /// The text is invalid. The message shows valid examples.
-pub fn address(text: &str) -> Result<Option<SocketAddr>, String> {
+pub fn parse_listen_address(text: &str) -> Result<Option<SocketAddr>, String> {
     let whole = match text {
         "0" | "" => return Ok(None),
         _ if text.starts_with(':') => format!("0.0.0.0{text}"),
@@ -67,9 +67,9 @@ mod tests {
             ("F", Ok(false)),
             ("false", Ok(false)),
         ] {
-            assert_eq!(yes(text), expected, "{text}");
+            assert_eq!(parse_bool(text), expected, "{text}");
         }
-        assert!(yes("yes").is_err() && yes("").is_err());
+        assert!(parse_bool("yes").is_err() && parse_bool("").is_err());
     }
 
     #[test]
@@ -81,10 +81,10 @@ mod tests {
             ("0", None),
         ] {
             let expected = expected.map(|address| address.parse().unwrap());
-            assert_eq!(address(text), Ok(expected), "{text}");
+            assert_eq!(parse_listen_address(text), Ok(expected), "{text}");
         }
         for text in ["8080", "localhost:80", ":x", ":70000"] {
-            assert!(address(text).is_err(), "{text}");
+            assert!(parse_listen_address(text).is_err(), "{text}");
         }
     }
 
@@ -100,12 +100,16 @@ mod tests {
             ("1.5s", 1500),
             ("500ms", 500),
         ] {
-            assert_eq!(seconds(text), Ok(Duration::from_millis(expected)), "{text}");
+            assert_eq!(
+                parse_positive_duration(text),
+                Ok(Duration::from_millis(expected)),
+                "{text}"
+            );
         }
         for text in [
             "", "0", "0s", "0m0s", "s", "-1", "-1s", "1d", "60 s", "1m30", "1..5s", "1sm", "m1",
         ] {
-            assert!(seconds(text).is_err(), "{text:?}");
+            assert!(parse_positive_duration(text).is_err(), "{text:?}");
         }
     }
 }

@@ -11,24 +11,24 @@ use windlass_views::placement::gates::auto_run;
 use windlass_views::run::has_ended;
 
 /// Whether the placement waits for a gate, or is stalled by one.
-pub fn is_reason(found: &Readiness) -> bool {
+pub fn is_held_by_gate(found: &Readiness) -> bool {
     GateReason::parse(&found.reason).is_some_and(|reason| reason != GateReason::RunInProgress)
 }
 
 /// Whether a gate needs a user's action.
-pub fn is_stall(found: &Readiness) -> bool {
-    found.state == State::Stalled && is_reason(found)
+pub fn is_stalled_by_gate(found: &Readiness) -> bool {
+    found.state == State::Stalled && is_held_by_gate(found)
 }
 
 /// Adds the condition AutoRun to the readiness in a status.
-pub fn reported(placement: &Placement, found: Readiness) -> Readiness {
+pub fn apply_auto_run_condition(placement: &Placement, found: Readiness) -> Readiness {
     let with = |state, reason: GateReason| {
         let condition = auto_run(placement, reason)?;
         Some(Readiness::new(state, reason.as_str(), &condition.message))
     };
     // The checks of the last stage can still roll back a version that is available everywhere.
     let running =
-        with(State::Reconciling, GateReason::RunInProgress).filter(|_| is_everywhere(&found));
+        with(State::Reconciling, GateReason::RunInProgress).filter(|_| is_ready_everywhere(&found));
     // A status in KubeFleet's format has no condition Stalled.
     let failed = with(State::Stalled, GateReason::VersionNotRolledOut)
         .filter(|_| Readiness::reported(placement).is_none());
@@ -40,9 +40,11 @@ pub fn reported(placement: &Placement, found: Readiness) -> Readiness {
 ///
 /// A run can replace a version that was not rolled out. Any other stall holds the run, too, so it counts once the hub
 /// has seen that run.
-pub fn during_run(picture: &Picture, reported: &Readiness) -> Option<Readiness> {
-    class_of(&*picture.placement).filter(|_| is_everywhere(reported) || is_stall(reported))?;
-    let is_held = is_stall(reported) && reported.reason != GateReason::VersionNotRolledOut.as_str();
+pub fn readiness_during_run(picture: &Picture, reported: &Readiness) -> Option<Readiness> {
+    class_of(&*picture.placement)
+        .filter(|_| is_ready_everywhere(reported) || is_stalled_by_gate(reported))?;
+    let is_held =
+        is_stalled_by_gate(reported) && reported.reason != GateReason::VersionNotRolledOut.as_str();
     let runs = picture.runs.iter().map(|open| &open.run);
     let mut runs = runs.filter(|run| !is_held || run.status.is_none());
     let run = runs.find(|run| run.spec.state == Some(RunState::Run) && !has_ended(run))?;
@@ -51,7 +53,7 @@ pub fn during_run(picture: &Picture, reported: &Readiness) -> Option<Readiness> 
     Some(Readiness::new(State::Reconciling, reason, &message))
 }
 
-fn is_everywhere(found: &Readiness) -> bool {
+fn is_ready_everywhere(found: &Readiness) -> bool {
     found.state == State::Ready && found.reason != READY_WHERE_REACHABLE
 }
 
@@ -86,7 +88,7 @@ mod tests {
             let mut conditions = vec![condition("AutoRun", "True", reason, "")];
             conditions.extend(has_ready.then(|| condition("Ready", "True", found.1, "")));
             let placement = placement("web", &json!({ "conditions": conditions }));
-            let result = reported(&placement, Readiness::new(found.0, found.1, ""));
+            let result = apply_auto_run_condition(&placement, Readiness::new(found.0, found.1, ""));
             assert_eq!(result.state, expected, "{reason} {found:?}");
         }
     }
@@ -115,7 +117,7 @@ mod tests {
                 overrides: None,
                 is_stuck: false,
             });
-            let found = during_run(&picture, &Readiness::new(state, reason, ""));
+            let found = readiness_during_run(&picture, &Readiness::new(state, reason, ""));
             assert_eq!(found.is_some(), waits, "{reason} {is_seen}");
         }
     }

@@ -10,7 +10,7 @@ use windlass_plan::workloads::{Workload, Workloads};
 use windlass_status::conditions::find;
 
 /// Whether the division needs a user's action.
-pub fn is_stall(placement: &Placement, found: &Readiness) -> bool {
+pub fn is_stalled_by_division(placement: &Placement, found: &Readiness) -> bool {
     let conditions = placement
         .status
         .as_ref()
@@ -20,7 +20,10 @@ pub fn is_stall(placement: &Placement, found: &Readiness) -> bool {
 }
 
 /// A workload whose counts don't add up to its total. Unreachable clusters may keep more than their share.
-pub fn unsettled<'a>(picture: &Picture, workloads: &'a Workloads) -> Option<&'a Workload> {
+pub fn find_count_mismatch<'a>(
+    picture: &Picture,
+    workloads: &'a Workloads,
+) -> Option<&'a Workload> {
     let bindings = picture.bindings.iter();
     let bindings = bindings.filter(|binding| binding.metadata.deletion_timestamp.is_none());
     let records = Vec::from_iter(bindings.filter_map(|binding| {

@@ -9,12 +9,12 @@ use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::placement::PlacementStatus;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Tolerance {
+pub enum MaxUnreachable {
     Clusters(usize),
     Percent(usize),
 }
 
-impl FromStr for Tolerance {
+impl FromStr for MaxUnreachable {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -28,18 +28,22 @@ impl FromStr for Tolerance {
 
 /// How many of the selected clusters are unreachable.
 #[derive(Clone, Copy)]
-pub struct Silence {
+pub struct UnreachableCount {
     pub unreachable: usize,
     pub total: usize,
 }
 
-impl Tolerance {
+impl MaxUnreachable {
     pub const fn is_zero(self) -> bool {
         matches!(self, Self::Clusters(0) | Self::Percent(0))
     }
 
     /// Reports Ready if the only unfinished clusters are unreachable, and their number is within the limit.
-    pub fn apply(self, found: Readiness, Silence { unreachable, total }: Silence) -> Readiness {
+    pub fn apply(
+        self,
+        found: Readiness,
+        UnreachableCount { unreachable, total }: UnreachableCount,
+    ) -> Readiness {
         if found.reason != READY_WHERE_REACHABLE {
             return found;
         }
@@ -62,14 +66,14 @@ impl Tolerance {
 /// Returns the numbers of unreachable and of selected clusters, assuming that all reachable ones are done. A truncated
 /// status drops finished clusters before unreachable ones. So if it lists no finished cluster, all omitted clusters
 /// count as unreachable.
-pub fn count(status: &PlacementStatus) -> Silence {
+pub fn count_unreachable(status: &PlacementStatus) -> UnreachableCount {
     let entries = status.placement_statuses.iter().flatten();
     let listed = entries.filter(|entry| entry.cluster_name.is_some());
     let marked = listed.clone().filter_map(mark_of).count();
     let (listed, omitted) = (listed.count(), omitted_clusters(status));
     // Allow one reachable entry: truncation can fill the space of a dropped large entry with a small one.
     let unknown = if listed - marked <= 1 { omitted } else { 0 };
-    Silence {
+    UnreachableCount {
         unreachable: marked + unknown,
         total: listed + omitted,
     }
@@ -91,10 +95,12 @@ mod tests {
             ("10%", 1, 10, true),
             ("10%", 2, 19, false),
         ] {
-            let tolerance: Tolerance = limit.parse().unwrap();
+            let tolerance: MaxUnreachable = limit.parse().unwrap();
             let state = |reason| {
                 let found = Readiness::new(State::Reconciling, reason, "");
-                tolerance.apply(found, Silence { unreachable, total }).state
+                tolerance
+                    .apply(found, UnreachableCount { unreachable, total })
+                    .state
             };
             assert_eq!(
                 state(READY_WHERE_REACHABLE) == State::Ready,
@@ -108,7 +114,7 @@ mod tests {
     #[test]
     fn invalid_max_unreachable_values_are_rejected() {
         for text in ["", "%", "-1", "1.5", "101%", "ten", "5 %"] {
-            assert!(text.parse::<Tolerance>().is_err(), "{text}");
+            assert!(text.parse::<MaxUnreachable>().is_err(), "{text}");
         }
     }
 }

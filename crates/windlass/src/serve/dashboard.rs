@@ -13,7 +13,7 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_dashboard::Dashboard;
 use windlass_hub::ApiFilter;
 
-use super::listen::{self, Listen};
+use super::listen::{self, ListenAddress};
 use crate::flags::values;
 
 /// The dashboard's default port. The hub uses 8080 and 8081.
@@ -24,11 +24,11 @@ const PORT: u16 = 8082;
 pub struct HubFlags {
     /// Serve the dashboard. Each user signs in with their own token; the dashboard never uses the hub's permissions.
     #[arg(long, env = "WINDLASS_DASHBOARD", default_value = "false", action = ArgAction::Set, num_args = 0..=1,
-        require_equals = true, default_missing_value = "true", value_parser = values::yes)]
+        require_equals = true, default_missing_value = "true", value_parser = values::parse_bool)]
     dashboard: bool,
     /// Address of the dashboard. Default: :8082 in a Pod, 127.0.0.1:8082 outside of one.
-    #[arg(long, env = "WINDLASS_DASHBOARD_BIND_ADDRESS", value_parser = Listen::of)]
-    dashboard_bind_address: Option<Listen>,
+    #[arg(long, env = "WINDLASS_DASHBOARD_BIND_ADDRESS", value_parser = ListenAddress::parse)]
+    dashboard_bind_address: Option<ListenAddress>,
     /// Host names at which users reach the dashboard, separated by commas. localhost and 127.0.0.1 always work.
     #[arg(long, env = "WINDLASS_DASHBOARD_HOSTS", value_name = "NAMES", value_delimiter = ',', value_parser = windlass_dashboard::host_name)]
     dashboard_hosts: Vec<String>,
@@ -41,7 +41,7 @@ impl HubFlags {
         hub: &Files,
         filter: ApiFilter,
     ) -> Result<BoxFuture<'static, Infallible>, Failure> {
-        let address = listen::on(self.dashboard_bind_address, PORT, Some(PORT));
+        let address = listen::address_or_default(self.dashboard_bind_address, PORT, Some(PORT));
         let Some(address) = address.filter(|_| self.dashboard) else {
             return Ok(std::future::pending().boxed());
         };

@@ -8,11 +8,11 @@ use std::ffi::OsString;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches};
 
-use self::Form::{Switch, Value};
+use self::FlagArity::{Switch, Value};
 
 /// Whether a flag needs a value.
 #[derive(Clone, Copy, PartialEq)]
-enum Form {
+enum FlagArity {
     /// A boolean flag. It means true without a value; a value must follow `=`.
     Switch,
     Value,
@@ -20,7 +20,12 @@ enum Form {
 
 /// A flag without effect: its name, its form, the values that match Windlass's behaviour and need no warning, and the
 /// explanation for the user.
-type IgnoredFlag = (&'static str, Form, &'static [&'static str], &'static str);
+type IgnoredFlag = (
+    &'static str,
+    FlagArity,
+    &'static [&'static str],
+    &'static str,
+);
 
 const NO_WEBHOOK: &str = "there is no webhook; CRD schemas and admission policies validate instead";
 const NO_KLOG: &str = "use --log-level and --log-format for the log";
@@ -133,11 +138,11 @@ const ROWS: [IgnoredFlag; 44] = [
 
 /// The KubeFleet flags on the command line that have no effect in Windlass.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct WithoutEffect {
+pub struct IgnoredKubeFleetFlags {
     given: Vec<(&'static str, String)>,
 }
 
-impl WithoutEffect {
+impl IgnoredKubeFleetFlags {
     /// One warning for each flag whose value differs from Windlass's behaviour.
     pub fn warnings(&self) -> Vec<String> {
         let warning = |(name, value): &(&'static str, String)| {
@@ -149,7 +154,7 @@ impl WithoutEffect {
     }
 }
 
-impl clap::Args for WithoutEffect {
+impl clap::Args for IgnoredKubeFleetFlags {
     fn augment_args(command: Command) -> Command {
         command.args(ROWS.map(|(name, form, ..)| {
             let arg = Arg::new(name)
@@ -171,7 +176,7 @@ impl clap::Args for WithoutEffect {
     }
 }
 
-impl FromArgMatches for WithoutEffect {
+impl FromArgMatches for IgnoredKubeFleetFlags {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let mut given = Vec::new();
         for (name, form, ..) in ROWS {
@@ -183,8 +188,8 @@ impl FromArgMatches for WithoutEffect {
                 continue;
             };
             let value = match form {
-                Switch => crate::flags::values::yes(value)
-                    .map_err(|error| invalid(name, &error))?
+                Switch => crate::flags::values::parse_bool(value)
+                    .map_err(|error| invalid_flag_error(name, &error))?
                     .to_string(),
                 Value => value.clone(),
             };
@@ -199,7 +204,7 @@ impl FromArgMatches for WithoutEffect {
     }
 }
 
-fn invalid(name: &str, why: &str) -> clap::Error {
+fn invalid_flag_error(name: &str, why: &str) -> clap::Error {
     clap::Error::raw(
         clap::error::ErrorKind::InvalidValue,
         format!("--{name}: {why}\n"),

@@ -6,19 +6,23 @@ use crate::flags::values;
 
 /// An address to listen on, or none.
 #[derive(Clone, Copy)]
-pub struct Listen(Option<SocketAddr>);
+pub struct ListenAddress(Option<SocketAddr>);
 
-impl Listen {
-    pub fn of(text: &str) -> Result<Self, String> {
-        values::address(text).map(Self)
+impl ListenAddress {
+    pub fn parse(text: &str) -> Result<Self, String> {
+        values::parse_listen_address(text).map(Self)
     }
 }
 
 /// The given address, or the default. In a Pod, the default is every interface, as in KubeFleet, so that Services and
 /// probes can reach it.
-pub fn on(asked: Option<Listen>, pod: u16, outside: Option<u16>) -> Option<SocketAddr> {
+pub fn address_or_default(
+    asked: Option<ListenAddress>,
+    pod: u16,
+    outside: Option<u16>,
+) -> Option<SocketAddr> {
     match asked {
-        Some(Listen(address)) => address,
+        Some(ListenAddress(address)) => address,
         None if is_in_pod() => Some((Ipv4Addr::UNSPECIFIED, pod).into()),
         None => outside.map(|port| (Ipv4Addr::LOCALHOST, port).into()),
     }

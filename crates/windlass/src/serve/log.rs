@@ -45,7 +45,7 @@ pub struct LogFlags {
 
 /// Starts logging to stderr.
 pub fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
-    let filter = EnvFilter::try_new(directives(level))
+    let filter = EnvFilter::try_new(filter_directives(level))
         .map_err(|error| format!("--log-level {level}: {error}"))?;
     let log = tracing_subscriber::fmt()
         .with_env_filter(filter)
@@ -53,13 +53,13 @@ pub fn start(format: LogFormat, level: &str) -> Result<(), Failure> {
         .with_ansi(stdio::has_colour(&std::io::stderr()));
     match format {
         LogFormat::Text => log.init(),
-        LogFormat::Json => log.json().event_format(Flat).init(),
+        LogFormat::Json => log.json().event_format(FlatJsonFormat).init(),
     }
     Ok(())
 }
 
 /// Builds the log filter. A plain level also quiets the HTTP libraries; explicit directives are used unchanged.
-fn directives(level: &str) -> String {
+fn filter_directives(level: &str) -> String {
     let is_level = level.parse::<tracing::Level>().is_ok();
     match is_level {
         true => format!("{level},{}", HTTP_LIBRARIES.join(",")),
@@ -68,9 +68,9 @@ fn directives(level: &str) -> String {
 }
 
 /// A JSON format that merges the fields of the enclosing spans into the event.
-struct Flat;
+struct FlatJsonFormat;
 
-impl<S> FormatEvent<S, JsonFields> for Flat
+impl<S> FormatEvent<S, JsonFields> for FlatJsonFormat
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
 {
@@ -85,7 +85,7 @@ where
         line.insert("timestamp".into(), clock::precise_now().to_string().into());
         line.insert("level".into(), metadata.level().as_str().into());
         line.insert("target".into(), metadata.target().into());
-        event.record(&mut Fields(&mut line));
+        event.record(&mut JsonFieldVisitor(&mut line));
         for span in context.event_scope().into_iter().flatten() {
             let extensions = span.extensions();
             let fields = extensions.get::<FormattedFields<JsonFields>>();
@@ -102,15 +102,15 @@ where
 }
 
 /// Collects an event's fields in a JSON object.
-struct Fields<'a>(&'a mut Map<String, Value>);
+struct JsonFieldVisitor<'a>(&'a mut Map<String, Value>);
 
-impl Fields<'_> {
+impl JsonFieldVisitor<'_> {
     fn put(&mut self, field: &Field, value: Value) {
         self.0.insert(field.name().to_owned(), value);
     }
 }
 
-impl Visit for Fields<'_> {
+impl Visit for JsonFieldVisitor<'_> {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         self.put(field, format!("{value:?}").into());
     }
@@ -160,10 +160,10 @@ mod tests {
         let lines = Lines::default();
         let writer = lines.clone();
         let log = tracing_subscriber::fmt()
-            .with_env_filter(EnvFilter::new(directives(level)))
+            .with_env_filter(EnvFilter::new(filter_directives(level)))
             .with_writer(move || writer.clone())
             .json()
-            .event_format(Flat)
+            .event_format(FlatJsonFormat)
             .finish();
         tracing::subscriber::with_default(log, emit);
         let text = String::from_utf8(lines.0.lock().unwrap().clone()).unwrap();

@@ -25,7 +25,7 @@ pub fn is_turned_off(variable: impl Fn(&str) -> Option<String>) -> bool {
 }
 
 /// Reads the URL of a collector, and adds the path for traces if it is missing.
-pub fn endpoint(text: &str) -> Result<Url, String> {
+pub fn parse_endpoint(text: &str) -> Result<Url, String> {
     const PATH: &str = "/v1/traces";
     let url = Url::parse(text)
         .ok()
@@ -68,7 +68,10 @@ mod tests {
             ("c:4317", None),
         ] {
             assert_eq!(
-                super::endpoint(given).ok().map(String::from).as_deref(),
+                super::parse_endpoint(given)
+                    .ok()
+                    .map(String::from)
+                    .as_deref(),
                 expected
             );
         }

@@ -11,7 +11,7 @@ use super::screen::Screen;
 const REDRAW: Duration = Duration::from_secs(1);
 
 /// The progress of the operation on the screen.
-pub enum Progress {
+pub enum FollowProgress {
     Open,
     /// The operation is done if nothing changes for this long.
     Settles(Duration),
@@ -20,17 +20,17 @@ pub enum Progress {
 }
 
 /// Calls `check` to redraw after each change and each second, until the operation is done.
-pub async fn on_screen(
+pub async fn redraw_until_done(
     mut changes: watch::Receiver<()>,
     mut screen: Screen,
-    mut check: impl FnMut(&mut Screen) -> Result<Progress, Failure>,
+    mut check: impl FnMut(&mut Screen) -> Result<FollowProgress, Failure>,
 ) -> Result<(), Failure> {
     loop {
         changes.mark_unchanged();
         let (pause, settles) = match check(&mut screen)? {
-            Progress::Over => return Ok(()),
-            Progress::Settles(pause) => (pause, true),
-            Progress::Open => (REDRAW, false),
+            FollowProgress::Over => return Ok(()),
+            FollowProgress::Settles(pause) => (pause, true),
+            FollowProgress::Open => (REDRAW, false),
         };
         let is_quiet = tokio::time::timeout(pause, changes.changed())
             .await
@@ -42,7 +42,7 @@ pub async fn on_screen(
 }
 
 /// Applies an optional timeout. `late` builds the error message from the timeout in seconds.
-pub async fn within(
+pub async fn with_timeout(
     limit: Option<Duration>,
     followed: impl Future<Output = Result<(), Failure>>,
     late: impl FnOnce(u64) -> String,

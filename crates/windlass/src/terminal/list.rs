@@ -33,7 +33,7 @@ impl UnreadableEntry {
     }
 
     /// Builds the entries for unreadable objects of a type that exists in both scopes.
-    pub fn scoped<K: Resource<DynamicType = Scope>>(
+    pub fn from_scoped_objects<K: Resource<DynamicType = Scope>>(
         name_field: &'static str,
         objects: &[Unreadable],
     ) -> Vec<Self> {
@@ -66,7 +66,7 @@ impl UnreadableEntry {
 
 #[derive(Serialize)]
 #[serde(untagged)]
-enum Item<'a, V> {
+enum PrintedListItem<'a, V> {
     Readable(&'a V),
     Unreadable(Value),
 }
@@ -93,8 +93,12 @@ pub fn print_list<V: Serialize>(
     }
     let others = unreadable
         .iter()
-        .map(|entry| Item::Unreadable(entry.view()));
-    let items: Vec<_> = views.iter().map(Item::Readable).chain(others).collect();
+        .map(|entry| PrintedListItem::Unreadable(entry.view()));
+    let items: Vec<_> = views
+        .iter()
+        .map(PrintedListItem::Readable)
+        .chain(others)
+        .collect();
     output.print(
         &(text + notes),
         &items,

@@ -34,10 +34,10 @@ pub struct ObjectRow {
 }
 
 /// Builds an object's row at a given time, or `None` if the list omits it. Fails if the object can't be read.
-type Describe<'a> = &'a (dyn Fn(&Value, Timestamp) -> Result<Option<ObjectRow>, Failure> + Sync);
+type RowBuilder<'a> = &'a (dyn Fn(&Value, Timestamp) -> Result<Option<ObjectRow>, Failure> + Sync);
 
 /// The objects to watch, and how to print them.
-pub struct Listing<'a> {
+pub struct WatchedList<'a> {
     pub kinds: Vec<ApiResource>,
     /// The namespace to watch. Empty for all namespaces.
     pub namespace: &'a str,
@@ -45,29 +45,29 @@ pub struct Listing<'a> {
     pub heading: Vec<String>,
     /// The field of a view that has the object's name.
     pub name_field: &'static str,
-    pub describe: Describe<'a>,
+    pub describe: RowBuilder<'a>,
     pub output: Output,
 }
 
 /// The kinds to watch: the namespaced kind, plus the cluster-scoped kind if no namespace is given.
-pub fn scopes<K: Resource<DynamicType = Scope>>(namespace: &str) -> Vec<ApiResource> {
+pub fn kinds_to_watch<K: Resource<DynamicType = Scope>>(namespace: &str) -> Vec<ApiResource> {
     let scopes = Scope::BOTH
         .iter()
         .filter(|scope| namespace.is_empty() || **scope == Scope::Namespaced);
     scopes.map(ApiResource::erase::<K>).collect()
 }
 
-impl Listing<'_> {
+impl WatchedList<'_> {
     /// Watches and prints the objects until the output is closed.
     pub async fn watch(&self, client: &Client, limit: Option<Duration>) -> Result<(), Failure> {
-        follow::within(limit, self.print_changes(client), |seconds| {
+        follow::with_timeout(limit, self.print_changes(client), |seconds| {
             format!("the watch timed out after {seconds} s")
         })
         .await
     }
 
     /// The row of an object that can't be read, and the warning about it.
-    fn unreadable(
+    fn unreadable_row(
         &self,
         kind: &ApiResource,
         key: &ObjectKey,
@@ -110,10 +110,10 @@ impl Listing<'_> {
         let mut printer = Printer::new(self);
         while let Some((source, event)) = events.next().await {
             match event {
-                Ok(event) => printer.note(source, event, clock::now())?,
+                Ok(event) => printer.record_event(source, event, clock::now())?,
                 Err(error) => eprintln!("windlass: {error}; retrying"),
             }
-            if stdio::write(&printer.take()?)? == PipeState::Gone {
+            if stdio::write(&printer.take_output()?)? == PipeState::Gone {
                 break;
             }
         }
@@ -122,7 +122,7 @@ impl Listing<'_> {
 }
 
 /// Decodes an object through JSON text, as the caches do, so that no second decoder is compiled for the type.
-pub fn typed<K: DeserializeOwned>(object: &Value) -> Result<K, String> {
+pub fn decode_object<K: DeserializeOwned>(object: &Value) -> Result<K, String> {
     once::decode(&object.to_string())
 }
 
@@ -138,7 +138,7 @@ struct KindWatch {
 
 /// Turns events into text.
 struct Printer<'a> {
-    listing: &'a Listing<'a>,
+    listing: &'a WatchedList<'a>,
     sources: Vec<KindWatch>,
     pending: Vec<ObjectRow>,
     /// Whether the initial lists were printed. Their rows are sorted; later rows follow the order of the changes.
@@ -148,7 +148,7 @@ struct Printer<'a> {
 }
 
 impl<'a> Printer<'a> {
-    fn new(listing: &'a Listing<'a>) -> Self {
+    fn new(listing: &'a WatchedList<'a>) -> Self {
         Self {
             listing,
             sources: vec![KindWatch::default(); listing.kinds.len()],
@@ -158,7 +158,7 @@ impl<'a> Printer<'a> {
         }
     }
 
-    fn note(
+    fn record_event(
         &mut self,
         source: usize,
         event: Event<DynamicObject>,
@@ -184,7 +184,7 @@ impl<'a> Printer<'a> {
                 let (row, problem) = match described {
                     Ok(row) => (row, None),
                     Err(error) => {
-                        let (row, problem) = self.listing.unreadable(kind, &key, &error);
+                        let (row, problem) = self.listing.unreadable_row(kind, &key, &error);
                         (Some(row), Some(problem))
                     }
                 };
@@ -216,7 +216,7 @@ impl<'a> Printer<'a> {
     }
 
     /// The text to print now. It waits for the first lists, because they set the widths of the columns.
-    fn take(&mut self) -> Result<String, Failure> {
+    fn take_output(&mut self) -> Result<String, Failure> {
         if !self.sources.iter().all(|source| source.is_listed) {
             return Ok(String::new());
         }
@@ -226,16 +226,23 @@ impl<'a> Printer<'a> {
         }
         let rows = std::mem::take(&mut self.pending).into_iter();
         match self.listing.output {
-            Output::Table | Output::Wide => Ok(self.aligned(rows.map(|row| row.cells).collect())),
+            Output::Table | Output::Wide => {
+                Ok(self.align_rows(rows.map(|row| row.cells).collect()))
+            }
             Output::Name => Ok(rows.map(|row| row.name + "\n").collect()),
             Output::Json => Ok(rows.map(|row| row.view.to_string() + "\n").collect()),
             Output::Yaml => rows
-                .map(|row| Ok(format!("---\n{}", output::yaml(&row.view.to_string())?)))
+                .map(|row| {
+                    Ok(format!(
+                        "---\n{}",
+                        output::json_to_yaml(&row.view.to_string())?
+                    ))
+                })
                 .collect(),
         }
     }
 
-    fn aligned(&mut self, mut rows: Vec<Vec<String>>) -> String {
+    fn align_rows(&mut self, mut rows: Vec<Vec<String>>) -> String {
         let hidden = usize::from(self.widest.is_some());
         let widest = self
             .widest
@@ -263,8 +270,8 @@ mod tests {
 
     #[test]
     fn watch_prints_only_changes_after_a_relist() {
-        let listing = Listing {
-            kinds: scopes::<Placement>("team"),
+        let listing = WatchedList {
+            kinds: kinds_to_watch::<Placement>("team"),
             namespace: "team",
             name: None,
             heading: cells(["NAME", "STATE"]),
@@ -299,8 +306,10 @@ mod tests {
             (Event::Apply(object("db", "odd")), ""),
             (Event::Apply(object("db", "up")), "db        up\n"),
         ] {
-            printer.note(0, event, Timestamp::UNIX_EPOCH).unwrap();
-            assert_eq!(printer.take().unwrap(), expected);
+            printer
+                .record_event(0, event, Timestamp::UNIX_EPOCH)
+                .unwrap();
+            assert_eq!(printer.take_output().unwrap(), expected);
         }
     }
 }

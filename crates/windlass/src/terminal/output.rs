@@ -38,14 +38,14 @@ impl Output {
         stdio::print(&match self {
             Self::Table | Self::Wide => text.to_owned(),
             Self::Json => serde_json::to_string_pretty(view)? + "\n",
-            Self::Yaml => yaml(&serde_json::to_string(view)?)?,
+            Self::Yaml => json_to_yaml(&serde_json::to_string(view)?)?,
             Self::Name => names.into_iter().map(|name| name + "\n").collect(),
         })
     }
 }
 
 /// Converts JSON to YAML. Serializing a view directly would turn its enums into YAML tags.
-pub fn yaml(json: &str) -> Result<String, Failure> {
+pub fn json_to_yaml(json: &str) -> Result<String, Failure> {
     Ok(yaml_serde::to_string(&serde_json::from_str::<
         yaml_serde::Value,
     >(json)?)?)

@@ -15,7 +15,7 @@ const HEIGHT: usize = 24;
 pub const ROWS: usize = 20;
 
 /// The current state of a watched object.
-pub trait Shown {
+pub trait ScreenContent {
     /// The full text, for a terminal.
     fn whole(&self, now: Timestamp) -> String;
     /// A summary in one line.
@@ -40,7 +40,7 @@ pub struct Screen {
 
 impl Screen {
     /// A screen for standard output.
-    pub fn here(output: Output) -> Self {
+    pub fn for_stdout(output: Output) -> Self {
         Self::new(output, std::io::stdout().is_terminal())
     }
 
@@ -58,28 +58,36 @@ impl Screen {
     ///
     /// # Errors
     /// Writing fails for another reason than a closed pipe.
-    pub fn show(&mut self, shown: &dyn Shown, now: Timestamp) -> Result<PipeState, Failure> {
-        let Some(text) = self.next(shown, now)? else {
+    pub fn show(
+        &mut self,
+        shown: &dyn ScreenContent,
+        now: Timestamp,
+    ) -> Result<PipeState, Failure> {
+        let Some(text) = self.next_output(shown, now)? else {
             return Ok(PipeState::Present);
         };
         stdio::write(&text)
     }
 
     /// The text to write, or `None` if nothing has changed.
-    pub fn next(&mut self, of: &dyn Shown, now: Timestamp) -> Result<Option<String>, Failure> {
+    pub fn next_output(
+        &mut self,
+        of: &dyn ScreenContent,
+        now: Timestamp,
+    ) -> Result<Option<String>, Failure> {
         let lines = (self.height)().unwrap_or(HEIGHT).saturating_sub(1).max(2);
         let shown = match (self.is_terminal, self.output) {
-            (true, _) => fitting(&of.whole(now), lines),
+            (true, _) => truncate_to_height(&of.whole(now), lines),
             (false, Output::Table | Output::Wide) => of.line(),
             (false, Output::Json) => of.json()?,
-            (false, Output::Yaml) => output::yaml(&of.json()?)?,
+            (false, Output::Yaml) => output::json_to_yaml(&of.json()?)?,
             (false, Output::Name) => of.name(),
         };
         if shown == self.last {
             return Ok(None);
         }
         let text = match (self.is_terminal, self.output) {
-            (true, _) => redrawn(self.last.lines().count().min(lines), &shown),
+            (true, _) => redraw_sequence(self.last.lines().count().min(lines), &shown),
             (false, Output::Table | Output::Wide) => {
                 format!("{} {shown}\n", now.strftime("%H:%M:%S"))
             }
@@ -92,7 +100,7 @@ impl Screen {
 }
 
 /// Truncates a text to the terminal's height, because lines that scroll off can't be redrawn.
-fn fitting(text: &str, lines: usize) -> String {
+fn truncate_to_height(text: &str, lines: usize) -> String {
     let all = text.lines().count();
     if all <= lines {
         return text.to_owned();
@@ -110,7 +118,7 @@ fn fitting(text: &str, lines: usize) -> String {
 }
 
 /// Replaces the last `lines` lines with a text. Turns off line wrapping, so that the line count stays exact.
-fn redrawn(lines: usize, new: &str) -> String {
+fn redraw_sequence(lines: usize, new: &str) -> String {
     let up = match lines {
         0 => String::new(),
         lines => format!("\x1b[{lines}A"),
@@ -124,7 +132,7 @@ mod tests {
 
     struct Lines(usize, &'static str);
 
-    impl Shown for Lines {
+    impl ScreenContent for Lines {
         fn whole(&self, _: Timestamp) -> String {
             (0..self.0).map(|n| format!("{} {n}\n", self.1)).collect()
         }
@@ -162,7 +170,7 @@ mod tests {
             };
             let mut draw = |lines, word| {
                 let text = screen
-                    .next(&Lines(lines, word), Timestamp::UNIX_EPOCH)
+                    .next_output(&Lines(lines, word), Timestamp::UNIX_EPOCH)
                     .unwrap();
                 text.unwrap()
             };

@@ -8,7 +8,7 @@ use clap::{Parser, Subcommand};
 
 use super::repository::{files, root};
 use crate::Cli;
-use crate::commands::Command;
+use crate::commands::CliCommand;
 
 /// Texts that name a command without suggesting it.
 const MENTIONS: [&str; 2] = ["windlass run approve", r"windlass dashboard form\0"];
@@ -84,7 +84,7 @@ pub fn suggestions(text: &str) -> Vec<Vec<String>> {
             None => word.to_owned(),
         };
         let words: Vec<String> = line.split(' ').map(word).collect();
-        Command::has_subcommand(words.get(1)?).then_some(words)
+        CliCommand::has_subcommand(words.get(1)?).then_some(words)
     };
     text.match_indices("windlass ").filter_map(one).collect()
 }

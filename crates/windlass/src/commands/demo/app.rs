@@ -15,7 +15,7 @@ const IMAGE: &str = "/spec/template/spec/containers/0/image";
 const REGIONS: [&str; 3] = ["europe", "america", "asia"];
 
 /// The labels of the member cluster at this index. The first fifth of the clusters are canaries.
-pub fn labels(position: usize, clusters: usize) -> [String; 2] {
+pub fn cluster_labels(position: usize, clusters: usize) -> [String; 2] {
     let is_canary = position < clusters.div_ceil(5);
     let stage = if is_canary { "canary" } else { "prod" };
     let region = REGIONS[position % REGIONS.len()];

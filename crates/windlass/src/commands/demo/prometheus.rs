@@ -23,7 +23,7 @@ use crate::simulated::SimulatedFleet;
 const GOOD: [&str; 3] = ["0.002", "0.004", "0.003"];
 const FAULTY: [&str; 3] = ["0.04", "0.07", "0.06"];
 
-struct StandIn {
+struct FakePrometheus {
     clusters: BTreeMap<String, Server>,
     answers: AtomicUsize,
 }
@@ -31,12 +31,12 @@ struct StandIn {
 /// Answers instant queries on 127.0.0.1 until the process ends. Returns the server's URL.
 pub async fn start(fleet: &SimulatedFleet) -> Result<String, Failure> {
     let clusters = fleet.members().cloned().zip(fleet.servers().cloned());
-    let stand_in = StandIn {
+    let stand_in = FakePrometheus {
         clusters: clusters.collect(),
         answers: AtomicUsize::new(0),
     };
     let router = Router::new()
-        .route("/api/v1/query", get(answer).post(answer))
+        .route("/api/v1/query", get(handle_query).post(handle_query))
         .with_state(Arc::new(stand_in));
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await;
     let listener =
@@ -46,8 +46,8 @@ pub async fn start(fleet: &SimulatedFleet) -> Result<String, Failure> {
     Ok(url)
 }
 
-async fn answer(
-    State(stand_in): State<Arc<StandIn>>,
+async fn handle_query(
+    State(stand_in): State<Arc<FakePrometheus>>,
     RawQuery(in_url): RawQuery,
     form: Bytes,
 ) -> Json<Value> {
@@ -55,7 +55,7 @@ async fn answer(
     let parse = url::form_urlencoded::parse;
     let mut parameters = parse(&form).chain(parse(in_url.as_bytes()));
     let query = parameters.find(|(name, _)| name == "query");
-    let value = query.and_then(|(_, query)| stand_in.value(&query));
+    let value = query.and_then(|(_, query)| stand_in.evaluate_query(&query));
     let series =
         value.map(|value| json!({"metric": {}, "value": [clock::now().as_second(), value]}));
     Json(
@@ -63,9 +63,9 @@ async fn answer(
     )
 }
 
-impl StandIn {
+impl FakePrometheus {
     /// The result of `error_ratio{app="NAMESPACE", cluster="NAME"}`. Any other query has no data.
-    fn value(&self, query: &str) -> Option<&'static str> {
+    fn evaluate_query(&self, query: &str) -> Option<&'static str> {
         let selector = query.trim().strip_prefix("error_ratio{")?;
         let label = |name: &str| {
             selector
@@ -109,7 +109,7 @@ mod tests {
     async fn the_error_ratio_depends_on_the_image_on_the_cluster() {
         let clusters = [("a", FAULTY_IMAGE), ("b", "example/shop:1")];
         let clusters = clusters.map(|(name, image)| (name.to_owned(), cluster_with(image)));
-        let stand_in = StandIn {
+        let stand_in = FakePrometheus {
             clusters: clusters.into(),
             answers: AtomicUsize::new(0),
         };
@@ -122,7 +122,9 @@ mod tests {
             (r#"latency{app="shop", cluster="a"}"#, None),
             ("error_ratio{", None),
         ] {
-            let found = stand_in.value(query).map(|value| FAULTY.contains(&value));
+            let found = stand_in
+                .evaluate_query(query)
+                .map(|value| FAULTY.contains(&value));
             assert_eq!(found, is_faulty, "{query}");
         }
     }

@@ -31,20 +31,20 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 /// The width of a progress bar, in characters.
 const BAR: usize = 10;
 
-struct Progress {
+struct DemoStepProgress {
     /// The number of clusters that have finished the step.
     done: usize,
     is_over: bool,
 }
 
 /// An update run that has rolled back.
-pub struct RolledBack {
+pub struct RolledBackRun {
     pub run: String,
     pub summary: String,
 }
 
 /// Watches the hub to show the progress of each step.
-pub struct Steps {
+pub struct StepWatcher {
     members: Cache<MemberCluster>,
     placement: Cache<Placement>,
     runs: Cache<UpdateRun>,
@@ -52,7 +52,7 @@ pub struct Steps {
     clusters: usize,
 }
 
-impl Steps {
+impl StepWatcher {
     pub fn watch(hub: &Client, clusters: usize) -> Self {
         let (notifier, changes) = watch::channel(());
         let options = CacheOptions {
@@ -83,87 +83,106 @@ impl Steps {
     }
 
     /// Waits until all clusters answer.
-    pub async fn joined(&self, title: &str) -> Result<(), Failure> {
-        self.show(title, self.clusters, || {
+    pub async fn wait_until_joined(&self, title: &str) -> Result<(), Failure> {
+        self.show_progress(title, self.clusters, || {
             let members = self.members.list();
             let done = members
                 .iter()
                 .filter_map(|one| reachable_since(one))
                 .count();
             let is_over = done == self.clusters;
-            Progress { done, is_over }
+            DemoStepProgress { done, is_over }
         })
         .await
     }
 
     /// Waits until a version is available everywhere.
-    pub async fn ready(&self, title: &str, index: u64) -> Result<(), Failure> {
+    pub async fn wait_until_ready(&self, title: &str, index: u64) -> Result<(), Failure> {
         let is_over = |found: &Readiness, _: &Placement| found.state == State::Ready;
-        self.show(title, self.clusters, || self.rollout(index, is_over))
-            .await
+        self.show_progress(title, self.clusters, || {
+            self.rollout_progress(index, is_over)
+        })
+        .await
     }
 
     /// Waits until the rollout is blocked and `broken` clusters report a failing workload. Returns the summary.
-    pub async fn blocked(&self, title: &str, index: u64, broken: usize) -> Result<String, Failure> {
+    pub async fn wait_until_blocked(
+        &self,
+        title: &str,
+        index: u64,
+        broken: usize,
+    ) -> Result<String, Failure> {
         let is_over = |found: &Readiness, placement: &Placement| {
             let entries = selected(placement).into_iter();
             found.is_blocked()
                 && entries.filter(|entry| has_failing_workload(entry)).count() == broken
         };
-        self.show(title, self.clusters, || self.rollout(index, is_over))
-            .await?;
+        self.show_progress(title, self.clusters, || {
+            self.rollout_progress(index, is_over)
+        })
+        .await?;
         let placement = self.placement.get(&ObjectKey::cluster(PLACEMENT));
         let found = placement.and_then(|placement| Readiness::reported(&placement));
         Ok(found.map(|found| line(&found.message)).unwrap_or_default())
     }
 
     /// Waits, without a line of its own, until the automatic run of a version has succeeded.
-    pub async fn succeeded(&self, index: u64) -> Result<(), Failure> {
+    pub async fn wait_until_run_succeeded(&self, index: u64) -> Result<(), Failure> {
         let (until, mut changes) = (clock::monotonic() + TIMEOUT, self.changes.clone());
-        while !self.run_is(index, RunCondition::Succeeded) {
-            changed(&mut changes, until, &format!("Place the app {GATED}")).await?;
+        while !self.is_run_condition_true(index, RunCondition::Succeeded) {
+            wait_for_change(&mut changes, until, &format!("Place the app {GATED}")).await?;
         }
         Ok(())
     }
 
     /// Waits until the automatic run of a version has updated the canaries. Returns their number.
-    pub async fn on_canaries(&self, title: &str, index: u64) -> Result<usize, Failure> {
+    pub async fn wait_until_canaries_updated(
+        &self,
+        title: &str,
+        index: u64,
+    ) -> Result<usize, Failure> {
         let canaries = || {
-            let run = self.run(index);
+            let run = self.find_run(index);
             let stages = run
                 .as_ref()
                 .and_then(|run| run.status.as_ref()?.stages_status.as_ref());
             let first = stages.and_then(|stages| stages.first());
-            first.map_or((0, 0), |stage| (finished(stage), stage.clusters.len()))
+            first.map_or((0, 0), |stage| {
+                (finished_cluster_count(stage), stage.clusters.len())
+            })
         };
-        self.show(title, self.clusters, || {
+        self.show_progress(title, self.clusters, || {
             let (done, all) = canaries();
             let is_over = all > 0 && done == all;
-            Progress { done, is_over }
+            DemoStepProgress { done, is_over }
         })
         .await?;
         Ok(canaries().1)
     }
 
     /// Waits until the automatic run of a version has rolled the canaries back.
-    pub async fn rolled_back(
+    pub async fn wait_until_rolled_back(
         &self,
         title: &str,
         index: u64,
         canaries: usize,
-    ) -> Result<RolledBack, Failure> {
-        self.show(title, canaries, || {
-            let is_over = self.run_is(index, RunCondition::RolledBack);
-            let run = self.run(index);
+    ) -> Result<RolledBackRun, Failure> {
+        self.show_progress(title, canaries, || {
+            let is_over = self.is_run_condition_true(index, RunCondition::RolledBack);
+            let run = self.find_run(index);
             let stages = run
                 .as_ref()
                 .and_then(|run| run.status.as_ref()?.rollback_status.as_ref());
-            let done = stages.into_iter().flatten().map(finished).sum();
-            Progress { done, is_over }
+            let done = stages
+                .into_iter()
+                .flatten()
+                .map(finished_cluster_count)
+                .sum();
+            DemoStepProgress { done, is_over }
         })
         .await?;
         let run = self
-            .run(index)
+            .find_run(index)
             .ok_or("somebody has deleted the demo's update run")?;
         let status = run.status.as_ref();
         let end = status.and_then(|status| runs::find(&status.conditions, RunCondition::Succeeded));
@@ -175,21 +194,25 @@ impl Steps {
             text::count(spared.count(), "other cluster")
         );
         let run = run.name_any();
-        Ok(RolledBack { run, summary })
+        Ok(RolledBackRun { run, summary })
     }
 
-    fn run(&self, index: u64) -> Option<Arc<UpdateRun>> {
+    fn find_run(&self, index: u64) -> Option<Arc<UpdateRun>> {
         let mut all = self.runs.list().into_iter();
         all.find(|run| run.spec.placement_name == GATED && runs::index_used(run) == Some(index))
     }
 
-    fn run_is(&self, index: u64, type_: RunCondition) -> bool {
-        let run = self.run(index);
+    fn is_run_condition_true(&self, index: u64, type_: RunCondition) -> bool {
+        let run = self.find_run(index);
         let status = run.as_ref().and_then(|run| run.status.as_ref());
         status.is_some_and(|status| runs::is(&status.conditions, type_))
     }
 
-    fn rollout(&self, index: u64, is_over: impl Fn(&Readiness, &Placement) -> bool) -> Progress {
+    fn rollout_progress(
+        &self,
+        index: u64,
+        is_over: impl Fn(&Readiness, &Placement) -> bool,
+    ) -> DemoStepProgress {
         let index = Some(index.to_string());
         let is_current = |placement: &Arc<Placement>| {
             let mut status = placement.status.iter();
@@ -197,7 +220,7 @@ impl Steps {
         };
         let placement = self.placement.get(&ObjectKey::cluster(PLACEMENT));
         let Some(placement) = placement.filter(is_current) else {
-            return Progress {
+            return DemoStepProgress {
                 done: 0,
                 is_over: false,
             };
@@ -212,14 +235,14 @@ impl Steps {
             _ => updated.filter(|shown| shown.status == "True").count(),
         };
         let is_over = found.is_some_and(|found| is_over(&found, &placement));
-        Progress { done, is_over }
+        DemoStepProgress { done, is_over }
     }
 
-    async fn show(
+    async fn show_progress(
         &self,
         title: &str,
         clusters: usize,
-        check: impl Fn() -> Progress,
+        check: impl Fn() -> DemoStepProgress,
     ) -> Result<(), Failure> {
         let (began, is_terminal) = (clock::monotonic(), std::io::stdout().is_terminal());
         let mut changes = self.changes.clone();
@@ -235,12 +258,12 @@ impl Steps {
             if is_terminal {
                 stdio::print(&format!("{start}{text}"))?;
             }
-            changed(&mut changes, began + TIMEOUT, title).await?;
+            wait_for_change(&mut changes, began + TIMEOUT, title).await?;
         }
     }
 }
 
-impl Drop for Steps {
+impl Drop for StepWatcher {
     fn drop(&mut self) {
         self.members.stop();
         self.placement.stop();
@@ -248,7 +271,7 @@ impl Drop for Steps {
     }
 }
 
-async fn changed(
+async fn wait_for_change(
     changes: &mut watch::Receiver<()>,
     until: clock::Instant,
     step: &str,
@@ -260,7 +283,7 @@ async fn changed(
 }
 
 /// The number of clusters that have finished a stage.
-fn finished(stage: &StageStatus) -> usize {
+fn finished_cluster_count(stage: &StageStatus) -> usize {
     let is_done = |cluster: &&ClusterStatus| runs::is(&cluster.conditions, RunCondition::Succeeded);
     stage.clusters.iter().filter(is_done).count()
 }

@@ -11,20 +11,20 @@ use windlass_views::manifest::versions;
 use windlass_views::table::line;
 
 /// The diff of one cluster; empty if nothing differs.
-pub fn of(compared: &Compared) -> String {
+pub fn format_cluster_diff(compared: &Compared) -> String {
     let cluster = &compared.cluster;
     let objects = compared
         .objects
         .iter()
-        .map(|object| of_object(cluster, object));
+        .map(|object| format_object_diff(cluster, object));
     let reported = compared
         .reported
         .iter()
-        .map(|(id, fields)| of_report(cluster, id, fields));
+        .map(|(id, fields)| format_reported_diff(cluster, id, fields));
     objects.chain(reported).collect()
 }
 
-fn of_object(cluster: &str, object: &ObjectPreview) -> String {
+fn format_object_diff(cluster: &str, object: &ObjectPreview) -> String {
     let id = &object.id;
     let [member, hub] =
         [&object.member, &object.hub].map(|side| side.as_ref().unwrap_or(&Value::Null));
@@ -37,7 +37,7 @@ fn of_object(cluster: &str, object: &ObjectPreview) -> String {
 }
 
 /// Formats the differences from a status. It lists only the differing fields, so each gets one line.
-fn of_report(cluster: &str, id: &ManifestId, fields: &[PatchDetail]) -> String {
+fn format_reported_diff(cluster: &str, id: &ManifestId, fields: &[PatchDetail]) -> String {
     let side = |value: fn(&PatchDetail) -> Option<&String>| -> String {
         let lines = fields
             .iter()
@@ -71,7 +71,7 @@ fn header(cluster: &str, source: &str, id: &ManifestId) -> String {
 }
 
 /// Shows removed lines in red, and added lines in green.
-pub fn coloured(diff: &str) -> String {
+pub fn colour_diff(diff: &str) -> String {
     let colour = |line: &str| match line.chars().next() {
         Some('-') => format!("\x1b[31m{line}\x1b[0m\n"),
         Some('+') => format!("\x1b[32m{line}\x1b[0m\n"),
@@ -104,7 +104,7 @@ mod tests {
             hub: hub.map(whole),
             ..ObjectPreview::default()
         };
-        of_object("one", &object)
+        format_object_diff("one", &object)
     }
 
     #[test]
@@ -158,7 +158,7 @@ diff -u -N live/one/v1.ConfigMap.web.a hub/one/v1.ConfigMap.web.a
             value_in_hub: value.clone(),
             value_in_member: value,
         };
-        let text = of_report("one", &id("Secret"), &[field]);
+        let text = format_reported_diff("one", &id("Secret"), &[field]);
         assert!(
             text.ends_with("@@ -1,1 +1,1 @@\n-/data/k: (redacted)\n+/data/k: (redacted)\n"),
             "{text}"

@@ -17,7 +17,7 @@ use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
 
 use super::{POLL_INTERVAL, TIMEOUT};
-use crate::terminal::list_watch::scopes;
+use crate::terminal::list_watch::kinds_to_watch;
 
 /// How many objects to update concurrently. A large fleet has many bindings.
 const PARALLEL: usize = 32;
@@ -36,18 +36,18 @@ const FINALIZERS: [&str; 9] = [
 
 /// The hub implementation that runs after Windlass is uninstalled.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Successor {
+pub enum SuccessorHub {
     None,
     /// KubeFleet, which uses the same finalizers on all kinds that it knows.
     KubeFleet,
 }
 
-pub async fn remove(hub: &Writer, successor: Successor) -> Result<(), Failure> {
+pub async fn remove(hub: &Writer, successor: SuccessorHub) -> Result<(), Failure> {
     let mut kinds = vec![ApiResource::erase::<Addon>(&())];
-    if successor == Successor::None {
-        kinds.extend(scopes::<UpdateRun>(""));
-        kinds.extend(scopes::<Placement>(""));
-        kinds.extend(scopes::<Binding>(""));
+    if successor == SuccessorHub::None {
+        kinds.extend(kinds_to_watch::<UpdateRun>(""));
+        kinds.extend(kinds_to_watch::<Placement>(""));
+        kinds.extend(kinds_to_watch::<Binding>(""));
         kinds.push(ApiResource::erase::<ClusterResourceOverride>(&()));
         kinds.push(ApiResource::erase::<ResourceOverride>(&()));
         kinds.push(ApiResource::erase::<MemberCluster>(&()));
@@ -72,7 +72,7 @@ async fn remove_of_kind(hub: &Writer, kind: &ApiResource) -> Result<(), ApiError
         .map(|object| ObjectKey::of(&object))
         .collect();
     let count = keys.len();
-    let each = |key| with_retries(async move || release(hub, kind, &key).await);
+    let each = |key| with_retries(async move || remove_finalizers(hub, kind, &key).await);
     stream::iter(keys)
         .map(Ok)
         .try_for_each_concurrent(PARALLEL, each)
@@ -84,7 +84,11 @@ async fn remove_of_kind(hub: &Writer, kind: &ApiResource) -> Result<(), ApiError
     Ok(())
 }
 
-async fn release(hub: &Writer, kind: &ApiResource, key: &ObjectKey) -> Result<(), ApiError> {
+async fn remove_finalizers(
+    hub: &Writer,
+    kind: &ApiResource,
+    key: &ObjectKey,
+) -> Result<(), ApiError> {
     let namespace = Some(key.namespace.as_str()).filter(|name| !name.is_empty());
     let read = async || {
         let found = hub.get_dyn(kind, namespace, &key.name).await?;

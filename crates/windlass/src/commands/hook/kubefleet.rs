@@ -33,20 +33,22 @@ struct Deployment {
     status: Value,
 }
 
-async fn read(hub: &Writer, name: &str) -> Result<Option<Deployment>, Failure> {
+async fn read_deployment(hub: &Writer, name: &str) -> Result<Option<Deployment>, Failure> {
     let found = hub.get(Some(HUB_NAMESPACE), name).await;
     found.context(&format!("reading Deployment {name}"))
 }
 
 /// Stops KubeFleet's hub. `flags` are the flags of the Windlass hub that takes over.
 pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Failure> {
-    crate::serve::hub::check(flags)
+    crate::serve::hub::validate_flags(flags)
         .map_err(|why| format!("Windlass's hub would not start: {why}. Nothing was changed"))?;
-    let spec = read(hub, name)
+    let spec = read_deployment(hub, name)
         .await?
         .map(|deployment| Value::Object(deployment.spec));
     // Upgrades after the takeover may change flags, and the user may have deleted KubeFleet.
-    if spec.as_ref().is_none_or(|spec| spec["replicas"] == 0) && read(hub, HUB).await?.is_some() {
+    if spec.as_ref().is_none_or(|spec| spec["replicas"] == 0)
+        && read_deployment(hub, HUB).await?.is_some()
+    {
         return Ok(());
     }
     let spec = spec.ok_or_else(|| {
@@ -61,8 +63,8 @@ pub async fn stop(hub: &Writer, name: &str, flags: &[String]) -> Result<(), Fail
         }
     }
     let selector = Selector::try_from(LabelSelector::deserialize(&spec["selector"])?)?;
-    flags::check(&theirs, flags)?;
-    edit(hub, name, |deployment| {
+    flags::check_same_selection(&theirs, flags)?;
+    edit_deployment(hub, name, |deployment| {
         let before = deployment.spec.insert("replicas".to_owned(), 0.into());
         let replicas = before.and_then(|number| number.as_i64()).unwrap_or(1);
         // After an interrupted attempt, the annotation already has the original replica count.
@@ -109,7 +111,7 @@ async fn delete_lease(hub: &Writer) {
 }
 
 /// The name of the Deployment that [`stop`] has stopped.
-pub async fn stopped(hub: &Writer) -> Result<Option<String>, Failure> {
+pub async fn stopped_deployment_name(hub: &Writer) -> Result<Option<String>, Failure> {
     let api: Api<Deployment> = Api::namespaced(hub.client().clone(), HUB_NAMESPACE);
     let all = objects::list_metadata(&api)
         .await
@@ -126,7 +128,7 @@ pub async fn stopped(hub: &Writer) -> Result<Option<String>, Failure> {
 
 /// Starts KubeFleet's hub again, which recreates its webhooks. The annotation stays, so that the hook can be repeated.
 pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
-    edit(hub, name, |deployment| {
+    edit_deployment(hub, name, |deployment| {
         let before = deployment
             .annotations()
             .get(keys::REPLICAS_BEFORE_TAKEOVER)
@@ -137,7 +139,7 @@ pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
     })
     .await?;
     let ready = poll(async || {
-        Ok(read(hub, name)
+        Ok(read_deployment(hub, name)
             .await?
             .and_then(|found| found.status["readyReplicas"].as_i64())
             .filter(|count| *count > 0))
@@ -151,7 +153,11 @@ pub async fn start(hub: &Writer, name: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn edit(hub: &Writer, name: &str, change: impl Fn(&mut Deployment)) -> Result<(), Failure> {
+async fn edit_deployment(
+    hub: &Writer,
+    name: &str,
+    change: impl Fn(&mut Deployment),
+) -> Result<(), Failure> {
     let changed = update::edit_with_retry(hub, Some(HUB_NAMESPACE), name, |deployment| {
         change(deployment);
         true

@@ -18,20 +18,20 @@ use windlass_render::manifests_or_self;
 use windlass_status::health::is_custom;
 use windlass_views::table::line;
 
-use super::store::Stored;
-use crate::app::version::{Version, list_of};
+use super::store::StoredApp;
+use crate::app::version::{AppVersion, envelope_list_of};
 
 /// How many objects or clusters the question names.
 const NAMED: usize = 20;
 
 /// The workloads and the objects with data that the placement has now, and `version` lacks.
-pub async fn objects(
+pub async fn dropped_workloads_and_data(
     client: &Client,
     existing: &Placement,
-    stored: &Stored,
-    version: &Version,
+    stored: &StoredApp,
+    version: &AppVersion,
 ) -> Result<Vec<String>, Failure> {
-    let list = list_of(existing);
+    let list = envelope_list_of(existing);
     let mut before = Vec::from_iter(stored.envelopes.values().map(|it| json!(it)));
     before.retain(|it| {
         list.as_ref()
@@ -73,7 +73,7 @@ pub async fn objects(
 }
 
 /// The clusters that a new policy takes the app from.
-pub fn clusters(plan: &View) -> Option<String> {
+pub fn describe_dropped_clusters(plan: &View) -> Option<String> {
     let Some(decided) = &plan.preview.decided else {
         return Some("has another policy, which may remove the app from clusters".to_owned());
     };

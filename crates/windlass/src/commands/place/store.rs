@@ -25,25 +25,25 @@ use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::naming::placement_text;
 
-use crate::app::version::Version;
+use crate::app::version::AppVersion;
 
 /// Envelopes that are written at the same time.
 const AT_ONCE: usize = 4;
 
 /// What the hub has of an app.
-pub struct Stored {
+pub struct StoredApp {
     pub placement: Option<Placement>,
     /// By name.
     pub envelopes: BTreeMap<String, DynamicObject>,
 }
 
-pub enum Outcome {
+pub enum AppWriteOutcome {
     Created,
     Configured,
     Unchanged,
 }
 
-impl fmt::Display for Outcome {
+impl fmt::Display for AppWriteOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Created => "created",
@@ -57,9 +57,9 @@ fn name_of(envelope: &Value) -> &str {
     envelope["metadata"]["name"].as_str().unwrap_or_default()
 }
 
-impl Stored {
+impl StoredApp {
     /// Fails if an envelope that is not the app's has a name that the version needs.
-    pub async fn read(hub: &Writer, version: &Version) -> Result<Self, Failure> {
+    pub async fn read(hub: &Writer, version: &AppVersion) -> Result<Self, Failure> {
         let (kind, client, app) = (
             version.envelope_kind(),
             hub.client().clone(),
@@ -100,9 +100,9 @@ impl Stored {
     pub async fn write(
         &self,
         hub: &Writer,
-        version: &Version,
+        version: &AppVersion,
         wanted: Placement,
-    ) -> Result<Outcome, Failure> {
+    ) -> Result<AppWriteOutcome, Failure> {
         let name = placement_text(&version.key);
         let failed = |error: ApiError| {
             match error {
@@ -113,8 +113,11 @@ impl Stored {
         }
         };
         let (owner, mut outcome) = match &self.placement {
-            Some(existing) => (existing.clone(), Outcome::Unchanged),
-            None => (hub.create(&wanted).await.map_err(failed)?, Outcome::Created),
+            Some(existing) => (existing.clone(), AppWriteOutcome::Unchanged),
+            None => (
+                hub.create(&wanted).await.map_err(failed)?,
+                AppWriteOutcome::Created,
+            ),
         };
         let writes = version
             .envelopes
@@ -125,8 +128,10 @@ impl Stored {
         if self.placement.is_some()
             && (owner.spec != wanted.spec || owner.annotations() != wanted.annotations())
         {
-            replace(hub, &owner, wanted).await.map_err(failed)?;
-            outcome = Outcome::Configured;
+            update_placement(hub, &owner, wanted)
+                .await
+                .map_err(failed)?;
+            outcome = AppWriteOutcome::Configured;
         }
         let kind = version.envelope_kind();
         for (name, stale) in &self.envelopes {
@@ -147,7 +152,7 @@ impl Stored {
     async fn write_envelope(
         &self,
         hub: &Writer,
-        version: &Version,
+        version: &AppVersion,
         envelope: &Value,
         owner: &Placement,
     ) -> Result<(), ApiError> {
@@ -184,7 +189,11 @@ impl Stored {
 }
 
 /// Gives the placement its new spec. The hub's own writes in the meantime are no conflict, but another spec is.
-async fn replace(hub: &Writer, read: &Placement, mut wanted: Placement) -> Result<(), ApiError> {
+async fn update_placement(
+    hub: &Writer,
+    read: &Placement,
+    mut wanted: Placement,
+) -> Result<(), ApiError> {
     let mut changed = wanted.annotations().clone();
     changed.retain(|key, value| read.annotations().get(key) != Some(value));
     let mut retry = ConflictRetry::with_jitter().with_max_attempts(6);

@@ -16,17 +16,20 @@ use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_render::ObjectId;
 
 /// Whether a value is an object that `windlass place` would put into an envelope.
-pub fn is_plain(value: &Value) -> bool {
+pub fn is_placeable_object(value: &Value) -> bool {
     is_app_object(value) && ObjectId::of(value).group != PLACEMENT_GROUP
 }
 
 /// The apps that have one of these objects, as far as the user may read them. Apps can share a Namespace.
-pub async fn having(
+pub async fn find_apps_containing(
     client: &Client,
     values: &[Value],
     namespace: Option<&str>,
 ) -> Result<BTreeSet<ObjectKey>, Failure> {
-    let ids = values.iter().filter(|it| is_plain(it)).map(ObjectId::of);
+    let ids = values
+        .iter()
+        .filter(|it| is_placeable_object(it))
+        .map(ObjectId::of);
     let ids = BTreeSet::from_iter(
         ids.filter(|it| it.kind != "Namespace")
             .map(|it| (it.group, it.kind, it.name, it.namespace)),

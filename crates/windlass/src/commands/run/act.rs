@@ -10,11 +10,11 @@ use windlass_views::run::step::{over, resuming, stopping};
 use windlass_views::run::view::{self, View};
 use windlass_views::table::line;
 
-use super::{FIELD_MANAGER, Which};
+use super::{FIELD_MANAGER, RunRefArgs};
 
-pub async fn stop(of: &Which) -> Result<(), Failure> {
+pub async fn stop(of: &RunRefArgs) -> Result<(), Failure> {
     let hub = of.at.connection.writer(FIELD_MANAGER).await?;
-    let flags = of.at.flags();
+    let flags = of.at.suggested_flags();
     let run = of.read(&hub).await?;
     match stopping(&run)?.into_state() {
         Err(why) => print_line(&why),
@@ -31,9 +31,9 @@ pub async fn stop(of: &Which) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn resume(of: &Which) -> Result<(), Failure> {
+pub async fn resume(of: &RunRefArgs) -> Result<(), Failure> {
     let hub = of.at.connection.writer(FIELD_MANAGER).await?;
-    let flags = of.at.flags();
+    let flags = of.at.suggested_flags();
     let run = of.read(&hub).await?;
     match resuming(&run)?.into_state() {
         Err(why) => print_line(&why),
@@ -60,11 +60,11 @@ pub async fn resume(of: &Which) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
+pub async fn approve(of: &RunRefArgs, stage: Option<&str>) -> Result<(), Failure> {
     let hub = of.at.connection.writer(FIELD_MANAGER).await?;
     let run = of.read(&hub).await?;
     let view = view::of(&run);
-    let flags = of.at.flags();
+    let flags = of.at.suggested_flags();
     let (stage, request) = match find_approval(&view, stage, &flags)? {
         Approval::Already(message) => return stdio::print(&format!("{message}\n")),
         Approval::Pending(stage, request) => (stage, request),
@@ -76,7 +76,7 @@ pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
         ));
         return Ok(());
     }
-    print_line(&approved(&stage, &request, approval.by.as_deref()));
+    print_line(&approved_message(&stage, &request, approval.by.as_deref()));
     for note in view.notes_for_approvers() {
         print_line(&line(note));
     }
@@ -89,7 +89,7 @@ pub async fn approve(of: &Which, stage: Option<&str>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn approved(stage: &str, request: &str, by: Option<&str>) -> String {
+fn approved_message(stage: &str, request: &str, by: Option<&str>) -> String {
     let by = by.map_or_else(
         || "; this API server does not record by whom".to_owned(),
         |by| format!(" by {}", line(by)),
@@ -149,11 +149,11 @@ fn find_approval(view: &View, stage: Option<&str>, flags: &str) -> Result<Approv
             (*request).to_owned(),
         ));
     }
-    not_pending(view, stage)
+    explain_no_pending_approval(view, stage)
 }
 
 /// Explains why a stage has no pending approval.
-fn not_pending(view: &View, stage: &str) -> Result<Approval, Failure> {
+fn explain_no_pending_approval(view: &View, stage: &str) -> Result<Approval, Failure> {
     let Some(known) = view.stages.iter().find(|known| known.name == stage) else {
         let names: Vec<&str> = view
             .stages

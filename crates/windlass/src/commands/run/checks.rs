@@ -16,8 +16,8 @@ use windlass_views::run::may_have_checks;
 use windlass_views::run::skip::Request;
 use windlass_views::table::line;
 
-use super::Which;
-use super::decide::Either;
+use super::RunRefArgs;
+use super::decide::RunOrPlacementArgs;
 
 /// How long the first output of a watch waits for objects that only add details.
 pub const DETAILS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,13 +43,13 @@ fn warn(error: &ApiError) {
 }
 
 /// A watch of a run's checks. It starts only when the run may have any.
-pub struct Watch {
+pub struct MetricCheckWatch {
     hub: Client,
     notifier: watch::Sender<()>,
     cache: Option<Cache<MetricCheck>>,
 }
 
-impl Watch {
+impl MetricCheckWatch {
     pub const fn new(hub: Client, notifier: watch::Sender<()>) -> Self {
         Self {
             hub,
@@ -73,7 +73,7 @@ impl Watch {
     }
 
     /// Waits for the first list, because a run that has ended is shown only once.
-    pub async fn load(&mut self, run: &UpdateRun, placement: Option<&Placement>) {
+    pub async fn wait_for_first_list(&mut self, run: &UpdateRun, placement: Option<&Placement>) {
         self.get(run, placement);
         let Some(cache) = &self.cache else { return };
         let until = clock::monotonic() + DETAILS_TIMEOUT;
@@ -87,24 +87,28 @@ impl Watch {
     }
 }
 
-impl Drop for Watch {
+impl Drop for MetricCheckWatch {
     fn drop(&mut self) {
         self.cache.iter().for_each(Cache::stop);
     }
 }
 
-pub async fn skip(mut of: Either, check: &str, stage: Option<&str>) -> Result<(), Failure> {
+pub async fn skip(
+    mut of: RunOrPlacementArgs,
+    check: &str,
+    stage: Option<&str>,
+) -> Result<(), Failure> {
     let (hub, subject) = of.read().await?;
     let run = subject.into_run(&hub).await?;
-    let of = Which {
+    let of = RunRefArgs {
         run: run.name_any(),
         at: of.at,
     };
-    let class = match of.placement(&hub, &run).await {
+    let class = match of.read_placement(&hub, &run).await {
         Some(placement) => checks::class(hub.client(), &placement).await,
         None => None,
     };
-    let flags = of.at.flags();
+    let flags = of.at.suggested_flags();
     let mut request = Request::new(check, stage);
     (request.class, request.flags) = (class.as_ref(), &flags);
     let skipped = checks::skip(&hub, &run, &request).await?;

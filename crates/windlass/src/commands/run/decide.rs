@@ -20,50 +20,50 @@ use windlass_views::run::view;
 use windlass_views::table::line;
 
 use super::FIELD_MANAGER;
-use crate::flags::namespace::At;
+use crate::flags::namespace::HubNamespaceFlags;
 use crate::flags::placement::{self, UNCONFIRMED};
 
 /// Which run or placement a command is about.
 #[derive(clap::Args)]
-pub struct Either {
+pub struct RunOrPlacementArgs {
     /// The run, or its placement: NAME, NAMESPACE/NAME, or KIND/NAME with csur, sur, crp, rp or addon. A run comes first.
     pub run: String,
     #[command(flatten)]
-    pub at: At,
+    pub at: HubNamespaceFlags,
 }
 
-pub enum Subject {
+pub enum RunOrPlacement {
     Run(Box<UpdateRun>),
     Placement(Box<Placement>),
 }
 
-impl Either {
-    pub async fn read(&mut self) -> Result<(Writer, Subject), Failure> {
+impl RunOrPlacementArgs {
+    pub async fn read(&mut self) -> Result<(Writer, RunOrPlacement), Failure> {
         let kind = self.run.split_once('/').map(|(kind, _)| kind);
-        let is_placement = placement::addon_in(&self.run).is_some()
+        let is_placement = placement::parse_addon_name(&self.run).is_some()
             || kind.is_some_and(|it| PLACEMENTS.scope(it).is_some());
         let key = match is_placement {
             true => None,
-            false => Some(self.at.enter(&self.run, &RUNS)?),
+            false => Some(self.at.resolve_and_set_namespace(&self.run, &RUNS)?),
         };
         let hub = self.at.connection.writer(FIELD_MANAGER).await?;
         let Some(key) = key else {
             let placement = placement::read(&hub, &mut self.at, &self.run).await?;
-            return Ok((hub, Subject::Placement(placement.into())));
+            return Ok((hub, RunOrPlacement::Placement(placement.into())));
         };
         let runs = api_in::<UpdateRun>(hub.client().clone(), &key.namespace);
         if !matches!(objects::get(&runs, &key.name).await, Ok(Some(_)))
             && kind.is_none_or(|it| RUNS.scope(it).is_none())
             && let Ok(placement) = placement::read(&hub, &mut self.at, &self.run).await
         {
-            return Ok((hub, Subject::Placement(placement.into())));
+            return Ok((hub, RunOrPlacement::Placement(placement.into())));
         }
         let run = windlass_client::runs::read(&hub, &key).await?;
-        Ok((hub, Subject::Run(run.into())))
+        Ok((hub, RunOrPlacement::Run(run.into())))
     }
 }
 
-impl Subject {
+impl RunOrPlacement {
     /// The run, or the placement's run that has not ended.
     pub async fn into_run(self, hub: &Writer) -> Result<UpdateRun, Failure> {
         let key = match self {
@@ -81,10 +81,14 @@ impl Subject {
     }
 }
 
-pub async fn abort(mut of: Either) -> Result<(), Failure> {
+pub async fn abort(mut of: RunOrPlacementArgs) -> Result<(), Failure> {
     let (hub, subject) = of.read().await?;
     let run = subject.into_run(&hub).await?;
-    let (view, flags, placement) = (view::of(&run), of.at.flags(), &run.spec.placement_name);
+    let (view, flags, placement) = (
+        view::of(&run),
+        of.at.suggested_flags(),
+        &run.spec.placement_name,
+    );
     if view.is_over() {
         return Err(over(
             &view,
@@ -111,18 +115,18 @@ pub async fn abort(mut of: Either) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn retry(mut of: Either) -> Result<(), Failure> {
+pub async fn retry(mut of: RunOrPlacementArgs) -> Result<(), Failure> {
     let (hub, subject) = of.read().await?;
     let (placement, first) = match subject {
-        Subject::Run(run) => (
+        RunOrPlacement::Run(run) => (
             rollback::read_placement(&hub, &placement_of_run(&run)).await?,
             Some(run),
         ),
-        Subject::Placement(placement) => (*placement, None),
+        RunOrPlacement::Placement(placement) => (*placement, None),
     };
     let run = retry::plan(&hub, &placement, first.as_deref()).await?;
     rollback::create(&hub, &run).await?;
-    let (key, flags) = (ObjectKey::of(&run), of.at.flags());
+    let (key, flags) = (ObjectKey::of(&run), of.at.suggested_flags());
     let version = first.map_or("the version on the hub".to_owned(), |it| {
         format!("the version of {}", it.name_any())
     });
@@ -143,12 +147,14 @@ pub async fn retry(mut of: Either) -> Result<(), Failure> {
     Ok(())
 }
 
-pub async fn skip(mut of: Either, gates: &[SkippableGate]) -> Result<(), Failure> {
+pub async fn skip(mut of: RunOrPlacementArgs, gates: &[SkippableGate]) -> Result<(), Failure> {
     let (hub, subject) = of.read().await?;
     let which = Vec::from_iter(gates.iter().map(|it| it.display_name())).join(" and the ");
     let run = match subject {
-        Subject::Run(run) => run,
-        Subject::Placement(placement) => return skip_for_placement(&hub, &placement, gates).await,
+        RunOrPlacement::Run(run) => run,
+        RunOrPlacement::Placement(placement) => {
+            return skip_for_placement(&hub, &placement, gates).await;
+        }
     };
     let view = view::of(&run);
     if view.is_over() {
@@ -157,7 +163,7 @@ pub async fn skip(mut of: Either, gates: &[SkippableGate]) -> Result<(), Failure
     decisions::skip_gates_for_run(&hub, &run, gates).await?;
     print_line(&format!("{} passes the {which}", run_text(&view.key())));
     if let Some(newer) = view.newer_version_note() {
-        let (placement, flags) = (&view.placement, of.at.flags());
+        let (placement, flags) = (&view.placement, of.at.suggested_flags());
         print_line(&format!(
             "{newer}. To let that one pass, name the placement instead: {placement}{flags}"
         ));

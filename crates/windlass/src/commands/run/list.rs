@@ -15,14 +15,14 @@ use windlass_views::reference::Reference;
 use windlass_views::run::{text, view};
 
 use super::FIELD_MANAGER;
-use crate::flags::namespace::At;
+use crate::flags::namespace::HubNamespaceFlags;
 use crate::terminal::list::{UnreadableEntry, print_list};
-use crate::terminal::list_watch::{self, Listing, ObjectRow};
+use crate::terminal::list_watch::{self, ObjectRow, WatchedList};
 use crate::terminal::output::Output;
 
 /// Lists the runs of one placement, or of all.
 pub async fn run(
-    at: &At,
+    at: &HubNamespaceFlags,
     placement: Option<&Reference>,
     output: Output,
     watch: bool,
@@ -31,7 +31,7 @@ pub async fn run(
     let is_listed = |run: &UpdateRun| placement.is_none_or(|of| of.matches(&placement_of_run(run)));
     let mut found = match watch && placement.is_none() {
         true => Found::default(),
-        false => runs(hub.client(), &at.namespace).await?,
+        false => list_visible_runs(hub.client(), &at.namespace).await?,
     };
     found.objects.retain(is_listed);
     // Runs outlive their placement, so check that the placement exists only if no run refers to it.
@@ -46,17 +46,17 @@ pub async fn run(
             "",
             &views,
             views.iter().map(text::name),
-            &UnreadableEntry::scoped::<UpdateRun>("run", &found.unreadable),
+            &UnreadableEntry::from_scoped_objects::<UpdateRun>("run", &found.unreadable),
         );
     }
-    let listing = Listing {
-        kinds: list_watch::scopes::<UpdateRun>(&at.namespace),
+    let listing = WatchedList {
+        kinds: list_watch::kinds_to_watch::<UpdateRun>(&at.namespace),
         namespace: &at.namespace,
         name: None,
         heading: text::heading(output.is_wide()),
         name_field: "run",
         describe: &|object, now| {
-            let run: UpdateRun = list_watch::typed(object)?;
+            let run: UpdateRun = list_watch::decode_object(object)?;
             let view = view::of(&run);
             let row = ObjectRow {
                 name: text::name(&view),
@@ -95,7 +95,7 @@ async fn require_placement(
 }
 
 /// The runs that the user may see. The newest comes last.
-async fn runs(hub: &Client, namespace: &str) -> Result<Found<UpdateRun>, Failure> {
+async fn list_visible_runs(hub: &Client, namespace: &str) -> Result<Found<UpdateRun>, Failure> {
     let apis = scoped_apis::<UpdateRun>(hub, namespace);
     let (mut all, mut denied) = (Found::default(), Vec::new());
     for (_, api) in &apis {

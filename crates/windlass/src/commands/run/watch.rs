@@ -18,9 +18,9 @@ use windlass_views::run::view::{self, View};
 use windlass_views::table::line;
 
 use super::checks::{self, DETAILS_TIMEOUT};
-use crate::terminal::follow::{self, Progress};
+use crate::terminal::follow::{self, FollowProgress};
 use crate::terminal::output::Output;
-use crate::terminal::screen::{ROWS, Screen, Shown};
+use crate::terminal::screen::{ROWS, Screen, ScreenContent};
 
 /// The run to follow.
 pub struct FollowedRun {
@@ -40,7 +40,7 @@ pub async fn follow(
 ) -> Result<(), Failure> {
     let (notifier, changes) = watch::channel(());
     let key = &target.key;
-    let checks = checks::Watch::new(runs.clone().into_client(), notifier.clone());
+    let checks = checks::MetricCheckWatch::new(runs.clone().into_client(), notifier.clone());
     let cache = wait::watch_one("run", runs, &key.name, wait::notify_on_change(&notifier));
     // The placement shows what clusters are waiting for. Users who can't read it still see the run's own status.
     let name = &target.placement.name;
@@ -50,15 +50,15 @@ pub async fn follow(
         name,
         wait::notify_on_change(&notifier),
     );
-    let followed = until_ended(
+    let followed = follow_until_ended(
         &cache,
         &placement,
         checks,
         target,
         changes,
-        Screen::here(output),
+        Screen::for_stdout(output),
     );
-    let result = follow::within(limit, followed, |seconds| {
+    let result = follow::with_timeout(limit, followed, |seconds| {
         let last = cache.get(key).map(|run| text::progress(&view::of(&run)));
         let last = last.unwrap_or_else(|| "its state is unknown".to_owned());
         format!("the run did not end within {seconds} s: {last}")
@@ -69,10 +69,10 @@ pub async fn follow(
     result
 }
 
-async fn until_ended(
+async fn follow_until_ended(
     cache: &Cache<UpdateRun>,
     placements: &Cache<Placement>,
-    mut checks: checks::Watch,
+    mut checks: checks::MetricCheckWatch,
     target: &FollowedRun,
     changes: watch::Receiver<()>,
     screen: Screen,
@@ -92,7 +92,7 @@ async fn until_ended(
     );
     if let Some(run) = cache.get(&target.key) {
         checks
-            .load(&run, placements.get(&target.placement).as_deref())
+            .wait_for_first_list(&run, placements.get(&target.placement).as_deref())
             .await;
     }
     let draw = |screen: &mut Screen| {
@@ -104,23 +104,23 @@ async fn until_ended(
         if let Some(placement) = placement {
             view.explain(&placement);
         }
-        let shown = Followed {
+        let shown = RunScreenContent {
             view: &view,
             flags: &target.flags,
         };
         if screen.show(&shown, clock::now())? == PipeState::Gone {
-            return Ok(Progress::Over);
+            return Ok(FollowProgress::Over);
         }
         if view.ended {
-            return verdict(&view).map(|()| Progress::Over);
+            return require_success(&view).map(|()| FollowProgress::Over);
         }
-        Ok(Progress::Open)
+        Ok(FollowProgress::Open)
     };
-    follow::on_screen(changes, screen, draw).await
+    follow::redraw_until_done(changes, screen, draw).await
 }
 
 /// Fails unless the finished run has succeeded.
-fn verdict(view: &View) -> Result<(), Failure> {
+fn require_success(view: &View) -> Result<(), Failure> {
     if view.state == Phase::Succeeded {
         return Ok(());
     }
@@ -128,12 +128,12 @@ fn verdict(view: &View) -> Result<(), Failure> {
     Err(format!("{} {}: {message}", view.run, view.state.text()).into())
 }
 
-struct Followed<'a> {
+struct RunScreenContent<'a> {
     view: &'a View,
     flags: &'a str,
 }
 
-impl Shown for Followed<'_> {
+impl ScreenContent for RunScreenContent<'_> {
     fn whole(&self, now: Timestamp) -> String {
         text::show(self.view, self.flags, now, Some(ROWS))
     }
@@ -178,7 +178,7 @@ mod tests {
             );
             let view = view::of(&run);
             assert!(view.ended);
-            let error = verdict(&view).err().map(|error| error.to_string());
+            let error = require_success(&view).err().map(|error| error.to_string());
             assert_eq!(error.as_deref(), expected);
         }
     }
@@ -187,18 +187,18 @@ mod tests {
     fn watch_prints_one_line_per_change() {
         let view = view::of(&run("Run", &asks()));
         let now = "2026-01-01T12:00:05Z".parse().unwrap();
-        let shown = Followed {
+        let shown = RunScreenContent {
             view: &view,
             flags: "",
         };
         let mut lines = Screen::new(Output::Table, false);
         assert_eq!(
-            lines.next(&shown, now).unwrap().unwrap(),
+            lines.next_output(&shown, now).unwrap().unwrap(),
             "12:00:05 web-3 Waiting: Stage canary waits; 1 of 4 clusters done, 1 failed\n"
         );
-        assert_eq!(lines.next(&shown, now).unwrap(), None);
+        assert_eq!(lines.next_output(&shown, now).unwrap(), None);
         let mut terminal = Screen::new(Output::Table, true);
-        let first = terminal.next(&shown, now).unwrap().unwrap();
+        let first = terminal.next_output(&shown, now).unwrap().unwrap();
         assert!(
             first.contains("to approve: windlass run approve web-3 canary"),
             "{first}"

@@ -16,7 +16,7 @@ use windlass_render::Placed;
 
 /// Whether the caller passes all placements of the hub.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Among {
+pub enum PlacementCoverage {
     /// An override that matches none of the placements has no effect.
     All,
     /// Only overrides that may target one of the placements are reported.
@@ -24,10 +24,10 @@ pub enum Among {
 }
 
 /// Returns one line for each override without effect. Users who can read only placements see none.
-pub async fn read(
+pub async fn report_unused_overrides(
     client: &Client,
     placements: &[Placement],
-    among: Among,
+    among: PlacementCoverage,
 ) -> Result<String, Failure> {
     let of_cluster: Vec<ClusterResourceOverride> = list(client).await?;
     let of_namespace: Vec<ResourceOverride> = list(client).await?;
@@ -45,15 +45,25 @@ pub async fn read(
         .zip(&keys)
         .map(|(placement, key)| placed(placement, key, &labels))
         .collect();
-    let reported = of_cluster.iter().filter_map(|of| line(of, &all, among));
-    let reported = reported.chain(of_namespace.iter().filter_map(|of| line(of, &all, among)));
+    let reported = of_cluster
+        .iter()
+        .filter_map(|of| describe_unused_override(of, &all, among));
+    let reported = reported.chain(
+        of_namespace
+            .iter()
+            .filter_map(|of| describe_unused_override(of, &all, among)),
+    );
     Ok(reported.collect())
 }
 
-fn line<K: Kind>(of: &K, placements: &[Placed<'_>], among: Among) -> Option<String> {
+fn describe_unused_override<K: Kind>(
+    of: &K,
+    placements: &[Placed<'_>],
+    among: PlacementCoverage,
+) -> Option<String> {
     let reported = match among {
-        Among::All => idle(of, placements)?,
-        Among::Some => {
+        PlacementCoverage::All => idle(of, placements)?,
+        PlacementCoverage::Some => {
             let meant = |placement: &&Placed<'_>| of.as_override().may_mean(placement);
             let meant: Vec<Placed<'_>> = placements.iter().filter(meant).cloned().collect();
             if meant.is_empty() {

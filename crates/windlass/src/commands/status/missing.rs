@@ -14,20 +14,22 @@ use windlass_plan::owner::placement_of;
 
 /// Counts the bindings of each missing placement. `placements` are those of the namespace; an empty namespace means
 /// both scopes.
-pub async fn read(
+pub async fn find_missing_placements(
     client: &Client,
     namespace: &str,
     placements: &Found<Placement>,
 ) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
-    let mut missing = without(bound(client, namespace).await?, placements);
+    let mut missing =
+        remove_existing_placements(count_bindings(client, namespace).await?, placements);
     if !missing.is_empty() {
         // List the placements again, because some may have been created since `placements` was read.
-        missing = without(missing, &super::list(client, namespace).await?);
+        missing =
+            remove_existing_placements(missing, &super::list_placements(client, namespace).await?);
     }
     Ok(missing)
 }
 
-fn without(
+fn remove_existing_placements(
     mut bound: BTreeMap<ObjectKey, usize>,
     placements: &Found<Placement>,
 ) -> BTreeMap<ObjectKey, usize> {
@@ -41,7 +43,10 @@ fn without(
 }
 
 /// Counts the bindings of each placement.
-async fn bound(client: &Client, namespace: &str) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
+async fn count_bindings(
+    client: &Client,
+    namespace: &str,
+) -> Result<BTreeMap<ObjectKey, usize>, Failure> {
     let mut bound = BTreeMap::new();
     for (_, api) in scoped_apis::<Binding>(client, namespace) {
         // Users who may read only placements still get their list.
@@ -55,7 +60,7 @@ async fn bound(client: &Client, namespace: &str) -> Result<BTreeMap<ObjectKey, u
 }
 
 /// Reports placements that have bindings but don't exist.
-pub fn text(missing: &BTreeMap<ObjectKey, usize>) -> String {
+pub fn format_missing_placements(missing: &BTreeMap<ObjectKey, usize>) -> String {
     let describe = |(placement, clusters): (&ObjectKey, &usize)| {
         let clusters = text::count(clusters, "cluster");
         format!(
@@ -81,11 +86,11 @@ mod tests {
         found
             .objects
             .push(Placement::new("shop", Default::default()));
-        let text = text(&without(bound, &found));
+        let text = format_missing_placements(&remove_existing_placements(bound, &found));
         for part in ["web does not exist", "on 2 clusters", "a/b does not exist"] {
             assert!(text.contains(part), "{text}");
         }
         assert!(!text.contains("shop"), "{text}");
-        assert_eq!(super::text(&BTreeMap::new()), "");
+        assert_eq!(super::format_missing_placements(&BTreeMap::new()), "");
     }
 }

@@ -24,7 +24,7 @@ use windlass_views::placement::replicas::{Replicas, is_divided};
 use windlass_views::placement::retained;
 use windlass_views::timeouts::{self, Clocks};
 
-use super::target::KindNames;
+use super::target::KindArgument;
 
 /// Lists the Addons, sorted by name.
 ///
@@ -135,7 +135,7 @@ pub async fn clocks(client: &Client, placement: &Placement) -> Result<Clocks, Ap
 /// The request failed, or the kind or object does not exist.
 pub async fn object(
     client: &Client,
-    meant: &KindNames,
+    meant: &KindArgument,
     namespace: &str,
     name: &str,
 ) -> Result<(ApiResource, Value), Failure> {

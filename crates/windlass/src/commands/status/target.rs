@@ -25,12 +25,12 @@ pub enum StatusTarget {
     Addons,
     Addon(String),
     /// An object that is neither a placement nor an Addon.
-    Object(KindNames, String),
+    Object(KindArgument, String),
 }
 
 /// A kind as the user wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct KindNames {
+pub struct KindArgument {
     /// The kind's name or its plural.
     kind: String,
     group: Option<String>,
@@ -50,7 +50,9 @@ impl StatusTarget {
             (None, Some(name)) => (what, name),
             (Some((kind, name)), None) => (kind, name),
             (Some(_), Some(name)) => return Err(format!("unexpected argument {name}: {FORMS}")),
-            (None, None) if KindNames::of(what).are(&["addons"], windlass_api::addon::GROUP) => {
+            (None, None)
+                if KindArgument::of(what).is_one_of(&["addons"], windlass_api::addon::GROUP) =>
+            {
                 return Ok(Self::Addons);
             }
             (None, None) => return placement(what),
@@ -61,7 +63,7 @@ impl StatusTarget {
         if kind.is_empty() || name.is_empty() || name.contains('/') {
             return Err(format!("{what:?} is not valid: {FORMS}"));
         }
-        let (kind_names, name) = (KindNames::of(kind), name.to_owned());
+        let (kind_names, name) = (KindArgument::of(kind), name.to_owned());
         Ok(match is_addon(&kind_names) {
             true => Self::Addon(name),
             false => Self::Object(kind_names, name),
@@ -69,11 +71,11 @@ impl StatusTarget {
     }
 }
 
-fn is_addon(kind_names: &KindNames) -> bool {
-    kind_names.are(&["addon", "addons"], windlass_api::addon::GROUP)
+fn is_addon(kind_names: &KindArgument) -> bool {
+    kind_names.is_one_of(&["addon", "addons"], windlass_api::addon::GROUP)
 }
 
-impl KindNames {
+impl KindArgument {
     fn of(text: &str) -> Self {
         let (kind, group) = match text.split_once('.') {
             Some((kind, group)) => (kind, Some(group.to_owned())),
@@ -85,7 +87,7 @@ impl KindNames {
         }
     }
 
-    fn are(&self, kinds: &[&str], group: &str) -> bool {
+    fn is_one_of(&self, kinds: &[&str], group: &str) -> bool {
         kinds.contains(&self.kind.as_str()) && self.group.as_deref().is_none_or(|is| is == group)
     }
 
@@ -112,17 +114,17 @@ impl KindNames {
             )),
             [] => Err(format!(
                 "the API server has no kind {self}, but it has {}",
-                listed(&named)
+                format_kinds(&named)
             )),
             several => Err(format!(
                 "several kinds have the name {self}; choose one of {}",
-                listed(several)
+                format_kinds(several)
             )),
         }
     }
 }
 
-impl std::fmt::Display for KindNames {
+impl std::fmt::Display for KindArgument {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.group {
             Some(group) => write!(f, "{}.{group}", self.kind),
@@ -131,7 +133,7 @@ impl std::fmt::Display for KindNames {
     }
 }
 
-fn listed(kinds: &[&KnownKind]) -> String {
+fn format_kinds(kinds: &[&KnownKind]) -> String {
     let name = |kind: &&KnownKind| match kind.resource.group.as_str() {
         "" => kind.resource.plural.clone(),
         group => format!("{}.{group}", kind.resource.plural),
@@ -151,7 +153,7 @@ mod tests {
     }
 
     fn object(kind: &str, group: Option<&str>, name: &str) -> StatusTarget {
-        let kind_names = KindNames {
+        let kind_names = KindArgument {
             kind: kind.into(),
             group: group.map(Into::into),
         };
@@ -238,7 +240,7 @@ mod tests {
             known("workloads.windlass.dev", "Runtime", "runtimes"),
         ];
         let find = |text: &str| {
-            let found = KindNames::of(text).find(&all);
+            let found = KindArgument::of(text).find(&all);
             found.map(|found| format!("{}/{}", found.resource.group, found.resource.kind))
         };
         for (text, expected) in [

@@ -16,9 +16,9 @@ use windlass_views::placement::progress::progress;
 use windlass_views::placement::view::{self, is_complete};
 use windlass_views::placement::{self, of_clusters};
 
-use crate::terminal::follow::{self, Progress};
+use crate::terminal::follow::{self, FollowProgress};
 use crate::terminal::output::Output;
-use crate::terminal::screen::{ROWS, Screen, Shown};
+use crate::terminal::screen::{ROWS, Screen, ScreenContent};
 
 /// How long a placement must stay complete. It may look complete only because the hub has not seen a new change yet.
 const SETTLE: Duration = Duration::from_secs(1);
@@ -36,8 +36,8 @@ pub async fn follow(
         &key.name,
         wait::notify_on_change(&notifier),
     );
-    let followed = until_complete(&cache, key, changes, Screen::here(output));
-    let result = follow::within(limit, followed, |seconds| {
+    let followed = follow_until_complete(&cache, key, changes, Screen::for_stdout(output));
+    let result = follow::with_timeout(limit, followed, |seconds| {
         let last = cache.get(key).map(|placement| progress(&placement));
         let last = last.unwrap_or_else(|| "its status is unknown".to_owned());
         format!("the rollout did not complete within {seconds} s: {last}")
@@ -47,7 +47,7 @@ pub async fn follow(
     result
 }
 
-async fn until_complete(
+async fn follow_until_complete(
     cache: &Cache<Placement>,
     key: &ObjectKey,
     changes: watch::Receiver<()>,
@@ -64,18 +64,18 @@ async fn until_complete(
         let placement = objects::current(cache, key)?
             .ok_or_else(|| format!("{} has been deleted", placement_text(key)))?;
         if screen.show(&*placement, clock::now())? == PipeState::Gone {
-            return Ok(Progress::Over);
+            return Ok(FollowProgress::Over);
         }
         Ok(if is_complete(&placement) {
-            Progress::Settles(SETTLE)
+            FollowProgress::Settles(SETTLE)
         } else {
-            Progress::Open
+            FollowProgress::Open
         })
     };
-    follow::on_screen(changes, screen, draw).await
+    follow::redraw_until_done(changes, screen, draw).await
 }
 
-impl Shown for Placement {
+impl ScreenContent for Placement {
     fn whole(&self, now: Timestamp) -> String {
         format!(
             "{}\n\n{}",
@@ -109,22 +109,22 @@ mod tests {
         let now: Timestamp = "2026-01-01T12:00:05Z".parse().unwrap();
         let later = now + Duration::from_secs(1);
         let mut lines = Screen::new(Output::Table, false);
-        let first = lines.next(&rolling(), now).unwrap().unwrap();
+        let first = lines.next_output(&rolling(), now).unwrap().unwrap();
         assert!(first.starts_with("12:00:05 web 1/2 clusters"), "{first}");
         assert!(first.ends_with("is not ready\n") && first.lines().count() == 1);
-        assert_eq!(lines.next(&rolling(), later).unwrap(), None);
+        assert_eq!(lines.next_output(&rolling(), later).unwrap(), None);
 
         let mut json = Screen::new(Output::Json, true);
-        let first = json.next(&rolling(), now).unwrap().unwrap();
+        let first = json.next_output(&rolling(), now).unwrap().unwrap();
         assert!(serde_json::from_str::<Value>(&first).is_ok() && first.lines().count() == 1);
-        assert_eq!(json.next(&rolling(), later).unwrap(), None);
+        assert_eq!(json.next_output(&rolling(), later).unwrap(), None);
 
         let mut terminal = Screen::new(Output::Table, true);
-        let first = terminal.next(&rolling(), now).unwrap().unwrap();
+        let first = terminal.next_output(&rolling(), now).unwrap().unwrap();
         assert!(first.starts_with("\x1b[?7l\x1b[Jweb 1/2"), "{first:?}");
         let drawn = first.matches('\n').count();
         let second = terminal
-            .next(&placement("web", &json!({})), later)
+            .next_output(&placement("web", &json!({})), later)
             .unwrap()
             .unwrap();
         assert!(

@@ -9,7 +9,7 @@ use windlass_lifecycle::join::AddressOptions;
 pub struct AddressFlags {
     /// URL at which the hub reaches the member's API server. Default: the one that this flag set earlier, or else the
     /// one in the member's kubeconfig.
-    #[arg(long, value_name = "URL", value_parser = server)]
+    #[arg(long, value_name = "URL", value_parser = parse_server_url)]
     server: Option<String>,
     /// PEM file with the certificate authority that the hub trusts at that address. Default: the one in the member's
     /// kubeconfig.
@@ -18,7 +18,7 @@ pub struct AddressFlags {
 }
 
 /// Parses `--server`. The URL appears in the cluster's status, so it must not contain credentials.
-pub(super) fn server(text: &str) -> Result<String, String> {
+pub(super) fn parse_server_url(text: &str) -> Result<String, String> {
     let text = text.trim();
     let whole = match text.contains("://") {
         true => text.to_owned(),
@@ -72,7 +72,7 @@ mod tests {
             ("https://user:secret@a", None),
             ("https://a?token=secret", None),
         ] {
-            assert_eq!(server(text).ok().as_deref(), expected, "{text}");
+            assert_eq!(parse_server_url(text).ok().as_deref(), expected, "{text}");
         }
     }
 }

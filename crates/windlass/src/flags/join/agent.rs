@@ -8,8 +8,8 @@ use windlass_client::Failure;
 use windlass_lifecycle::join::{AgentInstallOptions, DEFAULT_ACCOUNT};
 
 use super::address;
-use crate::exit::Exit;
-use crate::flags::connection::MemberConnection;
+use crate::exit::ExitError;
+use crate::flags::connection::MemberConnectionFlags;
 
 /// The longest name for which `fleet-member-NAME` is a valid namespace.
 const NAME_LIMIT: usize = 50;
@@ -22,14 +22,14 @@ pub struct AgentFlags {
     #[arg(long, conflicts_with = "member_context")]
     pub print: bool,
     /// Image of the agent. Default: the one that the hub runs.
-    #[arg(long, value_parser = image)]
+    #[arg(long, value_parser = parse_image)]
     image: Option<String>,
     /// Name of a Secret in the member's namespace fleet-system, for pulling the image. You can repeat the flag.
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     image_pull_secret: Vec<String>,
     /// URL at which the agent reaches the hub's API server. Default: the one that this flag set earlier, or else the
     /// one in the hub's kubeconfig.
-    #[arg(long, value_name = "URL", value_parser = address::server)]
+    #[arg(long, value_name = "URL", value_parser = address::parse_server_url)]
     hub_server: Option<String>,
     /// PEM file with the certificate authority that the agent trusts at that address. Default: the one that this flag
     /// set earlier, or else the one in the hub's kubeconfig.
@@ -37,7 +37,7 @@ pub struct AgentFlags {
     hub_certificate_authority: Option<PathBuf>,
 }
 
-pub(super) fn image(text: &str) -> Result<String, String> {
+pub(super) fn parse_image(text: &str) -> Result<String, String> {
     match !text.is_empty() && !text.contains("://") && text.chars().all(|c| c.is_ascii_graphic()) {
         true => Ok(text.to_owned()),
         false => Err("use an image such as registry.example.com/windlass:0.1.0".into()),
@@ -56,7 +56,7 @@ impl AgentFlags {
     }
 
     /// Fails if one of these flags is given to a command that installs no agent. `needs` says what it requires.
-    pub fn refuse(&self, needs: &str) -> Result<(), Failure> {
+    pub fn refuse_if_given(&self, needs: &str) -> Result<(), Failure> {
         let flags = [
             ("print", self.print),
             ("image", self.image.is_some()),
@@ -68,7 +68,7 @@ impl AgentFlags {
             ),
         ];
         match flags.iter().find(|(_, is_given)| *is_given) {
-            Some((flag, _)) => Err(Exit::usage(&format!("--{flag} requires {needs}")).into()),
+            Some((flag, _)) => Err(ExitError::usage(&format!("--{flag} requires {needs}")).into()),
             None => Ok(()),
         }
     }
@@ -77,7 +77,7 @@ impl AgentFlags {
     pub fn check(
         &self,
         name: &str,
-        member: &MemberConnection,
+        member: &MemberConnectionFlags,
         address: &address::AddressFlags,
     ) -> Result<(), Failure> {
         let problem = if name.len() > NAME_LIMIT || name.contains('.') {
@@ -101,6 +101,6 @@ impl AgentFlags {
         } else {
             return Ok(());
         };
-        Err(Exit::usage(&problem).into())
+        Err(ExitError::usage(&problem).into())
     }
 }

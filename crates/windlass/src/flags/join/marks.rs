@@ -10,22 +10,22 @@ const FORM: &str =
     "at most 63 characters (letters, digits, -, _ and .), and begin and end with a letter or digit";
 
 #[derive(clap::Args)]
-pub struct MarkFlags {
+pub struct ClusterMetadataFlags {
     /// Set a label of the cluster before anything is delivered: KEY=VALUE. KEY- removes one. Other labels stay.
     /// Repeat the flag, or separate labels with commas.
-    #[arg(long = "label", env = "WINDLASS_LABEL", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = label)]
+    #[arg(long = "label", env = "WINDLASS_LABEL", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label)]
     labels: Vec<KeyEdit>,
     /// Set a value for the variable ${MEMBER-CLUSTER-VALUE-KEY} before anything is delivered: KEY=TEXT. KEY- removes
     /// one. Repeat the flag for more. Values are not secret.
-    #[arg(long = "value", value_name = "KEY=TEXT", value_parser = value)]
+    #[arg(long = "value", value_name = "KEY=TEXT", value_parser = parse_value)]
     values: Vec<KeyEdit>,
     /// Set a taint of the cluster before anything is delivered: KEY or KEY=VALUE, with or without :NoSchedule. KEY-
     /// removes one. Other taints stay. Repeat the flag, or separate taints with commas.
-    #[arg(long = "taint", env = "WINDLASS_TAINT", value_name = "KEY[=VALUE]", value_delimiter = ',', value_parser = taint)]
+    #[arg(long = "taint", env = "WINDLASS_TAINT", value_name = "KEY[=VALUE]", value_delimiter = ',', value_parser = parse_taint)]
     taints: Vec<KeyEdit>,
 }
 
-impl MarkFlags {
+impl ClusterMetadataFlags {
     pub fn options(&self) -> ClusterMetadataEdits {
         ClusterMetadataEdits {
             labels: self.labels.clone(),
@@ -65,35 +65,35 @@ impl MarkFlags {
 }
 
 /// Parses the key of a label that a user may set.
-pub fn label_key(text: &str) -> Result<String, String> {
-    let key = edit(text.trim(), None)?.key;
-    label(&format!("{key}-")).map(|_| key)
+pub fn parse_label_key(text: &str) -> Result<String, String> {
+    let key = validate_edit(text.trim(), None)?.key;
+    parse_label(&format!("{key}-")).map(|_| key)
 }
 
 /// Parses the key of a value. It is the part of an annotation's key after the slash.
-pub fn value_key(text: &str) -> Result<String, String> {
-    match is_word(text) {
+pub fn parse_value_key(text: &str) -> Result<String, String> {
+    match is_label_segment(text) {
         true => Ok(text.to_owned()),
         false => Err(format!("a key must have {FORM}")),
     }
 }
 
-fn value(text: &str) -> Result<KeyEdit, String> {
+fn parse_value(text: &str) -> Result<KeyEdit, String> {
     let (key, value) = match (text.split_once('='), text.strip_suffix('-')) {
         (Some((key, value)), _) => (key, Some(value.to_owned())),
         (None, Some(key)) => (key, None),
         (None, None) => return Err("use KEY=TEXT to set a value, or KEY- to remove one".into()),
     };
     Ok(KeyEdit {
-        key: value_key(key)?,
+        key: parse_value_key(key)?,
         value,
     })
 }
 
-fn label(text: &str) -> Result<KeyEdit, String> {
+fn parse_label(text: &str) -> Result<KeyEdit, String> {
     let edit = match (text.split_once('='), text.strip_suffix('-')) {
-        (Some((key, value)), _) => edit(key, Some(value))?,
-        (None, Some(key)) => edit(key, None)?,
+        (Some((key, value)), _) => validate_edit(key, Some(value))?,
+        (None, Some(key)) => validate_edit(key, None)?,
         (None, None) => return Err("use KEY=VALUE to set a label, or KEY- to remove one".into()),
     };
     if edit.key == labels::MEMBER_NAME {
@@ -102,7 +102,7 @@ fn label(text: &str) -> Result<KeyEdit, String> {
     Ok(edit)
 }
 
-fn taint(text: &str) -> Result<KeyEdit, String> {
+fn parse_taint(text: &str) -> Result<KeyEdit, String> {
     let (text, is_removed) = text
         .strip_suffix('-')
         .map_or((text, false), |text| (text, true));
@@ -112,21 +112,21 @@ fn taint(text: &str) -> Result<KeyEdit, String> {
     }
     match (text.split_once('='), is_removed) {
         (Some(_), true) => Err("use KEY- without a value to remove a taint".into()),
-        (Some((key, value)), false) => edit(key, Some(value)),
-        (None, _) => edit(text, (!is_removed).then_some("")),
+        (Some((key, value)), false) => validate_edit(key, Some(value)),
+        (None, _) => validate_edit(text, (!is_removed).then_some("")),
     }
 }
 
-fn edit(key: &str, value: Option<&str>) -> Result<KeyEdit, String> {
+fn validate_edit(key: &str, value: Option<&str>) -> Result<KeyEdit, String> {
     let name = match key.split_once('/') {
         Some((prefix, name)) if names::is_object_name(prefix) => name,
         Some(_) => return Err("a key's prefix must be a domain name, such as example.com".into()),
         None => key,
     };
-    if !is_word(name) {
+    if !is_label_segment(name) {
         return Err(format!("a key must have {FORM}"));
     }
-    if value.is_some_and(|value| !value.is_empty() && !is_word(value)) {
+    if value.is_some_and(|value| !value.is_empty() && !is_label_segment(value)) {
         return Err(format!("a value must have {FORM}"));
     }
     Ok(KeyEdit {
@@ -135,7 +135,7 @@ fn edit(key: &str, value: Option<&str>) -> Result<KeyEdit, String> {
     })
 }
 
-fn is_word(text: &str) -> bool {
+fn is_label_segment(text: &str) -> bool {
     let is_end = |c: char| c.is_ascii_alphanumeric();
     text.len() <= MAX_LENGTH
         && text.starts_with(is_end)
@@ -155,7 +155,7 @@ mod tests {
     #[derive(Parser)]
     struct Command {
         #[command(flatten)]
-        marks: MarkFlags,
+        marks: ClusterMetadataFlags,
     }
 
     fn parse(flags: &str) -> Result<ClusterMetadataEdits, String> {

@@ -5,7 +5,7 @@ use k8s_openapi::api::rbac::v1::Subject;
 use windlass_client::Failure;
 use windlass_lifecycle::join::{AuthMethodOptions, ProviderSetting};
 
-use crate::exit::Exit;
+use crate::exit::ExitError;
 use crate::flags::values;
 
 /// Anybody could act with the hub's rights as one of these.
@@ -18,27 +18,27 @@ const EVERYBODY: [&str; 4] = [
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Options for the credentials")]
-pub struct MethodFlags {
+pub struct AuthMethodFlags {
     /// Let the hub get its tokens from this provider in its --credential-providers-file. No token is stored. Default:
     /// the one that this flag set earlier.
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     pub credential_provider: Option<String>,
     /// Who the provider's tokens stand for on the member, and gets the hub's rights: USER, Group:NAME or
     /// ServiceAccount:NAMESPACE/NAME.
-    #[arg(long, value_name = "USER", value_parser = subject)]
+    #[arg(long, value_name = "USER", value_parser = parse_subject)]
     pub subject: Option<Subject>,
     /// A setting of the cluster for the provider's program, such as clusterName=east. It must not be a secret. You can
     /// repeat the flag.
-    #[arg(long, value_name = "KEY=VALUE", value_parser = setting, requires = "credential_provider")]
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_setting, requires = "credential_provider")]
     credential_provider_config: Vec<ProviderSetting>,
     /// Use a token that lives for 24 hours and is renewed, and never create one that does not expire. Default: what
     /// this flag set earlier, or else false.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true",
-        value_parser = values::yes, conflicts_with = "subject")]
+        value_parser = values::parse_bool, conflicts_with = "subject")]
     pub short_lived_token: Option<bool>,
 }
 
-fn setting(text: &str) -> Result<ProviderSetting, String> {
+fn parse_setting(text: &str) -> Result<ProviderSetting, String> {
     let (key, value) = text
         .split_once('=')
         .filter(|(key, value)| !key.is_empty() && !value.is_empty())
@@ -47,7 +47,7 @@ fn setting(text: &str) -> Result<ProviderSetting, String> {
     Ok(ProviderSetting { key, value })
 }
 
-fn subject(text: &str) -> Result<Subject, String> {
+fn parse_subject(text: &str) -> Result<Subject, String> {
     const FORMS: &str = "use USER, Group:NAME or ServiceAccount:NAMESPACE/NAME";
     let text = text.trim();
     let (kind, namespace, name) = match text.split_once(':') {
@@ -78,7 +78,7 @@ fn subject(text: &str) -> Result<Subject, String> {
     })
 }
 
-impl MethodFlags {
+impl AuthMethodFlags {
     pub fn options(&self) -> AuthMethodOptions {
         AuthMethodOptions {
             credential_provider: self.credential_provider.clone(),
@@ -92,7 +92,7 @@ impl MethodFlags {
     /// Fails if a provider is named without its subject, or the other way around.
     pub fn check_for_push(&self) -> Result<(), Failure> {
         Err(
-            Exit::usage(match (&self.credential_provider, &self.subject) {
+            ExitError::usage(match (&self.credential_provider, &self.subject) {
                 (Some(_), None) => {
                     "--credential-provider requires --subject, the user that its tokens stand for"
                 }
@@ -110,7 +110,7 @@ impl MethodFlags {
         }
         let why = "the hub does not connect to a cluster with an agent, so --credential-provider and --subject have no \
                    effect; to limit the life of the agent's token, use --short-lived-token";
-        Err(Exit::usage(why).into())
+        Err(ExitError::usage(why).into())
     }
 }
 
@@ -143,7 +143,11 @@ mod tests {
                     it.name
                 )
             };
-            assert_eq!(subject(text).ok().map(shown).as_deref(), expected, "{text}");
+            assert_eq!(
+                parse_subject(text).ok().map(shown).as_deref(),
+                expected,
+                "{text}"
+            );
         }
     }
 }

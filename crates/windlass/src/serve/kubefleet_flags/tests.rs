@@ -170,12 +170,12 @@ fn flags_page_shows_the_correct_defaults() {
     }
 }
 
-fn parsed(args: &[&str]) -> Result<WithoutEffect, String> {
+fn parsed(args: &[&str]) -> Result<IgnoredKubeFleetFlags, String> {
     let args = ["/windlass"].iter().chain(args).map(OsString::from);
     let cli =
         crate::Cli::try_parse_from(normalize_args(args)).map_err(|error| error.to_string())?;
     match cli.command {
-        crate::commands::Command::Hub(args) => Ok(args.without_effect),
+        crate::commands::CliCommand::Hub(args) => Ok(args.without_effect),
         _ => Err("another command".to_owned()),
     }
 }
@@ -280,7 +280,7 @@ fn hub_accepts_go_flag_syntax_and_rejects_invalid_flags() {
     assert_eq!(parsed(&quiet).unwrap().warnings(), Vec::<String>::new());
     // Flags without effect are hidden from the help.
     assert!(
-        WithoutEffect::augment_args(clap::Command::new("x"))
+        IgnoredKubeFleetFlags::augment_args(clap::Command::new("x"))
             .get_arguments()
             .all(clap::Arg::is_hide_set)
     );

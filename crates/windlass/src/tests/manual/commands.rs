@@ -7,8 +7,8 @@ use clap::{Parser, Subcommand};
 
 use super::page::{Page, pages};
 use crate::Cli;
-use crate::commands::Command;
-use crate::flags::global::command_first;
+use crate::commands::CliCommand;
+use crate::flags::global::move_flags_after_command;
 use crate::serve::kubefleet_flags::normalize_args;
 use crate::tests::suggestions::suggestions;
 
@@ -55,7 +55,7 @@ fn commands(line: &str) -> Vec<Vec<String>> {
 /// A mention without the program's name, such as `recover --accept hub`.
 fn short_mention(span: &str) -> Option<String> {
     let (command, rest) = span.split_once(' ')?;
-    Command::has_subcommand(command).then(|| format!("windlass {command} {rest}"))
+    CliCommand::has_subcommand(command).then(|| format!("windlass {command} {rest}"))
 }
 
 fn is_left_out(error: &clap::Error) -> bool {
@@ -75,9 +75,9 @@ fn is_left_out(error: &clap::Error) -> bool {
 }
 
 fn problem(words: &[String], usage: Usage) -> Option<String> {
-    let args = command_first(
+    let args = move_flags_after_command(
         words.iter().map(OsString::from).collect(),
-        Command::has_subcommand,
+        CliCommand::has_subcommand,
     );
     let args = normalize_args(args.into_iter());
     let why = match Cli::try_parse_from(args) {

@@ -20,11 +20,11 @@ const SELECTION_FLAGS: [&str; 4] = [
 ];
 
 /// Fails if a flag means something else to KubeFleet than to Windlass. The error gives the value to use.
-pub fn check(theirs: &[String], ours: &[String]) -> Result<(), String> {
+pub fn check_same_selection(theirs: &[String], ours: &[String]) -> Result<(), String> {
     for flag in SELECTION_FLAGS {
-        let (written, given) = (value(theirs, flag), value(ours, flag));
-        let needed = effective(flag, &written);
-        if meaning(flag, &needed) == meaning(flag, &given) {
+        let (written, given) = (flag_value(theirs, flag), flag_value(ours, flag));
+        let needed = effective_kubefleet_value(flag, &written);
+        if parse_entries(flag, &needed) == parse_entries(flag, &given) {
             continue;
         }
         let advice = match needed == written {
@@ -43,7 +43,7 @@ pub fn check(theirs: &[String], ours: &[String]) -> Result<(), String> {
 }
 
 /// Returns the flag's value without the entries that match nothing in KubeFleet.
-fn effective(flag: &str, written: &str) -> String {
+fn effective_kubefleet_value(flag: &str, written: &str) -> String {
     let is_name = |text: &&str| !text.contains(|c: char| c == ',' || c.is_whitespace());
     let entries = written.split(';').filter_map(|entry| {
         match entry.rsplit_once('/').filter(|_| flag != NAMESPACES_FLAG) {
@@ -62,7 +62,7 @@ fn effective(flag: &str, written: &str) -> String {
 }
 
 /// The set of entries that Windlass reads from a value.
-fn meaning(flag: &str, value: &str) -> BTreeSet<String> {
+fn parse_entries(flag: &str, value: &str) -> BTreeSet<String> {
     let mut all = BTreeSet::new();
     for entry in value.split(';').map(str::trim) {
         if flag == NAMESPACES_FLAG {
@@ -84,7 +84,7 @@ fn meaning(flag: &str, value: &str) -> BTreeSet<String> {
 }
 
 /// Reads a flag's value as Go does: it may have one or two dashes, and the last occurrence wins.
-fn value(args: &[String], flag: &str) -> String {
+fn flag_value(args: &[String], flag: &str) -> String {
     let found = args.iter().enumerate().rev().find_map(|(at, arg)| {
         let arg = arg.strip_prefix('-')?.trim_start_matches('-');
         match arg
@@ -98,7 +98,7 @@ fn value(args: &[String], flag: &str) -> String {
     });
     let found = found.unwrap_or_default();
     if flag == WORKLOAD_FLAG {
-        (values::yes(&found) == Ok(true)).to_string()
+        (values::parse_bool(&found) == Ok(true)).to_string()
     } else {
         found
     }
@@ -126,7 +126,7 @@ mod tests {
         ] {
             let words = |line: &str| line.split(' ').map(str::to_owned).collect::<Vec<_>>();
             assert_eq!(
-                super::check(&words(theirs), &words(ours)).is_ok(),
+                super::check_same_selection(&words(theirs), &words(ours)).is_ok(),
                 is_accepted,
                 "{theirs}"
             );
@@ -161,7 +161,7 @@ mod tests {
             (ALLOWED, "apps,batch", "", Some("set the same value")),
         ] {
             let args = |value: &str| [format!("--{flag}={value}")];
-            let error = super::check(&args(theirs), &args(ours)).err();
+            let error = super::check_same_selection(&args(theirs), &args(ours)).err();
             assert_eq!(
                 error.is_some(),
                 advice.is_some(),
