@@ -17,7 +17,7 @@ use windlass_cluster::{Cache, clock};
 use windlass_hub::ApiFilter;
 use windlass_hub::caches::scoped::Scoped;
 use windlass_plan::binding_status::extensions::BindingExtensions;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::snapshots::Groups;
 use windlass_render::manifest::ManifestId;
 use windlass_views::naming::placement_text;
@@ -258,8 +258,8 @@ async fn prepare_placement_tab(
         .ok_or_add_notice("Timeouts and clusters that the status omits", bindings)
         .map(|all| BindingExtensions::split(all.extended_by_index(BY_PARENT, &key.to_string())))
         .unwrap_or_default();
-    let mut picture = Picture::of(placement, clock::now());
-    let runs = match picture.is_external() {
+    let mut observed = ObservedState::of(placement, clock::now());
+    let runs = match observed.is_external() {
         true => reader.read_owned_by::<UpdateRun>(&key).await,
         false => Ok(Vec::new()),
     };
@@ -268,35 +268,36 @@ async fn prepare_placement_tab(
         .unwrap_or_default();
     let mut reported = Vec::new();
     match tab {
-        Tab::Scheduling => picture.policies = reader.read_owned_by::<PolicySnapshot>(&key).await?,
+        Tab::Scheduling => observed.policies = reader.read_owned_by::<PolicySnapshot>(&key).await?,
         Tab::Versions => {
-            picture.groups = Groups::of(&reader.read_owned_by::<SnapshotMeta>(&key).await?)
+            observed.groups = Groups::of(&reader.read_owned_by::<SnapshotMeta>(&key).await?)
         }
         Tab::Events => reported = reader.read_events(&key).await?,
         _ => {}
     }
-    (picture.clusters, picture.bindings) = (clusters, bindings);
+    (observed.clusters, observed.bindings) = (clusters, bindings);
     shared_draw_job(move || {
         let placed = PlacementWithEntries::extended(
-            Arc::clone(&picture.placement),
-            &picture.bindings,
+            Arc::clone(&observed.placement),
+            &observed.bindings,
             &extensions,
             &runs,
         );
-        let context = ClusterContext::of(&picture.placement, &picture.bindings, &picture.clusters);
+        let context =
+            ClusterContext::of(&observed.placement, &observed.bindings, &observed.clusters);
         let overview = placed.overview(&context);
         let body = match tab {
             Tab::Scheduling => html::placement::scheduling_tab(
                 &route,
-                &scheduling::explain_scheduling(picture, &route.search),
+                &scheduling::explain_scheduling(observed, &route.search),
             ),
             Tab::Versions => html::placement::versions_tab(
                 &route,
                 &key,
-                &versions::history(&picture.groups, &overview),
+                &versions::history(&observed.groups, &overview),
             ),
             Tab::Events => {
-                html::placement::events_tab(&route, &events::event_rows(&reported, &picture.uid()))
+                html::placement::events_tab(&route, &events::event_rows(&reported, &observed.uid()))
             }
             _ => html::placement::clusters_tab(&route, &overview),
         };

@@ -135,11 +135,11 @@ pub(crate) mod preview {
     use crate::preview::{HubState, Preview, Rollout, preview_moves, timing_warning_with_gates};
 
     fn without_gates(live: &HubState) -> HubState {
-        let mut picture = live.picture.clone();
-        let annotations = Arc::make_mut(&mut picture.placement).annotations_mut();
+        let mut observed = live.picture.clone();
+        let annotations = Arc::make_mut(&mut observed.placement).annotations_mut();
         annotations.retain(|key, _| key != CLASS && key != DEPENDS_ON);
         HubState {
-            picture,
+            picture: observed,
             exists: live.exists,
             selection: live.selection.clone(),
             pending: live.pending.clone(),
@@ -203,15 +203,15 @@ pub(crate) mod deletions {
 
 pub(crate) mod simulate {
     use windlass_plan::planner::gates::Gates;
-    use windlass_plan::planner::picture::Picture;
+    use windlass_plan::planner::observed_state::ObservedState;
 
     use crate::preview::simulate::{Broken, simulate_gated_rollout};
     use crate::preview::{HubState, Rollout};
 
-    /// Simulates the rollout. Also returns the picture at its end.
+    /// Simulates the rollout. Also returns the observed state at its end.
     #[must_use]
-    pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, Picture) {
+    pub fn rollout(live: &HubState, broken: &Broken) -> (Rollout, ObservedState) {
         let ended = simulate_gated_rollout(live, broken, &Gates::default());
-        (ended.rollout, ended.picture)
+        (ended.rollout, ended.observed)
     }
 }

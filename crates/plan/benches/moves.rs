@@ -17,7 +17,7 @@ use windlass_plan::overrides::version::Version;
 use windlass_plan::placement::gates::Source;
 use windlass_plan::planner::forecast::add_snapshots;
 use windlass_plan::planner::gates::Gates;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::{PlannerInput, plan};
 use windlass_plan::workloads::{Scale, Workloads};
 use windlass_render::manifest::Manifest;
@@ -64,43 +64,43 @@ fn measure(bencher: Bencher<'_, '_>, size: Size, policy: &Value) {
     bencher.bench_local(|| turns.next().map(|it| plan(PlannerInput::new(&it.0, &it.1))));
 }
 
-fn after_a_loss(size: usize, policy: &Value) -> (Picture, Gates) {
+fn after_a_loss(size: usize, policy: &Value) -> (ObservedState, Gates) {
     let placement = json!({"metadata": {"name": "web", "uid": "u", "annotations": {"windlass.dev/class": "c"}},
         "spec": {"resourceSelectors": [], "policy": policy}});
     let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "spec": {"replicas": size * 10},
         "metadata": {"name": "web", "namespace": "web", "annotations": {"windlass.dev/divide-replicas": "true"}}});
-    let mut picture = Picture::of(Arc::new(parse(placement)), NOW);
-    picture.manifests = vec![Arc::new(Manifest::of_snapshot(deployment))];
-    picture.clusters = (0..size).map(|number| cluster(number, true)).collect();
-    let mut gates = Gates::read(&picture, &OneClass);
-    let workloads = Workloads::of(&picture.placement, &picture.manifests, &|_| Scale::Absent);
+    let mut observed = ObservedState::of(Arc::new(parse(placement)), NOW);
+    observed.manifests = vec![Arc::new(Manifest::of_snapshot(deployment))];
+    observed.clusters = (0..size).map(|number| cluster(number, true)).collect();
+    let mut gates = Gates::read(&observed, &OneClass);
+    let workloads = Workloads::of(&observed.placement, &observed.manifests, &|_| Scale::Absent);
     gates.workloads = Some(Arc::new(workloads));
-    let first = plan(PlannerInput::new(&picture, &gates)).placement;
-    add_snapshots(&mut picture, &first);
-    picture.bindings = first.bindings.after(&[], NOW);
+    let first = plan(PlannerInput::new(&observed, &gates)).placement;
+    add_snapshots(&mut observed, &first);
+    observed.bindings = first.bindings.after(&[], NOW);
     let content = Content {
-        placement: picture.key(),
+        placement: observed.key(),
         name: first.latest.name.clone(),
         index: first.latest.index,
         hash: first.latest.hash,
         hashes: hashes_of(&[]),
-        manifests: picture.manifests.clone().into(),
+        manifests: observed.manifests.clone().into(),
         selected: Vec::new(),
         problems: Vec::new(),
     };
-    picture
+    observed
         .contents
         .insert(first.latest.name, Some(Arc::new(content)));
-    picture.clusters[size - 1] = cluster(size - 1, false);
+    observed.clusters[size - 1] = cluster(size - 1, false);
     assert_eq!(
-        plan(PlannerInput::new(&picture, &gates))
+        plan(PlannerInput::new(&observed, &gates))
             .gates
             .moves
             .steps
             .len(),
         1
     );
-    (picture, gates)
+    (observed, gates)
 }
 
 fn parse<T: DeserializeOwned>(value: Value) -> T {

@@ -7,16 +7,16 @@
 //! - **Update runs** are planned with their placement (`windlass_rollout::run`). A run's status records a cluster
 //!   before its binding changes, and a binding names the run that changed it last. So a run that resumes knows whether
 //!   its write was lost or was undone by somebody else.
-//! - **Gates** are read with the picture (`planner/gates.rs`): the class, the dependencies and the metric checks. The
-//!   plan holds clusters back, and asks for automatic runs and for one MetricCheck per run, stage and check. It never
-//!   queries Prometheus: another actor measures and writes the MetricCheck's status, which triggers the next plan, as
-//!   an approval does. That actor also writes the status of classes. The watches for classes start with the first
-//!   placement that names one.
+//! - **Gates** are read with the observed state (`planner/gates.rs`): the class, the dependencies and the metric
+//!   checks. The plan holds clusters back, and asks for automatic runs and for one MetricCheck per run, stage and
+//!   check. It never queries Prometheus: another actor measures and writes the MetricCheck's status, which triggers the
+//!   next plan, as an approval does. That actor also writes the status of classes. The watches for classes start with
+//!   the first placement that names one.
 //! - **Moves and replicas** are steps of the same plan. Moves (`planner/moves.rs`) run between the scheduler and the
 //!   rollout, and add or remove copies. Division (`planner/division.rs`) runs last, and gives each cluster a count per
 //!   workload. The fleet's brake is the only state outside the objects; a plan gets it as an input.
-//! - **No work for the rest of the fleet.** Once a placement has its bindings, its picture has only their clusters. The
-//!   hub reads the whole fleet again when the placement, its set of bindings or a cluster changes
+//! - **No work for the rest of the fleet.** Once a placement has its bindings, its observed state has only their
+//!   clusters. The hub reads the whole fleet again when the placement, its set of bindings or a cluster changes
 //!   (`planner/other_clusters.rs`).
 //! - **Apps from files.** `windlass place` packs objects as an Addon's render is packed. The list of their envelopes is
 //!   a selector of the placement, so one write switches to the next version (`selection/listed.rs`).

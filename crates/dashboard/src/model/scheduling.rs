@@ -12,7 +12,7 @@ use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
 use windlass_hub::preview::with_assumed_heartbeats;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::scheduling;
 use windlass_plan::snapshots::policy_index;
 
@@ -23,17 +23,17 @@ pub struct SchedulingTabView {
     pub decisions: Vec<ClusterDecision>,
 }
 
-/// Explains the scheduling. `picture` must contain the clusters, the bindings and the policy snapshots.
-pub fn explain_scheduling(mut picture: Picture, search: &str) -> SchedulingTabView {
-    let latest = picture.policies.iter().max_by_key(|it| policy_index(it));
+/// Explains the scheduling. `observed` must contain the clusters, the bindings and the policy snapshots.
+pub fn explain_scheduling(mut observed: ObservedState, search: &str) -> SchedulingTabView {
+    let latest = observed.policies.iter().max_by_key(|it| policy_index(it));
     let (name, status) = latest
         .map(|policy| (policy.name_any(), policy.status.clone()))
         .unwrap_or_default();
     let status = status.unwrap_or_default();
-    picture.clusters = with_assumed_heartbeats(&picture.clusters, picture.now);
+    observed.clusters = with_assumed_heartbeats(&observed.clusters, observed.now);
     // Use only the rejections of this computation. A cluster is shown as chosen only if the hub has recorded that.
-    let computed = scheduling::select(&picture, &name).unselected;
-    let bindings = picture.bindings.iter().filter(|binding| {
+    let computed = scheduling::select(&observed, &name).unselected;
+    let bindings = observed.bindings.iter().filter(|binding| {
         binding.metadata.deletion_timestamp.is_none()
             && binding.spec.state != BindingState::Unscheduled
     });
@@ -77,8 +77,8 @@ mod tests {
             json!({ "metadata": { "name": "web" }, "spec": { "resourceSelectors": [], "policy": {
             "affinity": { "clusterAffinity": { "requiredDuringSchedulingIgnoredDuringExecution": required } } } } }),
         );
-        let mut picture = Picture::of(placement, "2026-01-01T00:00:00Z".parse().unwrap());
-        picture.clusters = [
+        let mut observed = ObservedState::of(placement, "2026-01-01T00:00:00Z".parse().unwrap());
+        observed.clusters = [
             ("a", "dev"),
             ("b", "dev"),
             ("c", "prod"),
@@ -86,14 +86,14 @@ mod tests {
         ]
         .map(|(name, env)| cluster(name, &json!({ "env": env }), "Joined Healthy"))
         .to_vec();
-        picture.policies = vec![object(json!({
+        observed.policies = vec![object(json!({
             "metadata": { "name": "web-0" }, "spec": { "policyHash": "" },
             "status": { "observedCRPGeneration": 1, "targetClusters": [
                 { "clusterName": "c", "selected": true, "reason": "picked" },
                 { "clusterName": "a", "selected": false, "reason": "recorded" },
             ] },
         }))];
-        let decisions = explain_scheduling(picture, "").decisions;
+        let decisions = explain_scheduling(observed, "").decisions;
         let found: Vec<_> = decisions
             .iter()
             .map(|of| (&*of.cluster_name, of.selected, &*of.reason))

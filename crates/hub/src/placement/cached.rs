@@ -1,4 +1,4 @@
-//! The hub's caches and memory as the source of a placement's picture.
+//! The hub's caches and memory as the source of a placement's observed state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{ApprovalRequest, Binding, Placement, PolicySnapshot, UpdateRun};
 use windlass_plan::binding_status::extensions::BindingExtensions;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::reader::ObservedStateSource;
 use windlass_plan::snapshots::Groups;
 
@@ -24,7 +24,7 @@ pub(super) struct CachedStateSource<'a> {
     key: ObjectKey,
     bindings: Vec<Arc<Binding>>,
     pub(super) extensions: BindingExtensions,
-    /// When the waits in the picture end.
+    /// When the waits in the observed state end.
     pub(super) timers: Vec<Duration>,
 }
 
@@ -69,8 +69,8 @@ impl ObservedStateSource for CachedStateSource<'_> {
         self.actor.world.evictions.of(&self.key)
     }
 
-    fn postpones_evictions(&mut self, picture: &Picture) -> bool {
-        let wait = self.actor.eviction_decision_delay(picture);
+    fn postpones_evictions(&mut self, observed: &ObservedState) -> bool {
+        let wait = self.actor.eviction_decision_delay(observed);
         self.timers.extend(wait);
         wait.is_some()
     }
@@ -79,8 +79,8 @@ impl ObservedStateSource for CachedStateSource<'_> {
         self.actor.world.evictions.budgets.get(&self.key)
     }
 
-    fn clusters(&self, picture: &Picture) -> (Vec<Arc<MemberCluster>>, Self::Extent) {
-        self.actor.read_clusters(picture)
+    fn clusters(&self, observed: &ObservedState) -> (Vec<Arc<MemberCluster>>, Self::Extent) {
+        self.actor.read_clusters(observed)
     }
 
     fn unreadable(&self) -> BTreeSet<String> {

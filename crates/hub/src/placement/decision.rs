@@ -8,8 +8,8 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_cluster::clock;
 use windlass_plan::demand::Selected;
+use windlass_plan::planner::observed_state::Writes;
 use windlass_plan::planner::output::PlacementPlan;
-use windlass_plan::planner::picture::Writes;
 use windlass_plan::planner::policy::decided_generation;
 use windlass_plan::selection::error::SelectError;
 
@@ -20,15 +20,15 @@ use crate::decisions::ReconcileDecision;
 impl Actor {
     /// Publishes the decision of a reconcile. Call this after the bindings are written.
     pub(super) fn publish_decision(&self, state: &PlacementReconcileState, plan: &PlacementPlan) {
-        let picture = &state.picture;
-        let selected = match &picture.unselected {
+        let observed = &state.observed;
+        let selected = match &observed.unselected {
             None => Selected::Known,
             Some(SelectError::Pending(_)) => Selected::Pending,
             Some(SelectError::User(_)) => Selected::Invalid,
             Some(SelectError::Unwritten(_) | SelectError::Api { .. }) => Selected::Failing,
         };
-        let mut later = self.update_candidate_clusters(picture, &state.clusters, plan);
-        if picture.writes != Writes::Expected {
+        let mut later = self.update_candidate_clusters(observed, &state.clusters, plan);
+        if observed.writes != Writes::Expected {
             let clusters = plan.schedule.selected.iter();
             later.extend(clusters.map(|decision| decision.cluster_name.clone()));
         }
@@ -39,12 +39,13 @@ impl Actor {
         let decision = ReconcileDecision {
             selected,
             selection: selection.map(|selected| Arc::clone(&selected.selection)),
-            is_new: decided_generation(&picture.policies) != picture.placement.metadata.generation,
+            is_new: decided_generation(&observed.policies)
+                != observed.placement.metadata.generation,
             later,
             held: plan.bindings.held.clone(),
-            ..failed_decision(&picture.placement)
+            ..failed_decision(&observed.placement)
         };
-        self.world.decisions.publish(&picture.key(), decision);
+        self.world.decisions.publish(&observed.key(), decision);
     }
 
     /// Publishes that the reconcile failed before it could select anything.

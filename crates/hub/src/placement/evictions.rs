@@ -16,8 +16,8 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::planner::evictions;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::PlacementPlan;
-use windlass_plan::planner::picture::Picture;
 use windlass_plan::snapshots::LatestSnapshot;
 use windlass_render::deletion::Cause;
 use windlass_rollout::{EvictionPlan, Outcome, Verdict, is_over};
@@ -39,20 +39,23 @@ impl Actor {
         plan: &mut PlacementPlan,
     ) -> Result<Option<Duration>, ApiError> {
         if evictions::is_final(&plan.evictions) {
-            let picture = &mut state.picture;
-            let budget = self.writer.get::<Budget>(None, &picture.key().name).await?;
-            picture.evictions.budget = budget.map(Arc::new);
-            picture.now = clock::now();
+            let observed = &mut state.observed;
+            let budget = self
+                .writer
+                .get::<Budget>(None, &observed.key().name)
+                .await?;
+            observed.evictions.budget = budget.map(Arc::new);
+            observed.now = clock::now();
             self.refresh_observed_state(state);
-            if let Some(wait) = self.eviction_decision_delay(&state.picture) {
+            if let Some(wait) = self.eviction_decision_delay(&state.observed) {
                 return Ok(Some(wait));
             }
             let gates = self.read_gates(state, None);
-            plan.evictions = evictions::plan(&state.picture, &gates, &plan.latest);
+            plan.evictions = evictions::plan(&state.observed, &gates, &plan.latest);
         }
-        let picture = &state.picture;
-        let open = &picture.evictions.all;
-        self.execute_eviction_plan(&picture.key(), &plan.evictions, open, &picture.bindings)
+        let observed = &state.observed;
+        let open = &observed.evictions.all;
+        self.execute_eviction_plan(&observed.key(), &plan.evictions, open, &observed.bindings)
             .await
     }
 
@@ -61,10 +64,10 @@ impl Actor {
         &self,
         placement: &Arc<Placement>,
     ) -> Result<Option<Duration>, ApiError> {
-        let mut picture = Picture::of(Arc::clone(placement), clock::now());
-        picture.evictions.all = self.open_evictions(&picture.key());
-        let plan = evictions::verdicts(&picture, &LatestSnapshot::default());
-        self.execute_eviction_plan(&picture.key(), &plan, &picture.evictions.all, &[])
+        let mut observed = ObservedState::of(Arc::clone(placement), clock::now());
+        observed.evictions.all = self.open_evictions(&observed.key());
+        let plan = evictions::verdicts(&observed, &LatestSnapshot::default());
+        self.execute_eviction_plan(&observed.key(), &plan, &observed.evictions.all, &[])
             .await
     }
 
@@ -94,8 +97,8 @@ impl Actor {
     }
 
     /// Carries out the decisions about evictions. Returns when to reconcile again even if nothing changes. If one
-    /// eviction is rejected, the others are still carried out. The planner counts its binding as gone, which uses up the
-    /// budget.
+    /// eviction is rejected, the others are still carried out. The planner counts its binding as gone, which uses up
+    /// the budget.
     async fn execute_eviction_plan(
         &self,
         key: &ObjectKey,

@@ -29,7 +29,7 @@ async fn field_without_a_reason_triggers_a_plan_and_reaches_its_input() {
     let placement = Arc::new(Placement::new("web", Default::default()));
     let replicas_in = |state: &super::state::PlacementReconcileState| {
         let gates = actor.read_gates(state, None);
-        let extension = gates.extensions.of(&state.picture.bindings[0]);
+        let extension = gates.extensions.of(&state.observed.bindings[0]);
         extension
             .observed_replicas
             .as_ref()
@@ -52,7 +52,7 @@ async fn field_without_a_reason_triggers_a_plan_and_reaches_its_input() {
     assert_eq!(replicas_in(&state), Some(20), "after a write of the spec");
 
     let awaited = binding(3, 30).map(|it| it.status.unwrap());
-    world.awaited.set(&state.picture.bindings[0], &awaited);
+    world.awaited.set(&state.observed.bindings[0], &awaited);
     actor.refresh_observed_state(&mut state);
     assert_eq!(replicas_in(&state), Some(30), "while the agent is awaited");
     caches.stop();

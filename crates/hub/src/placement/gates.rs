@@ -16,7 +16,7 @@ use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::planner::gates::lag::RolloutLag;
 use windlass_plan::planner::gates::{GatePlan, GateSource, Gates, PreviousPlan};
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::workloads::Workloads;
 
 use super::actor::Actor;
@@ -106,7 +106,7 @@ impl GateSource for CachedGates<'_> {
         self.state.workloads.clone()
     }
 
-    fn brake(&self, _: &Picture) -> Brake {
+    fn brake(&self, _: &ObservedState) -> Brake {
         self.world.queues.failovers.failover_limit()
     }
 
@@ -114,7 +114,7 @@ impl GateSource for CachedGates<'_> {
         self.world.queues.failovers.confirmed_clusters()
     }
 
-    fn open_evictions(&self, _: &Picture) -> Vec<Arc<Eviction>> {
+    fn open_evictions(&self, _: &ObservedState) -> Vec<Arc<Eviction>> {
         self.actor.open_evictions(self.key)
     }
 
@@ -142,8 +142,8 @@ impl Actor {
         state: &PlacementReconcileState,
         class: Option<&ClassLookup>,
     ) -> Gates {
-        let key = &state.picture.key();
-        if dependencies_of(&*state.picture.placement).next().is_some() {
+        let key = &state.observed.key();
+        if dependencies_of(&*state.observed.placement).next().is_some() {
             self.world.queues.dependents.subscribe_to_graph(key);
         }
         let source = CachedGates {
@@ -153,25 +153,25 @@ impl Actor {
             key,
             class,
         };
-        Gates::from_source(&state.picture, &source)
+        Gates::from_source(&state.observed, &source)
     }
 
-    /// Sends the writes of a plan's gates. After a new record, the picture has the written placement.
+    /// Sends the writes of a plan's gates. After a new record, the observed state has the written placement.
     pub(super) async fn write_gates(
         &self,
-        picture: &mut Picture,
+        observed: &mut ObservedState,
         plan: &GatePlan,
     ) -> Result<(), ApiError> {
         let queues = &self.world.queues;
         for dependent in plan
             .lag
             .iter()
-            .flat_map(|lag| queues.dependents.publish_lag(&picture.key(), lag))
+            .flat_map(|lag| queues.dependents.publish_lag(&observed.key(), lag))
         {
             self.world.triggers.on_binding_status_change(dependent);
         }
-        let written = self.send_gate_writes(picture, plan).await;
-        let mut memory = self.memory.entry(picture.key()).or_default();
+        let written = self.send_gate_writes(observed, plan).await;
+        let mut memory = self.memory.entry(observed.key()).or_default();
         memory.due_run.clone_from(&plan.due);
         memory.gate_error = match &written {
             Err(ApiError::Rejected(why)) => Some(why.clone()),
@@ -182,20 +182,20 @@ impl Actor {
 
     async fn send_gate_writes(
         &self,
-        picture: &mut Picture,
+        observed: &mut ObservedState,
         plan: &GatePlan,
     ) -> Result<(), ApiError> {
-        let (key, client) = (picture.key(), self.writer.client());
+        let (key, client) = (observed.key(), self.writer.client());
         let record = plan.record.clone().map(|record| (AUTO_RUN_RECORD, record));
         if record.is_some() || !plan.annotations.is_empty() {
-            let mut changed = Placement::clone(&picture.placement);
+            let mut changed = Placement::clone(&observed.placement);
             let all = plan.annotations.iter().cloned().chain(record);
             changed
                 .annotations_mut()
                 .extend(all.map(|(key, value)| (key.to_owned(), value)));
             let live = self.writer.replace(&changed).await?;
             self.world.placements.observe(live.clone());
-            picture.placement = Arc::new(live);
+            observed.placement = Arc::new(live);
         }
         if let Some(run) = &plan.run {
             let live = match self.writer.create(run).await {

@@ -80,7 +80,7 @@ async fn status_is_not_computed_while_its_write_is_delayed() {
         let waits = |timer: &Duration| *timer > Duration::from_secs(3);
         assert!(state.timers.iter().any(waits));
         assert!(actor.plan(&mut state).await.status.is_none());
-        state.picture.unselected = Some(SelectError::User("down".to_owned()));
+        state.observed.unselected = Some(SelectError::User("down".to_owned()));
         assert!(actor.plan(&mut state).await.status.is_none());
     }
     assert_eq!(rolled_up(&registry), before);

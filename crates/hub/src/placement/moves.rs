@@ -10,12 +10,12 @@ use windlass_api::moves::{MoveCondition, REBALANCE};
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_plan::move_plan::MovePlan;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 
 use super::actor::Actor;
 
 impl Actor {
-    /// Subscribes a placement that can move to what its moves depend on. Call this before reading its picture.
+    /// Subscribes a placement that can move to what its moves depend on. Call this before reading its observed state.
     pub(super) fn subscribe_to_fleet(&self, placement: &Placement) {
         let class = class_of(placement).and_then(|name| self.world.classes.last_valid_class(name));
         let key = ObjectKey::of(placement);
@@ -39,35 +39,35 @@ impl Actor {
     /// Reports the steps whose bindings were written, and asks for what the plan waits for.
     pub(super) fn handle_move_plan(
         &self,
-        picture: &Picture,
+        observed: &ObservedState,
         plan: &MovePlan,
         failed: &BTreeSet<String>,
     ) {
         for step in plan.steps.iter().filter(|it| !failed.contains(&it.binding)) {
             self.world
                 .observer
-                .report_move_step(&picture.placement, step);
-            self.notifier.notify_move_step(&picture.placement, step);
+                .report_move_step(&observed.placement, step);
+            self.notifier.notify_move_step(&observed.placement, step);
         }
         for cluster in &plan.unhealthy {
             self.members.request_failover(cluster);
         }
         for cluster in &plan.awaits_contact {
-            let seen = picture.heartbeats.get(cluster).copied();
-            self.members.wake_on_contact(&picture.key(), cluster, seen);
+            let seen = observed.heartbeats.get(cluster).copied();
+            self.members.wake_on_contact(&observed.key(), cluster, seen);
         }
     }
 
     /// Removes the request for a rebalance. The write conflicts if a user has changed the request since the plan.
     pub(super) async fn clear_rebalance_request(
         &self,
-        picture: &mut Picture,
+        observed: &mut ObservedState,
     ) -> Result<(), ApiError> {
-        let mut changed = Placement::clone(&picture.placement);
+        let mut changed = Placement::clone(&observed.placement);
         if changed.annotations_mut().remove(REBALANCE).is_some() {
             let live = self.writer.replace(&changed).await?;
             self.world.placements.observe(live.clone());
-            picture.placement = Arc::new(live);
+            observed.placement = Arc::new(live);
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::Namespace;
 use windlass_api::ObjectKey;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::protection::is_protected;
 use windlass_plan::removal::wants_abandon;
 use windlass_plan::selection::outcome::Selection;
@@ -27,12 +27,12 @@ impl Actor {
     /// The hub's API server did not return the content of the earlier snapshot.
     pub(super) async fn resolve_overrides(
         &self,
-        picture: &Picture,
+        observed: &ObservedState,
         selection: Option<&Selection>,
         earlier: Option<&str>,
     ) -> Result<Resolved, ApiError> {
         let overrides = &self.world.overrides;
-        let placement = &picture.key();
+        let placement = &observed.key();
         let content = match earlier {
             Some(name) => {
                 let key = ObjectKey::namespaced(&placement.namespace, name);
@@ -49,7 +49,7 @@ impl Actor {
             (None, None) => (&[][..], String::new()),
         };
         let placed = || windlass_render::placed(manifests.iter().map(|manifest| &manifest.object));
-        if selection.is_some() && picture.groups.newest().is_none() {
+        if selection.is_some() && observed.groups.newest().is_none() {
             let namespaces = placed().iter().filter_map(|id| id.namespace).collect();
             overrides.catch_up(&self.writer, namespaces).await?;
         }
@@ -59,21 +59,21 @@ impl Actor {
             Vec::new()
         };
         let mut resolved =
-            overrides.resolve(placement, &objects, &picture.bindings, &picture.clusters);
-        self.resolve_deleted_overrides(picture, &mut resolved)
+            overrides.resolve(placement, &objects, &observed.bindings, &observed.clusters);
+        self.resolve_deleted_overrides(observed, &mut resolved)
             .await?;
         let selected = selection.map_or(&[][..], |it| &it.manifests);
-        Ok(resolved.with_variants(placement, &picture.groups, selected, &picture.clusters))
+        Ok(resolved.with_variants(placement, &observed.groups, selected, &observed.clusters))
     }
 
     /// Decides about deleted overrides that bindings still name. `windlass_plan::overrides::resolved` has the table.
     async fn resolve_deleted_overrides(
         &self,
-        picture: &Picture,
+        observed: &ObservedState,
         resolved: &mut Resolved,
     ) -> Result<(), ApiError> {
-        let (key, bindings) = (picture.key(), &picture.bindings);
-        let is_protected = is_protected(&picture.placement);
+        let (key, bindings) = (observed.key(), &observed.bindings);
+        let is_protected = is_protected(&observed.placement);
         let deleted = self
             .world
             .overrides
@@ -88,8 +88,8 @@ impl Actor {
             known.clone()
         };
         let has_new = known.states.len() < deleted.len();
-        let is_guarded = is_protected || wants_abandon(picture.strategy());
-        if has_new && !is_guarded && self.was_edited(&picture.placement).await? {
+        let is_guarded = is_protected || wants_abandon(observed.strategy());
+        if has_new && !is_guarded && self.was_edited(&observed.placement).await? {
             deleted.keys().for_each(|it| resolved.defer(it, bindings));
             return Ok(());
         }

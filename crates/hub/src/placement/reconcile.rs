@@ -1,6 +1,7 @@
-//! One reconcile of a placement: reads the picture, decides everything in one plan, and carries that out in its order.
+//! One reconcile of a placement: reads the observed state, decides everything in one plan, and carries that out in its
+//! order.
 //!
-//! If a write fails, the hub adds the failure to the picture and plans again:
+//! If a write fails, the hub adds the failure to the observed state and plans again:
 //!
 //! | what can't be written | what happens |
 //! |---|---|
@@ -22,14 +23,14 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self};
 use windlass_plan::planner::bindings;
+use windlass_plan::planner::observed_state::{ObservedState, Writes};
 use windlass_plan::planner::output::{PlacementPlan, RunStep, sooner};
-use windlass_plan::planner::picture::{Picture, Writes};
 use windlass_plan::planner::{readiness_after_writes, summary_after};
 use windlass_rollout::run::is_initialized;
 
 use super::actor::{Actor, REFUSED_RETRY, duration_until};
 use super::debounce::Debounce;
-use super::picture::permanent_error;
+use super::observed_state::permanent_error;
 use super::state::PlacementReconcileState;
 use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::api_in;
@@ -150,7 +151,7 @@ impl Actor {
                 return plan;
             }
             self.refresh_observed_state(state);
-            self.refresh_runs(&mut state.picture);
+            self.refresh_runs(&mut state.observed);
             let Err(failed) = written else { continue };
             match failed {
                 FailedWrite::Snapshot(why) => {
@@ -161,7 +162,7 @@ impl Actor {
                 FailedWrite::Decision(error) => self.abort_decision(state, error).await,
                 FailedWrite::Run(name, error) => {
                     state.record_failure("an update run could not continue", error);
-                    let runs = state.picture.runs.iter_mut();
+                    let runs = state.observed.runs.iter_mut();
                     for open in runs.filter(|open| open.run.name_any() == name) {
                         open.is_stuck = true;
                     }
@@ -175,10 +176,10 @@ impl Actor {
         state: &mut PlacementReconcileState,
         plan: &PlacementPlan,
     ) -> Result<(), FailedWrite> {
-        let key = state.picture.key();
-        if state.picture.unselected.is_none() {
+        let key = state.observed.key();
+        if state.observed.unselected.is_none() {
             // A rejected snapshot is not sent again.
-            if state.picture.refused.is_none() || !state.picture.snapshot_waits {
+            if state.observed.refused.is_none() || !state.observed.snapshot_waits {
                 self.store_resource_snapshots(&key, state, plan).await?;
             }
             let policy = self.write_policy(&key, &plan.policy).await;
@@ -193,8 +194,8 @@ impl Actor {
         }
         for step in &plan.runs.steps {
             let name = step.run.name_any();
-            if let Err(error) = self.write_run(&state.picture, step).await {
-                self.refresh_runs(&mut state.picture);
+            if let Err(error) = self.write_run(&state.observed, step).await {
+                self.refresh_runs(&mut state.observed);
                 self.report_successor_blocked(state, step, &error).await;
                 return Err(FailedWrite::Run(name, error));
             }
@@ -221,7 +222,7 @@ impl Actor {
         }
         match self.escalate_write_failure(key, written).await {
             // The policy applies even if the content is too large to be stored.
-            Err(ApiError::Rejected(why)) if state.picture.groups.newest().is_some() => {
+            Err(ApiError::Rejected(why)) if state.observed.groups.newest().is_some() => {
                 Err(FailedWrite::Snapshot(why))
             }
             written => written.map_err(FailedWrite::Decision),
@@ -234,15 +235,15 @@ impl Actor {
         state: &mut PlacementReconcileState,
         why: String,
     ) -> Result<(), ApiError> {
-        let picture = &mut state.picture;
-        let key = picture.key();
-        let latest = picture.groups.newest().unwrap_or_default();
+        let observed = &mut state.observed;
+        let key = observed.key();
+        let latest = observed.groups.newest().unwrap_or_default();
         let selected = state.selected.as_ref();
         let selection = selected.map(|selected| &*selected.selection);
-        let overrides = self.resolve_overrides(picture, selection, Some(&latest.name));
-        picture.overrides = overrides.await?;
-        picture.snapshot_waits = true;
-        picture.refused = self.update_refusal_reason(&key, Some(why), true);
+        let overrides = self.resolve_overrides(observed, selection, Some(&latest.name));
+        observed.overrides = overrides.await?;
+        observed.snapshot_waits = true;
+        observed.refused = self.update_refusal_reason(&key, Some(why), true);
         state.timers.push(self.retry_after_refusal(&key));
         Ok(())
     }
@@ -253,37 +254,37 @@ impl Actor {
         mut state: PlacementReconcileState,
         mut plan: PlacementPlan,
     ) -> Result<Next, ApiError> {
-        let key = state.picture.key();
+        let key = state.observed.key();
         if plan.runs.continues {
             self.world.triggers.run_continues(&key);
         }
         // If one binding is rejected, the others are still written.
         let (failed, written) = self.write_bindings(&plan.bindings).await;
-        self.handle_move_plan(&state.picture, &state.gated.moves, &failed);
+        self.handle_move_plan(&state.observed, &state.gated.moves, &failed);
         let written = self.escalate_write_failure(&key, written).await;
-        if let Err(error) = self.write_gates(&mut state.picture, &state.gated).await {
+        if let Err(error) = self.write_gates(&mut state.observed, &state.gated).await {
             state.record_failure("can't write an automatic run or a metric check", error);
         }
         if written.is_ok()
             && state.gated.moves.ends_rebalance
-            && let Err(error) = self.clear_rebalance_request(&mut state.picture).await
+            && let Err(error) = self.clear_rebalance_request(&mut state.observed).await
         {
             state.record_failure("can't remove the request for a rebalance", error);
         }
         if let Err(error) = written {
             self.refresh_observed_state(&mut state);
-            self.refresh_runs(&mut state.picture);
-            state.picture.writes = match &error {
+            self.refresh_runs(&mut state.observed);
+            state.observed.writes = match &error {
                 ApiError::Rejected(why) => Writes::Rejected(why.clone()),
                 _ => Writes::Failed,
             };
             state.record_failure("some bindings could not be written", error);
             plan = self.plan(&mut state).await;
         }
-        self.update_confirmation_wait(&state.picture, &plan.bindings.held);
+        self.update_confirmation_wait(&state.observed, &plan.bindings.held);
         self.publish_decision(&state, &plan);
-        self.free_contents(&state.picture, &plan);
-        let is_decided = state.picture.unselected.is_none();
+        self.free_contents(&state.observed, &plan);
+        let is_decided = state.observed.unselected.is_none();
         let reported = self.report_status(&mut state, &plan).await;
         if reported.is_ok() {
             self.record_status_telemetry(&state, &plan);
@@ -297,7 +298,7 @@ impl Actor {
         let wake_at = sooner(plan.wake_at(), state.gated.wake_at);
         state
             .timers
-            .extend(wake_at.map(|at| duration_until(at, state.picture.now)));
+            .extend(wake_at.map(|at| duration_until(at, state.observed.now)));
         // A snapshot that is delayed by the debounce has not been written yet.
         if is_decided && state.failure.is_none() && self.snapshot_debounce_delay(&key).is_none() {
             self.reset_write_failures(&key);
@@ -306,15 +307,15 @@ impl Actor {
     }
 
     /// Frees the content of snapshots that neither a cluster nor the next plan needs.
-    fn free_contents(&self, picture: &Picture, plan: &PlacementPlan) {
-        // The picture does not show which snapshots the written bindings name.
+    fn free_contents(&self, observed: &ObservedState, plan: &PlacementPlan) {
+        // The observed state does not show which snapshots the written bindings name.
         if !plan.bindings.is_empty() {
             return;
         }
-        self.contents.retain_used(&picture.key(), |name| {
-            let mut bindings = picture.bindings.iter();
+        self.contents.retain_used(&observed.key(), |name| {
+            let mut bindings = observed.bindings.iter();
             name == plan.latest.name
-                || picture.contents.contains_key(name)
+                || observed.contents.contains_key(name)
                 || bindings.any(|it| it.spec.resource_snapshot_name == name)
         });
     }
@@ -322,10 +323,10 @@ impl Actor {
     /// Records a written status in traces, metrics and events.
     fn record_status_telemetry(&self, state: &PlacementReconcileState, plan: &PlacementPlan) {
         let Some(status) = &plan.status else { return };
-        let (observer, picture) = (&self.world.observer, &state.picture);
-        let result = || readiness_after_writes(picture, plan, &state.gated);
-        observer.traces.end_if_finished(&picture.key(), result);
-        let (placement, summary) = (&picture.placement, summary_after(picture, plan));
+        let (observer, observed) = (&self.world.observer, &state.observed);
+        let result = || readiness_after_writes(observed, plan, &state.gated);
+        observer.traces.end_if_finished(&observed.key(), result);
+        let (placement, summary) = (&observed.placement, summary_after(observed, plan));
         if observer.report_rollout_blockers(placement, status, &summary) {
             self.notifier
                 .notify_rollout_blocked(placement, &summary.to_string());
@@ -337,7 +338,7 @@ impl Actor {
         match &state.failure {
             Some(error) => Next::Backoff(error.retry_after()),
             // The status still has to report why nothing changes.
-            None if state.is_rejected && !state.picture.status_waits => {
+            None if state.is_rejected && !state.observed.status_waits => {
                 Next::Backoff(Some(self.retry_after_refusal(key)))
             }
             None => Next::Event.sooner(timer),
@@ -355,18 +356,18 @@ impl Actor {
             return Ok(None);
         };
         let status = Extended::new(status, state.gated.status_extension.clone());
-        let placement = Arc::clone(&state.picture.placement);
+        let placement = Arc::clone(&state.observed.placement);
         let written = match state.content_error.take() {
             // A status that reports why nothing is decided is written even without the content.
-            Some(error) if state.picture.unselected.is_none() => Err(error),
+            Some(error) if state.observed.unselected.is_none() => Err(error),
             _ => self.write_status(&placement, status).await,
         };
         let why = match written {
-            Err(ApiError::Rejected(why)) if state.picture.unselected.is_none() => why,
+            Err(ApiError::Rejected(why)) if state.observed.unselected.is_none() => why,
             other => return other,
         };
         self.refresh_observed_state(state);
-        self.refresh_runs(&mut state.picture);
+        self.refresh_runs(&mut state.observed);
         self.keep_last_decision(state, permanent_error(why)).await;
         let again = match self.plan(state).await.status {
             Some(status) => {

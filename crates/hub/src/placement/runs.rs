@@ -14,8 +14,8 @@ use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::planner::history::overrides_for;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{RunStep, sooner};
-use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::runs::{ended, grace, named_index, request, with_labels};
 use windlass_rollout::run::{available_since, is_initialized, may_be_compressed};
 use windlass_status::conditions::NewCondition;
@@ -30,9 +30,9 @@ use crate::queues::CheckQueueKey;
 impl Actor {
     /// Reads the inputs of new update runs. If a read fails, that run takes no step, and the others continue.
     pub(super) async fn read_new_runs(&self, state: &mut PlacementReconcileState) {
-        let mut runs = std::mem::take(&mut state.picture.runs);
+        let mut runs = std::mem::take(&mut state.observed.runs);
         for open in runs.iter_mut().filter(|open| !is_initialized(&open.run)) {
-            match self.read_run_inputs(&state.picture, &open.run).await {
+            match self.read_run_inputs(&state.observed, &open.run).await {
                 Ok(read) => (open.strategy, open.overrides) = read,
                 Err(error) => {
                     open.is_stuck = true;
@@ -40,26 +40,26 @@ impl Actor {
                 }
             }
         }
-        state.picture.runs = runs;
+        state.observed.runs = runs;
     }
 
     /// Reads the strategy of a new run, and the effect of overrides on the snapshot that it names.
     async fn read_run_inputs(
         &self,
-        picture: &Picture,
+        observed: &ObservedState,
         run: &UpdateRun,
     ) -> Result<(Option<UpdateStrategy>, Option<Resolved>), ApiError> {
-        let strategy = fetch_strategy(self.writer.client(), &picture.placement, run).await?;
+        let strategy = fetch_strategy(self.writer.client(), &observed.placement, run).await?;
         let index = named_index(run).and_then(|index| index.parse().ok());
-        let index = index.filter(|index| picture.groups.complete().contains(index));
+        let index = index.filter(|index| observed.groups.complete().contains(index));
         let overrides = match index {
             Some(index) => {
-                let name = master_snapshot(&picture.key().name, index);
-                let current = self.resolve_overrides(picture, None, Some(&name)).await?;
-                let runs = self.world.runs.of(&picture.key());
+                let name = master_snapshot(&observed.key().name, index);
+                let current = self.resolve_overrides(observed, None, Some(&name)).await?;
+                let runs = self.world.runs.of(&observed.key());
                 let runs = runs.iter().map(|run| &**run).collect();
                 let find = |key: &ObjectKey| self.world.overrides.version(key);
-                Some(overrides_for(picture, (run, runs), current, &find))
+                Some(overrides_for(observed, (run, runs), current, &find))
             }
             None => None,
         };
@@ -67,9 +67,9 @@ impl Actor {
     }
 
     /// Updates the runs with what this reconcile has written.
-    pub(super) fn refresh_runs(&self, picture: &mut Picture) {
-        let now = self.world.runs.open(&picture.key());
-        picture.runs.retain_mut(|open| {
+    pub(super) fn refresh_runs(&self, observed: &mut ObservedState) {
+        let now = self.world.runs.open(&observed.key());
+        observed.runs.retain_mut(|open| {
             let is_it = |run: &&Arc<UpdateRun>| run.metadata.uid == open.run.metadata.uid;
             let Some(run) = now.iter().find(is_it) else {
                 return false;
@@ -81,15 +81,15 @@ impl Actor {
     }
 
     /// Writes everything that must be written before bindings change, in order. It uses the approval requests in the
-    /// picture, so accepting one fails if somebody has withdrawn the approval since.
+    /// observed state, so accepting one fails if somebody has withdrawn the approval since.
     pub(super) async fn write_run(
         &self,
-        picture: &Picture,
+        observed: &ObservedState,
         step: &RunStep,
     ) -> Result<(), ApiError> {
         let RunStep { run, plan, .. } = step;
-        self.check_crd_can_store_run(picture, step).await?;
-        let open = picture
+        self.check_crd_can_store_run(observed, step).await?;
+        let open = observed
             .runs
             .iter()
             .find(|open| open.run.metadata.uid == run.metadata.uid);
@@ -132,7 +132,7 @@ impl Actor {
             let live = self.writer.replace_status(&accepted).await?;
             self.world.runs.observe_request(live);
         }
-        let Some(labelled) = with_labels(picture, step) else {
+        let Some(labelled) = with_labels(observed, step) else {
             return self.put_run_status(run, plan.status.clone()).await;
         };
         let live = self.writer.replace(&labelled).await?;
@@ -144,11 +144,11 @@ impl Actor {
     /// record its later steps, so it must not start.
     async fn check_crd_can_store_run(
         &self,
-        picture: &Picture,
+        observed: &ObservedState,
         step: &RunStep,
     ) -> Result<(), ApiError> {
         let run = &*step.run;
-        let specs = picture.bindings.iter().map(|binding| &binding.spec);
+        let specs = observed.bindings.iter().map(|binding| &binding.spec);
         let has = || {
             specs
                 .map(|spec| (&*spec.target_cluster, spec))
@@ -167,7 +167,7 @@ impl Actor {
             Err(error) => return Err(error),
         };
         let why = format!("This run has many clusters, and {error}");
-        let status = windlass_rollout::run::wait(run, &why, picture.now);
+        let status = windlass_rollout::run::wait(run, &why, observed.now);
         self.put_run_status(run, status).await?;
         Err(ApiError::Rejected(why))
     }
@@ -245,7 +245,7 @@ impl Actor {
         step: &RunStep,
         error: &ApiError,
     ) {
-        let successor = state.picture.runs.iter().find(|open| {
+        let successor = state.observed.runs.iter().find(|open| {
             let name = open.run.metadata.name.as_ref();
             name.is_some() && name == step.taken_over_by.as_ref()
         });
@@ -255,7 +255,7 @@ impl Actor {
             step.run.name_any(),
             error.message()
         );
-        let status = windlass_rollout::run::hold(&successor.run, &why, state.picture.now);
+        let status = windlass_rollout::run::hold(&successor.run, &why, state.observed.now);
         if let Err(error) = self.put_run_status(&successor.run, status).await {
             tracing::warn!(
                 error = error.message(),

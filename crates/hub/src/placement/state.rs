@@ -7,7 +7,7 @@ use windlass_cluster::ApiError;
 use windlass_gates::{Class, Problem};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::planner::gates::GatePlan;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::protection::Protected;
 use windlass_plan::workloads::Workloads;
 use windlass_render::manifest::ManifestId;
@@ -17,10 +17,10 @@ use super::clusters::ClusterReadScope;
 /// A placement's class, or why it can't be used.
 pub(super) type ClassLookup = Result<Arc<Class>, Problem>;
 
-/// The picture of a reconcile, and when the next one is due.
+/// The observed state of a reconcile, and when the next one is due.
 pub(super) struct PlacementReconcileState {
-    pub(super) picture: Picture,
-    /// Those of the picture's bindings.
+    pub(super) observed: ObservedState,
+    /// Those of the observed state's bindings.
     pub(super) extensions: BindingExtensions,
     pub(super) clusters: ClusterReadScope,
     /// The selected objects, including those that protection adds; `None` if the selection is unknown.

@@ -9,7 +9,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::scoped::Binding;
 use windlass_cluster::clock;
 use windlass_plan::cluster::is_push;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::record::{REPLACES, REPLICAS};
 use windlass_plan::selection::error::SelectError;
 
@@ -31,48 +31,52 @@ impl Actor {
     }
 
     /// Lets the answers of clusters wake the placement only while a rollout, an eviction or a move may wait for them.
-    pub(super) fn update_confirmation_wait(&self, picture: &Picture, held: &BTreeSet<String>) {
-        if !picture.unanswered.is_empty() && self.needs_confirmations(picture, held) {
-            self.subscribe_to_confirmations(picture);
+    pub(super) fn update_confirmation_wait(
+        &self,
+        observed: &ObservedState,
+        held: &BTreeSet<String>,
+    ) {
+        if !observed.unanswered.is_empty() && self.needs_confirmations(observed, held) {
+            self.subscribe_to_confirmations(observed);
         } else {
-            self.world.confirmed.stop_waiting(&picture.key());
+            self.world.confirmed.stop_waiting(&observed.key());
         }
     }
 
-    fn subscribe_to_confirmations(&self, picture: &Picture) {
-        self.world.confirmed.start_waiting(&picture.key());
-        // An answer since the picture was read has woken nobody.
-        if self.unconfirmed_clusters(&picture.bindings) != picture.unanswered {
-            self.world.triggers.answered(picture.key());
+    fn subscribe_to_confirmations(&self, observed: &ObservedState) {
+        self.world.confirmed.start_waiting(&observed.key());
+        // An answer since the observed state was read has woken nobody.
+        if self.unconfirmed_clusters(&observed.bindings) != observed.unanswered {
+            self.world.triggers.answered(observed.key());
         }
     }
 
-    fn needs_confirmations(&self, picture: &Picture, held: &BTreeSet<String>) -> bool {
+    fn needs_confirmations(&self, observed: &ObservedState, held: &BTreeSet<String>) -> bool {
         let is_unscheduled =
             |binding: &Arc<Binding>| binding.spec.state == BindingState::Unscheduled;
         let may_move =
             |binding: &Arc<Binding>| REPLICAS.is_set(binding) || REPLACES.is_set(binding);
-        let mut active = picture.active_bindings();
+        let mut active = observed.active_bindings();
         !held.is_empty()
             || active.any(|binding| is_unscheduled(binding) || may_move(binding))
-            || !picture.runs.is_empty()
-            || !self.open_evictions(&picture.key()).is_empty()
+            || !observed.runs.is_empty()
+            || !self.open_evictions(&observed.key()).is_empty()
             // A plan without a selection does not say what it holds back. A pending one triggers another plan.
-            || !matches!(picture.unselected, None | Some(SelectError::Pending(_)))
+            || !matches!(observed.unselected, None | Some(SelectError::Pending(_)))
     }
 
     /// How long the decision about evictions is postponed. A rejected eviction is final, so clusters get time to
     /// answer first.
-    pub(super) fn eviction_decision_delay(&self, picture: &Picture) -> Option<Duration> {
+    pub(super) fn eviction_decision_delay(&self, observed: &ObservedState) -> Option<Duration> {
         let now = clock::monotonic();
-        let mut memory = self.memory.entry(picture.key()).or_default();
-        if picture.unanswered.is_empty() {
+        let mut memory = self.memory.entry(observed.key()).or_default();
+        if observed.unanswered.is_empty() {
             memory.unanswered_since = None;
             return None;
         }
         let since = *memory.unanswered_since.get_or_insert(now);
         drop(memory);
-        self.subscribe_to_confirmations(picture);
+        self.subscribe_to_confirmations(observed);
         let left = EVICTIONS_WAIT.saturating_sub(now.saturating_duration_since(since));
         (!left.is_zero()).then_some(left)
     }

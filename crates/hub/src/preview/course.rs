@@ -3,8 +3,8 @@
 use windlass_api::Condition;
 use windlass_plan::planner::forecast::{self, Forecast};
 use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::PlacementPlan;
-use windlass_plan::planner::picture::Picture;
 use windlass_scheduler::Schedule;
 
 use super::HubState;
@@ -33,13 +33,13 @@ impl ChangeForecast {
         let moves = Moves {
             replicas: moves::replica_changes(
                 &live.picture.bindings,
-                &ended.picture.bindings,
-                &ended.picture.unreachable,
+                &ended.observed.bindings,
+                &ended.observed.unreachable,
             ),
             moves: ended.moves,
         };
         let next = forecast::settle(live.picture.clone(), source);
-        let end = forecast::settle(state_without_runs(ended.picture), source);
+        let end = forecast::settle(state_without_runs(ended.observed), source);
         // A run starts from the present state. A rolling update continues until a gate stops it.
         let decisive = if live.picture.is_external() {
             &next
@@ -50,8 +50,8 @@ impl ChangeForecast {
             rollout: ended.rollout,
             moves,
             end: forecast::can_move(&live.picture, &gates).then(|| {
-                let (picture, plan) = (end.picture(), end.plan());
-                let bindings = plan.bindings.after(&picture.bindings, picture.now);
+                let (observed, plan) = (end.picture(), end.plan());
+                let bindings = plan.bindings.after(&observed.bindings, observed.now);
                 (
                     plan.schedule.clone(),
                     division::current_replica_counts(&bindings),
@@ -64,9 +64,9 @@ impl ChangeForecast {
     }
 }
 
-fn state_without_runs(mut picture: Picture) -> Picture {
-    picture.runs.clear();
-    picture
+fn state_without_runs(mut observed: ObservedState) -> ObservedState {
+    observed.runs.clear();
+    observed
 }
 
 fn planned_conditions(plan: &PlacementPlan) -> Vec<Condition> {

@@ -30,18 +30,18 @@ pub(super) async fn read_divided_workloads(
     if !any_asks(&selection.manifests) {
         return Ok(Some(Arc::default()));
     }
-    let (discovery, picture) = (Discovery::new(client.clone()), &mut live.picture);
+    let (discovery, observed) = (Discovery::new(client.clone()), &mut live.picture);
     let resources = Resources::new(client.clone(), discovery, Arc::new(|_| {}));
-    let latest = picture.groups.latest().map(|(_, group)| group);
+    let latest = observed.groups.latest().map(|(_, group)| group);
     let found = Arc::new(selection.clone());
     let divided = resources
-        .split_divided_workloads(picture, latest, found, which)
+        .split_divided_workloads(observed, latest, found, which)
         .await?;
-    let key = picture.key();
+    let key = observed.key();
     selection.hash = resources.hash_in(&key, latest, &divided.selection).await?;
     selection.manifests.clone_from(&divided.selection.manifests);
-    picture.hash = selection.hash;
-    picture.manifests.clone_from(&selection.manifests);
+    observed.hash = selection.hash;
+    observed.manifests.clone_from(&selection.manifests);
     Ok(Some(divided.workloads))
 }
 

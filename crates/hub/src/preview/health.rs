@@ -10,7 +10,7 @@ use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::FAILOVER_ALLOWED;
 use windlass_api::registry::{condition_types, reasons};
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::scheduling::ineligible;
 use windlass_status::conditions::is_true;
 
@@ -46,20 +46,20 @@ pub(super) fn mark_unhealthy(
 }
 
 /// Lets no unhealthy cluster answer. The last report of a silent agent says that its cluster is healthy.
-pub(super) fn mark_unhealthy_unreachable(picture: &mut Picture) {
-    let unhealthy = unreachable(&picture.clusters).into_keys();
-    picture.unreachable.extend(unhealthy.map(str::to_owned));
+pub(super) fn mark_unhealthy_unreachable(observed: &mut ObservedState) {
+    let unhealthy = unreachable(&observed.clusters).into_keys();
+    observed.unreachable.extend(unhealthy.map(str::to_owned));
 }
 
 /// Allows failovers from these clusters, without a wait for their turn. Returns whether that changes anything.
-pub(super) fn allow_failovers(picture: &mut Picture, names: &BTreeSet<String>) -> bool {
+pub(super) fn allow_failovers(observed: &mut ObservedState, names: &BTreeSet<String>) -> bool {
     let mut has_changed = false;
-    for cluster in picture.clusters.iter_mut().filter(|_| !names.is_empty()) {
+    for cluster in observed.clusters.iter_mut().filter(|_| !names.is_empty()) {
         if names.contains(&cluster.name_any()) && !is_true(conditions_of(cluster), FAILOVER_ALLOWED)
         {
             let status = Arc::make_mut(cluster).status.get_or_insert_default();
             let list = status.conditions.get_or_insert_default();
-            condition_setter(list, None, picture.now)(
+            condition_setter(list, None, observed.now)(
                 FAILOVER_ALLOWED,
                 Status::True,
                 reasons::ASSUMED,
@@ -72,10 +72,10 @@ pub(super) fn allow_failovers(picture: &mut Picture, names: &BTreeSet<String>) -
 }
 
 /// Lets time pass. The clusters that can get placements now keep sending heartbeats.
-pub(super) fn advance_time_to(picture: &mut Picture, at: Timestamp) {
-    let silent = ineligible(picture);
-    let names = picture.clusters.iter().map(|cluster| cluster.name_any());
-    let alive = names.filter(|name| !silent.contains(name) && !picture.unreachable.contains(name));
-    picture.heartbeats.extend(alive.map(|name| (name, at)));
-    picture.now = at;
+pub(super) fn advance_time_to(observed: &mut ObservedState, at: Timestamp) {
+    let silent = ineligible(observed);
+    let names = observed.clusters.iter().map(|cluster| cluster.name_any());
+    let alive = names.filter(|name| !silent.contains(name) && !observed.unreachable.contains(name));
+    observed.heartbeats.extend(alive.map(|name| (name, at)));
+    observed.now = at;
 }

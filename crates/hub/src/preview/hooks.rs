@@ -39,31 +39,36 @@ pub fn preview_hooks(live: &HubState) -> Vec<HookGroup> {
     let Ok(selection) = &live.selection else {
         return Vec::new();
     };
-    let (picture, goal) = (&live.picture, DesiredPlacement::of(&live.picture));
-    if EffectiveApply::of(picture.strategy().and_then(|it| it.apply_strategy.as_ref()))
-        .reports_diff()
+    let (observed, goal) = (&live.picture, DesiredPlacement::of(&live.picture));
+    if EffectiveApply::of(
+        observed
+            .strategy()
+            .and_then(|it| it.apply_strategy.as_ref()),
+    )
+    .reports_diff()
     {
         return Vec::new();
     }
     let content = variants::snapshot_content(live, &goal.latest, selection);
-    let is_deleted = picture.placement.metadata.deletion_timestamp.is_some();
+    let is_deleted = observed.placement.metadata.deletion_timestamp.is_some();
     let wanted = goal.schedule.selected.iter().filter(|_| !is_deleted);
     let wanted = BTreeSet::from_iter(wanted.map(|it| it.cluster_name.as_str()));
-    let bound = selected(&picture.bindings).filter(|it| !it.spec.resource_snapshot_name.is_empty());
+    let bound =
+        selected(&observed.bindings).filter(|it| !it.spec.resource_snapshot_name.is_empty());
     let bound: BTreeMap<&str, &Binding> = bound
         .map(|it| (&*it.spec.target_cluster, &**it))
         .collect_map();
-    let protection = picture
+    let protection = observed
         .placement
         .metadata
         .annotations
         .as_ref()
         .and_then(|it| it.get(DELETION_PROTECTION));
     let is_protected = protection.is_some_and(|it| it != "false");
-    let runs_delete_hooks = !skips_delete_hooks(&picture.placement)
-        && !(is_deleted && (wants_abandon(picture.strategy()) || is_protected));
+    let runs_delete_hooks = !skips_delete_hooks(&observed.placement)
+        && !(is_deleted && (wants_abandon(observed.strategy()) || is_protected));
     let is_behind = |binding: &Binding| {
-        let (spec, overrides) = (&binding.spec, &picture.overrides);
+        let (spec, overrides) = (&binding.spec, &observed.overrides);
         spec.resource_snapshot_name != goal.latest.name
             || Lists::of(spec) != overrides.lists(spec)
             || overrides.has_relevant_label_change(binding)

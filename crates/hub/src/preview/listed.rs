@@ -1,4 +1,4 @@
-//! Lists from the API server as the source of a placement's picture.
+//! Lists from the API server as the source of a placement's observed state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::reader::{ObservedStateSource, unfinished_runs};
 use windlass_plan::record::{EVICTED, EVICTING, REPLICAS};
 use windlass_plan::snapshots::{Groups, meta_of};
@@ -166,7 +166,7 @@ impl ObservedStateSource for ListedStateSource {
         self.evictions.clone()
     }
 
-    fn postpones_evictions(&mut self, _: &Picture) -> bool {
+    fn postpones_evictions(&mut self, _: &ObservedState) -> bool {
         false
     }
 
@@ -175,7 +175,7 @@ impl ObservedStateSource for ListedStateSource {
         None
     }
 
-    fn clusters(&self, _: &Picture) -> (Vec<Arc<MemberCluster>>, Self::Extent) {
+    fn clusters(&self, _: &ObservedState) -> (Vec<Arc<MemberCluster>>, Self::Extent) {
         (self.clusters.clone(), ())
     }
 
@@ -295,7 +295,7 @@ mod tests {
         }
     }
 
-    fn picture(source: &mut ListedStateSource) -> Picture {
+    fn observed_state(source: &mut ListedStateSource) -> ObservedState {
         let placement = Arc::new(Placement::new("web", Default::default()));
         reader::read(placement, source, Timestamp::UNIX_EPOCH).0
     }
@@ -303,7 +303,12 @@ mod tests {
     #[test]
     fn new_version_does_not_get_an_index_that_a_run_uses() {
         let mut source = with_run(&json!({"resourceSnapshotIndexUsed": "5"}));
-        assert_eq!(DesiredPlacement::of(&picture(&mut source)).latest.index, 6);
+        assert_eq!(
+            DesiredPlacement::of(&observed_state(&mut source))
+                .latest
+                .index,
+            6
+        );
     }
 
     #[test]
@@ -317,7 +322,7 @@ mod tests {
                 .requests
                 .push(parse(json!({"metadata": {"name": name}, "spec": spec})));
         }
-        let requests = picture(&mut source).runs.remove(0).requests;
+        let requests = observed_state(&mut source).runs.remove(0).requests;
         assert_eq!(
             Vec::from_iter(requests.iter().map(|it| it.name_any())),
             ["own", "taken"]

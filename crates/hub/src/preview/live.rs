@@ -20,7 +20,7 @@ use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::packing::Places;
 use windlass_plan::planner::history::overrides_for;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::protection::{Protected, is_protected};
 use windlass_plan::planner::reader::{self, SelectionInput};
 use windlass_plan::planner::runs::named_index;
@@ -153,12 +153,12 @@ pub(super) async fn read_live_state(
 
 /// Adds the selected resources, and the overrides for them.
 fn add_selection(live: &mut HubState, selected: &Protected, overrides: &Overrides) {
-    let (picture, key, manifests) = (
+    let (observed, key, manifests) = (
         &live.picture,
         live.picture.key(),
         &selected.selection.manifests,
     );
-    let (resolved, pending) = resolve_overrides(picture, overrides, manifests, selected);
+    let (resolved, pending) = resolve_overrides(observed, overrides, manifests, selected);
     live.pending = pending;
     live.meant = overrides.meant(&Placed {
         key: placement_key(&key),
@@ -170,7 +170,7 @@ fn add_selection(live: &mut HubState, selected: &Protected, overrides: &Override
         hash: selected.selection.hash,
         idle: selected.selection.idle.clone(),
         kept: selected.kept.clone(),
-        overrides: resolved.with_variants(&key, &picture.groups, manifests, &picture.clusters),
+        overrides: resolved.with_variants(&key, &observed.groups, manifests, &observed.clusters),
         // The listed clusters have assumed heartbeats.
         heartbeats: BTreeMap::new(),
         // A preview stores no snapshot.
@@ -203,17 +203,17 @@ async fn overrides_for_run(
     overrides: &Overrides,
     selected: &Protected,
 ) -> Result<Option<Resolved>, ApiError> {
-    let (picture, key) = (&live.picture, live.picture.key());
+    let (observed, key) = (&live.picture, live.picture.key());
     let index = named_index(run).and_then(|index| index.parse().ok());
-    let named = index.and_then(|index| picture.groups.by_name(&master_snapshot(&key.name, index)));
+    let named = index.and_then(|index| observed.groups.by_name(&master_snapshot(&key.name, index)));
     let Some((index, group)) = named.filter(|(_, group)| group.is_complete()) else {
         return Ok(None);
     };
     let content =
         none_if_refused_or_missing(read_snapshot_content(client, live, index, group).await)?;
     let resolved =
-        content.map(|it| resolve_overrides(picture, overrides, &it.manifests, selected).0);
-    Ok(resolved.map(|it| it.with_variants(&key, &picture.groups, &[], &picture.clusters)))
+        content.map(|it| resolve_overrides(observed, overrides, &it.manifests, selected).0);
+    Ok(resolved.map(|it| it.with_variants(&key, &observed.groups, &[], &observed.clusters)))
 }
 
 /// Adds the envelopes that the hub's Addons list, so that the preview selects them as the hub does.
@@ -461,16 +461,16 @@ async fn read_overrides(
 
 /// The effect of overrides on these resources once each override has a snapshot, and which ones have none yet.
 fn resolve_overrides(
-    picture: &Picture,
+    observed: &ObservedState,
     overrides: &Overrides,
     manifests: &[Arc<Manifest>],
     selected: &Protected,
 ) -> (Resolved, Vec<String>) {
-    let (key, bindings) = (picture.key(), &picture.bindings);
+    let (key, bindings) = (observed.key(), &observed.bindings);
     let objects = placed(manifests.iter().map(|manifest| &manifest.object));
     let (mut resolved, pending) =
-        overrides.resolve_with_pending(&key, &objects, bindings, &picture.clusters);
-    if is_protected(&picture.placement) {
+        overrides.resolve_with_pending(&key, &objects, bindings, &observed.clusters);
+    if is_protected(&observed.placement) {
         let held = selected.held();
         let held = placed(held.iter().map(|manifest| &manifest.object));
         for (parent, snapshot) in &overrides.deleted_but_referenced(&resolved, bindings) {

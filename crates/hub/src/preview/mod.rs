@@ -74,7 +74,7 @@ pub use self::simulate::{Change, End, Kind, Rollout};
 pub use self::stored::latest_objects;
 pub use self::timing::timing_warning_with_gates;
 pub use self::variants::Rendered;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 
 use crate::caches::overrides::without_effect::Meant;
 pub use crate::compat::preview::*;
@@ -82,7 +82,7 @@ pub use crate::compat::preview::*;
 /// The state of the hub, with the desired placement in the place of the existing one.
 pub struct HubState {
     /// The placement and all that belongs to it.
-    pub picture: Picture,
+    pub picture: ObservedState,
     /// Whether a placement of that name already exists.
     pub exists: bool,
     /// The selected resources, or why they are unknown.
@@ -317,21 +317,21 @@ pub struct Target {
 /// Why the selected resources are unknown.
 pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError> {
     let selection = live.selection.as_ref()?;
-    let picture = &live.picture;
-    let goal = DesiredPlacement::of(picture);
+    let observed = &live.picture;
+    let goal = DesiredPlacement::of(observed);
     let content = variants::snapshot_content(live, &goal.latest, selection);
-    let current = picture.active_bindings().filter(|binding| {
+    let current = observed.active_bindings().filter(|binding| {
         let mut latest = binding.spec.clone();
         latest.resource_snapshot_name.clone_from(&goal.latest.name);
-        picture.overrides.lists(&binding.spec).set(&mut latest);
+        observed.overrides.lists(&binding.spec).set(&mut latest);
         latest == binding.spec
             && lag(binding) == 0
-            && !picture.unreachable.contains(&latest.target_cluster)
+            && !observed.unreachable.contains(&latest.target_cluster)
     });
     let current: BTreeMap<_, _> = current
         .map(|binding| (&binding.spec.target_cluster, binding))
         .collect_map();
-    let records = division::current_replica_counts(&picture.bindings);
+    let records = division::current_replica_counts(&observed.bindings);
     let all = variants::render_per_cluster(live, &goal.schedule, &content, &records).map(
         |(cluster, manifests)| {
             let status = current

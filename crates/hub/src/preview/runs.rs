@@ -4,8 +4,8 @@ use kube::ResourceExt;
 use serde::Serialize;
 use windlass_api::conditions::Status;
 use windlass_api::run::UpdateRunStatus;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{self, RunsPlan};
-use windlass_plan::planner::picture::Picture;
 
 /// The next step of an update run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -21,9 +21,9 @@ pub struct RunStep {
 }
 
 /// The next step of each run that is not over.
-pub(super) fn next_run_steps(picture: &Picture, plan: &RunsPlan) -> Vec<RunStep> {
+pub(super) fn next_run_steps(observed: &ObservedState, plan: &RunsPlan) -> Vec<RunStep> {
     let cluster = |binding: &String| {
-        let mut bindings = picture.bindings.iter();
+        let mut bindings = observed.bindings.iter();
         let binding = bindings.find(|known| known.name_any() == *binding)?;
         Some(binding.spec.target_cluster.clone())
     };

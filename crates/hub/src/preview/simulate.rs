@@ -17,8 +17,8 @@ use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Lists;
 use windlass_plan::planner::bindings::{BindingPlan, Digests};
 use windlass_plan::planner::gates::Gates;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{PlacementPlan, sooner};
-use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::holds_deselected;
 use windlass_plan::planner::{self, Plan, PlannerInput, forecast};
 use windlass_plan::render::Refusal;
@@ -100,7 +100,7 @@ pub enum End {
 pub(crate) struct SimulatedRollout {
     pub rollout: Rollout,
     pub moves: Vec<Move>,
-    pub picture: Picture,
+    pub observed: ObservedState,
 }
 
 /// Simulates the rollout. It ends where the placement's gates hold clusters back.
@@ -141,7 +141,7 @@ pub(super) fn simulate_until(
             rollout.steps.push(step);
         }
         let delay = simulation
-            .picture
+            .observed
             .now
             .duration_since(live.picture.now)
             .as_secs();
@@ -152,12 +152,12 @@ pub(super) fn simulate_until(
                 .into_iter()
                 .map(|step| Move::of(step, delay)),
         );
-        forecast::add_snapshots(&mut simulation.picture, &plan);
+        forecast::add_snapshots(&mut simulation.observed, &plan);
         let moved = simulation.apply_binding_plan(&plan.bindings);
         let settled = simulation.converge_clusters(live, &plan.latest, broken);
         if moved
             || settled
-            || health::allow_failovers(&mut simulation.picture, &gated.moves.unhealthy)
+            || health::allow_failovers(&mut simulation.observed, &gated.moves.unhealthy)
         {
             continue;
         }
@@ -166,21 +166,23 @@ pub(super) fn simulate_until(
             gated.wake_at.filter(|_| simulation.can_move),
         );
         match wake_at
-            .filter(|at| *at > simulation.picture.now && limit.is_none_or(|limit| *at < limit))
+            .filter(|at| *at > simulation.observed.now && limit.is_none_or(|limit| *at < limit))
         {
-            Some(at) if simulation.can_move => health::advance_time_to(&mut simulation.picture, at),
-            Some(at) => simulation.picture.now = at,
+            Some(at) if simulation.can_move => {
+                health::advance_time_to(&mut simulation.observed, at)
+            }
+            Some(at) => simulation.observed.now = at,
             None => {
                 rollout.end = simulation.end_reason(live, &plan, broken);
                 break;
             }
         }
     }
-    let picture = simulation.into_observed_state();
+    let observed = simulation.into_observed_state();
     SimulatedRollout {
         rollout,
         moves,
-        picture,
+        observed,
     }
 }
 
@@ -220,14 +222,18 @@ pub(super) fn places_resources(binding: &Binding) -> bool {
 }
 
 /// Whether the cluster answers, and has not reached or failed the content with this digest yet.
-pub(super) fn is_in_progress(picture: &Picture, binding: &Binding, digest: Option<Digest>) -> bool {
+pub(super) fn is_in_progress(
+    observed: &ObservedState,
+    binding: &Binding,
+    digest: Option<Digest>,
+) -> bool {
     let facts = Facts {
         binding,
         desired_digest: digest,
-        unreachable: picture.unreachable.contains(&binding.spec.target_cluster),
+        unreachable: observed.unreachable.contains(&binding.spec.target_cluster),
         unavailable_period: jiff::SignedDuration::ZERO,
     };
-    classify(&facts, picture.now) == Readiness::InProgress
+    classify(&facts, observed.now) == Readiness::InProgress
 }
 
 fn has_binding_changed(old: &Binding, next: &Binding) -> bool {
@@ -241,8 +247,8 @@ fn has_binding_changed(old: &Binding, next: &Binding) -> bool {
 
 /// The hub's objects during the simulation.
 struct Simulation {
-    /// The current picture. Only its bindings change during the simulation.
-    picture: Picture,
+    /// The current observed state. Only its bindings change during the simulation.
+    observed: ObservedState,
     bindings: BindingsByName,
     /// Names of the bindings that have changed since the last check whether their clusters are ready.
     moved: BTreeSet<String>,
@@ -252,30 +258,30 @@ struct Simulation {
 
 impl Simulation {
     fn of(live: &HubState, gates: &Gates) -> Self {
-        let (mut picture, can_move) = (
+        let (mut observed, can_move) = (
             live.picture.clone(),
             forecast::can_move(&live.picture, gates),
         );
         if can_move {
-            health::mark_unhealthy_unreachable(&mut picture);
+            health::mark_unhealthy_unreachable(&mut observed);
         }
         // The simulation needs no status, and takes no step of an update run.
-        picture.status_waits = true;
-        for open in &mut picture.runs {
+        observed.status_waits = true;
+        for open in &mut observed.runs {
             open.is_stuck = true;
         }
         Self {
-            bindings: picture.bindings.iter().map(binding_map_entry).collect(),
-            moved: picture.bindings.iter().map(|b| b.name_any()).collect(),
+            bindings: observed.bindings.iter().map(binding_map_entry).collect(),
+            moved: observed.bindings.iter().map(|b| b.name_any()).collect(),
             digests: Digests::default(),
-            picture,
+            observed,
             can_move,
         }
     }
 
     fn plan(&mut self, gates: &Gates) -> Plan {
-        self.picture.bindings = self.bindings.values().cloned().collect();
-        planner::plan(PlannerInput::new(&self.picture, gates))
+        self.observed.bindings = self.bindings.values().cloned().collect();
+        planner::plan(PlannerInput::new(&self.observed, gates))
     }
 
     /// Carries out the writes of bindings. Returns whether there were any.
@@ -291,7 +297,7 @@ impl Simulation {
         }
         for gone in &plan.delete {
             if let Some(binding) = self.bindings.get_mut(&gone.name_any()) {
-                Arc::make_mut(binding).metadata.deletion_timestamp = Some(Time(self.picture.now));
+                Arc::make_mut(binding).metadata.deletion_timestamp = Some(Time(self.observed.now));
             }
         }
         // A reachable cluster completes a removal at once. A cluster outside the fleet has nothing to remove.
@@ -299,7 +305,7 @@ impl Simulation {
             binding.metadata.deletion_timestamp.is_none()
                 || !is_only_retaining_data(binding)
                     && self
-                        .picture
+                        .observed
                         .unreachable
                         .contains(&binding.spec.target_cluster)
         });
@@ -320,7 +326,7 @@ impl Simulation {
             };
             let digest = self.digests.of(
                 binding,
-                &self.picture.groups,
+                &self.observed.groups,
                 latest,
                 &live.picture.overrides,
             );
@@ -328,7 +334,7 @@ impl Simulation {
             let snapshot = binding.spec.resource_snapshot_name.clone();
             let on_its_way = places_resources(binding)
                 && (snapshot == latest.name || self.can_move && digest.is_some())
-                && is_in_progress(&self.picture, binding, digest);
+                && is_in_progress(&self.observed, binding, digest);
             if on_its_way {
                 // A cluster that waits for its turn still has its earlier overrides, and reaches that earlier state.
                 let has_wanted =
@@ -340,11 +346,11 @@ impl Simulation {
                     refusal.filter(|why| matches!(why, Refusal::Content(_)) || has_wanted());
                 let status = match (refusal, digest) {
                     (Some(refusal), Some(digest)) => {
-                        refused::status(binding, digest, &latest.name, refusal, self.picture.now)
+                        refused::status(binding, digest, &latest.name, refusal, self.observed.now)
                     }
                     _ => {
                         let about = digest.map(|digest| (digest, snapshot.as_str()));
-                        refused::arrived(binding, about, self.picture.now)
+                        refused::arrived(binding, about, self.observed.now)
                     }
                 };
                 Arc::make_mut(binding).status = Some(status);
@@ -354,10 +360,10 @@ impl Simulation {
         settled
     }
 
-    fn into_observed_state(mut self) -> Picture {
-        self.picture.bindings = self.bindings.into_values().collect();
-        self.picture.status_waits = false;
-        self.picture
+    fn into_observed_state(mut self) -> ObservedState {
+        self.observed.bindings = self.bindings.into_values().collect();
+        self.observed.status_waits = false;
+        self.observed
     }
 
     fn end_reason(&self, live: &HubState, plan: &PlacementPlan, broken: &Broken) -> End {
@@ -379,7 +385,7 @@ impl Simulation {
         };
         let waiting = clusters(&|b| plan.bindings.held.contains(&b.name_any()) || unscheduled(b));
         let silent = clusters(&|b| {
-            places_resources(b) && self.picture.unreachable.contains(&b.spec.target_cluster)
+            places_resources(b) && self.observed.unreachable.contains(&b.spec.target_cluster)
         });
         let faulty = |b: &Binding| {
             broken

@@ -63,7 +63,7 @@ pub(super) async fn read_move_inputs(
     Ok(warnings)
 }
 
-/// The snapshots that clusters have or are getting, and whose content the picture lacks.
+/// The snapshots that clusters have or are getting, and whose content the observed state lacks.
 fn unread_cluster_snapshots(live: &HubState) -> BTreeSet<String> {
     let names = live.picture.bindings.iter().flat_map(|binding| {
         let status = binding.status.as_ref();

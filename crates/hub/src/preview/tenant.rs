@@ -30,7 +30,7 @@ pub struct Visible {
     pub state: HubState,
     /// Why only the namespace was read; none if everything was.
     pub refusal: Option<String>,
-    /// Those of the picture's bindings.
+    /// Those of the observed state's bindings.
     #[doc(hidden)]
     pub extensions: BindingExtensions,
     pub(super) is_edit_held: bool,
@@ -128,12 +128,12 @@ pub fn targets(state: &HubState) -> Result<BTreeMap<String, Target>, &SelectErro
 #[must_use]
 pub fn is_status_current(state: &HubState) -> bool {
     let status = state.picture.placement.status.as_ref();
-    let observed = status.and_then(|status| status.observed_resource_index.as_deref());
+    let reported = status.and_then(|status| status.observed_resource_index.as_deref());
     let latest = DesiredPlacement::of(&state.picture)
         .latest
         .index
         .to_string();
-    selected(&state.picture.bindings).all(|binding| observed == Some(&latest) && lag(binding) == 0)
+    selected(&state.picture.bindings).all(|binding| reported == Some(&latest) && lag(binding) == 0)
 }
 
 /// The outline of a change; none if the selected resources are unknown.

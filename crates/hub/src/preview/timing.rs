@@ -24,18 +24,18 @@ pub fn timing_warning_with_gates(
     if !matches!(rollout.end, End::Stuck { .. }) {
         return None;
     }
-    let picture = &live.picture;
+    let observed = &live.picture;
     let plan = planner::plan(PlannerInput::new(
-        picture,
-        &Gates::from_source(picture, gates),
+        observed,
+        &Gates::from_source(observed, gates),
     ))
     .placement;
     let mut digests = Digests::default();
     let mut racing = Vec::new();
-    for binding in &picture.bindings {
-        let digest = digests.of(binding, &picture.groups, &plan.latest, &picture.overrides);
+    for binding in &observed.bindings {
+        let digest = digests.of(binding, &observed.groups, &plan.latest, &observed.overrides);
         let waits = places_resources(binding) && plan.bindings.held.contains(&binding.name_any());
-        if waits && is_in_progress(picture, binding, digest) {
+        if waits && is_in_progress(observed, binding, digest) {
             racing.push(binding.spec.target_cluster.as_str());
         }
     }

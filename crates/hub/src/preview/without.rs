@@ -162,7 +162,7 @@ impl Outage {
         let broken = Broken::new();
         if is_changed {
             let gates = Gates::from_source(&live.picture, gates);
-            live.picture = simulate::simulate_gated_rollout(&live, &broken, &gates).picture;
+            live.picture = simulate::simulate_gated_rollout(&live, &broken, &gates).observed;
         }
         if !self.hits(&live.picture.bindings) {
             return None;
@@ -171,13 +171,13 @@ impl Outage {
         health::mark_unhealthy_unreachable(&mut live.picture);
         let gates = Gates::from_source(&live.picture, gates);
         let ended = simulate::simulate_until(&live, &broken, &gates, None);
-        let (before, after) = (&live.picture.bindings, &ended.picture.bindings);
+        let (before, after) = (&live.picture.bindings, &ended.observed.bindings);
         let mut effect = self.without_failover(&live.picture.placement, after);
         effect.moves = Moves {
             replicas: moves::replica_changes(before, after, &self.unhealthy),
             moves: ended.moves,
         };
-        let status = planner::plan(PlannerInput::new(&ended.picture, &gates))
+        let status = planner::plan(PlannerInput::new(&ended.observed, &gates))
             .placement
             .status;
         let conditions = status.and_then(|it| it.conditions).unwrap_or_default();
@@ -188,7 +188,7 @@ impl Outage {
             let assumed = format!("has been unhealthy since {:.0}", live.picture.now);
             effect.message = condition.message.replace(&assumed, "is unhealthy");
         }
-        let bindings = ended.picture.bindings;
+        let bindings = ended.observed.bindings;
         Some(OutageEndState { effect, bindings })
     }
 

@@ -9,7 +9,7 @@ use kube::{Api, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::record::REPLICAS;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::Group;
@@ -37,10 +37,10 @@ pub(crate) enum DivisionScope {
 
 impl DivisionScope {
     /// None if nothing is divided. `may_have_rules`: the class has `replicas`, or can't be used.
-    pub(crate) fn of(picture: &Picture, may_have_rules: bool) -> Option<Self> {
+    pub(crate) fn of(observed: &ObservedState, may_have_rules: bool) -> Option<Self> {
         match may_have_rules {
             true => Some(Self::All),
-            false => picture
+            false => observed
                 .bindings
                 .iter()
                 .any(|it| REPLICAS.is_set(it))
@@ -83,12 +83,12 @@ impl Resources {
     /// The hub's API server did not answer. Then nothing may be decided.
     pub(crate) async fn split_divided_workloads(
         &self,
-        picture: &Picture,
+        observed: &ObservedState,
         latest: Option<&Group>,
         input: Arc<Selection>,
         which: DivisionScope,
     ) -> Result<DividedSelection, ApiError> {
-        let placement = &*picture.placement;
+        let placement = &*observed.placement;
         let (key, divisions) = (ObjectKey::of(placement), &self.inner.divisions);
         let snapshot = latest.and_then(|group| group.master.as_ref()?.uid());
         let basis = (placement.metadata.generation, snapshot, which);
@@ -123,14 +123,14 @@ impl Resources {
         // A tenant's commands may not read CRDs, but the bindings record the path.
         let scale = |id: &ManifestId| match scales.get(&id.gvk()).map(|it| &it.scale) {
             Some(unknown @ Scale::Unknown(_)) => {
-                Scale::recorded(&picture.bindings, id).unwrap_or_else(|| unknown.clone())
+                Scale::recorded(&observed.bindings, id).unwrap_or_else(|| unknown.clone())
             }
             other => other.cloned().unwrap_or(Scale::Absent),
         };
         let all = Workloads::of(placement, &input.manifests, &scale);
         result.workloads = Arc::new(match which {
             DivisionScope::All => all,
-            DivisionScope::Counted => all.retain_with_recorded_counts(&picture.bindings),
+            DivisionScope::Counted => all.retain_with_recorded_counts(&observed.bindings),
         });
         if let Some(group) = latest {
             let stored = self.stored_objects(&key, group, &input).await?;

@@ -1,4 +1,5 @@
-//! The further fields of the statuses of one placement's bindings. They travel beside released types such as `Picture`.
+//! The further fields of the statuses of one placement's bindings. They travel beside released types such as
+//! `ObservedState`.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};

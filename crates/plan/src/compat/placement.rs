@@ -7,15 +7,15 @@ mod source;
 
 use std::borrow::Cow;
 
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 
 /// The plans of a rollout alone have always ignored that the selection is unknown.
-fn selected(picture: &Picture) -> Cow<'_, Picture> {
-    let mut picture = Cow::Borrowed(picture);
-    if picture.unselected.is_some() {
-        picture.to_mut().unselected = None;
+fn selected(observed: &ObservedState) -> Cow<'_, ObservedState> {
+    let mut observed = Cow::Borrowed(observed);
+    if observed.unselected.is_some() {
+        observed.to_mut().unselected = None;
     }
-    picture
+    observed
 }
 
 /// Which evictions of a placement can be carried out now, and what is reported for the others.
@@ -33,16 +33,16 @@ pub mod forecast {
         Waiting, add_snapshots, can_move, next_opening,
     };
     use crate::planner::gates::Gates;
+    use crate::planner::observed_state::ObservedState;
     use crate::planner::output::PlacementPlan;
-    use crate::planner::picture::Picture;
     use crate::planner::steps::ROLLOUT;
     use crate::planner::{PlannerInput, execute_steps};
 
     /// As [`super::plan::rollout`], with the placement's gates.
     #[must_use]
-    pub fn rollout(picture: &Picture, gates: &Gates) -> PlacementPlan {
+    pub fn rollout(observed: &ObservedState, gates: &Gates) -> PlacementPlan {
         let mut plan = execute_steps(
-            &PlannerInput::new(&super::selected(picture), gates),
+            &PlannerInput::new(&super::selected(observed), gates),
             ROLLOUT,
         )
         .placement;
@@ -51,7 +51,7 @@ pub mod forecast {
     }
 }
 
-/// What a placement's class and dependencies add to its picture and to its plan.
+/// What a placement's class and dependencies add to its observed state and to its plan.
 pub mod gates {
     pub use super::source::Source;
     pub use crate::planner::gates::{Due, GatePlan, Gates, check_name, is_rollback};
@@ -79,7 +79,7 @@ pub mod other_clusters {
 
 /// Everything that is known about a placement at one moment.
 pub mod picture {
-    pub use crate::planner::picture::{Picture, Writes};
+    pub use crate::planner::observed_state::{ObservedState as Picture, Writes};
 }
 
 /// The policy snapshots of a placement.

@@ -40,8 +40,8 @@ use super::gates::hold::RolloutChange;
 use super::gates::report::GateNote;
 use super::gates::runs::unknown_stage_error;
 use super::gates::{Due, GatePlan};
+use super::observed_state::Writes;
 use super::output::{RunsPlan, sooner};
-use super::picture::Writes;
 use super::protection::is_kept_if_deselected;
 use super::runs::{RunFacts, RunPlanner, is_initialized_by, to_run_binding, unresolved};
 use super::stored::StoredBinding;
@@ -71,9 +71,9 @@ struct AutoRunPlanner<'a> {
 
 /// Adds the run that the hub has created last to the record. Returns whether there is one.
 fn admit_created_run(context: &PlanContext<'_>, plan: &mut GatePlan) -> bool {
-    let runs = context.picture.runs.iter().map(|open| &*open.run);
+    let runs = context.observed.runs.iter().map(|open| &*open.run);
     let next = runs.filter(|run| !is_initialized(run)).filter_map(|run| {
-        match context.auto_runs.admission(context.picture, run) {
+        match context.auto_runs.admission(context.observed, run) {
             RunAdmission::Next(intent) => Some((run, intent)),
             _ => None,
         }
@@ -98,8 +98,9 @@ fn write_record(record: &AutoRunRecord, context: &PlanContext<'_>, plan: &mut Ga
 
 /// Decides about the next automatic run, and gives clusters without a version the last one that succeeded.
 pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let (picture, plan) = (context.picture, &mut draft.gates);
-    if admit_created_run(context, plan) || picture.unselected.is_some() || !picture.is_external() {
+    let (observed, plan) = (context.observed, &mut draft.gates);
+    if admit_created_run(context, plan) || observed.unselected.is_some() || !observed.is_external()
+    {
         return;
     }
     let gates = context.gates;
@@ -110,16 +111,16 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
         return;
     };
     let facts = &RunFacts::decided(
-        picture,
+        observed,
         &draft.schedule,
         context.policy_snapshot,
         context.latest,
     );
-    let lasting = unresolved(&picture.overrides, &facts.selected, &picture.bindings);
-    let lasting = lasting.or_else(|| picture.refused.clone());
-    let is_changing = picture.snapshot_waits
-        || picture.overrides.has_pending_snapshot()
-        || picture.writes != Writes::Expected
+    let lasting = unresolved(&observed.overrides, &facts.selected, &observed.bindings);
+    let lasting = lasting.or_else(|| observed.refused.clone());
+    let is_changing = observed.snapshot_waits
+        || observed.overrides.has_pending_snapshot()
+        || observed.writes != Writes::Expected
         || draft.clusters.iter().any(|it| it.stored.is_none());
     if lasting.is_some() || is_changing {
         plan.report.auto_run = lasting.as_deref().map(run_not_started_note);
@@ -173,7 +174,7 @@ fn start_new_clusters(
     all: &mut ClusterPlans<'_>,
 ) {
     let stored = context
-        .picture
+        .observed
         .runs
         .iter()
         .flat_map(|open| clusters(&open.run));
@@ -216,11 +217,11 @@ fn run_not_started_note(why: &str) -> GateNote {
 
 impl AutoRunPlanner<'_> {
     fn plan_next_run(&self, catch_up: Option<String>, plan: &mut GatePlan) -> GateNote {
-        let (picture, record) = (self.context.picture, &self.context.auto_runs);
+        let (observed, record) = (self.context.observed, &self.context.auto_runs);
         let latest = self.context.latest_version();
         let is_new = record.started.as_ref() != Some(&latest.digest) && self.has_work();
         let intent = |version: &RecordedVersion, catch_up: Option<String>| AutoRunIntent {
-            after: record.last_uid(picture),
+            after: record.last_uid(observed),
             version: version.clone(),
             is_return: catch_up.is_none() && wanted::is_revert_to_good_version(self.context),
             catch_up,
@@ -239,7 +240,7 @@ impl AutoRunPlanner<'_> {
         let known = self.context.gates.due.as_ref();
         plan.due = next
             .as_ref()
-            .map(|it| Due::for_digest(known, digest(&json!(it)), picture.now));
+            .map(|it| Due::for_digest(known, digest(&json!(it)), observed.now));
         let yields = |run| {
             is_stuck(run) || wanted::run_disposition(self.context, run) == RunDisposition::Replaced
         };
@@ -272,9 +273,9 @@ impl AutoRunPlanner<'_> {
     /// Whether a version has anything to change. A placement is often created before its resources, and a run without
     /// any would only make them wait.
     fn has_work(&self) -> bool {
-        let picture = self.context.picture;
+        let observed = self.context.observed;
         self.context.selected_bindings().next().is_some()
-            && (!picture.manifests.is_empty()
+            && (!observed.manifests.is_empty()
                 || self.progress.bindings_with_version().next().is_some())
     }
 
@@ -304,7 +305,7 @@ impl AutoRunPlanner<'_> {
             _ => settle_time,
         };
         let at = plan.due.as_ref().and_then(|due| due.settle_deadline(quiet));
-        let at = at.filter(|at| *at > self.context.picture.now && !self.context.gates.skips_delay);
+        let at = at.filter(|at| *at > self.context.observed.now && !self.context.gates.skips_delay);
         let note = match &self.context.gates.write_error {
             Some(why) => run_not_started_note(why),
             None if is_restored => run_in_progress_note(
@@ -335,7 +336,7 @@ impl AutoRunPlanner<'_> {
             return Some(why);
         }
         let planner = RunPlanner::new(self.context, self.facts);
-        match planner.initialize(run, Some(strategy), &self.context.picture.overrides) {
+        match planner.initialize(run, Some(strategy), &self.context.observed.overrides) {
             Init::Status(status) if is_initialized_by(&status) => None,
             other => {
                 let status = other.into_status();
@@ -345,8 +346,8 @@ impl AutoRunPlanner<'_> {
     }
 
     fn new_run(&self, intent: &AutoRunIntent) -> UpdateRun {
-        let (picture, index) = (self.context.picture, intent.version.index);
-        let key = picture.key();
+        let (observed, index) = (self.context.observed, intent.version.index);
+        let key = observed.key();
         let mut suffix = digest(&json!(intent));
         let name = loop {
             let end = format!("-{index}-{}", &suffix[..5]);
@@ -378,7 +379,7 @@ impl AutoRunPlanner<'_> {
         };
         let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
         intent.write_to(&mut run);
-        let mut owner = owner_reference(&key, &picture.uid());
+        let mut owner = owner_reference(&key, &observed.uid());
         // The runs of a placement end when it is deleted, so they need not delay that.
         owner.block_owner_deletion = None;
         run.metadata.owner_references = Some(vec![owner]);
@@ -387,9 +388,9 @@ impl AutoRunPlanner<'_> {
 
     /// A digest of what a catch-up run would do; none if there is nothing to do.
     fn catch_up_digest(&self) -> Option<String> {
-        let (picture, succeeded) = (self.context.picture, self.succeeded.as_ref()?);
+        let (observed, succeeded) = (self.context.observed, self.succeeded.as_ref()?);
         let update = |stored: &StoredBinding<'_>| {
-            let effect = picture.overrides.effect(&stored.binding.spec);
+            let effect = observed.overrides.effect(&stored.binding.spec);
             json!([stored.binding.metadata.uid, effect.map(Effect::variables)])
         };
         let mut work: Vec<_> = succeeded.bindings_needing_catch_up().map(update).collect();
@@ -397,7 +398,7 @@ impl AutoRunPlanner<'_> {
             it.binding.spec.state == BindingState::Unscheduled
                 && !it.is_deleting()
                 && it.version.is_some()
-                && !is_kept_if_deselected(&picture.placement, it.binding)
+                && !is_kept_if_deselected(&observed.placement, it.binding)
         });
         let removals: Vec<_> = deselected
             .map(|it| json!(it.binding.metadata.uid))

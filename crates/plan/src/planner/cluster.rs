@@ -126,10 +126,10 @@ impl<'a> ClusterPlan<'a> {
 
     /// A selected cluster that has no binding; none until the removal of its last one has finished.
     pub fn new(context: &PlanContext<'_>, decision: ClusterDecision) -> Option<Self> {
-        let (name, key) = (decision.cluster_name.clone(), context.picture.key());
+        let (name, key) = (decision.cluster_name.clone(), context.observed.key());
         // A new binding stops such a removal, and takes over the remaining objects.
         let is_stopped =
-            |it| can_be_called_off(it, context.picture.strategy()) || is_only_retaining_data(it);
+            |it| can_be_called_off(it, context.observed.strategy()) || is_only_retaining_data(it);
         let ending = context.deleting_bindings(&name);
         if !ending.iter().copied().all(is_stopped) {
             return None;

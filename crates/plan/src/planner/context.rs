@@ -21,8 +21,8 @@ use super::gates::Gates;
 use super::gates::auto_run_record::{AutoRunRecord, RecordedVersion};
 use super::gates::hold::RolloutHold;
 use super::gates::windows::WindowStates;
+use super::observed_state::ObservedState;
 use super::other_clusters::OtherClusters;
-use super::picture::Picture;
 use super::replicas;
 use super::slots::{self, CopyHealth};
 use super::stored::StoredBinding;
@@ -33,27 +33,28 @@ use crate::snapshots::LatestSnapshot;
 
 /// The input of a plan. It sets the bindings that only retain objects aside, so that no step has to.
 pub struct PlannerInput<'a> {
-    /// The picture without those bindings, as if their removal had ended.
-    pub(super) picture: Cow<'a, Picture>,
-    pub(super) whole: &'a Picture,
-    /// The class and the dependencies. If they lack a class that the placement names, no count changes and nothing moves.
+    /// The observed state without those bindings, as if their removal had ended.
+    pub(super) observed: Cow<'a, ObservedState>,
+    pub(super) whole: &'a ObservedState,
+    /// The class and the dependencies. If they lack a class that the placement names, no count changes and nothing
+    /// moves.
     pub(super) gates: &'a Gates,
     others: Option<&'a OtherClusters>,
 }
 
 impl<'a> PlannerInput<'a> {
-    /// The input for a picture that has the whole fleet.
+    /// The input for an observed state that has the whole fleet.
     #[must_use]
-    pub fn new(whole: &'a Picture, gates: &'a Gates) -> Self {
+    pub fn new(whole: &'a ObservedState, gates: &'a Gates) -> Self {
         Self {
-            picture: whole.with_active_bindings_only(),
+            observed: whole.with_active_bindings_only(),
             whole,
             gates,
             others: None,
         }
     }
 
-    /// With `others`, the picture needs only the clusters that have bindings.
+    /// With `others`, the observed state needs only the clusters that have bindings.
     #[must_use]
     pub fn with_other_clusters(self, others: Option<&'a OtherClusters>) -> Self {
         Self { others, ..self }
@@ -62,10 +63,10 @@ impl<'a> PlannerInput<'a> {
 
 /// The input, and the facts that follow from it. No step changes them.
 pub(crate) struct PlanContext<'a> {
-    /// The picture without the bindings that only retain objects.
-    pub picture: &'a Picture,
-    /// The picture with those bindings. Their names, and those that they refer to, are taken.
-    pub whole: &'a Picture,
+    /// The observed state without the bindings that only retain objects.
+    pub observed: &'a ObservedState,
+    /// The observed state with those bindings. Their names, and those that they refer to, are taken.
+    pub whole: &'a ObservedState,
     pub gates: &'a Gates,
     pub others: Option<&'a OtherClusters>,
     pub latest: &'a LatestSnapshot,
@@ -77,7 +78,7 @@ pub(crate) struct PlanContext<'a> {
     pub rebalance: Option<Rebalance>,
     pub(super) auto_runs: AutoRunRecord,
     pub(super) versions: VersionResolver<'a>,
-    /// The bindings of `picture`.
+    /// The bindings of `observed`.
     pub stored: Vec<StoredBinding<'a>>,
     /// The bindings of `whole` that are being deleted, by cluster.
     ending: HashMap<&'a str, Vec<&'a Binding>>,
@@ -90,13 +91,13 @@ impl<'a> PlanContext<'a> {
         latest: &'a LatestSnapshot,
         policy_snapshot: &'a str,
     ) -> Self {
-        Self::with_observed_state(input, &input.picture, latest, policy_snapshot)
+        Self::with_observed_state(input, &input.observed, latest, policy_snapshot)
     }
 
     /// A context whose steps see `active`. It can outlive the input.
     pub fn with_observed_state(
         input: &PlannerInput<'a>,
-        active: &'a Picture,
+        active: &'a ObservedState,
         latest: &'a LatestSnapshot,
         policy_snapshot: &'a str,
     ) -> Self {
@@ -118,7 +119,7 @@ impl<'a> PlanContext<'a> {
             }
         }
         Self {
-            picture: active,
+            observed: active,
             whole: input.whole,
             gates: input.gates,
             others: input.others,
@@ -165,21 +166,23 @@ impl<'a> PlanContext<'a> {
     pub(super) fn health(&self, cluster: &str) -> CopyHealth {
         CopyHealth::of(
             self.member(cluster),
-            self.picture.unreachable.contains(cluster),
+            self.observed.unreachable.contains(cluster),
         )
     }
 
     /// See [`slots::replacements_by_cluster`].
     pub(super) fn replacements_by_cluster(&self) -> BTreeMap<&'a str, &'a Arc<Binding>> {
-        let picture = self.picture;
-        slots::replacements_by_cluster(&picture.placement, &picture.bindings, &|it| self.health(it))
+        let observed = self.observed;
+        slots::replacements_by_cluster(&observed.placement, &observed.bindings, &|it| {
+            self.health(it)
+        })
     }
 
     /// Whether a cluster is leaving the fleet, or has left it.
     pub(super) fn is_leaving(&self, cluster: &str) -> bool {
         match self.member(cluster) {
             Some(member) => member.metadata.deletion_timestamp.is_some(),
-            None => !self.picture.unreadable.contains(cluster),
+            None => !self.observed.unreadable.contains(cluster),
         }
     }
 
@@ -210,15 +213,15 @@ impl<'a> PlanContext<'a> {
     /// The version that is on the hub now, for all clusters.
     pub(super) fn latest_version(&self) -> &RecordedVersion {
         self.latest_version
-            .get_or_init(|| RecordedVersion::latest(self.picture, self.latest))
+            .get_or_init(|| RecordedVersion::latest(self.observed, self.latest))
     }
 
     /// Whether [`Self::latest_version`] has everything that users have applied.
     pub(super) fn is_latest_known(&self) -> bool {
-        let picture = self.picture;
-        picture.unselected.is_none()
-            && !picture.snapshot_waits
-            && picture.overrides.has_all_snapshots()
+        let observed = self.observed;
+        observed.unselected.is_none()
+            && !observed.snapshot_waits
+            && observed.overrides.has_all_snapshots()
     }
 
     /// Whether a recorded version has the content that is on the hub now.
@@ -277,6 +280,6 @@ impl<'a> PlanContext<'a> {
     /// Whether a binding that is to be removed must stay until other clusters have its replicas.
     pub(super) fn are_replicas_still_needed(&self, stored: &StoredBinding<'_>) -> bool {
         replicas::are_replicas_still_needed(self.gates, stored.binding, stored.record.shares())
-            && !replicas::asks_for_no_cluster(self.picture)
+            && !replicas::asks_for_no_cluster(self.observed)
     }
 }

@@ -44,7 +44,7 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         }
         next.0.insert(gate.skip_annotation(), version);
     }
-    let mut runs = context.picture.runs.iter().map(|open| &*open.run);
+    let mut runs = context.observed.runs.iter().map(|open| &*open.run);
     if let Some(run) = runs.find(|run| needs_pause(context, run)) {
         let user = run.annotations().get(keys::REQUESTED_BY).cloned();
         let reason = format!("rollback to index {}", index_used(run).unwrap_or_default());
@@ -55,7 +55,7 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         ];
         next.0.extend(pause);
     }
-    let stored = context.picture.placement.annotations();
+    let stored = context.observed.placement.annotations();
     let changed = next
         .0
         .into_iter()
@@ -70,8 +70,8 @@ fn gate_skip_after_plan(
     gate: SkippableGate,
     draft: &mut PlanDraft<'_>,
 ) -> Option<String> {
-    let (picture, value) = (
-        context.picture,
+    let (observed, value) = (
+        context.observed,
         context.gates.decided.get(gate.skip_annotation())?,
     );
     if value == SKIP_ENDED || !context.is_latest_known() {
@@ -93,7 +93,7 @@ fn gate_skip_after_plan(
                 .version_before_plan()
                 .is_some_and(|it| it.has_content_of(&latest))
     };
-    let mut runs = picture.runs.iter();
+    let mut runs = observed.runs.iter();
     let is_needed = value == latest && draft.clusters.iter().any(waits)
         || runs.any(|open| has_version(context, &open.run, value));
     Some(if is_needed { value } else { SKIP_ENDED }.to_owned())
@@ -149,6 +149,6 @@ pub(super) fn needs_pause(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         && rolls_forward
         && gates.allows_change(RolloutChange::NewTarget)
         && !is_automatic(run)
-        && is_rollback(run, &context.picture.bindings)
+        && is_rollback(run, &context.observed.bindings)
         && clusters(run).any(differs)
 }

@@ -52,14 +52,14 @@ type ShareByWorkload = BTreeMap<String, Share>;
 
 /// Gives each cluster its counts.
 pub(super) fn divide_replicas<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let (picture, class) = (context.picture, context.gates.class());
+    let (observed, class) = (context.observed, context.gates.class());
     let replicas = class.and_then(|class| class.spec().replicas.as_ref());
     let has_counts = context.stored.iter().any(|it| it.record.replicas.is_some());
     let workloads =
-        replicas::workloads_to_divide(context.gates).filter(|_| picture.unselected.is_none());
+        replicas::workloads_to_divide(context.gates).filter(|_| observed.unselected.is_none());
     draft.gates.report.division = if replicas.is_none() && !has_counts {
         report_missing_rules(context)
-    } else if context.gates.class.is_none() && class_of(&*picture.placement).is_some() {
+    } else if context.gates.class.is_none() && class_of(&*observed.placement).is_some() {
         // The user of a command may not read the class. That does not end the division.
         DivisionReport::default()
     } else if let Some(workloads) = workloads {
@@ -126,7 +126,10 @@ fn divide_workloads(
     let times = parties
         .iter()
         .flat_map(|it| [it.available_at(), it.availability_deadline(context)]);
-    let available_at = times.flatten().filter(|at| *at > context.picture.now).min();
+    let available_at = times
+        .flatten()
+        .filter(|at| *at > context.observed.now)
+        .min();
     let (missing, records) = (
         division.versions.missing.take(),
         division.into_share_records(),
@@ -147,8 +150,9 @@ fn divide_workloads(
 
 /// Reports workloads that ask for division, although the placement has no rules for it.
 fn report_missing_rules(context: &PlanContext<'_>) -> DivisionReport {
-    let has_no_class = class_of(&*context.picture.placement).is_none();
-    if !(has_no_class || context.gates.class().is_some()) || !any_asks(&context.picture.manifests) {
+    let has_no_class = class_of(&*context.observed.placement).is_none();
+    if !(has_no_class || context.gates.class().is_some()) || !any_asks(&context.observed.manifests)
+    {
         return DivisionReport::default();
     }
     let why = format!(
@@ -236,16 +240,16 @@ impl<'a> ReplicaDivision<'a> {
 
     /// Adds the next shares of one workload.
     fn divide(&mut self, workload: &Workload) -> WorkloadDivisionStatus {
-        let (key, picture) = (&workload.key, self.context.picture);
+        let (key, observed) = (&workload.key, self.context.observed);
         let id = std::cell::LazyCell::new(|| {
-            let manifest = picture.manifests.iter().find(|it| key_of(&it.id) == *key);
+            let manifest = observed.manifests.iter().find(|it| key_of(&it.id) == *key);
             manifest.map(|manifest| ObjectId::of(&manifest.object))
         });
         let (mut seats, mut positions, mut facts) = (Vec::new(), Vec::new(), Facts::default());
         let mut is_gradual = false;
         for (at, party) in self.parties.iter().enumerate() {
             if party.has_overrides()
-                && id.is_some_and(|id| party.is_excluded_by_override(picture, &id))
+                && id.is_some_and(|id| party.is_excluded_by_override(observed, &id))
             {
                 continue;
             }

@@ -20,7 +20,7 @@ pub(crate) struct PlanDraft<'a> {
     /// Whether to plan again after any write of a binding. A write that changes no cluster causes no status, which
     /// would trigger the next plan.
     pub continues: bool,
-    /// The first fact that a step needs, and that the picture lacks.
+    /// The first fact that a step needs, and that the observed state lacks.
     pub missing: Option<Missing>,
 }
 

@@ -1,7 +1,7 @@
-//! The plan for one placement: a pure function from its [`PlannerInput`] to everything that must be written. The hub carries
-//! it out in its order, and previews and `windlass wait` compare it with what exists.
+//! The plan for one placement: a pure function from its [`PlannerInput`] to everything that must be written. The hub
+//! carries it out in its order, and previews and `windlass wait` compare it with what exists.
 //!
-//! If a write fails, the hub adds that to the picture, and asks for a new plan.
+//! If a write fails, the hub adds that to the observed state, and asks for a new plan.
 
 use std::borrow::Cow;
 
@@ -17,8 +17,8 @@ use super::context::{PlanContext, PlannerInput};
 use super::draft::PlanDraft;
 use super::gates::GatePlan;
 use super::gates::report::Report;
+use super::observed_state::{ObservedState, Writes};
 use super::output::{Missing, PlacementPlan};
-use super::picture::{Picture, Writes};
 use super::policy::PolicyPlan;
 use super::resource_snapshots::{self, SnapshotPlan};
 use super::steps::{PlannerStep, STEPS};
@@ -38,14 +38,14 @@ pub struct Plan {
 #[must_use]
 pub fn plan(input: PlannerInput<'_>) -> Plan {
     let mut plan = execute_steps(&input, STEPS);
-    // During a large rollout most reconciles end here, so they don't copy the picture.
-    if input.picture.status_waits && input.picture.evictions.all.is_empty() {
+    // During a large rollout most reconciles end here, so they don't copy the observed state.
+    if input.observed.status_waits && input.observed.evictions.all.is_empty() {
         return plan;
     }
     let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
     report.is_edit_held = input.gates.is_edit_held;
     report.retained = retention::message(&input.whole.bindings);
-    let after = observed_after_writes(input.picture, &placement.bindings);
+    let after = observed_after_writes(input.observed, &placement.bindings);
     placement.evictions = evictions::plan(&after, input.gates, &placement.latest);
     if !after.status_waits
         && let Some(draft) = status_after_writes(&after, placement, report)
@@ -61,7 +61,7 @@ pub fn plan(input: PlannerInput<'_>) -> Plan {
 /// Takes the steps. The result has neither the status nor the verdicts on evictions.
 pub(crate) fn execute_steps(input: &PlannerInput<'_>, steps: &[&[PlannerStep]]) -> Plan {
     let (snapshots, latest) = next_snapshot(input.whole);
-    let is_decided = input.picture.unselected.is_none();
+    let is_decided = input.observed.unselected.is_none();
     let mut policy = match is_decided {
         true => policy::plan(input.whole),
         false => PolicyPlan::default(),
@@ -80,7 +80,7 @@ pub(crate) fn execute_steps(input: &PlannerInput<'_>, steps: &[&[PlannerStep]]) 
         missing,
         ..
     } = draft;
-    policy.status = is_decided.then(|| policy::decisions(&input.picture, &policy, &schedule));
+    policy.status = is_decided.then(|| policy::decisions(&input.observed, &policy, &schedule));
     let placement = PlacementPlan {
         snapshots,
         latest,
@@ -108,25 +108,25 @@ pub struct DesiredPlacement {
 
 impl DesiredPlacement {
     #[must_use]
-    pub fn of(picture: &Picture) -> Self {
-        let (snapshots, latest) = next_snapshot(picture);
+    pub fn of(observed: &ObservedState) -> Self {
+        let (snapshots, latest) = next_snapshot(observed);
         Self {
             latest,
             is_new: snapshots.is_some_and(|it| !it.create.is_empty()),
-            schedule: scheduling::select(picture, &policy::plan(picture).latest),
+            schedule: scheduling::select(observed, &policy::plan(observed).latest),
         }
     }
 }
 
 /// The resource snapshots to write, and the latest one after that.
-fn next_snapshot(picture: &Picture) -> (Option<SnapshotPlan>, LatestSnapshot) {
-    if picture.unselected.is_some() {
-        return (None, picture.groups.newest().unwrap_or_default());
+fn next_snapshot(observed: &ObservedState) -> (Option<SnapshotPlan>, LatestSnapshot) {
+    if observed.unselected.is_some() {
+        return (None, observed.groups.newest().unwrap_or_default());
     }
-    let plan = resource_snapshots::plan(picture);
-    if picture.snapshot_waits
+    let plan = resource_snapshots::plan(observed);
+    if observed.snapshot_waits
         && !plan.create.is_empty()
-        && let Some(latest) = picture.groups.newest()
+        && let Some(latest) = observed.groups.newest()
     {
         return (None, latest);
     }
@@ -136,8 +136,8 @@ fn next_snapshot(picture: &Picture) -> (Option<SnapshotPlan>, LatestSnapshot) {
 
 /// The summary of the rollout after the writes of a plan.
 #[must_use]
-pub fn summary_after(picture: &Picture, plan: &PlacementPlan) -> Summary {
-    let after = observed_after_writes(Cow::Borrowed(picture), &plan.bindings);
+pub fn summary_after(observed: &ObservedState, plan: &PlacementPlan) -> Summary {
+    let after = observed_after_writes(Cow::Borrowed(observed), &plan.bindings);
     let outdated = summary::outdated_clusters(&after, &plan.latest, &plan.bindings.held);
     summary::summarize_selected_clusters(&after, &plan.latest, &outdated)
 }
@@ -145,34 +145,34 @@ pub fn summary_after(picture: &Picture, plan: &PlacementPlan) -> Summary {
 /// The readiness after the writes of a plan. Unlike the status, it exists in every status form.
 #[must_use]
 pub fn readiness_after_writes(
-    picture: &Picture,
+    observed: &ObservedState,
     plan: &PlacementPlan,
     gates: &GatePlan,
 ) -> Readiness {
     let none = PlacementStatus::default();
     let status = plan.status.as_ref().unwrap_or(&none);
     readiness::readiness_of_plan(
-        &observed_after_writes(Cow::Borrowed(picture), &plan.bindings),
+        &observed_after_writes(Cow::Borrowed(observed), &plan.bindings),
         plan,
         &gates.report,
         status,
     )
 }
 
-/// The picture after the writes of bindings.
+/// The observed state after the writes of bindings.
 fn observed_after_writes<'a>(
-    mut picture: Cow<'a, Picture>,
+    mut observed: Cow<'a, ObservedState>,
     plan: &BindingPlan,
-) -> Cow<'a, Picture> {
-    if !plan.is_empty() && picture.writes == Writes::Expected {
-        picture.to_mut().bindings = plan.after(&picture.bindings, picture.now);
+) -> Cow<'a, ObservedState> {
+    if !plan.is_empty() && observed.writes == Writes::Expected {
+        observed.to_mut().bindings = plan.after(&observed.bindings, observed.now);
     }
-    picture
+    observed
 }
 
 /// The status after the writes; none if there is nothing to report yet.
 fn status_after_writes(
-    after: &Picture,
+    after: &ObservedState,
     plan: &PlacementPlan,
     gates: &Report,
 ) -> Option<status::StatusDraft> {

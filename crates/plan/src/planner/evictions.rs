@@ -22,31 +22,32 @@ use super::bindings::Digests;
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::Gates;
+use super::observed_state::ObservedState;
 use super::open::OpenEvictions;
-use super::picture::Picture;
 use super::replicas;
 use crate::record::{EVICTING, shares_of};
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
 
-/// Decides the evictions of a placement. An eviction waits until other clusters have the divided replicas of its cluster. Once they have
-/// begun to move, it waits for the budget, too, because the move itself makes clusters unavailable for a moment.
+/// Decides the evictions of a placement. An eviction waits until other clusters have the divided replicas of its
+/// cluster. Once they have begun to move, it waits for the budget, too, because the move itself makes clusters
+/// unavailable for a moment.
 #[must_use]
-pub fn plan(picture: &Picture, gates: &Gates, latest: &LatestSnapshot) -> EvictionPlan {
-    let mut plan = verdicts(picture, latest);
+pub fn plan(observed: &ObservedState, gates: &Gates, latest: &LatestSnapshot) -> EvictionPlan {
+    let mut plan = verdicts(observed, latest);
     for verdict in &mut plan.verdicts {
         let is_marked =
             |binding: &Arc<Binding>| EVICTING.get(binding).as_ref() == Some(&verdict.eviction);
-        if let Some(binding) = binding_to_drain_first(picture, gates, verdict) {
+        if let Some(binding) = binding_to_drain_first(observed, gates, verdict) {
             verdict.outcome = Outcome::Waiting;
             verdict.why = Why {
                 message: format!(
                     "Eviction is allowed, and waits until other clusters have the replicas of cluster {}",
                     binding.spec.target_cluster
                 ),
-                details: format!("see the condition {REPLICAS_DIVIDED} of {}", picture.key()),
+                details: format!("see the condition {REPLICAS_DIVIDED} of {}", observed.key()),
             };
-        } else if verdict.outcome == Outcome::NotExecuted && picture.bindings.iter().any(is_marked)
+        } else if verdict.outcome == Outcome::NotExecuted && observed.bindings.iter().any(is_marked)
         {
             verdict.outcome = Outcome::Waiting;
             verdict.why.details.clear();
@@ -61,7 +62,7 @@ pub(super) fn mark_evicting_clusters<'a>(context: &'a PlanContext<'a>, draft: &m
     if !records.any(|it| it.replicas.is_some() || it.evicting.is_some()) {
         return;
     }
-    let verdicts = verdicts(context.picture, context.latest).verdicts;
+    let verdicts = verdicts(context.observed, context.latest).verdicts;
     let is_open = |name: &String| {
         let verdict = verdicts.iter().find(|verdict| verdict.eviction == *name);
         verdict.map_or(context.gates.omits_evictions, |it| {
@@ -69,7 +70,7 @@ pub(super) fn mark_evicting_clusters<'a>(context: &'a PlanContext<'a>, draft: &m
         })
     };
     let moving = verdicts.iter().filter_map(|verdict| {
-        let binding = binding_to_drain_first(context.picture, context.gates, verdict)?;
+        let binding = binding_to_drain_first(context.observed, context.gates, verdict)?;
         Some((binding.name_any(), &verdict.eviction))
     });
     let moving: HashMap<_, _> = moving.collect();
@@ -89,14 +90,14 @@ pub(super) fn mark_evicting_clusters<'a>(context: &'a PlanContext<'a>, draft: &m
 
 /// The binding that a verdict would evict, if it still has replicas that are needed.
 fn binding_to_drain_first<'a>(
-    picture: &'a Picture,
+    observed: &'a ObservedState,
     gates: &Gates,
     verdict: &Verdict,
 ) -> Option<&'a Binding> {
     let Outcome::Evict(uid) = &verdict.outcome else {
         return None;
     };
-    let mut bindings = picture.bindings.iter().map(Arc::as_ref);
+    let mut bindings = observed.bindings.iter().map(Arc::as_ref);
     let binding = bindings.find(|binding| binding.metadata.uid.as_ref() == Some(uid))?;
     replicas::are_replicas_still_needed(gates, binding, shares_of(binding).as_ref())
         .then_some(binding)
@@ -104,15 +105,15 @@ fn binding_to_drain_first<'a>(
 
 /// Decides the evictions of a placement from its bindings, without regard to divided replicas.
 #[must_use]
-pub fn verdicts(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
-    let open = &picture.evictions;
+pub fn verdicts(observed: &ObservedState, latest: &LatestSnapshot) -> EvictionPlan {
+    let open = &observed.evictions;
     if open.all.is_empty() {
         return EvictionPlan::default();
     }
-    if picture.placement.metadata.deletion_timestamp.is_some() {
-        return plan_open_evictions(EvictionTarget::Deleting, &[], open, picture.now);
+    if observed.placement.metadata.deletion_timestamp.is_some() {
+        return plan_open_evictions(EvictionTarget::Deleting, &[], open, observed.now);
     }
-    let bindings = Vec::from_iter(picture.active_bindings());
+    let bindings = Vec::from_iter(observed.active_bindings());
     let uids: Vec<String> = bindings
         .iter()
         .map(|binding| binding.uid().unwrap_or_default())
@@ -121,10 +122,10 @@ pub fn verdicts(picture: &Picture, latest: &LatestSnapshot) -> EvictionPlan {
     let views: Vec<EvictionBinding<'_>> = bindings
         .iter()
         .zip(&uids)
-        .map(|(binding, uid)| eviction_binding_view(picture, latest, &mut digests, binding, uid))
+        .map(|(binding, uid)| eviction_binding_view(observed, latest, &mut digests, binding, uid))
         .collect();
-    let target = EvictionTarget::Stays(picture.policy());
-    plan_open_evictions(target, &views, open, picture.now)
+    let target = EvictionTarget::Stays(observed.policy());
+    plan_open_evictions(target, &views, open, observed.now)
 }
 
 /// Decides the evictions of a placement that does not exist.
@@ -162,14 +163,14 @@ fn plan_open_evictions(
 
 /// The state of a binding, relative to the content that it was last given.
 fn eviction_binding_view<'a>(
-    picture: &Picture,
+    observed: &ObservedState,
     latest: &LatestSnapshot,
     digests: &mut Digests,
     binding: &'a Binding,
     uid: &'a str,
 ) -> EvictionBinding<'a> {
     let spec = &binding.spec;
-    let digest = digests.of(binding, &picture.groups, latest, &picture.overrides);
+    let digest = digests.of(binding, &observed.groups, latest, &observed.overrides);
     let reports_diff = EffectiveApply::of(spec.apply_strategy.as_ref()).reports_diff();
     let fresh = Freshness::of(binding, digest);
     let reported = freshness::condition(binding, fresh, Stage::DiffReported).is_some();
@@ -181,8 +182,8 @@ fn eviction_binding_view<'a>(
             && !spec.resource_snapshot_name.is_empty(),
         // The watch may not have reported the hub's own deletions yet.
         deleting: binding.metadata.deletion_timestamp.is_some()
-            || picture.evictions.evicted.contains(uid),
-        readiness: Readiness::of(picture.binding_readiness(binding, digest), reports_diff),
+            || observed.evictions.evicted.contains(uid),
+        readiness: Readiness::of(observed.binding_readiness(binding, digest), reports_diff),
         diff_reported: reports_diff && reported,
     }
 }

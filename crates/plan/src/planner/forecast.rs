@@ -1,7 +1,7 @@
 //! What the gates of a placement would do with a change. A preview shows this.
 //!
 //! The hub needs several plans before it starts an automatic run: it writes snapshots and bindings, then the record.
-//! [`settle`] takes these steps on a copy of the picture.
+//! [`settle`] takes these steps on a copy of the observed state.
 
 mod run;
 
@@ -27,8 +27,8 @@ use super::gates::is_rollback;
 use super::gates::report::GateNote;
 use super::gates::windows::WindowStates;
 use super::gates::{GatePlan, GateSource, Gates};
+use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
-use super::picture::Picture;
 use super::steps::ROLLOUT;
 use crate::record::{FAILED_OVER, MOVES_TO, REPLACES, REPLICAS};
 use crate::removal::selected;
@@ -120,7 +120,7 @@ pub struct NewClusters {
 
 /// A placement whose snapshots, bindings and record are written, and the plan that follows.
 pub struct Settled {
-    picture: Picture,
+    observed: ObservedState,
     gates: Gates,
     plan: PlacementPlan,
     gated: GatePlan,
@@ -128,7 +128,7 @@ pub struct Settled {
 
 /// Whether a placement can move or divides replicas, or has done so.
 #[must_use]
-pub fn can_move(picture: &Picture, gates: &Gates) -> bool {
+pub fn can_move(observed: &ObservedState, gates: &Gates) -> bool {
     let spec = gates.class().map(windlass_gates::Class::spec);
     let has_record = |binding: &Arc<Binding>| {
         REPLACES.is_set(binding)
@@ -137,15 +137,15 @@ pub fn can_move(picture: &Picture, gates: &Gates) -> bool {
             || REPLICAS.is_set(binding)
     };
     spec.is_some_and(|spec| spec.failover.is_some() || spec.replicas.is_some())
-        || picture.placement.annotations().contains_key(REBALANCE)
-        || picture.bindings.iter().any(has_record)
+        || observed.placement.annotations().contains_key(REBALANCE)
+        || observed.bindings.iter().any(has_record)
 }
 
 /// When the windows of a placement open next, if they are closed.
 #[must_use]
-pub fn next_opening(picture: &Picture, gates: &Gates) -> Option<Timestamp> {
-    let windows = WindowStates::new(picture, gates);
-    let clusters = picture.clusters.iter();
+pub fn next_opening(observed: &ObservedState, gates: &Gates) -> Option<Timestamp> {
+    let windows = WindowStates::new(observed, gates);
+    let clusters = observed.clusters.iter();
     let mut held = BlockingGates::default();
     for hold in clusters.filter_map(|it| windows.hold_for_cluster(&it.name_any(), it.labels())) {
         held.add("", &hold);
@@ -153,55 +153,56 @@ pub fn next_opening(picture: &Picture, gates: &Gates) -> Option<Timestamp> {
     held.by_window?.opens_at
 }
 
-/// Adds the snapshots that a plan creates to a picture. Old ones stay, because nothing depends on their deletion.
-pub fn add_snapshots(picture: &mut Picture, plan: &PlacementPlan) {
+/// Adds the snapshots that a plan creates to an observed state. Old ones stay, because nothing depends on their
+/// deletion.
+pub fn add_snapshots(observed: &mut ObservedState, plan: &PlacementPlan) {
     let created = plan.snapshots.iter().flat_map(|plan| &plan.create);
     let created: Vec<_> = created
         .map(|snapshot| Arc::new(meta_of(snapshot.metadata.clone())))
         .collect();
     if !created.is_empty() {
-        let known = picture.groups.objects().cloned();
-        picture.groups = Groups::of(&known.chain(created).collect::<Vec<_>>());
+        let known = observed.groups.objects().cloned();
+        observed.groups = Groups::of(&known.chain(created).collect::<Vec<_>>());
     }
     let policy = plan.policy.create.clone();
-    picture.policies.extend(policy.map(Arc::new));
+    observed.policies.extend(policy.map(Arc::new));
 }
 
 /// Takes the steps that come before the next step of an update run. The selection must be known.
 #[must_use]
-pub fn settle(mut picture: Picture, source: &dyn GateSource) -> Settled {
+pub fn settle(mut observed: ObservedState, source: &dyn GateSource) -> Settled {
     // Only an automatic run waits for these writes, and under another strategy they would be the rollout itself.
-    if picture.is_external() {
-        let gates = Gates::from_source(&picture, source);
-        let first = execute_steps(&PlannerInput::new(&picture, &gates), ROLLOUT).placement;
-        add_snapshots(&mut picture, &first);
-        picture.bindings = first.bindings.after(&picture.bindings, picture.now);
+    if observed.is_external() {
+        let gates = Gates::from_source(&observed, source);
+        let first = execute_steps(&PlannerInput::new(&observed, &gates), ROLLOUT).placement;
+        add_snapshots(&mut observed, &first);
+        observed.bindings = first.bindings.after(&observed.bindings, observed.now);
     }
     let mut records = 0..RECORDS;
     loop {
-        let gates = Gates::from_source(&picture, source);
+        let gates = Gates::from_source(&observed, source);
         let Plan {
             placement: plan,
             gates: mut gated,
-        } = plan(PlannerInput::new(&picture, &gates));
+        } = plan(PlannerInput::new(&observed, &gates));
         let Some(record) = records.next().and_then(|_| gated.record.take()) else {
             return Settled {
-                picture,
+                observed,
                 gates,
                 plan,
                 gated,
             };
         };
-        let annotations = Arc::make_mut(&mut picture.placement).annotations_mut();
+        let annotations = Arc::make_mut(&mut observed.placement).annotations_mut();
         annotations.insert(AUTO_RUN_RECORD.to_owned(), record);
     }
 }
 
 impl Settled {
-    /// The picture that the plan is for.
+    /// The observed state that the plan is for.
     #[must_use]
-    pub const fn picture(&self) -> &Picture {
-        &self.picture
+    pub const fn picture(&self) -> &ObservedState {
+        &self.observed
     }
 
     /// The plan, with the next step of each update run.
@@ -214,7 +215,7 @@ impl Settled {
     #[must_use]
     pub fn forecast(&self) -> Forecast {
         let plan = &self.plan;
-        let input = PlannerInput::new(&self.picture, &self.gates);
+        let input = PlannerInput::new(&self.observed, &self.gates);
         let context = &PlanContext::new(&input, &plan.latest, &plan.policy.latest);
         let run = self.gated.run.as_ref();
         let run = run.and_then(|run| Run::of(run, context, &plan.schedule));
@@ -223,7 +224,7 @@ impl Settled {
         let report = &self.gated.report;
         let class = report.class.as_ref();
         let class = class.filter(|note| note.reason == GateReason::ClassValid);
-        let class = class.zip(class_of(&*self.picture.placement));
+        let class = class.zip(class_of(&*self.observed.placement));
         let problems = self.gates.class_problem().into_iter();
         let problems = problems.chain(self.gates.dependency_problem());
         Forecast {
@@ -269,7 +270,7 @@ impl Settled {
 
     /// The gates that clusters would wait for. The hub's plan has only those of a run's current stage.
     fn blocking_gates(&self, context: &PlanContext<'_>, run: Option<&Run>) -> BlockingGates {
-        if !self.picture.is_external() {
+        if !self.observed.is_external() {
             return self.gated.report.held.clone();
         }
         // No gate holds the return to a version that has succeeded.
@@ -303,8 +304,8 @@ impl Settled {
     }
 
     fn new_clusters(&self) -> Option<NewClusters> {
-        let picture = Some(&self.picture).filter(|picture| picture.is_external())?;
-        let empty = selected(&picture.bindings);
+        let observed = Some(&self.observed).filter(|observed| observed.is_external())?;
+        let empty = selected(&observed.bindings);
         let empty = empty.filter(|binding| binding.spec.resource_snapshot_name.is_empty());
         let mut empty: BTreeSet<String> = empty.map(|binding| binding.name_any()).collect();
         for moved in self
@@ -320,7 +321,7 @@ impl Settled {
         for next in &self.plan.bindings.replace {
             let snapshot = &next.spec.resource_snapshot_name;
             if empty.contains(&next.name_any()) && !snapshot.is_empty() {
-                index = names::master_snapshot_index(&picture.key().name, snapshot);
+                index = names::master_snapshot_index(&observed.key().name, snapshot);
                 clusters.push(next.spec.target_cluster.clone());
             }
         }

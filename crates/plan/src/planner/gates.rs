@@ -1,4 +1,4 @@
-//! What a placement's class and dependencies add to its picture and to its plan (docs/reference/classes.md).
+//! What a placement's class and dependencies add to its observed state and to its plan (docs/reference/classes.md).
 
 pub(super) mod auto_run_record;
 pub(super) mod decided;
@@ -32,7 +32,7 @@ pub use self::read::clusters_with_a_version;
 use self::report::Report;
 pub use self::runs::{check_name, has_verdict, is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use super::slots;
 use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
@@ -42,14 +42,14 @@ use crate::record::LAST_AVAILABLE;
 use crate::removal::selected;
 use crate::workloads::Workloads;
 
-/// The part of a placement's picture that its class and dependencies need. By default it has neither.
+/// The part of a placement's observed state that its class and dependencies need. By default it has neither.
 #[derive(Clone, Debug, Default)]
 pub struct Gates {
     pub(super) class: Option<Result<Arc<Class>, Problem>>,
     /// The last valid form of the class, while it is invalid.
     pub(super) last_valid: Option<Arc<Class>>,
     pub(super) decided: Decided,
-    /// Those of the picture's bindings. That released type has no field for them.
+    /// Those of the observed state's bindings. That released type has no field for them.
     #[doc(hidden)]
     pub extensions: BindingExtensions,
     /// Whether the placement has a class, and strategy External.
@@ -83,7 +83,7 @@ pub struct Gates {
     /// The clusters whose permission to fail over counts although it is from before [`Brake::since`].
     #[doc(hidden)]
     pub confirmed: BTreeSet<String>,
-    /// The placement has unfinished evictions that the picture leaves out, because they can't be decided now.
+    /// The placement has unfinished evictions that the observed state leaves out, because they can't be decided now.
     pub omits_evictions: bool,
     /// The UIDs of the bindings that unfinished evictions have begun to delete.
     #[doc(hidden)]
@@ -239,7 +239,8 @@ impl Gates {
             .any(|hold| hold.blocks_change(change))
     }
 
-    /// The gates that are closed for a cluster, given the state of its windows. A problem of the class hides the others.
+    /// The gates that are closed for a cluster, given the state of its windows. A problem of the class hides the
+    /// others.
     pub(super) fn cluster_holds(
         &self,
         cluster: &str,
@@ -264,25 +265,30 @@ impl Gates {
 }
 
 /// The earlier resource snapshots that a failover would give a replacement. They must not expire.
-pub(super) fn failover_fallback_snapshots(picture: &Picture) -> impl Iterator<Item = String> {
-    let mut conditions = picture
+pub(super) fn failover_fallback_snapshots(
+    observed: &ObservedState,
+) -> impl Iterator<Item = String> {
+    let mut conditions = observed
         .placement
         .status
         .iter()
         .flat_map(|it| it.conditions.iter().flatten());
-    let fails_over = slots::is_pick_n(picture)
+    let fails_over = slots::is_pick_n(observed)
         && conditions.any(|it| it.type_ == MoveCondition::Failover.as_str());
-    let bindings = selected(&picture.bindings).filter(move |_| fails_over);
+    let bindings = selected(&observed.bindings).filter(move |_| fails_over);
     bindings.filter_map(|it| LAST_AVAILABLE.get(it)?.resource_snapshot_name)
 }
 
 /// The resource snapshot that newly selected clusters get, or that a rolling update goes back to. It must not expire.
-pub(super) fn pinned_snapshot(picture: &Picture) -> Option<String> {
-    if !picture.is_external() {
-        return decided::rollback_snapshot_name(picture, &Decided::of(picture).rollback_target()?);
+pub(super) fn pinned_snapshot(observed: &ObservedState) -> Option<String> {
+    if !observed.is_external() {
+        return decided::rollback_snapshot_name(
+            observed,
+            &Decided::of(observed).rollback_target()?,
+        );
     }
-    class_of(&*picture.placement)?;
-    AutoRunRecord::of(&picture.placement)
+    class_of(&*observed.placement)?;
+    AutoRunRecord::of(&observed.placement)
         .last_succeeded_version()?
-        .snapshot(picture)
+        .snapshot(observed)
 }

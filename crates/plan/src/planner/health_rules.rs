@@ -8,16 +8,16 @@ use windlass_api::text;
 use windlass_status::conditions::{NewCondition, remove, set};
 use windlass_status::health_rules::{AGENT_CANNOT_EVALUATE, APPLIED, condition};
 
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 
 /// Maximum number of clusters that the message names.
 const NAMED: usize = 3;
 
 /// Sets or removes the condition. It blocks nothing.
-pub(super) fn report_ignored_health_rules(picture: &Picture, status: &mut PlacementStatus) {
+pub(super) fn report_ignored_health_rules(observed: &ObservedState, status: &mut PlacementStatus) {
     let list = status.conditions.get_or_insert_default();
-    let class = class_of(&*picture.placement);
-    let bindings = class.iter().flat_map(|_| &picture.bindings);
+    let class = class_of(&*observed.placement);
+    let bindings = class.iter().flat_map(|_| &observed.bindings);
     let ignoring = bindings.filter(|binding| {
         condition(binding, APPLIED).is_some_and(|it| it.reason == AGENT_CANNOT_EVALUATE)
     });
@@ -38,10 +38,10 @@ pub(super) fn report_ignored_health_rules(picture: &Picture, status: &mut Placem
              --member-context CONTEXT",
             text::some_of(clusters, NAMED)
         ),
-        observed_generation: picture.placement.metadata.generation,
+        observed_generation: observed.placement.metadata.generation,
     };
     // The next roll-up sorts the conditions, and another order would cause a write.
-    if set(list, new, picture.now) {
-        windlass_aggregator::order(Scope::of(&*picture.placement), list);
+    if set(list, new, observed.now) {
+        windlass_aggregator::order(Scope::of(&*observed.placement), list);
     }
 }

@@ -20,7 +20,7 @@ use windlass_status::runs::{self, clusters, index_used};
 
 use super::bindings::on;
 use super::gates::auto_run_record::is_catch_up;
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use super::runs::{grace, named_index};
 use crate::overrides::pinned;
 use crate::overrides::resolved::{Lists, Resolved};
@@ -309,7 +309,7 @@ impl<'a> History<'a> {
 /// `runs` are all runs of its placement, and `find` looks up a snapshot.
 #[must_use]
 pub fn overrides_for(
-    picture: &Picture,
+    observed: &ObservedState,
     (run, runs): (&UpdateRun, Vec<&UpdateRun>),
     current: Resolved,
     find: &dyn Fn(&ObjectKey) -> Option<Version>,
@@ -319,15 +319,15 @@ pub fn overrides_for(
     let is_retried =
         |it: &&&UpdateRun| it.metadata.name.as_ref() == retried && index_used(it) == index;
     if let Some(first) = runs.iter().find(is_retried).filter(|_| retried.is_some()) {
-        return overrides_of_retry(picture, first, current, find);
+        return overrides_of_retry(observed, first, current, find);
     }
     let Some((before, index)) = run.annotations().get(OVERRIDES_BEFORE).zip(index) else {
         return current;
     };
     let mut overrides =
-        current.with_placement_and_clusters(picture.key(), picture.clusters.clone());
-    let bindings: Vec<_> = picture.bindings.iter().map(|binding| &**binding).collect();
-    let history = History::of(&picture.placement, runs, &bindings);
+        current.with_placement_and_clusters(observed.key(), observed.clusters.clone());
+    let bindings: Vec<_> = observed.bindings.iter().map(|binding| &**binding).collect();
+    let history = History::of(&observed.placement, runs, &bindings);
     let Some(earlier) = history.before(index, Some(before)) else {
         overrides.set_restore_error(format!(
             "the annotation {OVERRIDES_BEFORE} names {before}, which is not an update run of this placement"
@@ -352,13 +352,13 @@ pub fn overrides_for(
 
 /// The overrides with which a run has tried its version. A tenant gets the current ones of administrators.
 fn overrides_of_retry(
-    picture: &Picture,
+    observed: &ObservedState,
     first: &UpdateRun,
     current: Resolved,
     find: &dyn Fn(&ObjectKey) -> Option<Version>,
 ) -> Resolved {
     let mut overrides =
-        current.with_placement_and_clusters(picture.key(), picture.clusters.clone());
+        current.with_placement_and_clusters(observed.key(), observed.clusters.clone());
     for entry in clusters(first) {
         let mut lists = Lists::from(OverrideSnapshots::from(entry));
         if Scope::of(first) == Scope::Namespaced {

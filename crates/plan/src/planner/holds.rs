@@ -19,8 +19,8 @@ use super::stored::StoredBinding;
 use crate::overrides::resolved::Lists;
 
 pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let picture = context.picture;
-    let (skipped, is_settling) = match picture.is_external() {
+    let observed = context.observed;
+    let (skipped, is_settling) = match observed.is_external() {
         true => (Vec::new(), false),
         false => (
             skipped_gates(context),
@@ -40,7 +40,7 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
             .holds
             .extend(is_resuming.then_some(RolloutHold::Settling));
         // An update run waits for overrides before it starts.
-        if !picture.is_external() && picture.overrides.waits(&cluster.spec()) {
+        if !observed.is_external() && observed.overrides.waits(&cluster.spec()) {
             cluster.holds.push(RolloutHold::Overrides);
         }
     }
@@ -54,30 +54,30 @@ const LAG_RETRY: SignedDuration = SignedDuration::from_millis(200);
 
 /// Whether a user has just resumed a rolling update, and the hub may not have stored the fix that came before that.
 fn is_resuming(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
-    let (picture, decided) = (context.picture, &context.gates.decided);
-    let has_ended = !decided.is_paused() && paused_condition(&picture.placement).is_some();
+    let (observed, decided) = (context.observed, &context.gates.decided);
+    let has_ended = !decided.is_paused() && paused_condition(&observed.placement).is_some();
     if !has_ended
-        || picture.is_external()
-        || picture.unselected.is_some()
-        || picture.refused.is_some()
+        || observed.is_external()
+        || observed.unselected.is_some()
+        || observed.refused.is_some()
     {
         return false;
     }
-    picture.snapshot_waits
-        || picture.overrides.has_pending_snapshot()
+    observed.snapshot_waits
+        || observed.overrides.has_pending_snapshot()
         || !confirm_selection(context, draft)
 }
 
 /// Whether the API server confirms that the hub has seen all changes. If not, the hub asks, or asks again.
 pub(super) fn confirm_selection(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
-    let picture = context.picture;
-    let is_current = picture
+    let observed = context.observed;
+    let is_current = observed
         .is_current
         .or(context.gates.skips_delay.then_some(true));
     match is_current {
         Some(true) => {}
         Some(false) => {
-            let again = picture.now.checked_add(LAG_RETRY).ok();
+            let again = observed.now.checked_add(LAG_RETRY).ok();
             draft.gates.wake_at = sooner(draft.gates.wake_at, again);
         }
         None => drop(draft.missing.get_or_insert(Missing::Current)),
@@ -97,7 +97,7 @@ fn skipped_gates(context: &PlanContext<'_>) -> Vec<SkippableGate> {
 
 /// Whether a rolling update with dependencies has only just got its latest version.
 fn is_within_settle_time(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -> bool {
-    let (gates, now) = (context.gates, context.picture.now);
+    let (gates, now) = (context.gates, context.observed.now);
     if gates.dependencies.is_none() || gates.skips_delay {
         return false;
     }
@@ -115,7 +115,7 @@ fn is_within_settle_time(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -
 /// Marks the new bindings that follow one that was evicted or deleted, or whose cluster leaves. They need no window. A
 /// lost binding has only one successor, so that a placement can't grow during a freeze.
 fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut ClusterPlans<'_>) {
-    let (picture, stored) = (context.picture, context.stored.iter());
+    let (observed, stored) = (context.observed, context.stored.iter());
     let mut new = clusters
         .iter_mut()
         .filter(|it| it.stored.is_none())
@@ -130,7 +130,7 @@ fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut Cluste
         let ends = old.is_deleting() || context.is_leaving(old.cluster);
         // In a rolling update, a successor gets the current overrides, and they may be waiting for a window.
         let has_overrides =
-            picture.is_external() || Lists::of(spec) == picture.overrides.lists(spec);
+            observed.is_external() || Lists::of(spec) == observed.overrides.lists(spec);
         (old.record.evicted.is_some() || ends && spec.state == BindingState::Bound)
             && old.version.is_some()
             && has_overrides
@@ -139,7 +139,7 @@ fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut Cluste
     let mut lost = Vec::from_iter(stored.filter(is_lost));
     for cluster in new {
         let fits =
-            |old: &&StoredBinding<'_>| slots::is_pick_n(picture) || old.cluster == cluster.name;
+            |old: &&StoredBinding<'_>| slots::is_pick_n(observed) || old.cluster == cluster.name;
         if let Some(old) = lost.iter().position(fits).map(|at| lost.swap_remove(at)) {
             cluster.record.lost_snapshot = old.version.as_ref().map(|it| it.snapshot.clone());
             cluster.record.lost_uid = Some(old.binding.metadata.uid.clone().unwrap_or_default());
@@ -156,9 +156,9 @@ pub(super) fn report_blocking_gates(context: &PlanContext<'_>, draft: &mut PlanD
         }
     }
     let plan = &mut draft.gates;
-    if held.by_window.is_some() || !context.picture.runs.is_empty() {
+    if held.by_window.is_some() || !context.observed.runs.is_empty() {
         plan.wake_at = sooner(plan.wake_at, context.windows.next_change());
     }
     plan.report
-        .add_gate_notes(context.picture, context.gates, held);
+        .add_gate_notes(context.observed, context.gates, held);
 }

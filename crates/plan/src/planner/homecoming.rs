@@ -10,13 +10,13 @@ use windlass_api::scoped::Binding;
 use windlass_render::data::DataRecord;
 use windlass_scheduler::{ExistingBinding, Schedule};
 
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use super::slots;
 use crate::record::{EVICTED, MOVES_TO};
 
 /// The bindings of clusters that a policy has given up, and that still have data of the placement.
-fn deselected_bindings_with_data(picture: &Picture) -> Vec<&Binding> {
-    let is_pick_n = slots::is_pick_n(picture);
+fn deselected_bindings_with_data(observed: &ObservedState) -> Vec<&Binding> {
+    let is_pick_n = slots::is_pick_n(observed);
     let has_data = |binding: &Binding| {
         let record = DataRecord::of(binding);
         record.has_volumes || !record.retained.is_empty()
@@ -28,23 +28,23 @@ fn deselected_bindings_with_data(picture: &Picture) -> Vec<&Binding> {
             && !slots::is_copy(binding)
             && has_data(binding)
     };
-    let all = picture.bindings.iter().filter(|_| is_pick_n);
+    let all = observed.bindings.iter().filter(|_| is_pick_n);
     all.map(|binding| &**binding).filter(is_home).collect()
 }
 
 /// Schedules so that a cluster with the placement's data wins ties against clusters that the placement got later. It
 /// never displaces a cluster that the current policy has chosen.
 pub(super) fn schedule_with_data_affinity<'a>(
-    picture: &'a Picture,
+    observed: &'a ObservedState,
     existing: &[ExistingBinding<'a>],
     schedule: impl Fn(&[ExistingBinding<'_>]) -> Schedule,
 ) -> Schedule {
-    let (plain, homes) = (schedule(existing), deselected_bindings_with_data(picture));
+    let (plain, homes) = (schedule(existing), deselected_bindings_with_data(observed));
     let Some(oldest) = homes.iter().map(|home| creation_time(home)).min() else {
         return plain;
     };
     let is_established = |binding: &&ExistingBinding<'_>| {
-        let mut all = picture.bindings.iter();
+        let mut all = observed.bindings.iter();
         let is_older = all.any(|it| {
             it.spec.target_cluster == binding.cluster
                 && !it.spec.resource_snapshot_name.is_empty()

@@ -20,15 +20,15 @@ pub(super) fn report_lag_to_dependents<'a>(
     context: &'a PlanContext<'a>,
     draft: &mut PlanDraft<'a>,
 ) {
-    let picture = context.picture;
+    let observed = context.observed;
     if !context.gates.has_dependents {
         return;
     }
     let lag = match context.is_latest_known() {
         // Users may have applied a version that the hub can't store.
         false => RolloutLag {
-            has_failed: picture.refused.is_some()
-                || matches!(picture.unselected, Some(SelectError::User(_))),
+            has_failed: observed.refused.is_some()
+                || matches!(observed.unselected, Some(SelectError::User(_))),
             ..RolloutLag::unknown()
         },
         true => {
@@ -63,9 +63,9 @@ pub(super) fn report_lag_to_dependents<'a>(
 
 /// Whether the latest version has had its run, and has not succeeded. Clusters may keep it all the same.
 fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
-    let (picture, record) = (context.picture, &context.auto_runs);
+    let (observed, record) = (context.observed, &context.auto_runs);
     if context.gates.auto_run_settings().is_none() {
-        return picture.is_external() && has_failed(context, draft);
+        return observed.is_external() && has_failed(context, draft);
     }
     let is_attempt = |run: &UpdateRun| {
         !is_catch_up(run) && run.spec.state.unwrap_or_default() != RunState::Initialize
@@ -74,12 +74,12 @@ fn has_run_without_success(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> 
         && !record
             .last_succeeded_version()
             .is_some_and(|it| context.is_latest(it))
-        && !picture.runs.iter().any(|open| is_attempt(&open.run))
+        && !observed.runs.iter().any(|open| is_attempt(&open.run))
 }
 
 fn has_failed(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
-    let (picture, gates) = (context.picture, context.gates);
-    if !picture.is_external() {
+    let (observed, gates) = (context.observed, context.gates);
+    if !observed.is_external() {
         let is_broken = |it: &StoredBinding<'_>| {
             matches!(
                 it.served.readiness,
@@ -100,7 +100,7 @@ fn has_failed(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> bool {
         .iter()
         .filter(|run| index_used(run) == Some(context.latest.index));
     let mut statuses = own.filter_map(|run| run.status.as_ref()).peekable();
-    picture.runs.is_empty()
+    observed.runs.is_empty()
         && statuses.peek().is_some()
         && statuses.all(|it| !is(&it.conditions, RunCondition::Succeeded))
 }

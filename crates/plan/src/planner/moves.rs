@@ -49,8 +49,8 @@ use super::draft::PlanDraft;
 use super::gates::Gates;
 use super::gates::hold::RolloutHold;
 use super::gates::move_report::MoveReport;
+use super::observed_state::ObservedState;
 use super::output::sooner;
-use super::picture::Picture;
 use super::slots;
 use crate::move_plan::{MovePlan, Step};
 
@@ -90,20 +90,20 @@ impl MoveDecisions {
     }
 }
 
-/// The moves that bring a PickN placement to the clusters that its policy would choose now. The picture must have the
-/// whole fleet, and the contents of the snapshots that its bindings use.
+/// The moves that bring a PickN placement to the clusters that its policy would choose now. The observed state must
+/// have the whole fleet, and the contents of the snapshots that its bindings use.
 ///
 /// # Errors
 /// Why the placement can't be rebalanced, with the next step.
 pub fn rebalance(
-    picture: &Picture,
+    observed: &ObservedState,
     gates: &Gates,
     allow_volumes: bool,
 ) -> Result<Vec<Route>, String> {
-    let input = PlannerInput::new(picture, gates);
-    let latest = picture.groups.newest().unwrap_or_default();
+    let input = PlannerInput::new(observed, gates);
+    let latest = observed.groups.newest().unwrap_or_default();
     let context = &PlanContext::new(&input, &latest, "");
-    if !slots::is_pick_n(picture) {
+    if !slots::is_pick_n(observed) {
         return Err(rebalance::ONLY_PICK_N.to_owned());
     } else if let Some(obstacle) = find_move_blocker(context) {
         return Err(obstacle.why);
@@ -123,7 +123,7 @@ pub(super) fn plan_moves<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft
     }
     let (mut moves, is_decided) = (
         MoveDecisions::default(),
-        context.picture.unselected.is_none(),
+        context.observed.unselected.is_none(),
     );
     let mut slots = ScheduledCopy::all(context, &mut draft.clusters);
     slots.retain(|slot| slot.copies.iter().any(|it| needs_decision(context, it)));
@@ -203,7 +203,7 @@ fn can_skip_moves(context: &PlanContext<'_>) -> bool {
 
 fn has_rebalance_request(context: &PlanContext<'_>) -> bool {
     context
-        .picture
+        .observed
         .placement
         .annotations()
         .contains_key(REBALANCE)
@@ -211,7 +211,7 @@ fn has_rebalance_request(context: &PlanContext<'_>) -> bool {
 
 /// Whether the placement could fail over until its class became unusable.
 fn has_lost_failover_settings(context: &PlanContext<'_>) -> bool {
-    let status = context.picture.placement.status.iter();
+    let status = context.observed.placement.status.iter();
     let mut conditions = status.flat_map(|it| it.conditions.iter().flatten());
     context.gates.class_problem().is_some()
         && conditions.any(|it| it.type_ == MoveCondition::Failover.as_str())
@@ -230,14 +230,14 @@ struct MoveBlocker {
 }
 
 fn find_move_blocker(context: &PlanContext<'_>) -> Option<MoveBlocker> {
-    let (picture, mut state) = (context.picture, MoveState::Blocked);
+    let (observed, mut state) = (context.observed, MoveState::Blocked);
     let why = if let Some(problem) = context.gates.problem_blocking_moves() {
         problem.message.clone()
-    } else if class_of(&*picture.placement).is_some() && context.gates.class().is_none() {
+    } else if class_of(&*observed.placement).is_some() && context.gates.class().is_none() {
         "the placement's class is not known".to_owned()
-    } else if let Some(why) = &picture.unselected {
+    } else if let Some(why) = &observed.unselected {
         format!("can't determine what the placement selects: {why}")
-    } else if EffectiveApply::of(picture.apply_strategy()).reports_diff() {
+    } else if EffectiveApply::of(observed.apply_strategy()).reports_diff() {
         state = MoveState::NotApplicable;
         "the placement only reports differences, so it runs nothing that could move".to_owned()
     } else {
@@ -323,11 +323,14 @@ fn first_attempt_deadline(
     if !copy.is_pending_replacement() || !copy.has_version() {
         return None;
     }
-    let (picture, created) = (context.picture, copy.stored.binding.creation_timestamp()?.0);
-    let runs = Vec::from_iter(picture.runs.iter().map(|it| &*it.run));
+    let (observed, created) = (
+        context.observed,
+        copy.stored.binding.creation_timestamp()?.0,
+    );
+    let runs = Vec::from_iter(observed.runs.iter().map(|it| &*it.run));
     let of_run = holder(&runs)
         .and_then(|run| Some(master_snapshot(&run.spec.placement_name, index_used(run)?)));
-    let (_, next) = picture
+    let (_, next) = observed
         .groups
         .by_name(of_run.as_ref().unwrap_or(&context.latest.name))?;
     let is_older = next.master.as_ref()?.creation_timestamp()?.0 <= created;
@@ -339,5 +342,5 @@ fn first_attempt_deadline(
     };
     let until = attempts::availability_deadline(context, copy)
         .unwrap_or_else(|| saturating_add_duration(created, FIRST_TRY));
-    (is_trying && is_older && until > picture.now).then_some(until)
+    (is_trying && is_older && until > observed.now).then_some(until)
 }

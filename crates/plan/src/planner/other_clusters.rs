@@ -18,8 +18,8 @@ use windlass_rollout::run::is_initialized;
 use windlass_scheduler::Schedule;
 use windlass_status::runs::stages;
 
+use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
-use super::picture::Picture;
 use super::slots;
 use crate::record::{STAGE_OF, replacement_of};
 use crate::removal::is_selected;
@@ -40,23 +40,23 @@ impl OtherClusters {
     /// differ from the selection.
     #[must_use]
     pub fn of(
-        picture: &Picture,
+        observed: &ObservedState,
         plan: &PlacementPlan,
         ineligible: &BTreeSet<String>,
     ) -> Option<Self> {
         let schedule = &plan.schedule;
-        let is_current = picture.active_bindings().all(|binding| {
+        let is_current = observed.active_bindings().all(|binding| {
             is_selected(binding)
                 && binding.spec.scheduling_policy_snapshot_name == plan.policy.latest
         });
         let selected = schedule.selected.iter().map(|one| &*one.cluster_name);
-        let is_settled = picture.unselected.is_none()
+        let is_settled = observed.unselected.is_none()
             && is_current
-            && !may_need_cluster(picture)
-            && picture.active_bindings().count() == schedule.selected.len()
-            && bound_clusters(picture).into_iter().eq(selected);
+            && !may_need_cluster(observed)
+            && observed.active_bindings().count() == schedule.selected.len()
+            && bound_clusters(observed).into_iter().eq(selected);
         is_settled.then(|| Self {
-            inputs: scheduling_inputs_hash(picture),
+            inputs: scheduling_inputs_hash(observed),
             unselected: schedule.shown().to_vec(),
             wake_at: schedule.wake_at,
             trouble: schedule.trouble.clone(),
@@ -64,18 +64,18 @@ impl OtherClusters {
         })
     }
 
-    /// The clusters that a plan for this picture needs; none if it needs the whole fleet.
+    /// The clusters that a plan for this observed state needs; none if it needs the whole fleet.
     #[must_use]
-    pub fn needed<'a>(&self, picture: &'a Picture) -> Option<BTreeSet<&'a str>> {
-        if self.inputs != scheduling_inputs_hash(picture)
-            || self.wake_at.is_some_and(|at| at <= picture.now)
-            || !picture.evictions.all.is_empty()
+    pub fn needed<'a>(&self, observed: &'a ObservedState) -> Option<BTreeSet<&'a str>> {
+        if self.inputs != scheduling_inputs_hash(observed)
+            || self.wake_at.is_some_and(|at| at <= observed.now)
+            || !observed.evictions.all.is_empty()
         {
             return None;
         }
-        let bound = bound_clusters(picture);
-        // A run treats a cluster that is missing in the picture as one that has left the fleet.
-        let has_runs_clusters = picture.runs.iter().all(|open| {
+        let bound = bound_clusters(observed);
+        // A run treats a cluster that is missing in the observed state as one that has left the fleet.
+        let has_runs_clusters = observed.runs.iter().all(|open| {
             let mut stages = open.run.status.iter().flat_map(stages);
             let is_bound = |name: &String| bound.contains(name.as_str());
             is_initialized(&open.run)
@@ -83,7 +83,7 @@ impl OtherClusters {
         });
         // A run needs the labels of a cluster that another one has replaced for good.
         let needs_home =
-            !picture.runs.is_empty() && picture.active_bindings().any(|it| STAGE_OF.is_set(it));
+            !observed.runs.is_empty() && observed.active_bindings().any(|it| STAGE_OF.is_set(it));
         (has_runs_clusters && !needs_home).then_some(bound)
     }
 
@@ -102,13 +102,13 @@ impl OtherClusters {
 }
 
 /// Whether a move may have to choose a cluster before anything else changes.
-fn may_need_cluster(picture: &Picture) -> bool {
-    if picture.placement.annotations().contains_key(REBALANCE) {
+fn may_need_cluster(observed: &ObservedState) -> bool {
+    if observed.placement.annotations().contains_key(REBALANCE) {
         return true;
-    } else if class_of(&*picture.placement).is_none() || !slots::is_pick_n(picture) {
+    } else if class_of(&*observed.placement).is_none() || !slots::is_pick_n(observed) {
         return false;
     }
-    let unhealthy = picture
+    let unhealthy = observed
         .clusters
         .iter()
         .filter(|it| unhealthy_state(it).is_some());
@@ -117,30 +117,30 @@ fn may_need_cluster(picture: &Picture) -> bool {
         unhealthy.contains(&copy.spec.target_cluster)
             || replacement_of(copy).is_some_and(|it| !it.was_available)
     };
-    slots::scheduled_copies(picture)
+    slots::scheduled_copies(observed)
         .values()
         .any(|copies| copies.iter().all(|it| may_fail(it)))
 }
 
 /// A cluster that only retains objects is not among these, or each plan would read the whole fleet for a day.
-fn bound_clusters(picture: &Picture) -> BTreeSet<&str> {
-    picture
+fn bound_clusters(observed: &ObservedState) -> BTreeSet<&str> {
+    observed
         .active_bindings()
         .map(|one| &*one.spec.target_cluster)
         .collect()
 }
 
 /// Hashes everything that scheduling depends on, except the clusters and the time.
-fn scheduling_inputs_hash(picture: &Picture) -> u64 {
+fn scheduling_inputs_hash(observed: &ObservedState) -> u64 {
     let mut hasher = DefaultHasher::new();
-    let placement = &picture.placement.metadata;
+    let placement = &observed.placement.metadata;
     (&placement.uid, placement.generation).hash(&mut hasher);
-    let request = picture.placement.annotations().get(REBALANCE);
-    (class_of(&*picture.placement), request).hash(&mut hasher);
-    for policy in &picture.policies {
+    let request = observed.placement.annotations().get(REBALANCE);
+    (class_of(&*observed.placement), request).hash(&mut hasher);
+    for policy in &observed.policies {
         (policy.name_any(), &policy.metadata.uid).hash(&mut hasher);
     }
-    for binding in picture.active_bindings() {
+    for binding in observed.active_bindings() {
         let spec = &binding.spec;
         (&spec.target_cluster, &spec.scheduling_policy_snapshot_name).hash(&mut hasher);
         let is_deleting = binding.metadata.deletion_timestamp.is_some();

@@ -33,16 +33,16 @@ pub struct PlacementPlan {
     pub status: Option<PlacementStatus>,
     /// The decisions about the placement's evictions.
     pub evictions: EvictionPlan,
-    /// A fact that the picture lacks. The hub executes the plan only if this is `None`.
+    /// A fact that the observed state lacks. The hub executes the plan only if this is `None`.
     pub missing: Option<Missing>,
 }
 
 /// A fact that a plan depends on. It costs a request, so the hub reads it only when a plan asks for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Missing {
-    /// The content of the snapshot with this name, for `Picture::contents`.
+    /// The content of the snapshot with this name, for `ObservedState::contents`.
     Content(String),
-    /// Whether the selection is up to date, for `Picture::is_current`.
+    /// Whether the selection is up to date, for `ObservedState::is_current`.
     Current,
 }
 

@@ -19,7 +19,7 @@ use super::context::PlanContext;
 use super::gates::auto_run_record::key_of;
 use super::gates::decided::rollback_snapshot_name;
 use super::gates::hold::RolloutChange;
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use super::stand_in::inherited_version;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
@@ -46,8 +46,8 @@ struct ResolvedRollbackTarget {
     changed: HashSet<ObjectKey>,
 }
 
-fn index_of(picture: &Picture, snapshot: &str) -> Option<u64> {
-    picture.groups.by_name(snapshot).map(|(index, _)| index)
+fn index_of(observed: &ObservedState, snapshot: &str) -> Option<u64> {
+    observed.groups.by_name(snapshot).map(|(index, _)| index)
 }
 
 /// The override snapshots of each version that a cluster has, or had before.
@@ -65,11 +65,11 @@ impl ResolvedRollbackTarget {
     /// A tenant writes the target, and it passes all gates. So it never decides about an administrator's overrides, and
     /// only brings back what some cluster has or had.
     fn of(context: &PlanContext<'_>) -> Option<Self> {
-        let (picture, target) = (context.picture, context.gates.decided.rollback_target()?);
-        let namespace = picture.key().namespace;
+        let (observed, target) = (context.observed, context.gates.decided.rollback_target()?);
+        let namespace = observed.key().namespace;
         let is_own = |key: &ObjectKey| namespace.is_empty() || key.namespace == namespace;
         let applies = |it: &OverrideVersion| {
-            picture
+            observed
                 .overrides
                 .current_versions()
                 .iter()
@@ -92,9 +92,9 @@ impl ResolvedRollbackTarget {
             .iter()
             .map(|text| key_of(text))
             .filter(|key| is_own(key) && was_without(key));
-        let snapshot = rollback_snapshot_name(picture, &target)?;
+        let snapshot = rollback_snapshot_name(observed, &target)?;
         Some(Self {
-            index: index_of(picture, &snapshot),
+            index: index_of(observed, &snapshot),
             snapshot,
             changed: restored
                 .iter()
@@ -135,7 +135,7 @@ impl<'a> PausedRollout<'a> {
             return None;
         }
         let index =
-            |it: &StoredBinding<'_>| index_of(context.picture, &it.version.as_ref()?.snapshot);
+            |it: &StoredBinding<'_>| index_of(context.observed, &it.version.as_ref()?.snapshot);
         let is_latest = |it: &StoredBinding<'_>| context.has_latest_content(it);
         // During a rollout, the oldest version is the one that has worked.
         let versioned = context.stored.iter().filter(|it| index(it).is_some());
@@ -148,7 +148,7 @@ impl<'a> PausedRollout<'a> {
     }
 
     fn is_before_target(&self, has: &ResolvedVersion) -> bool {
-        let own = index_of(self.context.picture, &has.snapshot);
+        let own = index_of(self.context.observed, &has.snapshot);
         own < self.target.as_ref().and_then(|it| it.index)
     }
 

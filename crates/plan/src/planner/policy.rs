@@ -16,7 +16,7 @@ use windlass_status::conditions::NewCondition;
 use windlass_status::kubefleet::policy_hash;
 
 use super::gates::decided::Decided;
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use crate::snapshots::policy_index;
 
 /// The writes of policy snapshots, in order.
@@ -40,13 +40,13 @@ pub struct PolicyPlan {
 /// The names of policy snapshots that bindings refer to are not used again, though these may be gone after a restore.
 /// None of them expires.
 #[must_use]
-pub fn plan(picture: &Picture) -> PolicyPlan {
-    let key = picture.key();
-    let bindings = picture.bindings.iter();
+pub fn plan(observed: &ObservedState) -> PolicyPlan {
+    let key = observed.key();
+    let bindings = observed.bindings.iter();
     let named = bindings.map(|binding| &*binding.spec.scheduling_policy_snapshot_name);
-    let policy = without_unversioned_fields(picture.policy());
+    let policy = without_unversioned_fields(observed.policy());
     let named: BTreeSet<&str> = named.collect();
-    let mut known: Vec<(u64, &Arc<PolicySnapshot>)> = picture
+    let mut known: Vec<(u64, &Arc<PolicySnapshot>)> = observed
         .policies
         .iter()
         .filter_map(|snapshot| Some((policy_index(snapshot)?, snapshot)))
@@ -78,21 +78,21 @@ pub fn plan(picture: &Picture) -> PolicyPlan {
                 (labels::IS_LATEST_SNAPSHOT.to_owned(), "true".to_owned()),
                 (labels::POLICY_INDEX.to_owned(), index.to_string()),
             ]));
-            object.metadata.annotations = Some(snapshot_annotations(picture, BTreeMap::new()));
+            object.metadata.annotations = Some(snapshot_annotations(observed, BTreeMap::new()));
             object.metadata.owner_references =
-                Some(vec![crate::owner::owner_reference(&key, &picture.uid())]);
+                Some(vec![crate::owner::owner_reference(&key, &observed.uid())]);
             plan.create = Some(object);
             index
         }
     };
     plan.latest = names::policy_snapshot(&key.name, latest_index);
     for (index, snapshot) in &known {
-        if let Some(changed) = with_updated_metadata(picture, snapshot, *index == latest_index) {
+        if let Some(changed) = with_updated_metadata(observed, snapshot, *index == latest_index) {
             plan.update.push(changed);
         }
     }
     let total = known.len() + usize::from(plan.create.is_some());
-    let surplus = total.saturating_sub(picture.history_limit().max(1));
+    let surplus = total.saturating_sub(observed.history_limit().max(1));
     plan.expired = known
         .into_iter()
         .filter(|(index, _)| *index != latest_index)
@@ -112,11 +112,11 @@ pub fn plan(picture: &Picture) -> PolicyPlan {
 /// The status of the latest policy snapshot after a plan.
 #[must_use]
 pub fn decisions(
-    picture: &Picture,
+    observed: &ObservedState,
     plan: &PolicyPlan,
     schedule: &Schedule,
 ) -> PolicySnapshotStatus {
-    let mut known = picture.policies.iter();
+    let mut known = observed.policies.iter();
     let existing = known.find(|policy| policy.name_any() == plan.latest);
     let previous = existing.and_then(|policy| policy.status.clone());
     let previous = previous.unwrap_or_default();
@@ -131,8 +131,8 @@ pub fn decisions(
     let previous = previous.conditions.as_deref().unwrap_or_default();
     let decisions = schedule.decisions();
     PolicySnapshotStatus {
-        observed_crp_generation: picture.placement.metadata.generation.unwrap_or_default(),
-        conditions: Some(vec![condition.build(previous, picture.now)]),
+        observed_crp_generation: observed.placement.metadata.generation.unwrap_or_default(),
+        conditions: Some(vec![condition.build(previous, observed.now)]),
         cluster_decisions: (!decisions.is_empty()).then_some(decisions),
     }
 }
@@ -168,7 +168,7 @@ pub fn latest_index(snapshots: &[Arc<PolicySnapshot>]) -> Option<u64> {
 }
 
 fn with_updated_metadata(
-    picture: &Picture,
+    observed: &ObservedState,
     snapshot: &PolicySnapshot,
     latest: bool,
 ) -> Option<PolicySnapshot> {
@@ -178,28 +178,28 @@ fn with_updated_metadata(
         .insert(labels::IS_LATEST_SNAPSHOT.to_owned(), latest.to_string());
     if latest {
         let existing = snapshot.annotations().clone();
-        changed.metadata.annotations = Some(snapshot_annotations(picture, existing));
+        changed.metadata.annotations = Some(snapshot_annotations(observed, existing));
     }
     (changed.metadata != snapshot.metadata).then_some(changed)
 }
 
 fn snapshot_annotations(
-    picture: &Picture,
+    observed: &ObservedState,
     mut existing: BTreeMap<String, String>,
 ) -> BTreeMap<String, String> {
-    let generation = picture.placement.metadata.generation.unwrap_or_default();
+    let generation = observed.placement.metadata.generation.unwrap_or_default();
     existing.insert(
         labels::PLACEMENT_GENERATION.to_owned(),
         generation.to_string(),
     );
-    match picture
+    match observed
         .policy()
         .and_then(|policy| policy.number_of_clusters)
     {
         Some(number) => existing.insert(labels::NUMBER_OF_CLUSTERS.to_owned(), number.to_string()),
         None => existing.remove(labels::NUMBER_OF_CLUSTERS),
     };
-    Decided::of(picture).copy_to(&mut existing);
+    Decided::of(observed).copy_to(&mut existing);
     existing
 }
 

@@ -1,4 +1,4 @@
-//! The one reader of a [`Picture`], for the hub and for previews.
+//! The one reader of an [`ObservedState`], for the hub and for previews.
 //!
 //! [`read`] takes the stored objects from a source. The selection costs requests that depend on them, so
 //! [`add_selection`] follows.
@@ -23,16 +23,16 @@ use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
 use windlass_status::runs::{clusters, index_used, is};
 
+use super::observed_state::{ObservedState, Writes};
 use super::open::{OpenEvictions, OpenRun};
-use super::picture::{Picture, Writes};
 use crate::overrides::resolved::Resolved;
 use crate::packing::Places;
 use crate::snapshots::Groups;
 
-/// The inputs of one placement's picture, from caches or from lists. No method has a default, so that no source can
-/// forget one.
+/// The inputs of one placement's observed state, from caches or from lists. No method has a default, so that no source
+/// can forget one.
 pub trait ObservedStateSource {
-    /// Tells the caller which part of the fleet the picture has.
+    /// Tells the caller which part of the fleet the observed state has.
     type Extent;
 
     /// The placement's resource snapshots.
@@ -48,26 +48,26 @@ pub trait ObservedStateSource {
     /// The placement's evictions, including those that have ended.
     fn evictions(&self) -> Vec<Arc<Eviction>>;
     /// Whether the unfinished evictions can't be decided yet. It is asked only if there are any.
-    fn postpones_evictions(&mut self, picture: &Picture) -> bool;
+    fn postpones_evictions(&mut self, observed: &ObservedState) -> bool;
     /// The placement's disruption budget, for evictions and moves.
     fn budget(&self) -> Option<Arc<Budget>>;
-    /// The clusters that a picture with these bindings, runs and evictions needs.
-    fn clusters(&self, picture: &Picture) -> (Vec<Arc<MemberCluster>>, Self::Extent);
-    /// The value of [`Picture::unreadable`].
+    /// The clusters that an observed state with these bindings, runs and evictions needs.
+    fn clusters(&self, observed: &ObservedState) -> (Vec<Arc<MemberCluster>>, Self::Extent);
+    /// The value of [`ObservedState::unreadable`].
     fn unreadable(&self) -> BTreeSet<String>;
     /// The unreachable clusters, at least among those of these bindings.
     fn unreachable(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String>;
-    /// The value of [`Picture::unanswered`].
+    /// The value of [`ObservedState::unanswered`].
     fn unanswered(&self, bindings: &[Arc<Binding>]) -> BTreeSet<String>;
-    /// The value of [`Picture::is_current`].
+    /// The value of [`ObservedState::is_current`].
     fn is_current(&self) -> Option<bool>;
-    /// The value of [`Picture::status_waits`].
+    /// The value of [`ObservedState::status_waits`].
     fn status_waits(&mut self, placement: &Placement) -> bool;
-    /// The value of [`Picture::status_form`].
+    /// The value of [`ObservedState::status_form`].
     fn status_form(&self) -> StatusForm;
 }
 
-/// What a known selection adds to a picture. Each field is that of [`Picture`].
+/// What a known selection adds to an observed state. Each field is that of [`ObservedState`].
 pub struct SelectionInput {
     pub manifests: Vec<Arc<Manifest>>,
     pub hash: Digest,
@@ -80,14 +80,14 @@ pub struct SelectionInput {
     pub refused: Option<String>,
 }
 
-/// Reads a picture without its selection.
+/// Reads an observed state without its selection.
 pub fn read<S: ObservedStateSource>(
     placement: Arc<Placement>,
     source: &mut S,
     now: Timestamp,
-) -> (Picture, S::Extent) {
+) -> (ObservedState, S::Extent) {
     let (groups, policies, bindings) = (source.groups(), source.policies(), source.bindings());
-    let mut picture = Picture {
+    let mut observed = ObservedState {
         unreachable: source.unreachable(&bindings),
         unanswered: source.unanswered(&bindings),
         unreadable: source.unreadable(),
@@ -127,44 +127,47 @@ pub fn read<S: ObservedStateSource>(
         overrides: None,
         is_stuck: false,
     };
-    let runs = add_snapshots_of_runs(&mut picture, source.runs());
-    picture.runs = runs.into_iter().map(open).collect();
-    picture.evictions = read_open_evictions(&picture, source);
-    let (clusters, extent) = source.clusters(&picture);
-    picture.clusters = clusters;
-    (picture, extent)
+    let runs = add_snapshots_of_runs(&mut observed, source.runs());
+    observed.runs = runs.into_iter().map(open).collect();
+    observed.evictions = read_open_evictions(&observed, source);
+    let (clusters, extent) = source.clusters(&observed);
+    observed.clusters = clusters;
+    (observed, extent)
 }
 
-/// Reads the parts of a picture again that the writes of a reconcile change.
-pub fn refresh_observed_state(picture: &mut Picture, source: &impl ObservedStateSource) {
-    picture.groups = source.groups();
-    picture.policies = source.policies();
-    picture.bindings = source.bindings();
-    picture.unreachable = source.unreachable(&picture.bindings);
-    picture.unanswered = source.unanswered(&picture.bindings);
-    add_snapshots_of_runs(picture, source.runs());
+/// Reads the parts of an observed state again that the writes of a reconcile change.
+pub fn refresh_observed_state(observed: &mut ObservedState, source: &impl ObservedStateSource) {
+    observed.groups = source.groups();
+    observed.policies = source.policies();
+    observed.bindings = source.bindings();
+    observed.unreachable = source.unreachable(&observed.bindings);
+    observed.unanswered = source.unanswered(&observed.bindings);
+    add_snapshots_of_runs(observed, source.runs());
 }
 
-/// Completes a picture whose selection is known.
-pub fn add_selection(picture: &mut Picture, selection: SelectionInput) {
+/// Completes an observed state whose selection is known.
+pub fn add_selection(observed: &mut ObservedState, selection: SelectionInput) {
     SelectionInput {
-        manifests: picture.manifests,
-        hash: picture.hash,
-        idle: picture.idle,
-        kept: picture.kept,
-        places: picture.places,
-        overrides: picture.overrides,
-        heartbeats: picture.heartbeats,
-        snapshot_waits: picture.snapshot_waits,
-        refused: picture.refused,
+        manifests: observed.manifests,
+        hash: observed.hash,
+        idle: observed.idle,
+        kept: observed.kept,
+        places: observed.places,
+        overrides: observed.overrides,
+        heartbeats: observed.heartbeats,
+        snapshot_waits: observed.snapshot_waits,
+        refused: observed.refused,
     } = selection;
 }
 
-fn read_open_evictions(picture: &Picture, source: &mut impl ObservedStateSource) -> OpenEvictions {
+fn read_open_evictions(
+    observed: &ObservedState,
+    source: &mut impl ObservedStateSource,
+) -> OpenEvictions {
     let (known, budget) = (source.evictions(), source.budget());
     let open = known.iter().filter(|it| !windlass_rollout::is_over(it));
     let open = Vec::from_iter(open.cloned());
-    let (all, evicted) = match open.is_empty() || source.postpones_evictions(picture) {
+    let (all, evicted) = match open.is_empty() || source.postpones_evictions(observed) {
         true => Default::default(),
         false => (
             open,
@@ -192,13 +195,16 @@ fn evicted_binding_uid(eviction: &Eviction) -> Option<String> {
 }
 
 /// Adds the names of the snapshots that runs refer to. Returns the unfinished runs.
-fn add_snapshots_of_runs(picture: &mut Picture, runs: Vec<Arc<UpdateRun>>) -> Vec<Arc<UpdateRun>> {
-    let placement = picture.placement.name_any();
-    if picture.is_external() {
-        picture.brought = snapshots_used_by_runs(&runs, &placement);
+fn add_snapshots_of_runs(
+    observed: &mut ObservedState,
+    runs: Vec<Arc<UpdateRun>>,
+) -> Vec<Arc<UpdateRun>> {
+    let placement = observed.placement.name_any();
+    if observed.is_external() {
+        observed.brought = snapshots_used_by_runs(&runs, &placement);
     }
     let open = unfinished_runs(runs);
-    picture.pinned = pinned(&open, &placement);
+    observed.pinned = pinned(&open, &placement);
     open
 }
 

@@ -39,8 +39,8 @@ use windlass_status::runs::stages;
 use super::bindings::behind;
 use super::gates::division_report;
 use super::gates::report::Report;
+use super::observed_state::{ObservedState, Writes};
 use super::output::{PlacementPlan, RunsPlan};
-use super::picture::{Picture, Writes};
 use super::summary;
 use crate::legacy;
 use crate::selection::error::SelectError;
@@ -49,25 +49,29 @@ use crate::snapshots::LatestSnapshot;
 /// The reason if the API server refuses to store the selected resources.
 pub const SNAPSHOT_REJECTED: &str = reasons::SNAPSHOT_REJECTED;
 
-/// The readiness of a status computed from this picture. It does not name update runs, unlike
+/// The readiness of a status computed from this observed state. It does not name update runs, unlike
 /// that of a plan.
 #[must_use]
-pub fn of(picture: &Picture, latest: &LatestSnapshot, status: &PlacementStatus) -> Readiness {
-    let strategy = Some(picture.strategy());
-    let held = behind(&picture.bindings, latest, &picture.overrides, strategy);
+pub fn of(
+    observed: &ObservedState,
+    latest: &LatestSnapshot,
+    status: &PlacementStatus,
+) -> Readiness {
+    let strategy = Some(observed.strategy());
+    let held = behind(&observed.bindings, latest, &observed.overrides, strategy);
     let (runs, gates) = (RunsPlan::default(), Report::default());
-    compute_readiness(picture, latest, &held, &runs, &gates, status)
+    compute_readiness(observed, latest, &held, &runs, &gates, status)
 }
 
-/// The readiness of a plan's status. The picture includes the plan's writes.
+/// The readiness of a plan's status. The observed state includes the plan's writes.
 pub(super) fn readiness_of_plan(
-    picture: &Picture,
+    observed: &ObservedState,
     plan: &PlacementPlan,
     gates: &Report,
     status: &PlacementStatus,
 ) -> Readiness {
     compute_readiness(
-        picture,
+        observed,
         &plan.latest,
         &plan.bindings.held,
         &plan.runs,
@@ -77,28 +81,28 @@ pub(super) fn readiness_of_plan(
 }
 
 fn compute_readiness(
-    picture: &Picture,
+    observed: &ObservedState,
     latest: &LatestSnapshot,
     held: &BTreeSet<String>,
     runs: &RunsPlan,
     gates: &Report,
     status: &PlacementStatus,
 ) -> Readiness {
-    let reported = Readiness::of(&picture.placement, status);
-    match &picture.unselected {
+    let reported = Readiness::of(&observed.placement, status);
+    match &observed.unselected {
         Some(SelectError::User(why)) if gates.is_edit_held => {
             return Readiness::new(State::Stalled, reasons::NO_RESOURCE_SELECTED, why);
         }
         Some(_) => return reported,
         None => {}
     }
-    if let Some(why) = &picture.refused {
+    if let Some(why) = &observed.refused {
         return Readiness::new(State::Stalled, SNAPSHOT_REJECTED, why);
     }
-    let outdated = summary::outdated_clusters(picture, latest, held);
-    let summary = summary::summarize_selected_clusters(picture, latest, &outdated);
+    let outdated = summary::outdated_clusters(observed, latest, held);
+    let summary = summary::summarize_selected_clusters(observed, latest, &outdated);
     let counts = summary.counts();
-    let unfulfilled = unmet_scheduled_condition(picture, status);
+    let unfulfilled = unmet_scheduled_condition(observed, status);
     let is_done = summary.is_done_where_reachable();
     let is_over = match counts.total {
         0 => reported.state != State::Reconciling,
@@ -107,18 +111,18 @@ fn compute_readiness(
                 || unfulfilled.is_none() && counts.failing + counts.updating == 0
         }
     };
-    if is_over && let Some(pending) = pending_selection_readiness(picture) {
+    if is_over && let Some(pending) = pending_selection_readiness(observed) {
         return pending;
     }
     // After a failed write, a selected cluster may have no binding. Only the roll-up knows that.
-    let is_counted = picture.writes == Writes::Expected || reported.state == State::Ready;
+    let is_counted = observed.writes == Writes::Expected || reported.state == State::Ready;
     let has_silence = counts.unreachable > 0 && is_counted;
     let mut message = summary.to_string();
     if let Some(scheduled) = unfulfilled {
         message = format!("{message} Scheduling is incomplete: {}", scheduled.message);
     }
     let pause = why_no_run_progresses(latest, runs, gates)
-        .filter(|_| picture.is_external() && !outdated.is_empty() && !is_done);
+        .filter(|_| observed.is_external() && !outdated.is_empty() && !is_done);
     let gate = match is_done {
         true => gates.readiness_blocker(),
         false => gates.rollout_blocker(pause.is_some()),
@@ -164,20 +168,20 @@ fn compute_readiness(
 
 /// The condition Scheduled, unless it is True.
 fn unmet_scheduled_condition<'a>(
-    picture: &Picture,
+    observed: &ObservedState,
     status: &'a PlacementStatus,
 ) -> Option<&'a Condition> {
-    let type_ = placement_scheduled(Scope::of(&*picture.placement));
+    let type_ = placement_scheduled(Scope::of(&*observed.placement));
     find(status.conditions.as_deref()?, type_)
         .filter(|scheduled| conditions::status(scheduled) != Status::True)
 }
 
 /// Why the placement is not ready despite a finished rollout: a snapshot is pending, or no object is selected.
-fn pending_selection_readiness(picture: &Picture) -> Option<Readiness> {
-    let (reason, message) = if picture.snapshot_waits {
+fn pending_selection_readiness(observed: &ObservedState) -> Option<Readiness> {
+    let (reason, message) = if observed.snapshot_waits {
         let message = "The selected resources have changed; waiting for their snapshot";
         (reasons::SNAPSHOT_PENDING, message)
-    } else if picture.manifests.is_empty() {
+    } else if observed.manifests.is_empty() {
         let message = "The resource selectors match no object on the hub";
         (reasons::NO_RESOURCE_SELECTED, message)
     } else {
@@ -227,9 +231,10 @@ fn is_waiting(stage: &StageStatus) -> bool {
     progressing.is_some_and(|it| it.reason == RunReason::StageUpdatingWaiting.as_str())
 }
 
-/// Records which index the condition AutoRun reports as not rolled out. A plan that keeps that condition keeps this one.
+/// Records which index the condition AutoRun reports as not rolled out. A plan that keeps that condition keeps this
+/// one.
 fn report_failed_index(
-    picture: &Picture,
+    observed: &ObservedState,
     latest: &LatestSnapshot,
     gates: &Report,
     status: &mut Extended<PlacementStatus>,
@@ -244,10 +249,10 @@ fn report_failed_index(
             status: Status::True,
             reason: &legacy::index_reason(latest.index),
             message: format!("The condition AutoRun is about index {}", latest.index),
-            observed_generation: picture.placement.metadata.generation,
+            observed_generation: observed.placement.metadata.generation,
         };
-        conditions::set(list, new, picture.now);
-        windlass_aggregator::order(Scope::of(&*picture.placement), list);
+        conditions::set(list, new, observed.now);
+        windlass_aggregator::order(Scope::of(&*observed.placement), list);
         status.extension.failed_resource_index = Some(latest.index);
     } else if let Some(kept) = find(list, failed) {
         status.extension.failed_resource_index = legacy::index_in_reason(&kept.reason);
@@ -269,23 +274,23 @@ pub fn failed_index(status: &PlacementStatus, extension: &PlacementExtension) ->
 
 /// Adds the conditions of the gates to a status, and the readiness unless the status must look like KubeFleet's.
 pub(super) fn add_gate_and_ready_conditions(
-    picture: &Picture,
+    observed: &ObservedState,
     plan: &PlacementPlan,
     gates: &Report,
     status: &mut Extended<PlacementStatus>,
 ) {
-    gates.write_to(picture, &mut status.released);
-    report_failed_index(picture, &plan.latest, gates, status);
+    gates.write_to(observed, &mut status.released);
+    report_failed_index(observed, &plan.latest, gates, status);
     let status = &mut status.released;
-    gates.division.write_to(picture, status);
-    super::health_rules::report_ignored_health_rules(picture, status);
-    match picture.status_form {
+    gates.division.write_to(observed, status);
+    super::health_rules::report_ignored_health_rules(observed, status);
+    match observed.status_form {
         StatusForm::KubeFleet => clear(status),
         StatusForm::Observed(_) => {
-            readiness_of_plan(picture, plan, gates, status).report(
-                &picture.placement,
+            readiness_of_plan(observed, plan, gates, status).report(
+                &observed.placement,
                 status,
-                picture.now,
+                observed.now,
             );
         }
     }

@@ -8,7 +8,7 @@ use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{labels, text};
 
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use super::protection::protects_all;
 use super::waiting::wait_reason;
 use crate::removal::is_selected;
@@ -22,15 +22,15 @@ const NAMED: usize = 100;
 const LONGEST: usize = 600;
 
 /// The notes about removals; none if there is no removal.
-pub(super) fn removal_messages(picture: &Picture) -> Vec<String> {
+pub(super) fn removal_messages(observed: &ObservedState) -> Vec<String> {
     let (mut begun, mut planned) = (BTreeMap::new(), BTreeMap::new());
-    for binding in bindings_being_removed(picture) {
+    for binding in bindings_being_removed(observed) {
         let cluster = binding.spec.target_cluster.as_str();
         if binding.metadata.deletion_timestamp.is_some() {
-            begun.insert(cluster, removal_progress_message(picture, binding));
-        } else if !picture.is_external() {
+            begun.insert(cluster, removal_progress_message(observed, binding));
+        } else if !observed.is_external() {
             // Under External, another note names these bindings.
-            planned.insert(cluster, why_removal_not_started(picture, cluster));
+            planned.insert(cluster, why_removal_not_started(observed, cluster));
         }
     }
     [("is being removed", begun), ("will be removed", planned)]
@@ -41,21 +41,21 @@ pub(super) fn removal_messages(picture: &Picture) -> Vec<String> {
 }
 
 /// The bindings whose objects are deleted. If the cluster is selected again, its new binding takes them over.
-fn bindings_being_removed(picture: &Picture) -> Vec<&Binding> {
-    let bindings = picture.bindings.iter().map(|binding| &**binding);
+fn bindings_being_removed(observed: &ObservedState) -> Vec<&Binding> {
+    let bindings = observed.bindings.iter().map(|binding| &**binding);
     let (ending, live): (Vec<_>, Vec<_>) = bindings.partition(|binding| !is_selected(binding));
     if ending.is_empty() {
         return ending;
     }
     let selected: BTreeSet<&String> = live.iter().map(|b| &b.spec.target_cluster).collect();
-    let members = picture.clusters.iter();
+    let members = observed.clusters.iter();
     let members: BTreeMap<_, _> = members
         .filter_map(|member| Some((member.metadata.name.as_ref()?, member)))
         .collect_map();
     let deletes = |binding: &&Binding| {
         let cluster = &binding.spec.target_cluster;
         let member = members.get(cluster);
-        let fate = member.map(|member| removal::fate(member, Some(&picture.placement), binding));
+        let fate = member.map(|member| removal::fate(member, Some(&observed.placement), binding));
         !binding.spec.resource_snapshot_name.is_empty()
             && !selected.contains(cluster)
             && matches!(
@@ -67,22 +67,22 @@ fn bindings_being_removed(picture: &Picture) -> Vec<&Binding> {
 }
 
 /// What a removal that has begun waits for.
-fn removal_progress_message(picture: &Picture, binding: &Binding) -> String {
+fn removal_progress_message(observed: &ObservedState, binding: &Binding) -> String {
     let cluster = &binding.spec.target_cluster;
     match wait_reason(binding) {
         Some(reason) => text::shortened(reason, LONGEST),
-        None if picture.unreachable.contains(cluster) => unreachable_message(cluster),
+        None if observed.unreachable.contains(cluster) => unreachable_message(cluster),
         None => "removing".to_owned(),
     }
 }
 
 /// Why a removal has not begun.
-fn why_removal_not_started(picture: &Picture, cluster: &str) -> String {
+fn why_removal_not_started(observed: &ObservedState, cluster: &str) -> String {
     const ROOM: &str = "waiting until the rollout strategy allows it";
     let protection = labels::DELETION_PROTECTION;
-    if protects_all(&picture.placement) {
+    if protects_all(&observed.placement) {
         format!("held by the annotation {protection}")
-    } else if picture.unreachable.contains(cluster) {
+    } else if observed.unreachable.contains(cluster) {
         format!("{ROOM}, and {}", unreachable_message(cluster))
     } else {
         ROOM.to_owned()
@@ -146,17 +146,17 @@ mod tests {
         binding
     }
 
-    fn picture(bindings: Vec<Binding>) -> Picture {
+    fn observed_state(bindings: Vec<Binding>) -> ObservedState {
         let member = |binding: &Binding| {
             let mut member = MemberCluster::default();
             member.metadata.name = Some(binding.spec.target_cluster.clone());
             Arc::new(member)
         };
-        Picture {
+        ObservedState {
             clusters: bindings.iter().map(member).collect(),
             bindings: bindings.into_iter().map(Arc::new).collect(),
             unreachable: BTreeSet::from(["away".to_owned()]),
-            ..Picture::of(Arc::new(Placement::new("web", Default::default())), NOW)
+            ..ObservedState::of(Arc::new(Placement::new("web", Default::default())), NOW)
         }
     }
 
@@ -169,7 +169,7 @@ mod tests {
         let away = deleted(unscheduled("away"));
         let all = vec![blocked, away, unscheduled("west"), bound("north")];
         assert_eq!(
-            removal_messages(&picture(all)),
+            removal_messages(&observed_state(all)),
             [
                 "the placement is being removed from away (waiting for cluster away to be reachable), east (waiting \
                  for Namespace web)",
@@ -183,34 +183,37 @@ mod tests {
         let mut empty = unscheduled("east");
         empty.spec.resource_snapshot_name.clear();
         let selected_again = vec![deleted(unscheduled("east")), bound("east")];
-        let mut leaves = picture(vec![deleted(unscheduled("east"))]);
+        let mut leaves = observed_state(vec![deleted(unscheduled("east"))]);
         let member = Arc::make_mut(&mut leaves.clusters[0]);
         member.metadata.deletion_timestamp = Some(Time(NOW));
-        for (what, picture) in [
-            ("selected", picture(vec![bound("east")])),
-            ("never delivered", picture(vec![empty])),
-            ("deleted by mistake", picture(vec![deleted(bound("east"))])),
-            ("selected again", picture(selected_again)),
+        for (what, observed) in [
+            ("selected", observed_state(vec![bound("east")])),
+            ("never delivered", observed_state(vec![empty])),
+            (
+                "deleted by mistake",
+                observed_state(vec![deleted(bound("east"))]),
+            ),
+            ("selected again", observed_state(selected_again)),
             ("leaves without a purge", leaves),
         ] {
-            assert_eq!(removal_messages(&picture), [""; 0], "{what}");
+            assert_eq!(removal_messages(&observed), [""; 0], "{what}");
         }
     }
 
     #[test]
     fn removal_note_names_the_protection_annotation() {
-        let mut picture = picture(vec![unscheduled("east")]);
+        let mut observed = observed_state(vec![unscheduled("east")]);
         let all = (labels::DELETION_PROTECTION.to_owned(), "all".to_owned());
-        let placement = Arc::make_mut(&mut picture.placement);
+        let placement = Arc::make_mut(&mut observed.placement);
         placement.annotations_mut().extend([all]);
-        let note = removal_messages(&picture).concat();
+        let note = removal_messages(&observed).concat();
         assert!(note.contains("east (held by the annotation"), "{note}");
     }
 
     #[test]
     fn removal_note_is_truncated_for_a_large_fleet() {
         let all = (0..200).map(|n| deleted(unscheduled(&format!("c{n:03}"))));
-        let note = removal_messages(&picture(all.collect())).concat();
+        let note = removal_messages(&observed_state(all.collect())).concat();
         assert!(note.contains("c009 (removing), c010, c011"), "{note}");
         assert!(note.ends_with("c109 and 90 more"), "{note}");
     }

@@ -11,7 +11,7 @@ use windlass_api::text;
 use windlass_status::defaults::EffectiveApply;
 
 use super::gates::Gates;
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use crate::record::shares_of;
 use crate::removal::selected;
 use crate::workloads::Workloads;
@@ -54,8 +54,8 @@ pub(super) fn are_replicas_still_needed(
 
 /// Whether the policy says in so many words that the app must run nowhere. A selector that matches no cluster may be
 /// a mistake.
-pub(super) fn asks_for_no_cluster(picture: &Picture) -> bool {
-    picture
+pub(super) fn asks_for_no_cluster(observed: &ObservedState) -> bool {
+    observed
         .policy()
         .is_some_and(|policy| match policy.placement_type {
             Some(PlacementType::PickN) => policy.number_of_clusters == Some(0),

@@ -15,7 +15,7 @@ use windlass_render::manifest::Manifest;
 use windlass_render::variants::VariantTable;
 
 use super::gates;
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use crate::packing::pack;
 use crate::selection::former::RULES;
 use crate::selection::renders;
@@ -60,34 +60,34 @@ struct ReferencedSnapshots {
     /// Under strategy External, snapshots that have reached a cluster. Only these are rollback targets.
     rolled_out: BTreeSet<String>,
     /// Snapshots that the statuses of bindings mention, and those of bindings that only retain objects.
-    observed: BTreeSet<String>,
+    reported: BTreeSet<String>,
 }
 
 impl ReferencedSnapshots {
-    fn of(picture: &Picture) -> Self {
-        let (retaining, bindings): (Vec<_>, Vec<_>) = picture
+    fn of(observed: &ObservedState) -> Self {
+        let (retaining, bindings): (Vec<_>, Vec<_>) = observed
             .bindings
             .iter()
             .partition(|it| is_only_retaining_data(it));
         let snapshot = |binding: &Arc<Binding>| binding.spec.resource_snapshot_name.clone();
         let named = bindings.into_iter().map(snapshot);
         let named: BTreeSet<String> = named.collect();
-        let observed = picture.bindings.iter().filter_map(|binding| {
+        let reported = observed.bindings.iter().filter_map(|binding| {
             let status = binding.status.as_ref()?;
             status.observed_resource_snapshot_name.clone()
         });
         Self {
             in_use: named
-                .union(&picture.pinned)
+                .union(&observed.pinned)
                 .cloned()
-                .chain(gates::pinned_snapshot(picture))
-                .chain(gates::failover_fallback_snapshots(picture))
+                .chain(gates::pinned_snapshot(observed))
+                .chain(gates::failover_fallback_snapshots(observed))
                 .collect(),
-            observed: observed
+            reported: reported
                 .chain(retaining.into_iter().map(snapshot))
                 .collect(),
-            rolled_out: match picture.is_external() {
-                true => named.union(&picture.brought).cloned().collect(),
+            rolled_out: match observed.is_external() {
+                true => named.union(&observed.brought).cloned().collect(),
                 false => BTreeSet::new(),
             },
         }
@@ -99,11 +99,11 @@ impl ReferencedSnapshots {
 /// A new snapshot has a higher index than any that is referred to anywhere. After a restore, bindings may refer to
 /// snapshots that no longer exist: a new one with such a name would be rolled out to their clusters at once.
 #[must_use]
-pub fn plan(picture: &Picture) -> SnapshotPlan {
-    let (key, named) = (picture.key(), ReferencedSnapshots::of(picture));
-    let hash = picture.hash.to_string();
+pub fn plan(observed: &ObservedState) -> SnapshotPlan {
+    let (key, named) = (observed.key(), ReferencedSnapshots::of(observed));
+    let hash = observed.hash.to_string();
     let mut plan = SnapshotPlan::default();
-    let groups = &picture.groups;
+    let groups = &observed.groups;
     plan.unfinished = groups
         .iter()
         .map(|(_, group)| group)
@@ -111,7 +111,7 @@ pub fn plan(picture: &Picture) -> SnapshotPlan {
         .flat_map(Group::objects)
         .cloned()
         .collect();
-    match picture.groups.latest() {
+    match observed.groups.latest() {
         Some((index, group)) if group.hash() == Some(&hash) => {
             plan.latest = LatestSnapshot {
                 name: group.name().unwrap_or_default(),
@@ -120,12 +120,12 @@ pub fn plan(picture: &Picture) -> SnapshotPlan {
             };
         }
         _ => {
-            let named = named.in_use.iter().chain(&named.observed);
+            let named = named.in_use.iter().chain(&named.reported);
             let named = named.filter_map(|name| names::master_snapshot_index(&key.name, name));
             // Indexes are never reused, not even those of unfinished groups.
             let last = groups.iter().map(|(index, _)| *index).chain(named).max();
             let index = last.map_or(0, |index| index + 1);
-            plan.create = new_group(picture, index, &hash);
+            plan.create = new_group(observed, index, &hash);
             plan.latest = LatestSnapshot {
                 name: names::master_snapshot(&key.name, index),
                 index,
@@ -147,22 +147,22 @@ pub fn plan(picture: &Picture) -> SnapshotPlan {
             plan.rolled_out.push(Arc::clone(master));
         }
     }
-    plan.expired = expired_snapshots(picture, &named, &plan);
+    plan.expired = expired_snapshots(observed, &named, &plan);
     plan
 }
 
 fn expired_snapshots(
-    picture: &Picture,
+    observed: &ObservedState,
     named: &ReferencedSnapshots,
     plan: &SnapshotPlan,
 ) -> Vec<Arc<SnapshotMeta>> {
-    let complete: Vec<(&u64, &Group)> = picture
+    let complete: Vec<(&u64, &Group)> = observed
         .groups
         .iter()
         .filter(|(_, group)| group.is_complete())
         .collect();
     let total = complete.len() + usize::from(!plan.create.is_empty());
-    let surplus = total.saturating_sub(picture.history_limit().max(1));
+    let surplus = total.saturating_sub(observed.history_limit().max(1));
     let was_rolled_out = |group: &Group| {
         let master = group.master.as_deref();
         master.is_some_and(|master| {
@@ -187,9 +187,9 @@ fn expired_snapshots(
 }
 
 /// The objects of a new group: further parts first, the master last.
-fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
-    let key = picture.key();
-    let chunks = pack(&picture.manifests, &picture.places);
+fn new_group(observed: &ObservedState, index: u64, hash: &str) -> Vec<Snapshot> {
+    let key = observed.key();
+    let chunks = pack(&observed.manifests, &observed.places);
     let count = chunks.len();
     let mut objects = Vec::with_capacity(count);
     for (position, chunk) in chunks.into_iter().enumerate() {
@@ -203,18 +203,18 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
                 ),
                 (
                     labels::NUMBER_OF_ENVELOPED_OBJECT.to_owned(),
-                    envelopes(picture.manifests.iter().map(|m| &m.object)).to_string(),
+                    envelopes(observed.manifests.iter().map(|m| &m.object)).to_string(),
                 ),
             ]);
-            let renders = renders::named(picture.manifests.iter().map(|manifest| &**manifest));
+            let renders = renders::named(observed.manifests.iter().map(|manifest| &**manifest));
             annotations.extend(renders.map(|named| (labels::ADDON_RENDERS.to_owned(), named)));
-            let tables = Some(VariantTable::find_in_envelopes(picture.manifests.iter()))
+            let tables = Some(VariantTable::find_in_envelopes(observed.manifests.iter()))
                 .filter(|it| !it.is_empty());
             annotations.extend(
                 tables.map(|it| (keys::ADDON_CLUSTER_VALUES.to_owned(), json!(it).to_string())),
             );
             annotations
-                .extend(images_annotation(picture).map(|all| (keys::IMAGES.to_owned(), all)));
+                .extend(images_annotation(observed).map(|all| (keys::IMAGES.to_owned(), all)));
             (names::master_snapshot(&key.name, index), annotations)
         } else {
             let part = position as u64 - 1;
@@ -222,7 +222,7 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
             (names::sub_snapshot(&key.name, index, part), annotations)
         };
         objects.push(build_snapshot(
-            picture,
+            observed,
             index,
             position == 0,
             &name,
@@ -235,16 +235,16 @@ fn new_group(picture: &Picture, index: u64, hash: &str) -> Vec<Snapshot> {
 }
 
 /// The value of `windlass.dev/images`. Only update runs report images.
-fn images_annotation(picture: &Picture) -> Option<String> {
-    let objects = picture.manifests.iter().map(|manifest| &manifest.object);
-    let all = picture
+fn images_annotation(observed: &ObservedState) -> Option<String> {
+    let objects = observed.manifests.iter().map(|manifest| &manifest.object);
+    let all = observed
         .is_external()
         .then(|| crate::images::images_in_objects(objects))?;
     Some(Vec::from_iter(all).join(" ")).filter(|text| text.len() <= IMAGES_LIMIT)
 }
 
 fn build_snapshot(
-    picture: &Picture,
+    observed: &ObservedState,
     index: u64,
     master: bool,
     name: &str,
@@ -252,7 +252,7 @@ fn build_snapshot(
     chunk: &[&Arc<Manifest>],
 ) -> Snapshot {
     use windlass_api::raw::RawObject;
-    let key = picture.key();
+    let key = observed.key();
     use windlass_api::snapshot::ResourceSnapshotSpec;
     let selected_resources = chunk
         .iter()
@@ -277,6 +277,6 @@ fn build_snapshot(
     }
     object.metadata.annotations = Some(annotations);
     object.metadata.owner_references =
-        Some(vec![crate::owner::owner_reference(&key, &picture.uid())]);
+        Some(vec![crate::owner::owner_reference(&key, &observed.uid())]);
     object
 }

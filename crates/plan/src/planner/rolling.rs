@@ -25,8 +25,8 @@ use crate::binding_status::kept;
 use crate::record::LastGoodVersion;
 
 pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let picture = context.picture;
-    if picture.unselected.is_some() || picture.is_external() {
+    let observed = context.observed;
+    if observed.unselected.is_some() || observed.is_external() {
         return;
     }
     let takes_part = |cluster: &&mut ClusterPlan<'_>| match cluster.role {
@@ -34,7 +34,7 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         // Protection keeps these bindings, so they must not use the surge budget of their replacements.
         RoleInPlacement::Deselected => !cluster
             .stored
-            .is_some_and(|it| is_kept_if_deselected(&picture.placement, it.binding)),
+            .is_some_and(|it| is_kept_if_deselected(&observed.placement, it.binding)),
         _ => true,
     };
     let clusters = draft.clusters.iter_mut().filter(takes_part);
@@ -200,7 +200,7 @@ fn version_of_lost_binding(
         .lost_snapshot
         .as_ref()
         .filter(|_| is_needed)?;
-    let (_, group) = context.picture.groups.by_name(snapshot)?;
+    let (_, group) = context.observed.groups.by_name(snapshot)?;
     let version = || {
         context
             .versions
@@ -226,7 +226,7 @@ fn is_revert(
         Some(LastGoodVersion::Closed) => false,
         // The binding got its version before the class had windows.
         None => {
-            let groups = &context.picture.groups;
+            let groups = &context.observed.groups;
             let index = groups.by_name(&has.snapshot).map(|(index, _)| index);
             let earlier = groups
                 .iter()
@@ -248,7 +248,8 @@ fn readiness(cluster: &ClusterPlan<'_>) -> Readiness {
     }
     let reported = kept::readiness(stored.binding, stored.served.readiness);
     match Readiness::of(reported, stored.reports_diff()) {
-        // A cluster that has only drifted probably still serves traffic. Unlike a failed one, it must wait for its turn.
+        // A cluster that has only drifted probably still serves traffic. Unlike a failed one, it must wait for its
+        // turn.
         Readiness::Failed => match ready::only_drifted(stored.binding) {
             Some(0) => Readiness::Drifted,
             Some(_) => Readiness::InProgress,
@@ -265,7 +266,7 @@ fn plan_within_budget(context: &PlanContext<'_>, turns: &[UpdateCandidate<'_, '_
     let with_role = |role| count(&|turn| turn.cluster.role == role);
     let counted = turns.iter().filter(|it| !it.cluster.role.is_set_aside());
     let bindings = Vec::from_iter(counted.map(UpdateCandidate::to_rollout_binding));
-    let policy = context.picture.policy();
+    let policy = context.observed.policy();
     // The target of PickAll is the number of these bindings, which already leaves out the absent ones.
     let absent = match policy.and_then(|it| it.placement_type) {
         None | Some(PlacementType::PickAll) => 0,
@@ -276,7 +277,7 @@ fn plan_within_budget(context: &PlanContext<'_>, turns: &[UpdateCandidate<'_, '_
         turn.waits == UpdateWaitReason::ForGate && turn.cluster.version_after_plan().is_none()
     });
     let uncounted = absent + gated.saturating_sub(with_role(RoleInPlacement::Deselected));
-    let strategy = context.picture.strategy();
+    let strategy = context.observed.strategy();
     let config = strategy.and_then(|strategy| strategy.rolling_update.as_ref());
     let view = RollingView {
         bindings: &bindings,
@@ -285,5 +286,5 @@ fn plan_within_budget(context: &PlanContext<'_>, turns: &[UpdateCandidate<'_, '_
         max_unavailable: config.and_then(|config| config.max_unavailable.as_ref()),
         max_surge: config.and_then(|config| config.max_surge.as_ref()),
     };
-    plan_rolling(&view, context.picture.now)
+    plan_rolling(&view, context.observed.now)
 }

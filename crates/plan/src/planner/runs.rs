@@ -37,9 +37,9 @@ use super::decisions::needs_pause;
 use super::draft::PlanDraft;
 use super::gates::auto_run_record::RunAdmission;
 use super::gates::is_rollback;
+use super::observed_state::ObservedState;
 use super::open::OpenRun;
 use super::output::{Missing, RunStep, RunsPlan, sooner};
-use super::picture::Picture;
 use crate::overrides::pinned;
 use crate::overrides::resolved::Resolved;
 use crate::selection::error::SelectError;
@@ -76,21 +76,21 @@ pub(super) fn unverified_clusters<'a>(
 
 /// Takes the next step of each update run.
 pub(super) fn advance_runs<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    let (picture, latest) = (context.picture, context.latest);
-    if picture.runs.is_empty() {
+    let (observed, latest) = (context.observed, context.latest);
+    if observed.runs.is_empty() {
         return;
     }
     let plan =
         |facts: RunFacts<'_>| plan_run_steps(&RunPlanner::new(context, &facts), &draft.clusters);
-    draft.runs = match &picture.unselected {
+    draft.runs = match &observed.unselected {
         None => plan(RunFacts::decided(
-            picture,
+            observed,
             &draft.schedule,
             context.policy_snapshot,
             latest,
         )),
         Some(why) => {
-            RunFacts::undecided(picture, why, latest).map_or_else(|| hold(picture, why), plan)
+            RunFacts::undecided(observed, why, latest).map_or_else(|| hold(observed, why), plan)
         }
     };
     for step in &draft.runs.steps {
@@ -138,7 +138,7 @@ fn apply_step_to_clusters(
     let mut recorded = pinned::run_pinned_labels(&step.run);
     let course = match step.plan.status.rollback_status {
         Some(_) => RunDirection::Undoing,
-        None if is_rollback(&step.run, &context.picture.bindings) => RunDirection::Back,
+        None if is_rollback(&step.run, &context.observed.bindings) => RunDirection::Back,
         None => RunDirection::Forward,
     };
     for change in &step.plan.moves {
@@ -166,12 +166,12 @@ fn apply_step_to_clusters(
 /// The next step of every run of a placement: new runs are initialized, then runs that were taken over end, then the
 /// others continue.
 pub(crate) fn plan_run_steps(planner: &RunPlanner<'_>, clusters: &ClusterPlans<'_>) -> RunsPlan {
-    let picture = planner.facts.picture;
+    let observed = planner.facts.picture;
     let mut plan = RunsPlan::default();
     if planner.facts.may_begin {
         initialize_new_runs(planner, &mut plan);
     }
-    let now_open = unfinished_runs_after_plan(picture, &plan);
+    let now_open = unfinished_runs_after_plan(observed, &plan);
     let refs: Vec<&UpdateRun> = now_open.iter().map(|run| &**run).collect();
     let yields = run::superseded(&refs);
     let by = |run: &UpdateRun| {
@@ -180,7 +180,7 @@ pub(crate) fn plan_run_steps(planner: &RunPlanner<'_>, clusters: &ClusterPlans<'
         found.map(|(_, by)| *by)
     };
     // A run that has just been initialized continues once its status is written.
-    let running = picture.runs.iter();
+    let running = observed.runs.iter();
     let running = running.filter(|open| is_initialized(&open.run) && !open.is_stuck);
     let (last, first): (Vec<_>, Vec<_>) = running.partition(|open| by(&open.run).is_none());
     for open in first {
@@ -194,7 +194,7 @@ pub(crate) fn plan_run_steps(planner: &RunPlanner<'_>, clusters: &ClusterPlans<'
     }
     let must_yield = |open: &OpenRun| open.is_stuck && by(&open.run).is_some();
     // A run that takes over waits until the superseded run has ended.
-    if !picture.runs.iter().any(must_yield) {
+    if !observed.runs.iter().any(must_yield) {
         // A rollback starts after the pause is written, so that no crash lets an automatic run undo it.
         let is_writable = planner.context.gates.write_error.is_none();
         for open in last
@@ -211,7 +211,7 @@ pub(crate) fn plan_run_steps(planner: &RunPlanner<'_>, clusters: &ClusterPlans<'
             });
         }
     }
-    plan.rolling = controlling_run_name(picture, &plan);
+    plan.rolling = controlling_run_name(observed, &plan);
     plan
 }
 
@@ -233,50 +233,50 @@ fn has_next_step(
 
 /// The plan for runs whose placement has never been scheduled: they wait, and report why.
 #[must_use]
-pub fn hold(picture: &Picture, why: &SelectError) -> RunsPlan {
+pub fn hold(observed: &ObservedState, why: &SelectError) -> RunsPlan {
     let mut plan = RunsPlan::default();
     if needs_user_action(why) {
-        let open = picture.runs.iter().filter(|open| !open.is_stuck);
+        let open = observed.runs.iter().filter(|open| !open.is_stuck);
         let held = open.map(|open| {
-            let status = run::hold(&open.run, &why.to_string(), picture.now);
+            let status = run::hold(&open.run, &why.to_string(), observed.now);
             RunStep::status_only(&open.run, status)
         });
         plan.steps = held.collect();
     }
-    plan.rolling = controlling_run_name(picture, &plan);
+    plan.rolling = controlling_run_name(observed, &plan);
     plan
 }
 
 fn initialize_new_runs(planner: &RunPlanner<'_>, plan: &mut RunsPlan) {
-    let picture = planner.facts.picture;
-    let new = picture.runs.iter();
+    let observed = planner.facts.picture;
+    let new = observed.runs.iter();
     for open in new.filter(|open| !is_initialized(&open.run) && !open.is_stuck) {
-        let overrides = open.overrides.as_ref().unwrap_or(&picture.overrides);
+        let overrides = open.overrides.as_ref().unwrap_or(&observed.overrides);
         let strategy = planner
             .shared_strategy(&open.run)
             .or(open.strategy.as_ref());
-        let initialized = match planner.context.auto_runs.admission(picture, &open.run) {
+        let initialized = match planner.context.auto_runs.admission(observed, &open.run) {
             RunAdmission::Next(_) => continue,
-            RunAdmission::Stray => Init::Status(Box::new(refuse(&open.run, STRAY, picture.now))),
+            RunAdmission::Stray => Init::Status(Box::new(refuse(&open.run, STRAY, observed.now))),
             RunAdmission::Admitted => {
                 let initialized = planner.initialize(&open.run, strategy, overrides);
-                fail_if_labels_too_large(initialized, &open.run, overrides, picture.now)
+                fail_if_labels_too_large(initialized, &open.run, overrides, observed.now)
             }
         };
         let is_latest = wants_latest(&open.run);
         match &initialized {
             Init::Waits(_) => {
-                let end = grace(&open.run).filter(|end| *end > picture.now);
+                let end = grace(&open.run).filter(|end| *end > observed.now);
                 plan.wake_at = sooner(plan.wake_at, end);
-                if is_latest && picture.is_current == Some(false) {
+                if is_latest && observed.is_current == Some(false) {
                     // The watch catches up in a moment, but its event may not trigger a reconcile.
-                    plan.wake_at = Some(picture.now);
+                    plan.wake_at = Some(observed.now);
                 }
             }
             Init::Status(status) => {
                 plan.continues |= open.run.status.as_ref() != Some(&**status);
                 plan.needs_current |=
-                    is_latest && picture.is_current.is_none() && is_initialized_by(status);
+                    is_latest && observed.is_current.is_none() && is_initialized_by(status);
             }
         }
         let step = RunStep::status_only(&open.run, initialized.into_status());
@@ -311,8 +311,8 @@ fn pinned_labels_record(
 }
 
 /// The runs that are unfinished after the steps of a plan.
-fn unfinished_runs_after_plan(picture: &Picture, plan: &RunsPlan) -> Vec<Arc<UpdateRun>> {
-    let mut runs: Vec<Arc<UpdateRun>> = picture.runs.iter().map(|open| open.run.clone()).collect();
+fn unfinished_runs_after_plan(observed: &ObservedState, plan: &RunsPlan) -> Vec<Arc<UpdateRun>> {
+    let mut runs: Vec<Arc<UpdateRun>> = observed.runs.iter().map(|open| open.run.clone()).collect();
     for step in &plan.steps {
         let is_it = |run: &&mut Arc<UpdateRun>| run.metadata.name == step.run.metadata.name;
         if step.run.status.as_ref() != Some(&step.plan.status)
@@ -325,8 +325,8 @@ fn unfinished_runs_after_plan(picture: &Picture, plan: &RunsPlan) -> Vec<Arc<Upd
     runs
 }
 
-fn controlling_run_name(picture: &Picture, plan: &RunsPlan) -> Option<String> {
-    let open = unfinished_runs_after_plan(picture, plan);
+fn controlling_run_name(observed: &ObservedState, plan: &RunsPlan) -> Option<String> {
+    let open = unfinished_runs_after_plan(observed, plan);
     let refs: Vec<&UpdateRun> = open.iter().map(|run| &**run).collect();
     holder(&refs).map(ResourceExt::name_any)
 }
@@ -375,13 +375,13 @@ pub fn request(run: &UpdateRun, ask: &Ask) -> ApprovalRequest {
 /// The run with the cluster labels that it will roll out, if this step initializes it and they must be written. That
 /// write comes before the status.
 #[must_use]
-pub fn with_labels(picture: &Picture, step: &RunStep) -> Option<UpdateRun> {
+pub fn with_labels(observed: &ObservedState, step: &RunStep) -> Option<UpdateRun> {
     if is_initialized(&step.run) || !is_initialized_by(&step.plan.status) {
         return None;
     }
-    let mut runs = picture.runs.iter();
+    let mut runs = observed.runs.iter();
     let open = runs.find(|open| open.run.metadata.uid == step.run.metadata.uid)?;
-    let overrides = open.overrides.as_ref().unwrap_or(&picture.overrides);
+    let overrides = open.overrides.as_ref().unwrap_or(&observed.overrides);
     pinned::run_with_pinned_labels(
         &step.run,
         pinned_labels_record(&step.plan.status, overrides).ok()?,

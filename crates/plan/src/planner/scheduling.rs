@@ -16,16 +16,16 @@ use windlass_scheduler::{
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use super::{homecoming, slots};
 use crate::record::{FAILED_OVER, replacement_of};
 
 /// If it is unknown what the placement selects, its clusters keep what they run. Only the bindings of leaving clusters
 /// are deleted. Otherwise anybody who can edit the placement could stop a cluster from leaving.
 pub(super) fn assign_roles<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
-    if context.picture.unselected.is_none() {
+    if context.observed.unselected.is_none() {
         draft.schedule =
-            schedule_with_retained_data(context.picture, context.whole, context.policy_snapshot);
+            schedule_with_retained_data(context.observed, context.whole, context.policy_snapshot);
         if let Some(others) = context.others {
             others.add_to_schedule(&mut draft.schedule);
         }
@@ -106,22 +106,22 @@ pub(crate) fn set_roles_from_schedule(
 
 /// The clusters that the scheduler passes over because of a temporary problem. The placement may select them later.
 #[must_use]
-pub fn ineligible(picture: &Picture) -> BTreeSet<String> {
+pub fn ineligible(observed: &ObservedState) -> BTreeSet<String> {
     let is_passed_over = |it: &ClusterView<'_>| {
-        slots::is_pick_n(picture)
+        slots::is_pick_n(observed)
             && !it.deleting
             && it.membership.health.is_some_and(|it| !it.healthy)
     };
-    let paused = cluster_views(picture)
-        .filter(|it| may_become_eligible(it, picture.now) || is_passed_over(it));
+    let paused = cluster_views(observed)
+        .filter(|it| may_become_eligible(it, observed.now) || is_passed_over(it));
     paused.map(|cluster| cluster.name.to_owned()).collect()
 }
 
-/// The clusters of a picture, with their latest heartbeats.
-pub(super) fn cluster_views(picture: &Picture) -> impl Iterator<Item = ClusterView<'_>> {
-    picture.clusters.iter().map(|cluster| {
+/// The clusters of an observed state, with their latest heartbeats.
+pub(super) fn cluster_views(observed: &ObservedState) -> impl Iterator<Item = ClusterView<'_>> {
+    observed.clusters.iter().map(|cluster| {
         let mut cluster = ClusterView::of(cluster);
-        let last_heartbeat = picture.heartbeats.get(cluster.name).copied();
+        let last_heartbeat = observed.heartbeats.get(cluster.name).copied();
         cluster.membership.last_heartbeat = cluster.membership.last_heartbeat.max(last_heartbeat);
         cluster
     })
@@ -145,30 +145,30 @@ pub(super) const fn existing_binding_for(cluster: &str, is_fixed: bool) -> Exist
 
 /// Schedules with this policy instead of the placement's.
 pub(super) fn schedule_with_policy(
-    picture: &Picture,
+    observed: &ObservedState,
     policy: Option<&PlacementPolicy>,
     clusters: &[ClusterView<'_>],
     existing: &[ExistingBinding<'_>],
 ) -> Schedule {
     let view = SchedulingView {
         policy,
-        namespace: picture.placement.metadata.namespace.as_deref(),
+        namespace: observed.placement.metadata.namespace.as_deref(),
         clusters,
         existing,
     };
-    schedule(&view, picture.now)
+    schedule(&view, observed.now)
 }
 
 /// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
 #[must_use]
-pub fn select(whole: &Picture, policy_snapshot: &str) -> Schedule {
+pub fn select(whole: &ObservedState, policy_snapshot: &str) -> Schedule {
     schedule_with_retained_data(&whole.with_active_bindings_only(), whole, policy_snapshot)
 }
 
 /// Only `whole` has the bindings that only retain objects. They break ties.
 fn schedule_with_retained_data(
-    picture: &Picture,
-    whole: &Picture,
+    observed: &ObservedState,
+    whole: &ObservedState,
     policy_snapshot: &str,
 ) -> Schedule {
     // A binding may refer to a policy snapshot that does not exist, for example after a restore. That alone is no
@@ -176,16 +176,16 @@ fn schedule_with_retained_data(
     // to.
     let is_current = |binding: &Binding| {
         let name = &binding.spec.scheduling_policy_snapshot_name;
-        let mut known = picture.policies.iter();
+        let mut known = observed.policies.iter();
         name == policy_snapshot || !name.is_empty() && known.all(|it| it.name_any() != *name)
     };
-    let mut clusters: Vec<ClusterView<'_>> = cluster_views(picture).collect();
-    let followers = follower_copies(picture, &clusters, &is_current);
+    let mut clusters: Vec<ClusterView<'_>> = cluster_views(observed).collect();
+    let followers = follower_copies(observed, &clusters, &is_current);
     // The policy may reject the copies of an app with volumes, but no better cluster displaces them.
     let fixed = followers.iter().filter(|it| it.has_volumes);
     let fixed: BTreeSet<&str> = fixed.map(|it| it.leader).collect();
     let hidden: BTreeSet<&str> = followers.iter().map(FollowerCopy::cluster).collect();
-    let mut existing: Vec<ExistingBinding<'_>> = picture
+    let mut existing: Vec<ExistingBinding<'_>> = observed
         .bindings
         .iter()
         .map(|binding| ExistingBinding {
@@ -195,7 +195,7 @@ fn schedule_with_retained_data(
             current_policy: is_current(binding) || fixed.contains(&*binding.spec.target_cluster),
             score: binding.spec.cluster_decision.cluster_score,
         })
-        .chain(lost_bindings(picture, policy_snapshot))
+        .chain(lost_bindings(observed, policy_snapshot))
         .collect();
     existing.retain(|binding| !hidden.contains(binding.cluster));
     let is_hidden = |cluster: &&mut ClusterView<'_>| hidden.contains(cluster.name);
@@ -204,7 +204,7 @@ fn schedule_with_retained_data(
         .filter(is_hidden)
         .for_each(mark_unschedulable);
     let mut schedule = homecoming::schedule_with_data_affinity(whole, &existing, |existing| {
-        schedule_with_policy(picture, picture.policy(), &clusters, existing)
+        schedule_with_policy(observed, observed.policy(), &clusters, existing)
     });
     if !followers.is_empty() {
         let unselected = &mut schedule.unselected;
@@ -239,11 +239,11 @@ impl<'a> FollowerCopy<'a> {
 /// All copies but one of each slot. A copy that leaves, or that a changed policy rejects, is not among them, so the
 /// scheduler drops it.
 fn follower_copies<'a>(
-    picture: &'a Picture,
+    observed: &'a ObservedState,
     clusters: &[ClusterView<'_>],
     is_current: &dyn Fn(&Binding) -> bool,
 ) -> Vec<FollowerCopy<'a>> {
-    let slots = slots::multi_copy_groups(picture);
+    let slots = slots::multi_copy_groups(observed);
     if slots.is_empty() {
         return Vec::new();
     }
@@ -253,14 +253,14 @@ fn follower_copies<'a>(
         .collect();
     let names: BTreeSet<&str> = copies.iter().map(|it| it.cluster).collect();
     let own = clusters.iter().filter(|it| names.contains(it.name));
-    let mut all = picture.policy().cloned().unwrap_or_default();
+    let mut all = observed.policy().cloned().unwrap_or_default();
     all.placement_type = Some(PlacementType::PickAll);
     let own: Vec<_> = own.copied().collect();
-    let fitting = schedule_with_policy(picture, Some(&all), &own, &copies).selected;
+    let fitting = schedule_with_policy(observed, Some(&all), &own, &copies).selected;
     let fitting: BTreeSet<&str> = fitting.iter().map(|it| &*it.cluster_name).collect();
     let best = match copies.iter().all(|it| it.current_policy) {
         true => Vec::new(),
-        false => schedule_with_policy(picture, picture.policy(), clusters, &copies).selected,
+        false => schedule_with_policy(observed, observed.policy(), clusters, &copies).selected,
     };
     let mut found = Vec::new();
     for mut copies in slots.into_values() {
@@ -306,16 +306,16 @@ fn select_follower_copies(selected: &mut Vec<ClusterDecision>, followers: &[Foll
 /// deleted the binding by mistake. The placement still runs there, so the scheduler prefers these clusters to others
 /// with the same score.
 fn lost_bindings<'a>(
-    picture: &'a Picture,
+    observed: &'a ObservedState,
     policy_snapshot: &str,
 ) -> impl Iterator<Item = ExistingBinding<'a>> {
     let counts = |binding: &&Arc<Binding>| {
         binding.metadata.deletion_timestamp.is_none()
             || binding.spec.state == BindingState::Unscheduled
     };
-    let bindings = picture.bindings.iter().filter(counts);
+    let bindings = observed.bindings.iter().filter(counts);
     let known: BTreeSet<&str> = bindings.map(|b| &*b.spec.target_cluster).collect();
-    let policy = picture.policies.iter();
+    let policy = observed.policies.iter();
     let policy = policy.filter(move |policy| policy.name_any() == policy_snapshot);
     let decisions = policy.flat_map(|policy| {
         let status = policy.status.as_ref();

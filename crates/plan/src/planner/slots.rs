@@ -14,7 +14,7 @@ use windlass_api::placement::PlacementType;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::ClusterDecision;
 
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use crate::record::{BindingRecord, EVICTING, FAILED_OVER, MOVES_TO, REPLACES, replacement_of};
 
 /// The copies of each slot, by the name of the home's cluster. The home is first, then the oldest replacement.
@@ -58,8 +58,8 @@ pub(super) fn is_down_with_replicas_moved(
     record.failed_over.is_some() && record.replicas.is_some() && health().is_down()
 }
 
-pub(super) fn is_pick_n(picture: &Picture) -> bool {
-    has_pick_n_policy(&picture.placement)
+pub(super) fn is_pick_n(observed: &ObservedState) -> bool {
+    has_pick_n_policy(&observed.placement)
 }
 
 fn has_pick_n_policy(placement: &Placement) -> bool {
@@ -80,8 +80,8 @@ pub(super) fn is_in_service(binding: &Binding) -> bool {
 }
 
 /// All slots of a placement. Only PickN has slots with more than one copy.
-pub(super) fn scheduled_copies(picture: &Picture) -> ScheduledCopies<'_> {
-    group_by_original_cluster(&picture.placement, &picture.bindings)
+pub(super) fn scheduled_copies(observed: &ObservedState) -> ScheduledCopies<'_> {
+    group_by_original_cluster(&observed.placement, &observed.bindings)
 }
 
 fn group_by_original_cluster<'a>(
@@ -108,8 +108,8 @@ fn group_by_original_cluster<'a>(
 }
 
 /// The slots that have more than one copy.
-pub(super) fn multi_copy_groups(picture: &Picture) -> ScheduledCopies<'_> {
-    multi_copy_groups_among(&picture.placement, &picture.bindings)
+pub(super) fn multi_copy_groups(observed: &ObservedState) -> ScheduledCopies<'_> {
+    multi_copy_groups_among(&observed.placement, &observed.bindings)
 }
 
 fn multi_copy_groups_among<'a>(

@@ -41,7 +41,7 @@ pub(super) fn translate_version(
     has: Option<&ResolvedVersion>,
 ) -> Option<ResolvedVersion> {
     let mut version = version.assignment();
-    let (_, group) = context.picture.groups.by_name(version.snapshot)?;
+    let (_, group) = context.observed.groups.by_name(version.snapshot)?;
     let translation = OverrideTranslator {
         context,
         source,
@@ -91,7 +91,7 @@ fn rolled_out_overrides(context: &PlanContext<'_>) -> Vec<ObjectKey> {
     let mut bound = Vec::from_iter(bound.collect::<BTreeSet<_>>());
     // During a rollout, the oldest version is the one that has passed all stages.
     bound.sort_unstable_by_key(|key| (key.name.len(), key.name.clone()));
-    let namespace = context.picture.placement.metadata.namespace.as_ref();
+    let namespace = context.observed.placement.metadata.namespace.as_ref();
     // A tenant can edit the record of the last success, so it never decides about an administrator's overrides.
     let succeeded = context.gates.succeeded_overrides.keys();
     let succeeded = succeeded.filter(|key| namespace.is_none_or(|it| *it == key.namespace));
@@ -112,7 +112,7 @@ impl OverrideTranslator<'_> {
         named: OverrideSnapshots<'_>,
         others: impl IntoIterator<Item = ObjectKey>,
     ) -> Lists {
-        let current = self.context.picture.overrides.current_versions().iter();
+        let current = self.context.observed.overrides.current_versions().iter();
         self.translate_snapshots(
             named,
             others

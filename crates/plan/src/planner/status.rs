@@ -29,8 +29,8 @@ use windlass_status::transitions::{
 
 use super::bindings::{Digests, behind};
 use super::gates::report::Report;
+use super::observed_state::{ObservedState, Writes};
 use super::output::PlacementPlan;
-use super::picture::{Picture, Writes};
 use super::policy::{decided_generation, verdict};
 use super::protection::{held_clusters_message, is_protected};
 use super::{readiness, replicas, retention, slots};
@@ -54,20 +54,20 @@ const LEFT_NAMED: usize = 5;
 /// A status, which may be incomplete.
 pub(super) struct StatusDraft {
     pub(super) status: Extended<PlacementStatus>,
-    /// Name of a snapshot whose content the status shows, and that is missing in the picture.
+    /// Name of a snapshot whose content the status shows, and that is missing in the observed state.
     pub(super) missing: Option<String>,
 }
 
 /// Snapshots whose content the next status probably shows. Reading them first saves a second plan.
 #[must_use]
-pub fn contents_shown(picture: &Picture) -> BTreeSet<String> {
-    let is_pending = matches!(picture.unselected, Some(SelectError::Pending(_)));
-    let latest = picture.groups.newest();
-    let Some(latest) = latest.filter(|_| !picture.status_waits && !is_pending) else {
+pub fn contents_shown(observed: &ObservedState) -> BTreeSet<String> {
+    let is_pending = matches!(observed.unselected, Some(SelectError::Pending(_)));
+    let latest = observed.groups.newest();
+    let Some(latest) = latest.filter(|_| !observed.status_waits && !is_pending) else {
         return BTreeSet::new();
     };
-    let shared = shared_snapshot(picture, None, &latest).map(str::to_owned);
-    let is_stored = picture.snapshot_waits || picture.unselected.is_some();
+    let shared = shared_snapshot(observed, None, &latest).map(str::to_owned);
+    let is_stored = observed.snapshot_waits || observed.unselected.is_some();
     shared
         .into_iter()
         .chain(is_stored.then_some(latest.name))
@@ -76,31 +76,31 @@ pub fn contents_shown(picture: &Picture) -> BTreeSet<String> {
 
 /// Under External, the snapshot that all selected clusters use, unless it is the latest.
 fn shared_snapshot<'a>(
-    picture: &'a Picture,
+    observed: &'a ObservedState,
     policy: Option<&str>,
     latest: &LatestSnapshot,
 ) -> Option<&'a str> {
-    if !picture.is_external() {
+    if !observed.is_external() {
         return None;
     }
-    let names = snapshots_in_use(&picture.bindings, policy);
+    let names = snapshots_in_use(&observed.bindings, policy);
     let only = names.first().copied().filter(|_| names.len() == 1);
     only.filter(|name| !name.is_empty() && *name != latest.name)
 }
 
-/// The status after a decision, from the bindings in the picture.
+/// The status after a decision, from the bindings in the observed state.
 #[must_use]
 pub(super) fn status_after_decision(
-    picture: &Picture,
+    observed: &ObservedState,
     plan: &PlacementPlan,
     gates: &Report,
 ) -> StatusDraft {
     let (schedule, latest) = (&plan.schedule, &plan.latest);
-    let mut contents = SnapshotResourceLookup::of(picture);
-    let resources = match picture.snapshot_waits {
+    let mut contents = SnapshotResourceLookup::of(observed);
+    let resources = match observed.snapshot_waits {
         true => contents.get(&latest.name).unwrap_or_default(),
         false => {
-            let manifests = picture.manifests.iter();
+            let manifests = observed.manifests.iter();
             manifests.map(|manifest| identifier(manifest)).collect()
         }
     };
@@ -108,15 +108,15 @@ pub(super) fn status_after_decision(
     let selected = schedule
         .selected
         .iter()
-        .map(|one| decision_for_display(picture, one));
+        .map(|one| decision_for_display(observed, one));
     let mut decisions: Vec<_> = selected.chain(schedule.shown().iter().cloned()).collect();
-    slots::append_move_roles_to_reasons(&picture.bindings, &mut decisions);
-    replicas::append_counts_to_reasons(&picture.bindings, &mut decisions);
+    slots::append_move_roles_to_reasons(&observed.bindings, &mut decisions);
+    replicas::append_counts_to_reasons(&observed.bindings, &mut decisions);
     let mut message = vec![schedule.message.clone()];
-    message.extend(scheduling_notes(picture));
+    message.extend(scheduling_notes(observed));
     message.extend(schedule.trouble.iter().cloned());
-    message.extend(picture.overrides.notes(&picture.bindings));
-    let refused = picture.refused.as_ref();
+    message.extend(observed.overrides.notes(&observed.bindings));
+    let refused = observed.refused.as_ref();
     message.extend(refused.map(|why| format!("{} stays in use: {why}", latest.name)));
     let outcome = Outcome {
         scheduling: Scheduling::Decided {
@@ -131,14 +131,14 @@ pub(super) fn status_after_decision(
         latest,
         resources: &resources,
         others: &others,
-        status_form: picture.status_form,
+        status_form: observed.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = aggregate(picture, &outcome).map(|it| it.status);
-    set_from_bindings(picture, &mut status.released);
-    set_deletion_held(picture, &mut status.released);
-    set_retained(picture, gates, &mut status.released);
-    readiness::add_gate_and_ready_conditions(picture, plan, gates, &mut status);
+    let mut status = aggregate(observed, &outcome).map(|it| it.status);
+    set_from_bindings(observed, &mut status.released);
+    set_deletion_held(observed, &mut status.released);
+    set_retained(observed, gates, &mut status.released);
+    readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
     StatusDraft {
         status,
         missing: contents.missing,
@@ -146,8 +146,8 @@ pub(super) fn status_after_decision(
 }
 
 /// The decision for a selected cluster, as its entry shows it.
-fn decision_for_display(picture: &Picture, decision: &ClusterDecision) -> ClusterDecision {
-    match picture.status_form {
+fn decision_for_display(observed: &ObservedState, decision: &ClusterDecision) -> ClusterDecision {
+    match observed.status_form {
         StatusForm::KubeFleet => decision.clone(),
         StatusForm::Observed(_) => with_short_reason(decision),
     }
@@ -156,53 +156,54 @@ fn decision_for_display(picture: &Picture, decision: &ClusterDecision) -> Cluste
 /// The status while nothing can be decided: why, and the state of what runs, according to the last decision.
 #[must_use]
 pub(super) fn status_without_decision(
-    picture: &Picture,
+    observed: &ObservedState,
     scheduling: Scheduling<'_>,
     plan: &PlacementPlan,
     gates: &Report,
 ) -> StatusDraft {
-    let (placement, latest) = (&picture.placement, &plan.latest);
-    let generation = decided_generation(&picture.policies);
+    let (placement, latest) = (&observed.placement, &plan.latest);
+    let generation = decided_generation(&observed.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
-        let mut status = extended_standing(placement, scheduling, picture.status_form, picture.now);
-        set_retained(picture, gates, &mut status.released);
-        readiness::add_gate_and_ready_conditions(picture, plan, gates, &mut status);
+        let mut status =
+            extended_standing(placement, scheduling, observed.status_form, observed.now);
+        set_retained(observed, gates, &mut status.released);
+        readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
         return StatusDraft {
             status,
             missing: None,
         };
     };
-    let mut contents = SnapshotResourceLookup::of(picture);
+    let mut contents = SnapshotResourceLookup::of(observed);
     // If the snapshot's content is unavailable, keep the resources from the previous status.
     let resources = contents.get(&latest.name);
     let resources = resources.unwrap_or_else(|| selected_before(placement).to_vec());
     let others = contents.shared_snapshot_resources(None, latest);
-    let strategy = picture.strategy();
+    let strategy = observed.strategy();
     let known = (placement.metadata.generation == Some(generation)).then_some(strategy);
-    let held = match picture.is_external() {
-        false => behind(&picture.bindings, latest, &picture.overrides, known),
+    let held = match observed.is_external() {
+        false => behind(&observed.bindings, latest, &observed.overrides, known),
         true => BTreeSet::new(),
     };
     let outcome = Outcome {
         scheduling,
         in_force: Some(generation),
-        decisions: &decisions_from_bindings(picture),
+        decisions: &decisions_from_bindings(observed),
         policy_snapshot: None,
         held: &held,
         latest,
         resources: &resources,
         others: &others,
-        status_form: picture.status_form,
+        status_form: observed.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = aggregate(picture, &outcome).map(|it| it.status);
-    set_from_bindings(picture, &mut status.released);
+    let mut status = aggregate(observed, &outcome).map(|it| it.status);
+    set_from_bindings(observed, &mut status.released);
     // Without a selection, the hub can't tell whether objects are still held, so it never clears the condition.
-    if picture.kept.is_some() {
-        set_deletion_held(picture, &mut status.released);
+    if observed.kept.is_some() {
+        set_deletion_held(observed, &mut status.released);
     }
-    set_retained(picture, gates, &mut status.released);
-    readiness::add_gate_and_ready_conditions(picture, plan, gates, &mut status);
+    set_retained(observed, gates, &mut status.released);
+    readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
     StatusDraft {
         status,
         missing: contents.missing,
@@ -211,21 +212,21 @@ pub(super) fn status_without_decision(
 
 /// The contents of snapshots that a status shows.
 struct SnapshotResourceLookup<'a> {
-    picture: &'a Picture,
+    observed: &'a ObservedState,
     missing: Option<String>,
 }
 
 impl<'a> SnapshotResourceLookup<'a> {
-    const fn of(picture: &'a Picture) -> Self {
+    const fn of(observed: &'a ObservedState) -> Self {
         Self {
-            picture,
+            observed,
             missing: None,
         }
     }
 
-    /// The objects in a snapshot; none if it does not exist, or is missing in the picture.
+    /// The objects in a snapshot; none if it does not exist, or is missing in the observed state.
     fn get(&mut self, snapshot: &str) -> Option<Vec<ResourceIdentifier>> {
-        let known = self.picture.contents.get(snapshot);
+        let known = self.observed.contents.get(snapshot);
         if known.is_none() {
             self.missing = Some(snapshot.to_owned());
         }
@@ -239,13 +240,13 @@ impl<'a> SnapshotResourceLookup<'a> {
         policy: Option<&str>,
         latest: &LatestSnapshot,
     ) -> HashMap<String, Vec<ResourceIdentifier>> {
-        let name = shared_snapshot(self.picture, policy, latest);
+        let name = shared_snapshot(self.observed, policy, latest);
         let content = name.and_then(|name| Some((name.to_owned(), self.get(name)?)));
         content.into_iter().collect()
     }
 }
 
-/// The inputs of a status that are not in the picture.
+/// The inputs of a status that are not in the observed state.
 #[derive(Clone, Copy)]
 pub struct Outcome<'a> {
     /// The result of scheduling.
@@ -272,22 +273,27 @@ pub struct Outcome<'a> {
 
 /// Aggregates the bindings into the placement's status.
 #[must_use]
-pub fn roll_up(picture: &Picture, outcome: &Outcome<'_>) -> Aggregate {
-    aggregate(picture, outcome).released
+pub fn roll_up(observed: &ObservedState, outcome: &Outcome<'_>) -> Aggregate {
+    aggregate(observed, outcome).released
 }
 
-fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
-    let spec = &picture.placement.spec;
+fn aggregate(observed: &ObservedState, outcome: &Outcome<'_>) -> Extended<Aggregate> {
+    let spec = &observed.placement.spec;
     let mut digests = Digests::default();
     let facts = |binding: &Arc<Binding>| {
-        let desired = digests.of(binding, &picture.groups, outcome.latest, &picture.overrides);
+        let desired = digests.of(
+            binding,
+            &observed.groups,
+            outcome.latest,
+            &observed.overrides,
+        );
         (
             desired,
-            reported_resource_index(picture, outcome, binding, desired),
+            reported_resource_index(observed, outcome, binding, desired),
         )
     };
-    let facts: Vec<_> = picture.bindings.iter().map(facts).collect();
-    let views = picture
+    let facts: Vec<_> = observed.bindings.iter().map(facts).collect();
+    let views = observed
         .bindings
         .iter()
         .zip(&facts)
@@ -297,7 +303,7 @@ fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
             snapshot_index: index.as_deref(),
             current_policy: is_selected_by_policy(binding, outcome.policy_snapshot),
             held_back: outcome.held.contains(&binding.name_any()),
-            unreachable: picture.unreachable.contains(&binding.spec.target_cluster),
+            unreachable: observed.unreachable.contains(&binding.spec.target_cluster),
         });
     let bindings: BTreeMap<&str, BindingView<'_>> = bindings_by_cluster(views);
     let index = outcome.latest.index.to_string();
@@ -313,12 +319,12 @@ fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
         outcome.others.get(name).map(Vec::as_slice)
     };
     let view = AggregateView {
-        scope: Scope::of(&*picture.placement),
-        generation: picture.placement.metadata.generation.unwrap_or_default(),
+        scope: Scope::of(&*observed.placement),
+        generation: observed.placement.metadata.generation.unwrap_or_default(),
         strategy: rollout_type(spec.strategy.as_ref()),
-        mode: reported_mode(picture, outcome),
+        mode: reported_mode(observed, outcome),
         policy: spec.policy.as_ref(),
-        previous: picture.placement.status.as_ref(),
+        previous: observed.placement.status.as_ref(),
         scheduling: outcome.scheduling,
         in_force: outcome.in_force,
         decisions: outcome.decisions,
@@ -329,26 +335,26 @@ fn aggregate(picture: &Picture, outcome: &Outcome<'_>) -> Extended<Aggregate> {
         run: outcome.run,
         budget: Budget::for_clusters(
             bindings.keys().copied(),
-            size_without_status(&picture.placement),
+            size_without_status(&observed.placement),
         ),
     };
     let unreachable = match outcome.status_form {
-        StatusForm::Observed(_) => reachable::unreachable(&picture.clusters),
+        StatusForm::Observed(_) => reachable::unreachable(&observed.clusters),
         StatusForm::KubeFleet => BTreeMap::new(),
     };
-    aggregate_extended(&view, &unreachable, picture.now)
+    aggregate_extended(&view, &unreachable, observed.now)
 }
 
 /// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
 /// because the bindings have not changed.
-fn reported_mode(picture: &Picture, outcome: &Outcome<'_>) -> Mode {
-    let wanted = picture.placement.spec.strategy.as_ref();
+fn reported_mode(observed: &ObservedState, outcome: &Outcome<'_>) -> Mode {
+    let wanted = observed.placement.spec.strategy.as_ref();
     let wanted = wanted.and_then(|strategy| strategy.apply_strategy.as_ref());
-    let generation = picture.placement.metadata.generation;
+    let generation = observed.placement.metadata.generation;
     if outcome.in_force.is_none() || outcome.in_force == generation {
         return Mode::of(wanted);
     }
-    let bound = picture
+    let bound = observed
         .bindings
         .iter()
         .find_map(|b| b.spec.apply_strategy.as_ref());
@@ -357,25 +363,25 @@ fn reported_mode(picture: &Picture, outcome: &Outcome<'_>) -> Mode {
 
 /// The index that a cluster's entry shows: the one that it runs, or in KubeFleet's form the one that it should run.
 fn reported_resource_index(
-    picture: &Picture,
+    observed: &ObservedState,
     outcome: &Outcome<'_>,
     binding: &Binding,
     desired: Option<Digest>,
 ) -> Option<String> {
     if outcome.status_form != StatusForm::KubeFleet {
         let index = running::index(
-            &picture.placement.name_any(),
+            &observed.placement.name_any(),
             binding,
             Freshness::of(binding, desired),
         );
-        let index = index.filter(|_| !running::is_kept_index_ambiguous(binding, &picture.groups));
+        let index = index.filter(|_| !running::is_kept_index_ambiguous(binding, &observed.groups));
         return index.map(|index| index.to_string());
     }
     let snapshot = binding.spec.resource_snapshot_name.as_str();
     if snapshot == outcome.latest.name && !snapshot.is_empty() {
         return Some(outcome.latest.index.to_string());
     }
-    picture
+    observed
         .groups
         .by_name(snapshot)
         .map(|(index, _)| index.to_string())
@@ -395,30 +401,30 @@ pub fn pause_after(size: usize) -> Duration {
 }
 
 /// Reports whether the statuses have been copied to where the reportBackStrategy wants them.
-fn set_reported_back(picture: &Picture, status: &mut PlacementStatus) {
-    let placement = &picture.placement;
+fn set_reported_back(observed: &ObservedState, status: &mut PlacementStatus) {
+    let placement = &observed.placement;
     let type_ = report_back::condition_type(placement);
     let list = status.conditions.get_or_insert_default();
     let pushed = match report_back::mode_of(placement) {
-        ReportBackMode::InWorks => push_mode_clusters(picture),
+        ReportBackMode::InWorks => push_mode_clusters(observed),
         _ => Vec::new(),
     };
-    match report_back::of_placement(placement, &picture.bindings, &pushed) {
+    match report_back::of_placement(placement, &observed.bindings, &pushed) {
         None => list.retain(|condition| condition.type_ != type_),
         Some(reported) => {
             let condition = reported.condition(type_, placement.metadata.generation);
-            set(list, condition, picture.now);
+            set(list, condition, observed.now);
         }
     }
 }
 
 /// The selected clusters in push mode.
-fn push_mode_clusters(picture: &Picture) -> Vec<&str> {
-    let in_push_mode = picture.clusters.iter().filter(|cluster| is_push(cluster));
+fn push_mode_clusters(observed: &ObservedState) -> Vec<&str> {
+    let in_push_mode = observed.clusters.iter().filter(|cluster| is_push(cluster));
     let in_push_mode: BTreeSet<&str> = in_push_mode
         .filter_map(|cluster| cluster.metadata.name.as_deref())
         .collect();
-    let bound = picture.bindings.iter();
+    let bound = observed.bindings.iter();
     bound
         .filter(|binding| binding.spec.state == BindingState::Bound)
         .map(|binding| binding.spec.target_cluster.as_str())
@@ -427,49 +433,49 @@ fn push_mode_clusters(picture: &Picture) -> Vec<&str> {
 }
 
 /// Sets the condition that reports objects that are kept on the clusters, if there are any.
-fn set_deletion_held(picture: &Picture, status: &mut PlacementStatus) {
-    let type_ = placement_deletion_held(Scope::of(&*picture.placement));
+fn set_deletion_held(observed: &ObservedState, status: &mut PlacementStatus) {
+    let type_ = placement_deletion_held(Scope::of(&*observed.placement));
     let list = status.conditions.get_or_insert_default();
-    let clusters = held_clusters_message(&picture.placement, &picture.bindings);
-    let held = picture.kept.iter().cloned().chain(clusters);
+    let clusters = held_clusters_message(&observed.placement, &observed.bindings);
+    let held = observed.kept.iter().cloned().chain(clusters);
     match held.reduce(|objects, clusters| format!("{objects}; {clusters}")) {
         None => drop(remove(list, type_)),
         Some(message) => {
             let condition = NewCondition {
                 type_,
                 status: Status::True,
-                reason: match is_protected(&picture.placement) {
+                reason: match is_protected(&observed.placement) {
                     true => DELETION_PROTECTED,
                     false => DELETION_NOT_REQUESTED,
                 },
                 message,
-                observed_generation: picture.placement.metadata.generation,
+                observed_generation: observed.placement.metadata.generation,
             };
-            set(list, condition, picture.now);
+            set(list, condition, observed.now);
         }
     }
 }
 
-fn set_from_bindings(picture: &Picture, status: &mut PlacementStatus) {
-    set_reported_back(picture, status);
+fn set_from_bindings(observed: &ObservedState, status: &mut PlacementStatus) {
+    set_reported_back(observed, status);
     let (list, generation) = (
         status.conditions.get_or_insert_default(),
-        picture.placement.metadata.generation,
+        observed.placement.metadata.generation,
     );
     related::set_missing_resources_condition(
-        selected(&picture.bindings),
+        selected(&observed.bindings),
         list,
         generation,
-        picture.now,
+        observed.now,
     );
 }
 
-fn set_retained(picture: &Picture, gates: &Report, status: &mut PlacementStatus) {
+fn set_retained(observed: &ObservedState, gates: &Report, status: &mut PlacementStatus) {
     let (message, list) = (
         gates.retained.clone(),
         status.conditions.get_or_insert_default(),
     );
-    retention::report(&picture.placement, message, list, picture.now);
+    retention::report(&observed.placement, message, list, observed.now);
 }
 
 /// The status of a placement for which only scheduling was decided.
@@ -501,7 +507,7 @@ fn extended_standing(
         status_form,
         run: None,
     };
-    aggregate(&Picture::of(Arc::clone(placement), now), &outcome).map(|it| it.status)
+    aggregate(&ObservedState::of(Arc::clone(placement), now), &outcome).map(|it| it.status)
 }
 
 /// Whether a binding belongs to a selected cluster: selected by the current policy, or by any policy if none is
@@ -512,8 +518,8 @@ fn is_selected_by_policy(binding: &Binding, policy: Option<&str>) -> bool {
 }
 
 /// The current decisions according to the bindings, with the last reported reasons.
-fn decisions_from_bindings(picture: &Picture) -> Vec<ClusterDecision> {
-    let entries = picture
+fn decisions_from_bindings(observed: &ObservedState) -> Vec<ClusterDecision> {
+    let entries = observed
         .placement
         .status
         .iter()
@@ -527,7 +533,7 @@ fn decisions_from_bindings(picture: &Picture) -> Vec<ClusterDecision> {
         .collect();
     let decision = |binding: &Arc<Binding>| {
         let cluster = &binding.spec.target_cluster;
-        let mut decision = decision_for_display(picture, &binding.spec.cluster_decision);
+        let mut decision = decision_for_display(observed, &binding.spec.cluster_decision);
         decision.cluster_name.clone_from(cluster);
         decision.selected = true;
         if let Some(reason) = reported.get(cluster.as_str()) {
@@ -535,7 +541,7 @@ fn decisions_from_bindings(picture: &Picture) -> Vec<ClusterDecision> {
         }
         decision
     };
-    let counted = picture
+    let counted = observed
         .bindings
         .iter()
         .filter(|binding| is_selected_by_policy(binding, None));
@@ -558,16 +564,16 @@ fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> B
 /// Messages that accompany the result of scheduling: selectors that match nothing; bindings that could not be
 /// written; under External, changed labels that wait for a run, and clusters that keep their resources although they
 /// are no longer selected.
-fn scheduling_notes(picture: &Picture) -> Vec<String> {
-    let mut notes = picture.idle.clone();
-    notes.extend(picture.idle_ignore_rules());
-    notes.extend(super::removals::removal_messages(picture));
-    if let Writes::Rejected(why) = &picture.writes {
+fn scheduling_notes(observed: &ObservedState) -> Vec<String> {
+    let mut notes = observed.idle.clone();
+    notes.extend(observed.idle_ignore_rules());
+    notes.extend(super::removals::removal_messages(observed));
+    if let Writes::Rejected(why) = &observed.writes {
         notes.push(format!("can't write a binding: {why}"));
     }
-    if picture.is_external() {
-        let overrides = &picture.overrides;
-        let relabelled = picture
+    if observed.is_external() {
+        let overrides = &observed.overrides;
+        let relabelled = observed
             .bindings
             .iter()
             .filter(|binding| is_selected(binding) && overrides.has_relevant_label_change(binding));
@@ -578,7 +584,7 @@ fn scheduling_notes(picture: &Picture) -> Vec<String> {
                 format_first_names(relabelled.into_iter())
             ));
         }
-        let left: BTreeSet<String> = picture
+        let left: BTreeSet<String> = observed
             .bindings
             .iter()
             .filter(|b| b.spec.state == BindingState::Unscheduled)

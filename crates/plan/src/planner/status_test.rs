@@ -25,11 +25,11 @@ fn external_strategy_mentions_but_does_not_count_deselected_clusters() {
     );
     let mut placement = Placement::new("p", Default::default());
     let notes_of = |placement: &Placement| {
-        let picture = Picture {
+        let observed = ObservedState {
             bindings: bindings.to_vec(),
-            ..Picture::of(Arc::new(placement.clone()), jiff::Timestamp::UNIX_EPOCH)
+            ..ObservedState::of(Arc::new(placement.clone()), jiff::Timestamp::UNIX_EPOCH)
         };
-        scheduling_notes(&picture).join("; ")
+        scheduling_notes(&observed).join("; ")
     };
     assert_eq!(notes_of(&placement), "");
     placement.spec.strategy = Some(RolloutStrategy {

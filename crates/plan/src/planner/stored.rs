@@ -11,7 +11,7 @@ use windlass_status::digest::Digest;
 use windlass_status::freshness::lag;
 use windlass_status::ready::{Facts, Readiness, classify};
 
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use super::version::{ResolvedVersion, VersionResolver};
 use crate::binding_status::replicas::{Reported, WorkloadReplicaStatus};
 use crate::binding_status::report::is_blocked_by_pre_hook;
@@ -60,7 +60,7 @@ impl ServingState<'_> {
 
 impl<'a> StoredBinding<'a> {
     pub fn of(
-        picture: &Picture,
+        observed: &ObservedState,
         versions: &VersionResolver<'_>,
         binding: &'a Arc<Binding>,
         extension: &BindingExtension,
@@ -82,13 +82,13 @@ impl<'a> StoredBinding<'a> {
             digest,
             served: ServingState {
                 snapshot: status.and_then(|it| it.observed_resource_snapshot_name.as_deref()),
-                readiness: picture.binding_readiness(binding, digest),
+                readiness: observed.binding_readiness(binding, digest),
             },
             reported: Reported::of(binding, extension),
             last_available: None,
         };
         let earlier = stored.record.last_available.as_ref();
-        stored.last_available = match stored.has_proven_version(picture) {
+        stored.last_available = match stored.has_proven_version(observed) {
             true => stored.version.clone(),
             false => earlier.and_then(|it| versions.resolve_record(stored.cluster, it)),
         };
@@ -97,22 +97,22 @@ impl<'a> StoredBinding<'a> {
 
     /// Whether the last report shows that the given version works. A cluster that has fallen silent since is no
     /// evidence against it, and one that runs no replica is none for it.
-    fn has_proven_version(&self, picture: &Picture) -> bool {
-        self.was_last_available(picture) && !self.reports_diff() && !self.has_any_zero_share()
+    fn has_proven_version(&self, observed: &ObservedState) -> bool {
+        self.was_last_available(observed) && !self.reports_diff() && !self.has_any_zero_share()
     }
 
     /// Whether the last report says that all it was given is available.
-    fn was_last_available(&self, picture: &Picture) -> bool {
+    fn was_last_available(&self, observed: &ObservedState) -> bool {
         let readiness = match self.served.readiness {
-            Readiness::Unreachable => self.last_reported_readiness(picture),
+            Readiness::Unreachable => self.last_reported_readiness(observed),
             readiness => readiness,
         };
         matches!(readiness, Readiness::Ready | Readiness::ReadyAt(_)) && self.is_status_current()
     }
 
     /// Whether the given version has been available on the cluster at some time.
-    pub fn has_been_available(&self, picture: &Picture) -> bool {
-        self.was_last_available(picture) || proven::was_available(self.binding)
+    pub fn has_been_available(&self, observed: &ObservedState) -> bool {
+        self.was_last_available(observed) || proven::was_available(self.binding)
     }
 
     pub fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
@@ -120,20 +120,20 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// How many replicas of its share were available at the last report; none if that does not say.
-    pub fn available_replicas(&self, picture: &Picture, workload: &str) -> Option<u32> {
+    pub fn available_replicas(&self, observed: &ObservedState, workload: &str) -> Option<u32> {
         let share = self.record.shares()?.workloads.get(workload)?.count;
         match self
             .reported_replicas(workload)
             .and_then(WorkloadReplicaStatus::serving_replicas)
         {
             Some(available) => Some(available.min(share)),
-            None => (share == 0 || self.was_last_available(picture)).then_some(share),
+            None => (share == 0 || self.was_last_available(observed)).then_some(share),
         }
     }
 
     /// Whether anything served at the last report. Without numbers, a copy that has reported on a version counts,
     /// unless a move has added it and it has never been available.
-    pub fn is_serving(&self, picture: &Picture) -> bool {
+    pub fn is_serving(&self, observed: &ObservedState) -> bool {
         match self
             .reported
             .as_ref()
@@ -141,21 +141,21 @@ impl<'a> StoredBinding<'a> {
         {
             Some(true) => true,
             _ if self.has_only_zero_shares() => false,
-            _ if self.was_last_available(picture) => true,
+            _ if self.was_last_available(observed) => true,
             Some(false) => false,
             None => self.served.snapshot.is_some() && !self.record.is_pending_replacement(),
         }
     }
 
     /// The readiness in the last report, without a period for objects that can't be tracked.
-    pub fn last_reported_readiness(&self, picture: &Picture) -> Readiness {
+    pub fn last_reported_readiness(&self, observed: &ObservedState) -> Readiness {
         let facts = Facts {
             binding: self.binding,
             desired_digest: self.digest,
             unreachable: false,
             unavailable_period: SignedDuration::ZERO,
         };
-        classify(&facts, picture.now)
+        classify(&facts, observed.now)
     }
 
     /// Whether the status is about the last change of the spec. If that goes A → B → A, an old report about A is not.

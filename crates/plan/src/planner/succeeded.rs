@@ -24,21 +24,24 @@ pub(super) struct LastSucceededVersion<'a> {
     pub snapshot: String,
     /// Its overrides in order; none if it is the latest version.
     overrides: Option<Vec<OverrideVersion>>,
-    /// The labels of the clusters. The picture's overrides lack them if no override applies at present.
+    /// The labels of the clusters. The observed state's overrides lack them if no override applies at present.
     labels: Resolved,
 }
 
 impl<'a> LastSucceededVersion<'a> {
     /// None if no version has succeeded, or its snapshot is lost.
     pub fn of(context: &'a PlanContext<'a>) -> Option<Self> {
-        let (picture, version) = (context.picture, context.auto_runs.last_succeeded_version()?);
+        let (observed, version) = (
+            context.observed,
+            context.auto_runs.last_succeeded_version()?,
+        );
         let is_latest = version == context.latest_version();
         Some(Self {
             context,
             version,
-            snapshot: version.snapshot(picture)?,
+            snapshot: version.snapshot(observed)?,
             labels: Resolved::default()
-                .with_placement_and_clusters(picture.key(), picture.clusters.clone()),
+                .with_placement_and_clusters(observed.key(), observed.clusters.clone()),
             overrides: (!is_latest).then(|| earlier_overrides(context, version)),
         })
     }
@@ -51,7 +54,7 @@ impl<'a> LastSucceededVersion<'a> {
     /// The override snapshots for a cluster.
     pub fn override_snapshots(&self, spec: &BindingSpec) -> Lists {
         match &self.overrides {
-            None => self.context.picture.overrides.lists(spec),
+            None => self.context.observed.overrides.lists(spec),
             Some(earlier) => self
                 .labels
                 .snapshot_lists_for(earlier, &spec.target_cluster),
@@ -92,11 +95,11 @@ impl<'a> LastSucceededVersion<'a> {
     /// The clusters that have another version. A cluster that a later run has updated and left behind is not among
     /// them, because it must not go back unless somebody asks for that.
     fn outdated_bindings(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
-        let picture = self.context.picture;
+        let observed = self.context.observed;
         // Runs skip a cluster that has failed over. It catches up on its way back.
         let (replaced, name) = (
             self.context.replacements_by_cluster(),
-            picture.placement.name_any(),
+            observed.placement.name_any(),
         );
         self.context.selected_bindings().filter(move |stored| {
             if replaced.contains_key(stored.cluster)
@@ -124,8 +127,8 @@ impl<'a> LastSucceededVersion<'a> {
 /// applies. A tenant can edit the record, so it never decides about an administrator's overrides.
 fn earlier_overrides(context: &PlanContext<'_>, version: &RecordedVersion) -> Vec<OverrideVersion> {
     let (current, namespace) = (
-        context.picture.overrides.current_versions(),
-        context.picture.key().namespace,
+        context.observed.overrides.current_versions(),
+        context.observed.key().namespace,
     );
     let is_recorded = |of: &str| namespace.is_empty() || namespace == of;
     let keys = version

@@ -1,4 +1,4 @@
-//! The input of a rollout's summary, from a picture.
+//! The input of a rollout's summary, from an observed state.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -13,22 +13,22 @@ use windlass_status::defaults::rollout_type;
 use windlass_status::runs;
 
 use super::bindings::{Digests, behind};
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use crate::removal::selected;
 use crate::snapshots::LatestSnapshot;
 
 /// The selected clusters that lack the latest snapshot or overrides. `held` names the bindings for which a rolling
 /// update has no room yet.
 pub(super) fn outdated_clusters<'a>(
-    picture: &'a Picture,
+    observed: &'a ObservedState,
     latest: &LatestSnapshot,
     held: &BTreeSet<String>,
 ) -> HashSet<&'a str> {
-    let lack_overrides = match picture.is_external() {
-        true => &behind(&picture.bindings, latest, &picture.overrides, None),
+    let lack_overrides = match observed.is_external() {
+        true => &behind(&observed.bindings, latest, &observed.overrides, None),
         false => held,
     };
-    let outdated = selected(&picture.bindings).filter(|binding| {
+    let outdated = selected(&observed.bindings).filter(|binding| {
         binding.spec.resource_snapshot_name != latest.name
             || lack_overrides.contains(&binding.name_any())
     });
@@ -39,16 +39,16 @@ pub(super) fn outdated_clusters<'a>(
 
 /// Summarizes the selected clusters.
 pub(super) fn summarize_selected_clusters(
-    picture: &Picture,
+    observed: &ObservedState,
     latest: &LatestSnapshot,
     outdated: &HashSet<&str>,
 ) -> Summary {
-    summarize_bindings(picture, latest, selected(&picture.bindings), outdated)
+    summarize_bindings(observed, latest, selected(&observed.bindings), outdated)
 }
 
 /// What blocks the clusters that a run is updating or rolling back.
 pub(super) fn run_blockers_message(
-    picture: &Picture,
+    observed: &ObservedState,
     latest: &LatestSnapshot,
     run: &UpdateRun,
 ) -> Option<String> {
@@ -62,9 +62,9 @@ pub(super) fn run_blockers_message(
         .filter(|cluster| is_in_progress(cluster))
         .map(|cluster| cluster.cluster_name.as_str())
         .collect();
-    let bindings =
-        selected(&picture.bindings).filter(|binding| names.contains(&*binding.spec.target_cluster));
-    summarize_bindings(picture, latest, bindings, &HashSet::new()).blocked_by_any()
+    let bindings = selected(&observed.bindings)
+        .filter(|binding| names.contains(&*binding.spec.target_cluster));
+    summarize_bindings(observed, latest, bindings, &HashSet::new()).blocked_by_any()
 }
 
 pub(super) fn is_in_progress(cluster: &ClusterStatus) -> bool {
@@ -74,24 +74,24 @@ pub(super) fn is_in_progress(cluster: &ClusterStatus) -> bool {
 }
 
 fn summarize_bindings<'a>(
-    picture: &Picture,
+    observed: &ObservedState,
     latest: &LatestSnapshot,
     bindings: impl Iterator<Item = &'a Arc<Binding>>,
     outdated: &HashSet<&str>,
 ) -> Summary {
-    let unreachable = reachable::unreachable(&picture.clusters);
+    let unreachable = reachable::unreachable(&observed.clusters);
     let mut digests = Digests::default();
     let clusters = bindings.map(|binding| {
         let name = binding.spec.target_cluster.as_str();
-        let desired = digests.of(binding, &picture.groups, latest, &picture.overrides);
+        let desired = digests.of(binding, &observed.groups, latest, &observed.overrides);
         let since = unreachable.get(name).copied();
         (
             name,
             Report::of(binding, desired).progress(!outdated.contains(name), since),
         )
     });
-    let apply = picture
+    let apply = observed
         .strategy()
         .and_then(|all| all.apply_strategy.as_ref());
-    summarize(Mode::of(apply), rollout_type(picture.strategy()), clusters)
+    summarize(Mode::of(apply), rollout_type(observed.strategy()), clusters)
 }

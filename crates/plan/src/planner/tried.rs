@@ -1,12 +1,12 @@
 //! Lets a client tell whether a report about an automatic run is about the version that is on the hub now.
 
 use super::gates::auto_run_record::{AutoRunRecord, RecordedVersion};
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use crate::snapshots::LatestSnapshot;
 
 /// Whether the latest version of resources and overrides has had its automatic run, so that the hub starts no other.
 #[must_use]
-pub fn is_latest_tried(picture: &Picture, latest: &LatestSnapshot) -> bool {
-    AutoRunRecord::of(&picture.placement).started
-        == Some(RecordedVersion::latest(picture, latest).digest)
+pub fn is_latest_tried(observed: &ObservedState, latest: &LatestSnapshot) -> bool {
+    AutoRunRecord::of(&observed.placement).started
+        == Some(RecordedVersion::latest(observed, latest).digest)
 }

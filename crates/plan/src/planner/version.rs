@@ -14,7 +14,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use super::bindings::Digests;
-use super::picture::Picture;
+use super::observed_state::ObservedState;
 use crate::effect::Effect;
 use crate::overrides::resolved::{Lists, effect_on_cluster};
 use crate::overrides::version::Version as OverrideVersion;
@@ -60,22 +60,22 @@ impl ResolvedVersion {
 
 /// Builds the versions of a placement.
 pub(crate) struct VersionResolver<'a> {
-    picture: &'a Picture,
+    observed: &'a ObservedState,
     latest: &'a LatestSnapshot,
-    /// Override snapshots that the picture may lack.
+    /// Override snapshots that the observed state may lack.
     earlier: &'a BTreeMap<ObjectKey, OverrideVersion>,
     digests: RefCell<Digests>,
 }
 
 impl<'a> VersionResolver<'a> {
     pub fn new(
-        picture: &'a Picture,
+        observed: &'a ObservedState,
         latest: &'a LatestSnapshot,
         earlier: &'a BTreeMap<ObjectKey, OverrideVersion>,
     ) -> Self {
         Self {
             earlier,
-            picture,
+            observed,
             latest,
             digests: RefCell::default(),
         }
@@ -85,7 +85,7 @@ impl<'a> VersionResolver<'a> {
     pub fn resolve_binding(&self, binding: &Binding) -> Option<ResolvedVersion> {
         let assignment =
             Some(Assignment::of(&binding.spec)).filter(|it| !it.snapshot.is_empty())?;
-        Some(self.with_effect(assignment, self.picture.overrides.effect_of(binding)))
+        Some(self.with_effect(assignment, self.observed.overrides.effect_of(binding)))
     }
 
     /// The inverse of [`ResolvedVersion::to_record`].
@@ -107,11 +107,11 @@ impl<'a> VersionResolver<'a> {
 
     /// As [`Self::latest`], with the resources of another snapshot.
     pub fn with_current_settings(&self, snapshot: &str, spec: &BindingSpec) -> ResolvedVersion {
-        let lists = self.picture.overrides.lists(spec);
+        let lists = self.observed.overrides.lists(spec);
         let assignment = Assignment::new(
             snapshot,
             lists.as_snapshots(),
-            self.picture.apply_strategy(),
+            self.observed.apply_strategy(),
         );
         self.with_current_labels(&spec.target_cluster, assignment)
     }
@@ -122,7 +122,7 @@ impl<'a> VersionResolver<'a> {
         cluster: &str,
         assignment: Assignment<'_>,
     ) -> ResolvedVersion {
-        self.with_labels(cluster, assignment, self.picture.overrides.labels(cluster))
+        self.with_labels(cluster, assignment, self.observed.overrides.labels(cluster))
     }
 
     pub fn with_labels(
@@ -131,7 +131,7 @@ impl<'a> VersionResolver<'a> {
         assignment: Assignment<'_>,
         labels: &Labels,
     ) -> ResolvedVersion {
-        let overrides = &self.picture.overrides;
+        let overrides = &self.observed.overrides;
         let found = assignment.overrides.keys().map(|key| {
             let known = overrides.version(key);
             known.or_else(|missing| self.earlier.get(&missing.key).cloned().ok_or(missing))
@@ -141,7 +141,7 @@ impl<'a> VersionResolver<'a> {
         let is_plain = found.is_empty() && tables.is_empty();
         let effect = || {
             effect_on_cluster(
-                &self.picture.key(),
+                &self.observed.key(),
                 &found,
                 tables,
                 Cluster {
@@ -154,7 +154,7 @@ impl<'a> VersionResolver<'a> {
     }
 
     pub fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {
-        let known = self.picture.overrides.version(key.clone()).ok();
+        let known = self.observed.overrides.version(key.clone()).ok();
         known.or_else(|| self.earlier.get(key).cloned())
     }
 
@@ -165,7 +165,7 @@ impl<'a> VersionResolver<'a> {
             overrides: assignment.overrides.into(),
             apply: assignment.apply,
             effect,
-            content: digests.content_digest(assignment, effect, &self.picture.groups, self.latest),
+            content: digests.content_digest(assignment, effect, &self.observed.groups, self.latest),
         }
     }
 }

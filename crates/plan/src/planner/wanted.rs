@@ -69,7 +69,7 @@ fn is_overtaken(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
 }
 
 pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> RunDisposition {
-    let (picture, settings) = (context.picture, context.gates.auto_run_settings());
+    let (observed, settings) = (context.observed, context.gates.auto_run_settings());
     let is_ours = is_automatic(run) || run.annotations().contains_key(keys::RETRY_OF);
     let Some(settings) = settings
         .filter(|_| is_ours && !has_started_rollback(run) && run.spec.state == Some(RunState::Run))
@@ -84,8 +84,8 @@ pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> Run
             || settings.on_new_version == Some(OnNewVersion::Replace)
     };
     // A change that waits for its snapshot is a new version in a moment. A window must not open for the old one.
-    let is_changing = picture.snapshot_waits && picture.refused.is_none()
-        || picture.overrides.has_pending_snapshot();
+    let is_changing = observed.snapshot_waits && observed.refused.is_none()
+        || observed.overrides.has_pending_snapshot();
     if is_changing && is_replaceable() {
         return RunDisposition::Replaced;
     }
@@ -96,7 +96,7 @@ pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> Run
         };
     }
     if is_latest(context, context.auto_runs.last_succeeded_version()) {
-        return match is_catch_up(run) || is_rollback(run, &picture.bindings) {
+        return match is_catch_up(run) || is_rollback(run, &observed.bindings) {
             true => RunDisposition::Finishes,
             false => RunDisposition::Withdrawn,
         };

@@ -47,7 +47,7 @@ pub(crate) fn plan_binding_writes(context: &PlanContext<'_>, draft: &PlanDraft<'
         }
     }
     plan.wake_at = match draft.continues && !plan.is_empty() {
-        true => Some(context.picture.now),
+        true => Some(context.observed.now),
         false => draft.wake_at,
     };
     plan
@@ -63,9 +63,9 @@ struct NextBinding<'a> {
 
 impl<'a> NextBinding<'a> {
     fn of(context: &'a PlanContext<'a>, cluster: &'a ClusterPlan<'a>) -> Self {
-        let picture = context.picture;
+        let observed = context.observed;
         let new = || BindingSpec {
-            apply_strategy: Some(apply_strategy(picture.strategy())),
+            apply_strategy: Some(apply_strategy(observed.strategy())),
             ..on(&cluster.name)
         };
         let mut next = Self {
@@ -87,9 +87,9 @@ impl<'a> NextBinding<'a> {
         let is_decided = cluster.role.is_decided();
         if is_decided {
             next.record.delete_strategy =
-                wants_abandon(picture.strategy()).then_some(AbandonMarker);
+                wants_abandon(observed.strategy()).then_some(AbandonMarker);
         }
-        if is_decided && picture.is_external() {
+        if is_decided && observed.is_external() {
             next.pin_labels();
         }
         if is_decided || cluster.update.is_some() {
@@ -104,7 +104,8 @@ impl<'a> NextBinding<'a> {
         let has_apply = Assignment::of(&self.spec).apply == version.apply;
         let apply = self.spec.apply_strategy.take().filter(|_| has_apply);
         version.assignment().write_to(&mut self.spec);
-        // KubeFleet's hub writes fewer defaults. Rewriting a strategy with the same meaning would apply everything again.
+        // KubeFleet's hub writes fewer defaults. Rewriting a strategy with the same meaning would apply everything
+        // again.
         if apply.is_some() {
             self.spec.apply_strategy = apply;
         }
@@ -120,7 +121,7 @@ impl<'a> NextBinding<'a> {
         if is_new {
             self.record.rolled_back = self.is_rollback(update).then_some(RollbackMarker);
         }
-        let is_rolling = !self.context.picture.is_external();
+        let is_rolling = !self.context.observed.is_external();
         self.record.overrides_may = version.effect.filter(|_| is_rolling);
         self.record.cluster_labels = None;
         match &update.origin {
@@ -147,7 +148,7 @@ impl<'a> NextBinding<'a> {
     fn is_rollback(&self, update: &VersionUpdate) -> bool {
         let index = |snapshot: &str| {
             self.context
-                .picture
+                .observed
                 .groups
                 .by_name(snapshot)
                 .map(|(index, _)| index)
@@ -167,7 +168,7 @@ impl<'a> NextBinding<'a> {
         let version = Assignment::of(&self.spec);
         match self
             .context
-            .picture
+            .observed
             .overrides
             .variant_tables(version.snapshot)
         {
@@ -221,10 +222,10 @@ impl<'a> NextBinding<'a> {
 
     /// Under strategy External, pins the labels of a binding that has no record of them. Its effect stays the same.
     fn pin_labels(&mut self) {
-        let overrides = &self.context.picture.overrides;
+        let overrides = &self.context.observed.overrides;
         // The placement had strategy RollingUpdate, and a changed label was waiting for its turn. The old labels are
-        // unknown, so the recorded permission keeps it waiting. If the spec has changed instead, another tool has rolled
-        // it out.
+        // unknown, so the recorded permission keeps it waiting. If the spec has changed instead, another tool has
+        // rolled it out.
         let granted = self.record.overrides_may;
         let is_reported = self
             .cluster
@@ -244,11 +245,15 @@ impl<'a> NextBinding<'a> {
     /// Copies the overrides of a protected placement. Without protection, a copy stays while the binding names it,
     /// because the original may be gone.
     fn copy_overrides(&mut self) {
-        let picture = self.context.picture;
-        let is_protected = is_protected(&picture.placement);
+        let observed = self.context.observed;
+        let is_protected = is_protected(&observed.placement);
         let copied = self.record.override_copies.take().unwrap_or_default();
-        if picture.placement.metadata.namespace.is_none() && (is_protected || !copied.is_empty()) {
-            let named = picture.overrides.versions(&self.spec).into_iter().flatten();
+        if observed.placement.metadata.namespace.is_none() && (is_protected || !copied.is_empty()) {
+            let named = observed
+                .overrides
+                .versions(&self.spec)
+                .into_iter()
+                .flatten();
             let kept =
                 named.filter(|it| is_protected || copies::find(&copied, &it.key()).is_some());
             self.record.override_copies = copies::copy_override_snapshots(kept);
@@ -256,7 +261,7 @@ impl<'a> NextBinding<'a> {
     }
 
     fn into_new_binding(self) -> Binding {
-        let key = self.context.picture.key();
+        let key = self.context.observed.key();
         let mut binding =
             Binding::new(&self.cluster.binding_name, self.spec).within(&key.namespace);
         let parent = (labels::PARENT_PLACEMENT.to_owned(), key.name);

@@ -6,7 +6,7 @@ use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::class::{GateReason, class_of};
 use windlass_api::run::RunState;
 use windlass_api::scoped::Placement;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::run::has_ended;
 
@@ -40,12 +40,12 @@ pub fn apply_auto_run_condition(placement: &Placement, found: Readiness) -> Read
 ///
 /// A run can replace a version that was not rolled out. Any other stall holds the run, too, so it counts once the hub
 /// has seen that run.
-pub fn readiness_during_run(picture: &Picture, reported: &Readiness) -> Option<Readiness> {
-    class_of(&*picture.placement)
+pub fn readiness_during_run(observed: &ObservedState, reported: &Readiness) -> Option<Readiness> {
+    class_of(&*observed.placement)
         .filter(|_| is_ready_everywhere(reported) || is_stalled_by_gate(reported))?;
     let is_held =
         is_stalled_by_gate(reported) && reported.reason != GateReason::VersionNotRolledOut.as_str();
-    let runs = picture.runs.iter().map(|open| &open.run);
+    let runs = observed.runs.iter().map(|open| &open.run);
     let mut runs = runs.filter(|run| !is_held || run.status.is_none());
     let run = runs.find(|run| run.spec.state == Some(RunState::Run) && !has_ended(run))?;
     let message = format!("Update run {} has not ended", run.metadata.name.as_deref()?);
@@ -109,15 +109,15 @@ mod tests {
             placement.metadata.annotations = Some([(CLASS.to_owned(), "c".to_owned())].into());
             let run = json!({"metadata": {"name": "r"}, "status": is_seen.then(|| json!({})),
                 "spec": {"placementName": "web", "stagedRolloutStrategyName": "s", "state": "Run"}});
-            let mut picture = Picture::of(Arc::new(placement), jiff::Timestamp::UNIX_EPOCH);
-            picture.runs.push(OpenRun {
+            let mut observed = ObservedState::of(Arc::new(placement), jiff::Timestamp::UNIX_EPOCH);
+            observed.runs.push(OpenRun {
                 run: Arc::new(serde_json::from_value(run).unwrap()),
                 requests: Vec::new(),
                 strategy: None,
                 overrides: None,
                 is_stuck: false,
             });
-            let found = readiness_during_run(&picture, &Readiness::new(state, reason, ""));
+            let found = readiness_during_run(&observed, &Readiness::new(state, reason, ""));
             assert_eq!(found.is_some(), waits, "{reason} {is_seen}");
         }
     }

@@ -4,7 +4,7 @@
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::scoped::Placement;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::record::{FAILED_OVER, shares_of};
 use windlass_plan::workloads::{Workload, Workloads};
 use windlass_status::conditions::find;
@@ -21,14 +21,14 @@ pub fn is_stalled_by_division(placement: &Placement, found: &Readiness) -> bool 
 
 /// A workload whose counts don't add up to its total. Unreachable clusters may keep more than their share.
 pub fn find_count_mismatch<'a>(
-    picture: &Picture,
+    observed: &ObservedState,
     workloads: &'a Workloads,
 ) -> Option<&'a Workload> {
-    let bindings = picture.bindings.iter();
+    let bindings = observed.bindings.iter();
     let bindings = bindings.filter(|binding| binding.metadata.deletion_timestamp.is_none());
     let records = Vec::from_iter(bindings.filter_map(|binding| {
         let may_keep =
-            FAILED_OVER.is_set(binding) || picture.is_unknown(&binding.spec.target_cluster);
+            FAILED_OVER.is_set(binding) || observed.is_unknown(&binding.spec.target_cluster);
         Some((shares_of(binding)?, may_keep))
     }));
     workloads.divided.iter().find(|workload| {

@@ -152,12 +152,12 @@ pub(super) fn has_delivered(binding: &Binding) -> bool {
 pub(super) fn snapshots_on_cluster(binding: &Binding) -> impl Iterator<Item = &String> {
     let wanted = &binding.spec.resource_snapshot_name;
     let status = binding.status.as_ref();
-    let observed = status.and_then(|status| status.observed_resource_snapshot_name.as_ref());
-    let observed = observed.filter(|name| !name.is_empty() && *name != wanted);
+    let reported = status.and_then(|status| status.observed_resource_snapshot_name.as_ref());
+    let reported = reported.filter(|name| !name.is_empty() && *name != wanted);
     let has_version = !is_only_retaining_data(binding);
     [wanted]
         .into_iter()
-        .chain(observed)
+        .chain(reported)
         .filter(move |_| has_version)
 }
 

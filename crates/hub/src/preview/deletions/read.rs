@@ -144,20 +144,20 @@ pub(super) async fn read_drop_inputs(
     client: &Client,
     live: &HubState,
 ) -> Result<DropDetectionInputs, ApiError> {
-    let picture = &live.picture;
-    let bindings = picture.bindings.iter().filter(|b| has_delivered(b));
+    let observed = &live.picture;
+    let bindings = observed.bindings.iter().filter(|b| has_delivered(b));
     let mut names: BTreeSet<&String> = bindings.flat_map(|b| snapshots_on_cluster(b)).collect();
-    let latest = picture.groups.newest();
+    let latest = observed.groups.newest();
     if live.selection.is_err() && !names.is_empty() {
         names.extend(latest.iter().map(|latest| &latest.name));
     }
     let unchanged = latest
         .as_ref()
-        .filter(|latest| live.selection.is_ok() && latest.hash == picture.hash.to_string());
+        .filter(|latest| live.selection.is_ok() && latest.hash == observed.hash.to_string());
     let mut contents = BTreeMap::new();
     for name in names {
         let is_selection = unchanged.as_ref().is_some_and(|known| known.name == *name);
-        let group = picture.groups.by_name(name);
+        let group = observed.groups.by_name(name);
         if let Some((index, group)) =
             group.filter(|(_, group)| group.is_complete() && !is_selection)
         {
@@ -167,7 +167,7 @@ pub(super) async fn read_drop_inputs(
             contents.extend(content.map(|content| (name.clone(), content)));
         }
     }
-    let found = match picture.kept {
+    let found = match observed.kept {
         Some(_) => Some(read_selected_manifests(client, live).await?),
         None => None,
     };
@@ -176,10 +176,10 @@ pub(super) async fn read_drop_inputs(
 
 /// The objects that the selectors find, without those that protection keeps.
 async fn read_selected_manifests(client: &Client, live: &HubState) -> Result<Manifests, ApiError> {
-    let (picture, filter) = (&live.picture, live.filter.clone());
-    let key = picture.key();
+    let (observed, filter) = (&live.picture, live.filter.clone());
+    let key = observed.key();
     let found =
-        live::select_resources(client, &key, &picture.placement, filter, &picture.groups).await;
+        live::select_resources(client, &key, &observed.placement, filter, &observed.groups).await;
     let found = found.map_err(|error| ApiError::transient(error.to_string()))?;
     let objects = found
         .found

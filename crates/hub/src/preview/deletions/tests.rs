@@ -128,9 +128,9 @@ impl Scene {
                 "policy": {"overrideRules": [{"overrideType": "Delete", "clusterSelector":
                     {"clusterSelectorTerms": [{"labelSelector": {"matchLabels": {"env": "prod"}}}]}}]}}}});
         let version = Version::Namespaced(Arc::new(serde_json::from_value(snapshot).unwrap()));
-        let picture = &mut self.live.picture;
-        let clusters = picture.clusters.clone();
-        picture.overrides = Resolved::new(picture.key(), vec![version], [], clusters, Vec::new());
+        let observed = &mut self.live.picture;
+        let clusters = observed.clusters.clone();
+        observed.overrides = Resolved::new(observed.key(), vec![version], [], clusters, Vec::new());
     }
 
     fn lines(&self) -> Vec<String> {

@@ -13,7 +13,7 @@ use windlass_plan::brake::Brake;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::planner::gates::lag::RolloutLag;
 use windlass_plan::planner::gates::{GateSource, PreviousPlan};
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::workloads::Workloads;
 
 use super::{GateInputKey, GateState};
@@ -92,8 +92,8 @@ impl GateSource for GateState {
         self.is_dependency
     }
 
-    fn brake(&self, picture: &Picture) -> Brake {
-        Brake::of(&picture.clusters)
+    fn brake(&self, observed: &ObservedState) -> Brake {
+        Brake::of(&observed.clusters)
     }
 
     /// The brake of a preview has no start, so every permission counts without a confirmation.
@@ -101,8 +101,8 @@ impl GateSource for GateState {
         BTreeSet::new()
     }
 
-    fn open_evictions(&self, picture: &Picture) -> Vec<Arc<Eviction>> {
-        picture.evictions.all.clone()
+    fn open_evictions(&self, observed: &ObservedState) -> Vec<Arc<Eviction>> {
+        observed.evictions.all.clone()
     }
 
     fn previous_plan(&self) -> PreviousPlan {

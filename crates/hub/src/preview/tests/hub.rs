@@ -16,7 +16,7 @@ use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::placement::plan;
 use windlass_plan::planner::bindings::digest_of;
-use windlass_plan::planner::picture::Picture;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::render;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
@@ -110,7 +110,7 @@ impl Hub {
         let snapshots: Vec<_> = self.snapshots.values().cloned().collect();
         let chosen = selection(self.version);
         HubState {
-            picture: Picture {
+            picture: ObservedState {
                 manifests: chosen.manifests.clone(),
                 hash: chosen.hash,
                 groups: Groups::of(&snapshots),
@@ -119,7 +119,7 @@ impl Hub {
                 clusters: self.clusters.clone(),
                 unreachable: self.silent.clone(),
                 overrides: self.overrides(),
-                ..Picture::of(Arc::new(self.placement.clone()), self.now)
+                ..ObservedState::of(Arc::new(self.placement.clone()), self.now)
             },
             exists: true,
             selection: Ok(chosen),

@@ -12,8 +12,8 @@ use windlass_api::scoped::Binding;
 use windlass_api::{Condition, Time};
 use windlass_plan::placement::plan::{PlacementPlan, plan, plan_with};
 use windlass_plan::planner::bindings::Digests;
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::other_clusters::OtherClusters;
-use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::policy::verdict;
 use windlass_plan::planner::status::{Outcome, roll_up};
 use windlass_scheduler::MAX_DECISIONS;
@@ -128,8 +128,9 @@ fn a_plan_for_the_bound_clusters_equals_one_for_the_whole_fleet() {
         ),
     ] {
         let mut hub = hub(&policy);
-        let others_of =
-            |picture: &Picture| OtherClusters::of(picture, &plan(picture), &BTreeSet::new());
+        let others_of = |observed: &ObservedState| {
+            OtherClusters::of(observed, &plan(observed), &BTreeSet::new())
+        };
         assert!(others_of(&hub.live().picture).is_none(), "no bindings yet");
         carry_out(&mut hub);
         let whole = hub.live().picture;

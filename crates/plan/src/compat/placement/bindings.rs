@@ -8,7 +8,7 @@ pub use crate::planner::bindings::{
 use crate::planner::context::PlanContext;
 use crate::planner::draft::PlanDraft;
 use crate::planner::gates::Gates;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::planner::{PlannerInput, holds, rolling, scheduling, writes};
 use crate::snapshots::LatestSnapshot;
 
@@ -28,10 +28,10 @@ pub struct Desired<'a> {
 
 /// Decides which bindings to create, replace and delete.
 #[must_use]
-pub fn plan(picture: &Picture, desired: &Desired<'_>) -> BindingPlan {
-    let picture = &*super::selected(picture);
+pub fn plan(observed: &ObservedState, desired: &Desired<'_>) -> BindingPlan {
+    let observed = &*super::selected(observed);
     let gates = Gates::default();
-    let input = PlannerInput::new(picture, &gates);
+    let input = PlannerInput::new(observed, &gates);
     let context = &PlanContext::new(&input, desired.latest, desired.policy_snapshot);
     let mut draft = PlanDraft::of(context);
     scheduling::set_roles_from_schedule(context, desired.selected, &mut draft.clusters);

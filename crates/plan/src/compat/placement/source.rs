@@ -15,7 +15,7 @@ use crate::overrides::version::Version;
 use crate::planner::forecast::{self, Settled};
 use crate::planner::gates::lag::RolloutLag;
 use crate::planner::gates::{GateSource, Gates, PreviousPlan};
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::workloads::Workloads;
 
 /// The objects that gates depend on.
@@ -86,23 +86,23 @@ impl<T: GateSource> Source for T {
 impl Gates {
     /// Reads what the annotations of a placement refer to. Without such annotations, it reads nothing.
     #[must_use]
-    pub fn read(picture: &Picture, source: &dyn Source) -> Self {
-        let mut gates = gates(picture, source);
+    pub fn read(observed: &ObservedState, source: &dyn Source) -> Self {
+        let mut gates = gates(observed, source);
         (gates.skips_delay, gates.brake) = (false, Brake::default());
         gates
     }
 }
 
-/// The gates for a preview. The picture must have the whole fleet.
+/// The gates for a preview. The observed state must have the whole fleet.
 #[must_use]
-pub fn gates(picture: &Picture, source: &dyn Source) -> Gates {
-    Gates::from_source(picture, &GateSourceAdapter(source))
+pub fn gates(observed: &ObservedState, source: &dyn Source) -> Gates {
+    Gates::from_source(observed, &GateSourceAdapter(source))
 }
 
 /// Takes the steps that come before the next step of an update run. The selection must be known.
 #[must_use]
-pub fn settle(picture: Picture, source: &dyn Source) -> Settled {
-    forecast::settle(picture, &GateSourceAdapter(source))
+pub fn settle(observed: ObservedState, source: &dyn Source) -> Settled {
+    forecast::settle(observed, &GateSourceAdapter(source))
 }
 
 /// A [`Source`] as the source of a preview.
@@ -167,15 +167,15 @@ impl GateSource for GateSourceAdapter<'_> {
         false
     }
 
-    fn brake(&self, picture: &Picture) -> Brake {
-        Brake::of(&picture.clusters)
+    fn brake(&self, observed: &ObservedState) -> Brake {
+        Brake::of(&observed.clusters)
     }
 
     fn confirmed_failovers(&self) -> BTreeSet<String> {
         BTreeSet::new()
     }
 
-    fn open_evictions(&self, _: &Picture) -> Vec<Arc<Eviction>> {
+    fn open_evictions(&self, _: &ObservedState) -> Vec<Arc<Eviction>> {
         Vec::new()
     }
 

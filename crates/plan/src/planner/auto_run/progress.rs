@@ -42,8 +42,8 @@ pub(super) struct AutoRunProgress<'a> {
 
 impl<'a> AutoRunProgress<'a> {
     pub fn of(context: &'a PlanContext<'a>, steps: &RunsPlan) -> Self {
-        let picture = context.picture;
-        let mut runs: Vec<_> = picture.runs.iter().map(|it| Arc::clone(&it.run)).collect();
+        let observed = context.observed;
+        let mut runs: Vec<_> = observed.runs.iter().map(|it| Arc::clone(&it.run)).collect();
         for step in &steps.steps {
             let run = runs
                 .iter_mut()
@@ -52,7 +52,7 @@ impl<'a> AutoRunProgress<'a> {
                 Arc::make_mut(run).status = Some(step.plan.status.clone());
             }
         }
-        let created = picture.placement.creation_timestamp().map(|time| time.0);
+        let created = observed.placement.creation_timestamp().map(|time| time.0);
         for run in &context.gates.runs {
             // The runs of an earlier placement of the same name don't count.
             if run.metadata.deletion_timestamp.is_none()
@@ -110,7 +110,7 @@ impl<'a> AutoRunProgress<'a> {
     pub fn updated_record(&self) -> AutoRunRecord {
         let mut record = self.context.auto_runs.clone();
         self.record_successes(&mut record);
-        let bindings = &self.context.picture.bindings;
+        let bindings = &self.context.observed.bindings;
         if let Some(success) = &mut record.success {
             // After a restore or a revert, the same version has another index.
             let version = success.version.as_mut();
@@ -174,7 +174,7 @@ impl<'a> AutoRunProgress<'a> {
             let version = self.version_of(run);
             let before = record.success.take().and_then(|known| known.version);
             let digest = |it: &Option<RecordedVersion>| it.as_ref().map(|it| it.digest.clone());
-            if is_rollback(run, &self.context.picture.bindings) {
+            if is_rollback(run, &self.context.observed.bindings) {
                 record.preceding = None;
             } else if digest(&before) != digest(&version) {
                 record.preceding = before;
@@ -245,7 +245,7 @@ impl<'a> AutoRunProgress<'a> {
     ) -> LastSuccessRecord {
         LastSuccessRecord {
             run,
-            time: time(self.context.picture.now),
+            time: time(self.context.observed.now),
             version: Some(version),
         }
     }
@@ -281,10 +281,10 @@ impl<'a> AutoRunProgress<'a> {
 
     /// The version of all clusters, unless a run that did not succeed has brought it.
     fn shared_version(&self) -> Option<RecordedVersion> {
-        let picture = self.context.picture;
+        let observed = self.context.observed;
         let first = &self.bindings_with_version().next()?.binding.spec;
         let name = &first.resource_snapshot_name;
-        let index = master_snapshot_index(&picture.key().name, name)?;
+        let index = master_snapshot_index(&observed.key().name, name)?;
         let is_shared = !self.is_partly_rolled_out()
             && self
                 .bindings_with_version()
@@ -293,7 +293,7 @@ impl<'a> AutoRunProgress<'a> {
         let clusters = self
             .bindings_with_version()
             .map(|it| (it.cluster, (&it.binding.spec).into()));
-        RecordedVersion::earlier(picture, index, first.apply_strategy.as_ref(), clusters)
+        RecordedVersion::earlier(observed, index, first.apply_strategy.as_ref(), clusters)
             .filter(|_| is_shared)
     }
 
@@ -306,18 +306,18 @@ impl<'a> AutoRunProgress<'a> {
         intended.filter(|it| it.index == index).or_else(|| {
             let apply = run.status.as_ref()?.applied_strategy.as_ref();
             let clusters = clusters(run).map(|it| (&*it.cluster_name, it.into()));
-            RecordedVersion::earlier(self.context.picture, index, apply, clusters)
+            RecordedVersion::earlier(self.context.observed, index, apply, clusters)
         })
     }
 
     /// Whether a run has started to give its clusters what the latest version would give them.
     fn is_for_latest(&self, run: &UpdateRun) -> bool {
-        let picture = self.context.picture;
+        let observed = self.context.observed;
         let applied = run
             .status
             .as_ref()
             .and_then(|it| it.applied_strategy.as_ref());
-        let apply = picture.apply_strategy();
+        let apply = observed.apply_strategy();
         if index_used(run) != Some(self.latest.index)
             || is_catch_up(run)
             || run.spec.state.unwrap_or_default() == RunState::Initialize
@@ -325,12 +325,12 @@ impl<'a> AutoRunProgress<'a> {
         {
             return false;
         }
-        let specs = selected(&picture.bindings).map(|it| (&it.spec.target_cluster, &it.spec));
+        let specs = selected(&observed.bindings).map(|it| (&it.spec.target_cluster, &it.spec));
         let specs: HashMap<_, _> = specs.collect();
         clusters(run).all(|cluster| {
             let lists = specs
                 .get(&cluster.cluster_name)
-                .map(|it| picture.overrides.lists(it));
+                .map(|it| observed.overrides.lists(it));
             lists.is_none_or(|lists| lists.as_snapshots() == OverrideSnapshots::from(cluster))
         })
     }
@@ -346,7 +346,7 @@ impl<'a> AutoRunProgress<'a> {
                 && index_used(run) == Some(self.latest.index)
                 && self.is_for_latest(run)
         });
-        failed.map_or_else(|| self.context.picture.key(), |run| ObjectKey::of(&**run))
+        failed.map_or_else(|| self.context.observed.key(), |run| ObjectKey::of(&**run))
     }
 
     /// Why the last attempt has not left its version on the clusters. This is the first part of the run's message.

@@ -11,19 +11,19 @@ use windlass_render::manifest::ManifestId;
 use super::parties::{DivisionParticipant, recorded_divided_workloads};
 use crate::content::Content;
 use crate::planner::context::PlanContext;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::shares::key_of;
 use crate::workloads::{Scale, Workload, Workloads};
 
 pub struct DividedVersions<'a> {
-    picture: &'a Picture,
+    observed: &'a ObservedState,
     /// Name of the snapshot with the current selection, if there is one.
     current: Option<&'a str>,
     divided: &'a [Workload],
     recorded: BTreeSet<(&'a str, &'a str)>,
     /// The divided workloads by snapshot; none if it can't be read.
     read: BTreeMap<&'a str, Option<Workloads>>,
-    /// A snapshot whose content is needed, and missing in the picture.
+    /// A snapshot whose content is needed, and missing in the observed state.
     pub missing: Option<String>,
 }
 
@@ -33,10 +33,10 @@ impl<'a> DividedVersions<'a> {
         divided: &'a [Workload],
         parties: &'a [DivisionParticipant<'a>],
     ) -> Self {
-        let picture = context.picture;
+        let observed = context.observed;
         Self {
-            picture,
-            current: (!picture.snapshot_waits).then_some(&context.latest.name),
+            observed,
+            current: (!observed.snapshot_waits).then_some(&context.latest.name),
             divided,
             recorded: recorded_divided_workloads(parties),
             read: BTreeMap::new(),
@@ -90,12 +90,12 @@ impl<'a> DividedVersions<'a> {
 
     fn snapshot_workloads(&mut self, snapshot: &'a str) -> Option<&Workloads> {
         let found = self.read.entry(snapshot).or_insert_with(|| {
-            let content = self.picture.contents.get(snapshot);
+            let content = self.observed.contents.get(snapshot);
             if content.is_none() {
                 self.missing = Some(snapshot.to_owned());
             }
             Some(divided_workloads_in(
-                self.picture,
+                self.observed,
                 content?.as_deref()?,
                 self.divided,
             ))
@@ -105,12 +105,16 @@ impl<'a> DividedVersions<'a> {
 }
 
 /// The workloads that a snapshot divides, or may divide. Its own autoscalers and ignored fields count.
-fn divided_workloads_in(picture: &Picture, content: &Content, current: &[Workload]) -> Workloads {
+fn divided_workloads_in(
+    observed: &ObservedState,
+    content: &Content,
+    current: &[Workload],
+) -> Workloads {
     let scale = |id: &ManifestId| {
         let known = current.iter().find(|it| it.key == key_of(id));
         Scale::At(known.map_or(DEFAULT_PATH, |it| &it.path).to_owned())
     };
-    let mut all = Workloads::of(&picture.placement, &content.manifests, &scale);
+    let mut all = Workloads::of(&observed.placement, &content.manifests, &scale);
     let marked = content.manifests.iter().filter(|manifest| {
         manifest.envelope.is_none()
             && manifest.object["metadata"]["annotations"][DIVIDE_REPLICAS] == "true"

@@ -17,7 +17,7 @@ use crate::binding_status::replicas::WorkloadReplicaStatus;
 use crate::overrides::resolved::{Lists, placement_key};
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::planner::stored::ServingState;
 
 /// A cluster whose binding exists after the plan's writes, and is not being deleted.
@@ -79,7 +79,7 @@ impl<'a> DivisionParticipant<'a> {
             .plan
             .stored
             .filter(|_| context.is_healthy(self.cluster()));
-        stored?.available_replicas(context.picture, workload)
+        stored?.available_replicas(context.observed, workload)
     }
 
     /// What its cluster says about a workload. The report of one that is unhealthy or silent counts only for `earlier`.
@@ -88,11 +88,11 @@ impl<'a> DivisionParticipant<'a> {
         context: &PlanContext<'_>,
         workload: &str,
     ) -> ReplicaAvailability {
-        let (observed, count) = (
+        let (reported, count) = (
             self.reported_replicas(workload).unwrap_or_default(),
             self.stored_replica_count(workload),
         );
-        let (running, all) = (observed.running, count.map_or(0, |it| it.all));
+        let (running, all) = (reported.running, count.map_or(0, |it| it.all));
         let stays = !matches!(self.role, DivisionRole::Outgoing { .. });
         let mut supply = ReplicaAvailability {
             earlier: (running.rival == Some(ReplicaConflict::Earlier) && stays)
@@ -111,16 +111,16 @@ impl<'a> DivisionParticipant<'a> {
         };
         let is_late = self
             .availability_deadline(context)
-            .is_some_and(|at| at <= context.picture.now);
+            .is_some_and(|at| at <= context.observed.now);
         supply.room = match running.rival {
             Some(ReplicaConflict::Autoscaler) => Some(running.replicas),
             _ => running.available.filter(|_| {
-                observed.has_unavailable_replicas() && (observed.is_unschedulable || is_late)
+                reported.has_unavailable_replicas() && (reported.is_unschedulable || is_late)
             }),
         };
-        if !context.picture.is_unknown(self.cluster()) && self.role != DivisionRole::FailedOver {
+        if !context.observed.is_unknown(self.cluster()) && self.role != DivisionRole::FailedOver {
             let is_ready = stored.served.readiness == Readiness::Ready;
-            supply.least = observed
+            supply.least = reported
                 .serving_replicas()
                 .unwrap_or(if is_ready { all } else { 0 });
             supply.most = running.available.filter(|_| running.replicas == all);
@@ -156,8 +156,8 @@ impl<'a> DivisionParticipant<'a> {
     }
 
     /// Whether an override keeps an object off its cluster.
-    pub fn is_excluded_by_override(&self, picture: &Picture, id: &ObjectId<'_>) -> bool {
-        let (key, name, overrides) = (picture.key(), self.cluster(), &picture.overrides);
+    pub fn is_excluded_by_override(&self, observed: &ObservedState, id: &ObjectId<'_>) -> bool {
+        let (key, name, overrides) = (observed.key(), self.cluster(), &observed.overrides);
         let labels = self.plan.pinned_labels().unwrap_or(overrides.labels(name));
         let keys = self
             .plan
@@ -181,7 +181,7 @@ pub fn of<'a>(
     let party = |plan: &'a ClusterPlan<'a>| {
         // A cluster that can't be read has unknown labels, so it keeps its count, too.
         let is_ill =
-            context.picture.unreachable.contains(&plan.name) || !context.is_healthy(&plan.name);
+            context.observed.unreachable.contains(&plan.name) || !context.is_healthy(&plan.name);
         let (role, member) = (division_role(plan, is_ill), context.member(&plan.name));
         let trusted = plan
             .stored

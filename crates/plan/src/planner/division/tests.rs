@@ -85,7 +85,7 @@ fn counts_stay_while_their_inputs_are_unknown() {
         (|fleet| fleet.class = json!(null), "ReplicaCountsKept"),
         (|fleet| fleet.annotation = "yes", "WorkloadNotDivisible"),
         (
-            |fleet| fleet.picture.unselected = Some(SelectError::User("no such kind".to_owned())),
+            |fleet| fleet.observed.unselected = Some(SelectError::User("no such kind".to_owned())),
             "ReplicaCountsKept",
         ),
     ];
@@ -119,7 +119,7 @@ fn placement_without_division_has_no_record_and_no_condition() {
 fn report_of_differences_waits_for_nothing() {
     let mut fleet = Fleet::new(&[1, 1], 4);
     let strategy = json!({"applyStrategy": {"type": "ReportDiff"}});
-    Arc::make_mut(&mut fleet.picture.placement).spec.strategy = Some(fleet::parse(strategy));
+    Arc::make_mut(&mut fleet.observed.placement).spec.strategy = Some(fleet::parse(strategy));
     assert_eq!(fleet.settle(), ["2/2"]);
     fleet.weigh("a", 3);
     assert_eq!(fleet.settle(), ["3/1"]);

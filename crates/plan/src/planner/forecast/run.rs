@@ -82,11 +82,11 @@ impl Run {
         context: &PlanContext<'_>,
         schedule: &Schedule,
     ) -> Option<Self> {
-        let (picture, class) = (context.picture, context.gates.class()?);
-        let facts = RunFacts::decided(picture, schedule, context.policy_snapshot, context.latest);
+        let (observed, class) = (context.observed, context.gates.class()?);
+        let facts = RunFacts::decided(observed, schedule, context.policy_snapshot, context.latest);
         let strategy = context.gates.strategy.as_deref();
         let initialized =
-            RunPlanner::new(context, &facts).initialize(run, strategy, &picture.overrides);
+            RunPlanner::new(context, &facts).initialize(run, strategy, &observed.overrides);
         let status = initialized.into_status();
         let stages = strategy?
             .spec

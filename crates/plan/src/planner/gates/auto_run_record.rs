@@ -1,7 +1,7 @@
 //! The record of a placement's automatic runs (docs/reference/records.md#automatic-runs).
 //!
-//! A run is created first, then added to the record, and only then initialized. Its name and its [`AutoRunIntent`] follow
-//! from the previous run. So a crash creates no second run, and a run that is deleted later doesn't start again.
+//! A run is created first, then added to the record, and only then initialized. Its name and its [`AutoRunIntent`]
+//! follow from the previous run. So a crash creates no second run, and a run that is deleted later doesn't start again.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ use windlass_status::digest::Digest;
 use crate::overrides::version::Version;
 use crate::owner::parent_of_named;
 use crate::planner::bindings::on;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::snapshots::LatestSnapshot;
 
 /// Value of the label [`AUTO_RUN`] on the run of a new version.
@@ -116,16 +116,16 @@ impl AutoRunRecord {
     }
 
     /// [`AutoRunIntent::after`] of the next run.
-    pub fn last_uid(&self, picture: &Picture) -> String {
-        self.run.clone().unwrap_or_else(|| picture.uid())
+    pub fn last_uid(&self, observed: &ObservedState) -> String {
+        self.run.clone().unwrap_or_else(|| observed.uid())
     }
 
-    pub fn admission(&self, picture: &Picture, run: &UpdateRun) -> RunAdmission {
+    pub fn admission(&self, observed: &ObservedState, run: &UpdateRun) -> RunAdmission {
         if !is_automatic(run) || self.run.is_some() && self.run == run.metadata.uid {
             return RunAdmission::Admitted;
         }
         match AutoRunIntent::of(run) {
-            Some(intent) if intent.after == self.last_uid(picture) => RunAdmission::Next(intent),
+            Some(intent) if intent.after == self.last_uid(observed) => RunAdmission::Next(intent),
             _ => RunAdmission::Stray,
         }
     }
@@ -144,13 +144,13 @@ impl AutoRunRecord {
 
 impl RecordedVersion {
     /// The version that is on the hub now.
-    pub fn latest(picture: &Picture, latest: &LatestSnapshot) -> Self {
-        let current = picture.overrides.current_versions();
+    pub fn latest(observed: &ObservedState, latest: &LatestSnapshot) -> Self {
+        let current = observed.overrides.current_versions();
         let content =
             |version: &Version| json!([version.parent().to_string(), version.spec_json()]);
-        let apply = picture.apply_strategy();
+        let apply = observed.apply_strategy();
         let all = json!([
-            picture.key().to_string(),
+            observed.key().to_string(),
             latest.hash,
             current.iter().map(content).collect::<Vec<_>>(),
             EffectiveApply::of(apply).to_strategy(),
@@ -167,7 +167,7 @@ impl RecordedVersion {
     /// An earlier version, if its snapshot exists. `clusters` have had it, with these override snapshots. They show
     /// nothing about the overrides for other clusters, so the current ones count there.
     pub fn earlier<'a>(
-        picture: &Picture,
+        observed: &ObservedState,
         index: u64,
         apply: Option<&ApplyStrategy>,
         clusters: impl Iterator<Item = (&'a str, OverrideSnapshots<'a>)>,
@@ -175,14 +175,14 @@ impl RecordedVersion {
         let (mut overrides, mut known) = (BTreeSet::new(), BTreeSet::new());
         for (cluster, had) in clusters {
             overrides.extend(had.keys());
-            known.extend(picture.overrides.lists(&on(cluster)).as_snapshots().keys());
+            known.extend(observed.overrides.lists(&on(cluster)).as_snapshots().keys());
         }
         let known: BTreeSet<_> = known
             .iter()
             .chain(&overrides)
             .filter_map(parent_of_named)
             .collect();
-        let others = picture
+        let others = observed
             .overrides
             .current_versions()
             .iter()
@@ -192,14 +192,14 @@ impl RecordedVersion {
             apply: non_default_apply_strategy(apply),
             digest: String::new(),
             index,
-            hash: short_hash(picture.groups.hashes().get(&index)?),
+            hash: short_hash(observed.groups.hashes().get(&index)?),
             overrides: overrides.iter().map(ToString::to_string).collect(),
         })
     }
 
     /// Name of the version's resource snapshot, if that exists.
-    pub fn snapshot(&self, picture: &Picture) -> Option<String> {
-        let (_, group) = picture.groups.iter().find(|(at, _)| **at == self.index)?;
+    pub fn snapshot(&self, observed: &ObservedState) -> Option<String> {
+        let (_, group) = observed.groups.iter().find(|(at, _)| **at == self.index)?;
         let is_it =
             group.is_complete() && group.hash().map(short_hash).as_ref() == Some(&self.hash);
         group.name().filter(|_| is_it)
@@ -209,7 +209,8 @@ impl RecordedVersion {
         self.overrides.iter().map(|text| key_of(text))
     }
 
-    /// Whether this has the content of `latest`, whatever the snapshots are called. `find` looks up an override snapshot.
+    /// Whether this has the content of `latest`, whatever the snapshots are called. `find` looks up an override
+    /// snapshot.
     pub fn has_content_of(
         &self,
         latest: &Self,

@@ -12,7 +12,7 @@ use windlass_api::decisions::{
 use windlass_api::registry::keys;
 use windlass_api::text;
 
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::snapshots::policy_index;
 
 /// Maximum length of the reason for a pause, in characters.
@@ -23,16 +23,16 @@ const LONGEST_REASON: usize = 200;
 pub struct Decided(pub BTreeMap<&'static str, String>);
 
 impl Decided {
-    pub fn of(picture: &Picture) -> Self {
+    pub fn of(observed: &ObservedState) -> Self {
         let mut decided = Self::default();
         for keys in OF_PLACEMENT {
             let has_it = |all: &BTreeMap<String, String>| all.contains_key(keys[0]);
-            let copies = picture
+            let copies = observed
                 .policies
                 .iter()
                 .filter(|it| has_it(it.annotations()));
             let copy = copies.max_by_key(|it| policy_index(it));
-            let own = Some(picture.placement.annotations()).filter(|it| has_it(it));
+            let own = Some(observed.placement.annotations()).filter(|it| has_it(it));
             let source = own.or(copy.map(|it| it.annotations()));
             let values = keys
                 .iter()
@@ -88,8 +88,8 @@ impl Decided {
 }
 
 /// The name of the snapshot that a rollback names, if that exists.
-pub fn rollback_snapshot_name(picture: &Picture, target: &RollbackTarget) -> Option<String> {
-    let groups = picture
+pub fn rollback_snapshot_name(observed: &ObservedState, target: &RollbackTarget) -> Option<String> {
+    let groups = observed
         .groups
         .iter()
         .filter(|(_, it)| it.is_complete() && it.hash() == Some(&target.hash));

@@ -9,7 +9,7 @@ use windlass_api::scoped::Scope;
 use windlass_api::text;
 use windlass_status::conditions::{NewCondition, find, remove, set};
 
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 
 /// Maximum length of the message, in bytes.
 const LONGEST: usize = 2048;
@@ -131,7 +131,7 @@ impl DivisionReport {
     }
 
     /// Sets or removes the condition.
-    pub fn write_to(&self, picture: &Picture, status: &mut PlacementStatus) {
+    pub fn write_to(&self, observed: &ObservedState, status: &mut PlacementStatus) {
         let list = status.conditions.get_or_insert_default();
         let row = REASONS.iter().find(|row| Some(row.0) == self.reason());
         let Some(((_, reason, status, _), (_, message))) = row.zip(self.note.as_ref()) else {
@@ -143,11 +143,11 @@ impl DivisionReport {
             status: *status,
             reason,
             message: message.clone(),
-            observed_generation: picture.placement.metadata.generation,
+            observed_generation: observed.placement.metadata.generation,
         };
         // The next roll-up sorts the conditions, and another order would cause a write.
-        if set(list, new, picture.now) {
-            windlass_aggregator::order(Scope::of(&*picture.placement), list);
+        if set(list, new, observed.now) {
+            windlass_aggregator::order(Scope::of(&*observed.placement), list);
         }
     }
 }

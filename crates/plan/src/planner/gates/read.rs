@@ -23,20 +23,20 @@ use super::decided::Decided;
 use super::source::{GateSource, PreviousPlan};
 use super::{Dependency, Gates};
 use crate::overrides::version::Version;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::planner::slots;
 use crate::record::{LAST_AVAILABLE, MOVES_TO, PREVIOUS_VERSION, REPLACES};
 use crate::removal::selected;
 
 impl Gates {
-    /// Reads the gates of a picture. It asks only for the objects that the placement needs, because each costs a
-    /// preview a request.
+    /// Reads the gates of an observed state. It asks only for the objects that the placement needs, because each costs
+    /// a preview a request.
     #[doc(hidden)]
     #[must_use]
-    pub fn from_source(picture: &Picture, source: &dyn GateSource) -> Self {
-        let (placement, key) = (&*picture.placement, picture.key());
-        let (decided, has_dependents) = (Decided::of(picture), source.has_dependents());
-        let dependencies = read_dependencies(picture, source);
+    pub fn from_source(observed: &ObservedState, source: &dyn GateSource) -> Self {
+        let (placement, key) = (&*observed.placement, observed.key());
+        let (decided, has_dependents) = (Decided::of(observed), source.has_dependents());
+        let dependencies = read_dependencies(observed, source);
         let admitted = |class: Arc<Class>| class.admits(&key).map(|()| class);
         let class = class_of(placement).map(|name| source.class(name).and_then(admitted));
         let is_invalid = matches!(&class, Some(Err(it)) if it.reason == GateReason::ClassInvalid);
@@ -45,34 +45,34 @@ impl Gates {
         let usable = class.iter().flatten().next().or(last_valid.as_ref());
         let auto_run = usable.and_then(|it| it.spec().auto_run.as_ref());
         let has_failover = usable.is_some_and(|it| it.failover().is_some());
-        let needs_runs = picture.is_external()
-            && (has_dependents || auto_run.is_some() || has_failover || is_moving(picture));
+        let needs_runs = observed.is_external()
+            && (has_dependents || auto_run.is_some() || has_failover || is_moving(observed));
         let record = auto_run
-            .filter(|_| picture.is_external())
+            .filter(|_| observed.is_external())
             .map(|_| AutoRunRecord::of(placement));
         let succeeded = record
             .iter()
             .filter_map(AutoRunRecord::last_succeeded_version);
         let succeeded_overrides =
             existing_override_snapshots(succeeded.flat_map(RecordedVersion::override_keys), source);
-        let mut earlier = rollback_override_keys(picture, &decided, record.as_ref());
+        let mut earlier = rollback_override_keys(observed, &decided, record.as_ref());
         if has_failover {
-            earlier.extend(failover_override_keys(picture));
+            earlier.extend(failover_override_keys(observed));
         }
         let mut earlier_overrides = existing_override_snapshots(earlier, source);
         earlier_overrides.extend(succeeded_overrides.clone());
-        let checked = picture.runs.iter().filter(|_| class.is_some());
-        let evictions = source.open_evictions(picture);
+        let checked = observed.runs.iter().filter(|_| class.is_some());
+        let evictions = source.open_evictions(observed);
         let evicting = evictions
             .iter()
             .filter_map(|it| it.status.as_ref()?.evicting.clone());
         let PreviousPlan { due, write_error } = source.previous_plan();
         // This names every field, so that a new one needs a source.
         let mut gates = Self {
-            is_external: class.is_some() && picture.is_external(),
+            is_external: class.is_some() && observed.is_external(),
             checks: checked.flat_map(|open| source.checks(&open.run)).collect(),
             strategy: auto_run.and_then(|it| find_update_strategy(it, &key, source)),
-            dependents: dependents_by_cluster(picture, source),
+            dependents: dependents_by_cluster(observed, source),
             runs: if needs_runs {
                 source.runs(&key)
             } else {
@@ -82,9 +82,9 @@ impl Gates {
             is_edit_held: source.is_edit_held(),
             skips_delay: source.skips_delay(),
             workloads: source.workloads(),
-            brake: source.brake(picture),
+            brake: source.brake(observed),
             confirmed: source.confirmed_failovers(),
-            omits_evictions: picture.evictions.all.is_empty() && !evictions.is_empty(),
+            omits_evictions: observed.evictions.all.is_empty() && !evictions.is_empty(),
             evicting: evicting.collect(),
             class,
             last_valid,
@@ -105,12 +105,12 @@ impl Gates {
 }
 
 fn read_dependencies(
-    picture: &Picture,
+    observed: &ObservedState,
     source: &dyn GateSource,
 ) -> Option<Result<Vec<Dependency>, Problem>> {
-    dependencies_of(&*picture.placement).next()?;
-    let read = |found: &Arc<Placement>| Dependency::read(picture, found, source);
-    Some(resolve(&picture.placement, source).map(|all| all.iter().map(read).collect()))
+    dependencies_of(&*observed.placement).next()?;
+    let read = |found: &Arc<Placement>| Dependency::read(observed, found, source);
+    Some(resolve(&observed.placement, source).map(|all| all.iter().map(read).collect()))
 }
 
 fn find_update_strategy(
@@ -124,20 +124,20 @@ fn find_update_strategy(
     find("").or_else(|| find(&placement.namespace))
 }
 
-fn is_moving(picture: &Picture) -> bool {
-    picture.placement.annotations().contains_key(REBALANCE)
-        || picture.bindings.iter().any(|it| REPLACES.is_set(it))
+fn is_moving(observed: &ObservedState) -> bool {
+    observed.placement.annotations().contains_key(REBALANCE)
+        || observed.bindings.iter().any(|it| REPLACES.is_set(it))
 }
 
 /// The override snapshots that a rollback, the open runs and the record's preceding version name.
 fn rollback_override_keys(
-    picture: &Picture,
+    observed: &ObservedState,
     decided: &Decided,
     record: Option<&AutoRunRecord>,
 ) -> BTreeSet<ObjectKey> {
     let target = decided.rollback_target().unwrap_or_default();
     let mut keys = BTreeSet::from_iter(target.overrides.iter().map(|text| key_of(text)));
-    let runs = picture.runs.iter();
+    let runs = observed.runs.iter();
     for entry in runs.flat_map(|open| windlass_status::runs::clusters(&open.run)) {
         let previous = entry.previous.iter().map(OverrideSnapshots::from);
         let both = previous.chain([entry.into()]);
@@ -149,11 +149,11 @@ fn rollback_override_keys(
 }
 
 /// The override snapshots of the earlier versions that a replacement may get.
-fn failover_override_keys(picture: &Picture) -> BTreeSet<ObjectKey> {
+fn failover_override_keys(observed: &ObservedState) -> BTreeSet<ObjectKey> {
     let mut keys = BTreeSet::new();
-    if slots::is_pick_n(picture) {
+    if slots::is_pick_n(observed) {
         let versions = |it: &Arc<Binding>| [LAST_AVAILABLE.get(it), PREVIOUS_VERSION.get(it)];
-        for version in picture.bindings.iter().flat_map(versions).flatten() {
+        for version in observed.bindings.iter().flat_map(versions).flatten() {
             keys.extend(OverrideSnapshots::from(&version).keys());
         }
     }
@@ -170,7 +170,7 @@ fn existing_override_snapshots(
 }
 
 impl Dependency {
-    fn read(picture: &Picture, placement: &Placement, source: &dyn GateSource) -> Self {
+    fn read(observed: &ObservedState, placement: &Placement, source: &dyn GateSource) -> Self {
         let key = ObjectKey::of(placement);
         let mut bindings = source.bindings(&key);
         if placement.metadata.deletion_timestamp.is_some() {
@@ -178,7 +178,7 @@ impl Dependency {
         }
         let cluster = |binding: &Arc<Binding>| binding.spec.target_cluster.clone();
         // A move is about to remove such a copy.
-        let ready = selected(&bindings).filter(|it| is_ready(picture, it) && !MOVES_TO.is_set(it));
+        let ready = selected(&bindings).filter(|it| is_ready(observed, it) && !MOVES_TO.is_set(it));
         Self {
             lag: source.lag(&key),
             key,
@@ -190,14 +190,14 @@ impl Dependency {
 
 /// For each cluster, a placement that depends on this one, and has a version there.
 fn dependents_by_cluster(
-    picture: &Picture,
+    observed: &ObservedState,
     source: &dyn GateSource,
 ) -> BTreeMap<String, ObjectKey> {
     let mut found = BTreeMap::new();
     // This reads all placements, so it waits for the end of an outage. No move removes an unreachable copy.
-    let answers = |it: &&&Arc<Binding>| !picture.unreachable.contains(&it.spec.target_cluster);
-    let may_remove = picture.placement.annotations().contains_key(REBALANCE)
-        || slots::multi_copy_groups(picture)
+    let answers = |it: &&&Arc<Binding>| !observed.unreachable.contains(&it.spec.target_cluster);
+    let may_remove = observed.placement.annotations().contains_key(REBALANCE)
+        || slots::multi_copy_groups(observed)
             .values()
             .any(|it| it.iter().filter(answers).count() > 1);
     if !may_remove {
@@ -223,20 +223,20 @@ pub fn clusters_with_a_version(bindings: &[Arc<Binding>]) -> impl Iterator<Item 
 }
 
 /// Whether another placement's binding reports that what its current spec asks for is available.
-fn is_ready(picture: &Picture, binding: &Binding) -> bool {
-    let observed = binding.status.as_ref();
-    let observed = observed.and_then(|status| status.observed_digest.as_ref());
+fn is_ready(observed: &ObservedState, binding: &Binding) -> bool {
+    let reported = binding.status.as_ref();
+    let reported = reported.and_then(|status| status.observed_digest.as_ref());
     let facts = Facts {
         binding,
-        desired_digest: observed.and_then(|digest| digest.parse().ok()),
-        unreachable: picture.is_unknown(&binding.spec.target_cluster),
+        desired_digest: reported.and_then(|digest| digest.parse().ok()),
+        unreachable: observed.is_unknown(&binding.spec.target_cluster),
         unavailable_period: SignedDuration::ZERO,
     };
     binding.spec.state == BindingState::Bound
         && lag(binding) == 0
         && !Assignment::of(&binding.spec).apply.reports_diff()
         && matches!(
-            classify(&facts, picture.now),
+            classify(&facts, observed.now),
             Readiness::Ready | Readiness::ReadyAt(_)
         )
 }

@@ -16,7 +16,7 @@ use super::Gates;
 use super::division_report::DivisionReport;
 use super::hold::BlockingGates;
 use super::move_report::MoveReport;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 
 /// Maximum number of clusters that a message names.
 const NAMED: usize = 3;
@@ -98,16 +98,16 @@ pub struct Report {
 
 impl Report {
     /// Adds the notes about the class, a pause, the windows and the dependencies.
-    pub fn add_gate_notes(&mut self, picture: &Picture, gates: &Gates, held: BlockingGates) {
+    pub fn add_gate_notes(&mut self, observed: &ObservedState, gates: &Gates, held: BlockingGates) {
         self.class = gates.class.as_ref().map(|class| match class {
             Ok(class) => GateNote::new(
                 GateReason::ClassValid,
-                &class_applies_message(class, picture),
+                &class_applies_message(class, observed),
             ),
             Err(problem) => GateNote::of_problem(problem),
         });
         self.unused = gates.class().and_then(|class| {
-            let (name, unused) = (class.name(), unused_class_settings(class, picture)?);
+            let (name, unused) = (class.name(), unused_class_settings(class, observed)?);
             let message = format!(
                 "PlacementClass {name} can't apply {unused} to a rolling update; {USE_EXTERNAL}"
             );
@@ -118,7 +118,7 @@ impl Report {
             let message = format!(
                 "The placement is {}; to continue: windlass resume {}",
                 decided.pause_description(),
-                picture.key()
+                observed.key()
             );
             self.pause = Some(GateNote::new(GateReason::Paused, &message));
         } else if decided.get(keys::PAUSE).is_some() {
@@ -133,10 +133,10 @@ impl Report {
         let closed = held.by_time_zone.clone().or(closed);
         self.window = closed.map(|message| GateNote::new(GateReason::WindowClosed, &message));
         self.dependencies = gates.dependencies.as_ref().map(|all| match all {
-            Ok(_) => dependencies_note(picture, &held),
+            Ok(_) => dependencies_note(observed, &held),
             Err(problem) => GateNote::of_problem(problem),
         });
-        if picture.unselected.is_some() && !gates.is_empty() {
+        if observed.unselected.is_some() && !gates.is_empty() {
             self.kept = vec![GateCondition::WindowOpen, GateCondition::AutoRun];
         }
         self.held = held;
@@ -181,9 +181,9 @@ impl Report {
     }
 
     /// Sets and removes the conditions.
-    pub fn write_to(&self, picture: &Picture, status: &mut PlacementStatus) {
+    pub fn write_to(&self, observed: &ObservedState, status: &mut PlacementStatus) {
         let list = status.conditions.get_or_insert_default();
-        let mut is_set = self.write_decisions(picture, list);
+        let mut is_set = self.write_decisions(observed, list);
         for (type_, note) in [
             (GateCondition::ClassReady, &self.class),
             (GateCondition::ClassApplied, &self.unused),
@@ -206,29 +206,29 @@ impl Report {
                 },
                 reason: note.reason.as_str(),
                 message: note.message.clone(),
-                observed_generation: picture.placement.metadata.generation,
+                observed_generation: observed.placement.metadata.generation,
             };
-            is_set |= set(list, new, picture.now);
+            is_set |= set(list, new, observed.now);
         }
         for type_ in [MoveCondition::Failover, MoveCondition::Rebalance] {
             match self
                 .moves
-                .condition(type_, picture.placement.metadata.generation)
+                .condition(type_, observed.placement.metadata.generation)
             {
-                Some(new) => is_set |= set(list, new, picture.now),
+                Some(new) => is_set |= set(list, new, observed.now),
                 // While the selection is unknown, only an obstacle is reported.
-                None if picture.unselected.is_some() => {}
+                None if observed.unselected.is_some() => {}
                 None => drop(remove(list, type_.as_str())),
             }
         }
         // The next roll-up sorts the conditions, and another order would cause a write.
         if is_set {
-            windlass_aggregator::order(Scope::of(&*picture.placement), list);
+            windlass_aggregator::order(Scope::of(&*observed.placement), list);
         }
     }
 
     /// Sets and removes the conditions about the decisions of users. Returns whether one was set.
-    fn write_decisions(&self, picture: &Picture, list: &mut Vec<Condition>) -> bool {
+    fn write_decisions(&self, observed: &ObservedState, list: &mut Vec<Condition>) -> bool {
         let pause = self
             .pause
             .as_ref()
@@ -258,17 +258,17 @@ impl Report {
                 status,
                 reason,
                 message: message.clone(),
-                observed_generation: picture.placement.metadata.generation,
+                observed_generation: observed.placement.metadata.generation,
             };
-            is_set |= set(list, new, picture.now);
+            is_set |= set(list, new, observed.now);
         }
         is_set
     }
 }
 
 /// The parts of a class that need strategy External, if the placement has another one.
-fn unused_class_settings(class: &Class, picture: &Picture) -> Option<&'static str> {
-    let spec = Some(class.spec()).filter(|_| !picture.is_external())?;
+fn unused_class_settings(class: &Class, observed: &ObservedState) -> Option<&'static str> {
+    let spec = Some(class.spec()).filter(|_| !observed.is_external())?;
     match (spec.auto_run.is_some(), spec.checks.is_empty()) {
         (true, false) => Some("its autoRun and checks"),
         (true, true) => Some("its autoRun"),
@@ -281,9 +281,9 @@ fn unused_class_settings(class: &Class, picture: &Picture) -> Option<&'static st
     }
 }
 
-fn class_applies_message(class: &Class, picture: &Picture) -> String {
+fn class_applies_message(class: &Class, observed: &ObservedState) -> String {
     let name = class.name();
-    match unused_class_settings(class, picture) {
+    match unused_class_settings(class, observed) {
         None => format!("PlacementClass {name} applies"),
         Some(unused) => {
             format!("PlacementClass {name} applies, except for {unused}; {USE_EXTERNAL}")
@@ -291,7 +291,7 @@ fn class_applies_message(class: &Class, picture: &Picture) -> String {
     }
 }
 
-fn dependencies_note(picture: &Picture, held: &BlockingGates) -> GateNote {
+fn dependencies_note(observed: &ObservedState, held: &BlockingGates) -> GateNote {
     let count = held.by_dependency.len();
     if count == 0 {
         return GateNote::new(
@@ -315,7 +315,7 @@ fn dependencies_note(picture: &Picture, held: &BlockingGates) -> GateNote {
     }
     let message = format!(
         "{message}. Fix or revert the dependency, or run windlass run skip {} --dependencies",
-        picture.key()
+        observed.key()
     );
     GateNote::new(GateReason::DependencyFailed, &message)
 }

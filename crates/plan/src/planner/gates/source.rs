@@ -14,7 +14,7 @@ use super::lag::RolloutLag;
 use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
 use crate::overrides::version::Version;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::workloads::Workloads;
 
 /// All inputs of the gates of one placement. No method has a default, so that no source can forget one.
@@ -26,7 +26,7 @@ pub trait GateSource: Placements {
     fn class(&self, name: &str) -> Result<Arc<Class>, Problem>;
     /// The bindings of a placement.
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>>;
-    /// The further fields of the picture's bindings. They must have been read together with those.
+    /// The further fields of the observed state's bindings. They must have been read together with those.
     fn binding_extensions(&self) -> BindingExtensions;
     /// All update runs of a placement, including those that have ended.
     fn runs(&self, placement: &ObjectKey) -> Vec<Arc<UpdateRun>>;
@@ -47,11 +47,11 @@ pub trait GateSource: Placements {
     /// Whether another placement needs the [`RolloutLag`] of this one.
     fn has_dependents(&self) -> bool;
     /// The fleet's brake on failovers.
-    fn brake(&self, picture: &Picture) -> Brake;
+    fn brake(&self, observed: &ObservedState) -> Brake;
     /// The value of [`super::Gates::confirmed`].
     fn confirmed_failovers(&self) -> BTreeSet<String>;
-    /// The unfinished evictions, including those that the picture leaves out.
-    fn open_evictions(&self, picture: &Picture) -> Vec<Arc<Eviction>>;
+    /// The unfinished evictions, including those that the observed state leaves out.
+    fn open_evictions(&self, observed: &ObservedState) -> Vec<Arc<Eviction>>;
     /// What the previous plan has left for this one.
     fn previous_plan(&self) -> PreviousPlan;
     /// The value of [`super::Gates::skips_delay`].

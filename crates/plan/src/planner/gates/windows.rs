@@ -11,7 +11,7 @@ use windlass_scheduler::selector::Selector;
 
 use super::Gates;
 use super::hold::RolloutHold;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::record::Labels;
 
 pub struct WindowStates<'a> {
@@ -25,20 +25,20 @@ pub struct WindowStates<'a> {
 }
 
 impl<'a> WindowStates<'a> {
-    pub fn new(picture: &'a Picture, gates: &'a Gates) -> Self {
+    pub fn new(observed: &'a ObservedState, gates: &'a Gates) -> Self {
         let windows = gates
             .class()
             .map(Class::windows)
             .filter(|it| !it.is_empty());
         let mut states = Self {
             windows,
-            now: picture.now,
+            now: observed.now,
             in_runs: HashMap::new(),
             stages: Vec::new(),
             known: RefCell::default(),
         };
         if windows.is_some_and(|it| it.stages().next().is_some()) {
-            let statuses = picture
+            let statuses = observed
                 .runs
                 .iter()
                 .filter(|open| open.run.spec.state.unwrap_or_default() != RunState::Initialize)

@@ -88,7 +88,7 @@ impl<'a> NewCopyRequirements<'a> {
 /// Whether a copy's cluster takes no new placements, for example because somebody has cordoned it during its outage.
 pub(super) fn is_tainted(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool {
     let tolerations = context
-        .picture
+        .observed
         .policy()
         .and_then(|it| it.tolerations.as_deref());
     let mut taints = copy.member.spec.taints.iter().flatten();
@@ -131,11 +131,11 @@ fn candidates_with_capacity(
     count: usize,
     replicas: u32,
 ) -> CandidateClusters {
-    let picture = needs.context.picture;
-    let bound = picture.bindings.iter().map(|it| &*it.spec.target_cluster);
+    let observed = needs.context.observed;
+    let bound = observed.bindings.iter().map(|it| &*it.spec.target_cluster);
     let selected = schedule.selected.iter().map(|it| &*it.cluster_name);
     let taken: BTreeSet<&str> = bound.chain(selected).collect();
-    let mut views: Vec<ClusterView<'_>> = cluster_views(picture).collect();
+    let mut views: Vec<ClusterView<'_>> = cluster_views(observed).collect();
     let mut obstacles = BTreeMap::new();
     for view in &mut views {
         let obstacle = needs.why_ineligible(view.name);
@@ -147,13 +147,13 @@ fn candidates_with_capacity(
         }
         obstacles.extend(obstacle.map(|why| (view.name, why)));
     }
-    let mut policy = picture.policy().cloned().unwrap_or_default();
+    let mut policy = observed.policy().cloned().unwrap_or_default();
     policy.number_of_clusters = i32::try_from(staying.len() + count).ok();
     let existing: Vec<_> = staying
         .iter()
         .map(|it| existing_binding_for(it, true))
         .collect();
-    let mut result = schedule_with_policy(picture, Some(&policy), &views, &existing);
+    let mut result = schedule_with_policy(observed, Some(&policy), &views, &existing);
     let is_new = |decision: &ClusterDecision| !taken.contains(&*decision.cluster_name);
     result.selected.retain(is_new);
     result.unselected.retain(is_new);
@@ -215,10 +215,10 @@ pub(super) fn add_new_copy(
             .clone()
             .unwrap_or(InheritedStage { cluster, labels });
         new.record.stage_of =
-            Some(home).filter(|it| it.cluster != new.name && context.picture.is_external());
+            Some(home).filter(|it| it.cluster != new.name && context.observed.is_external());
     }
     new.record.replacement = Some(addition.record);
-    new.record.tried_since = Some(context.picture.now);
+    new.record.tried_since = Some(context.observed.now);
     if let Some(version) = version_for_new_copy(context, source.stored, reason, &new.name) {
         new.assign_version(version, VersionOrigin::Inherited);
     }

@@ -58,13 +58,13 @@ pub(super) fn replacement_failure_message(
     }
     // A copy whose objects can't be tracked only waits for a period.
     let at = availability_deadline(context, copy)
-        .filter(|_| !copy.stored.has_been_available(context.picture))?;
-    if at > context.picture.now {
+        .filter(|_| !copy.stored.has_been_available(context.observed))?;
+    if at > context.observed.now {
         moves.requeue_at(at);
         return None;
     }
     // After a restart, the stored status may be outdated.
-    (!context.picture.is_unknown(copy.name)).then(|| {
+    (!context.observed.is_unknown(copy.name)).then(|| {
         format!(
             "has not become available within {}",
             duration::show(settings.timeout())

@@ -19,7 +19,7 @@ pub(super) fn catch_up_with_active_copy(
     keeper: &ClusterCopy<'_, '_>,
     copy: &mut ClusterCopy<'_, '_>,
 ) -> bool {
-    if !context.picture.is_external() {
+    if !context.observed.is_external() {
         return has_version_of_source(context, copy.stored, keeper.stored)
             || has_latest_version(context, copy.stored);
     }
@@ -30,7 +30,13 @@ pub(super) fn catch_up_with_active_copy(
     else {
         return true;
     };
-    let index = |name: &str| context.picture.groups.by_name(name).map(|(index, _)| index);
+    let index = |name: &str| {
+        context
+            .observed
+            .groups
+            .by_name(name)
+            .map(|(index, _)| index)
+    };
     let is_older = index(&version.snapshot) < has.and_then(|it| index(&it.snapshot));
     let is_proven = keeper.is_available()
         && active_run_name(context).is_none()

@@ -131,7 +131,7 @@ fn fail_over_to_existing_copy(
     let is_marked = |name: &str| lost.contains(name) || is_arriving && failed.contains_key(name);
     for copy in slot.copies.iter_mut().filter(|it| is_marked(it.name)) {
         let is_news = copy.record.is_in_service() && !is_arriving;
-        copy.record.failed_over.get_or_insert(context.picture.now);
+        copy.record.failed_over.get_or_insert(context.observed.now);
         if is_news {
             let message = format!(
                 "Cluster {other} takes over, because {}",
@@ -156,7 +156,7 @@ fn is_lost(
     moves: &mut MoveDecisions,
 ) -> bool {
     let unhealthy = unhealthy_cluster_message(copy);
-    if !is_pick_n(context.picture) && !copy.is_divided() {
+    if !is_pick_n(context.observed) && !copy.is_divided() {
         // A new binding gets its counts in this plan.
         if replicas::workloads_to_divide(context.gates).is_some_and(|it| !it.divided.is_empty()) {
             moves.report_failover(
@@ -255,7 +255,7 @@ pub(super) fn add_replacements(
         shares.workloads.values().map(|it| it.count).max()
     };
     let replicas = needs.iter().filter_map(share).max().unwrap_or_default();
-    let candidates = is_pick_n(context.picture)
+    let candidates = is_pick_n(context.observed)
         .then(|| find_candidate_clusters(context, schedule, &staying, needs.len(), replicas));
     let (found, why_not) = candidates.map(|it| (it.found, it.why_not)).unzip();
     let mut found = found.into_iter().flatten();
@@ -316,7 +316,7 @@ fn add_replacement(
     add_new_copy(context, slot, addition, schedule, moves);
     let is_out = |name: &str| is_failover && (name == lost || need.failed.contains_key(name));
     for copy in slot.copies.iter_mut().filter(|it| is_out(it.name)) {
-        copy.record.failed_over.get_or_insert(context.picture.now);
+        copy.record.failed_over.get_or_insert(context.observed.now);
     }
 }
 
@@ -375,6 +375,6 @@ fn fail_over_without_replacement(
     }
     if is_shared && !copy.is_failed_over() {
         sharing::start_replica_move(copy, MoveReason::Failover, moves);
-        copy.record.failed_over = Some(context.picture.now);
+        copy.record.failed_over = Some(context.observed.now);
     }
 }

@@ -30,10 +30,10 @@ pub(super) fn propose_moves(
     slots: &[ScheduledCopy<'_, '_>],
     allow_volumes: bool,
 ) -> Result<Vec<Route>, String> {
-    let picture = context.picture;
+    let observed = context.observed;
     let copies = || slots.iter().flat_map(|slot| &slot.copies);
     let bound: BTreeSet<&str> = copies().map(|copy| copy.name).collect();
-    let mut views: Vec<ClusterView<'_>> = cluster_views(picture).collect();
+    let mut views: Vec<ClusterView<'_>> = cluster_views(observed).collect();
     let needs = NewCopyRequirements::of(context);
     for view in &mut views {
         if !context.is_healthy(view.name)
@@ -47,7 +47,7 @@ pub(super) fn propose_moves(
         .filter(|it| context.is_healthy(it))
         .map(|it| existing_binding_for(it, false))
         .collect();
-    let chosen = schedule_with_policy(picture, picture.policy(), &views, &existing).selected;
+    let chosen = schedule_with_policy(observed, observed.policy(), &views, &existing).selected;
     let chosen: BTreeSet<&str> = chosen.iter().map(|it| &*it.cluster_name).collect();
     let misplaced = slots
         .iter()
@@ -83,7 +83,7 @@ pub(super) fn start_requested_moves(
     let Some(request) = &context.rebalance else {
         return;
     };
-    if !is_pick_n(context.picture) {
+    if !is_pick_n(context.observed) {
         return report_blocked(moves, MoveState::NotApplicable, ONLY_PICK_N);
     }
     let (mut under_way, mut is_waiting, mut open) = (0, false, Vec::new());
@@ -102,7 +102,7 @@ pub(super) fn start_requested_moves(
             Some(to) if to.has_recorded_volumes() && !to.is_pending_replacement() => {}
             Some(to)
                 if !to.is_pending_replacement()
-                    && is_kept_if_deselected(&context.picture.placement, from.stored.binding) => {}
+                    && is_kept_if_deselected(&context.observed.placement, from.stored.binding) => {}
             // It ends by itself when the dependent has left.
             Some(to)
                 if !to.is_pending_replacement()
@@ -116,7 +116,7 @@ pub(super) fn start_requested_moves(
     }
     moves.plan.ends_rebalance = under_way == 0 && !is_waiting && open.is_empty();
     let rolling = context
-        .picture
+        .observed
         .strategy()
         .and_then(|it| it.rolling_update.as_ref());
     let limit = resolve(
@@ -148,7 +148,7 @@ pub(super) fn start_requested_moves(
 
 fn desired_cluster_count(context: &PlanContext<'_>) -> usize {
     let number = context
-        .picture
+        .observed
         .policy()
         .and_then(|it| it.number_of_clusters);
     usize::try_from(number.unwrap_or_default()).unwrap_or_default()
@@ -214,15 +214,15 @@ fn validate_target_cluster(
     schedule: &Schedule,
     cluster: &str,
 ) -> Result<ClusterDecision, String> {
-    let picture = context.picture;
-    let view: Vec<_> = cluster_views(picture)
+    let observed = context.observed;
+    let view: Vec<_> = cluster_views(observed)
         .filter(|it| it.name == cluster)
         .collect();
     let is_taken = schedule
         .selected
         .iter()
         .any(|it| it.cluster_name == cluster)
-        || picture
+        || observed
             .bindings
             .iter()
             .any(|it| it.spec.target_cluster == cluster);
@@ -233,9 +233,9 @@ fn validate_target_cluster(
     } else if let Some(why) = NewCopyRequirements::of(context).why_ineligible(cluster) {
         return Err(why);
     }
-    let mut all = picture.policy().cloned().unwrap_or_default();
+    let mut all = observed.policy().cloned().unwrap_or_default();
     all.placement_type = Some(PlacementType::PickAll);
-    let mut result = schedule_with_policy(picture, Some(&all), &view, &[]);
+    let mut result = schedule_with_policy(observed, Some(&all), &view, &[]);
     let why = result.unselected.pop().map(|it| it.reason);
     let mut decision = result.selected.pop().ok_or(why.unwrap_or_default())?;
     let scored = schedule

@@ -113,7 +113,7 @@ fn why_removal_waits(
     keeper: &ClusterCopy<'_, '_>,
     moves: &mut MoveDecisions,
 ) -> Option<String> {
-    let (picture, to) = (context.picture, keeper.name);
+    let (observed, to) = (context.observed, keeper.name);
     // The stored mark tells the next hub that a move has unscheduled the binding.
     if copy.stored.record.moves_to.is_none() {
         return Some("in a moment".to_owned());
@@ -121,7 +121,7 @@ fn why_removal_waits(
         return Some("when its eviction has ended".to_owned());
     } else if !copy.has_version() {
         return None;
-    } else if !copy.can_be_tried() || picture.is_unknown(copy.name) {
+    } else if !copy.can_be_tried() || observed.is_unknown(copy.name) {
         return Some("when that cluster is healthy again".to_owned());
     } else if let Some(run) = active_run_name(context).filter(|_| !copy.is_pending_replacement()) {
         return Some(format!("when update run {run} ends"));
@@ -135,7 +135,7 @@ fn why_removal_waits(
             copy.version_before_plan()
                 .is_some_and(|it| has_failed(context, copy.name, it))
         };
-        let is_skipped = picture.is_external() && (copy.is_failed_over() || has_failed());
+        let is_skipped = observed.is_external() && (copy.is_failed_over() || has_failed());
         if !(is_skipped
             || has_version_of_source(context, keeper.stored, copy.stored)
             || has_latest_version(context, keeper.stored))
@@ -159,8 +159,8 @@ fn why_removal_waits(
             _ => {}
         }
     }
-    let contact = picture.heartbeats.get(to);
-    let is_recent = contact.is_some_and(|at| saturating_add_duration(*at, RECENT) >= picture.now);
+    let contact = observed.heartbeats.get(to);
+    let is_recent = contact.is_some_and(|at| saturating_add_duration(*at, RECENT) >= observed.now);
     if !is_recent && !context.gates.skips_delay {
         moves.plan.awaits_contact.insert(to.to_owned());
         return Some(format!("after the next heartbeat of {to}"));
@@ -175,8 +175,8 @@ fn disruption_budget_blocker(
     copy: &ClusterCopy<'_, '_>,
     uncounted: &HashSet<&str>,
 ) -> Option<String> {
-    let picture = context.picture;
-    let budget = picture
+    let observed = context.observed;
+    let budget = observed
         .evictions
         .budget
         .as_ref()
@@ -195,15 +195,15 @@ fn disruption_budget_blocker(
         diff_reported: false,
     });
     let mut eviction = Eviction::default();
-    eviction.spec.placement_name = picture.placement.name_any();
+    eviction.spec.placement_name = observed.placement.name_any();
     copy.name.clone_into(&mut eviction.spec.cluster_name);
     let view = EvictionView {
-        placement: EvictionTarget::Stays(picture.policy()),
+        placement: EvictionTarget::Stays(observed.policy()),
         bindings: &bindings.collect::<Vec<_>>(),
         budget: Some(&budget.spec),
         evictions: &[&eviction],
     };
-    let verdicts = plan_evictions(&view, picture.now).verdicts;
+    let verdicts = plan_evictions(&view, observed.now).verdicts;
     let is_allowed = verdicts
         .iter()
         .all(|it| matches!(it.outcome, Outcome::Evict(_)));

@@ -21,7 +21,7 @@ pub(super) fn are_replicas_covered(context: &PlanContext<'_>) -> bool {
         // A cluster whose version does not divide the workload yet has no part in this.
         let counts = working
             .clone()
-            .filter_map(|it| it.available_replicas(context.picture, &workload.key));
+            .filter_map(|it| it.available_replicas(context.observed, &workload.key));
         let has_share = |it: &StoredBinding<'_>| {
             it.record
                 .shares()
@@ -66,5 +66,5 @@ pub(in crate::planner) fn verify_failovers<'a>(
     let divided = replicas::workloads_to_divide(context.gates).map_or(&[][..], |it| &it.divided);
     let is_scaled_to_zero = !divided.is_empty() && divided.iter().all(|it| it.total == 0);
     report.moves.serves_nothing =
-        !is_scaled_to_zero && !copies.any(|it| it.is_serving(context.picture));
+        !is_scaled_to_zero && !copies.any(|it| it.is_serving(context.observed));
 }

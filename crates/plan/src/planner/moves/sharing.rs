@@ -123,7 +123,7 @@ pub(super) fn fail_back_replicas(
 /// Whether a copy asks for a version that serves elsewhere, or that is being rolled out. Rollouts have passed it over
 /// while it was away.
 fn has_caught_up(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool {
-    let (picture, stored) = (context.picture, copy.stored);
+    let (observed, stored) = (context.observed, copy.stored);
     let is_rolled_out_by = |run: &UpdateRun| {
         let snapshot = master_snapshot(&run.spec.placement_name, index_used(run)?);
         let entry = clusters(run).find(|it| it.cluster_name == copy.name)?;
@@ -145,8 +145,8 @@ fn has_caught_up(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool 
         true => is_latest,
         false => has_version_of_source(context, stored, other),
     };
-    !picture.is_external() && is_latest
-        || picture
+    !observed.is_external() && is_latest
+        || observed
             .runs
             .iter()
             .any(|open| is_rolled_out_by(&open.run) == Some(true))

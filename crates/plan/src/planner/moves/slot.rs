@@ -21,7 +21,7 @@ use crate::planner::stored::StoredBinding;
 
 /// How a user removes one copy. A ResourcePlacement can't be evicted.
 pub(super) fn copy_removal_advice(context: &PlanContext<'_>) -> &'static str {
-    match context.picture.placement.metadata.namespace {
+    match context.observed.placement.metadata.namespace {
         None => "evict it",
         Some(_) => "exclude its cluster in spec.policy",
     }
@@ -32,7 +32,7 @@ pub(super) fn active_run_name(context: &PlanContext<'_>) -> Option<String> {
     let is_under_way = |run: &UpdateRun| {
         is_initialized(run) && run.spec.state.unwrap_or_default() != RunState::Initialize
     };
-    let mut runs = context.picture.runs.iter();
+    let mut runs = context.observed.runs.iter();
     runs.find(|it| is_under_way(&it.run))
         .map(|it| it.run.name_any())
 }
@@ -175,7 +175,7 @@ impl<'a, 'b> ScheduledCopy<'a, 'b> {
         let own = own.filter(|it| it.role.is_selected() || !it.role.is_decided());
         let own = own.filter_map(|it| ClusterCopy::of(context, it));
         let mut own: HashMap<&str, _> = own.map(|it| (it.name, it)).collect();
-        let all = slots::scheduled_copies(context.picture)
+        let all = slots::scheduled_copies(context.observed)
             .into_iter()
             .map(|(home, bindings)| Self {
                 home,

@@ -67,7 +67,7 @@ pub(super) fn failover_timing(
             FailoverTiming::Unconfirmed
         }
         Some(since) => match saturating_add_duration(since, settings.after()) {
-            at if at <= context.picture.now => FailoverTiming::Now,
+            at if at <= context.observed.now => FailoverTiming::Now,
             at => FailoverTiming::At(at),
         },
     }
@@ -96,7 +96,7 @@ pub(super) fn cluster_recovery_state(
     let since = brake.released.map_or(since, |released| released.max(since));
     match saturating_add_duration(since, settings.return_after()) {
         _ if brake.is_engaged() => ClusterRecoveryState::Braked,
-        at if at <= context.picture.now => ClusterRecoveryState::Done,
+        at if at <= context.observed.now => ClusterRecoveryState::Done,
         at => ClusterRecoveryState::At(at),
     }
 }

@@ -55,8 +55,8 @@ pub(super) fn detect_volumes(
     copy: &ClusterCopy<'_, '_>,
     moves: &mut MoveDecisions,
 ) -> Option<bool> {
-    let (picture, spec) = (context.picture, &copy.stored.binding.spec);
-    let overrides = picture.overrides.versions(spec);
+    let (observed, spec) = (context.observed, &copy.stored.binding.spec);
+    let overrides = observed.overrides.versions(spec);
     let mut found = copy.has_recorded_volumes()
         || has_reported_volumes(copy)
         || overrides
@@ -70,10 +70,10 @@ pub(super) fn detect_volumes(
         .into_iter()
         .chain([&*spec.resource_snapshot_name])
     {
-        let group = picture.groups.by_name(name);
+        let group = observed.groups.by_name(name);
         if group.is_none_or(|(_, group)| !group.is_complete()) {
-            found |= manifests_have_volumes(&picture.manifests);
-        } else if let Some(content) = picture.contents.get(name) {
+            found |= manifests_have_volumes(&observed.manifests);
+        } else if let Some(content) = observed.contents.get(name) {
             found |= manifests_have_volumes(&content.as_ref()?.manifests);
         } else {
             moves.missing = Some(name.to_owned());

@@ -79,7 +79,7 @@ pub(super) fn promote_extra_copy(
     schedule: &Schedule,
     moves: &mut MoveDecisions,
 ) {
-    let policy = context.picture.policy();
+    let policy = context.observed.policy();
     let mut spread = policy
         .iter()
         .flat_map(|it| it.topology_spread_constraints.iter().flatten());
@@ -98,7 +98,7 @@ pub(super) fn promote_extra_copy(
         .and_then(|it| it.copies.pop())
     {
         copy.record.clear_move_state();
-        moves.requeue_at(context.picture.now);
+        moves.requeue_at(context.observed.now);
     }
 }
 
@@ -266,7 +266,7 @@ impl CopyPair<'_, '_, '_> {
         let has_caught_up = catch_up_with_active_copy(self.context, self.keeper, self.other);
         if !self.other.is_healthy() {
             return Some(match is_arriving {
-                true if !self.keeper.has_version() && self.context.picture.is_external() => (
+                true if !self.keeper.has_version() && self.context.observed.is_external() => (
                     MoveState::Moving,
                     format!(
                         "{replaces}, but has no version that it may run; roll one out with an update run"
@@ -329,7 +329,7 @@ impl CopyPair<'_, '_, '_> {
         }
         // The next plan sees two copies in service.
         self.other.record.failed_over = None;
-        self.moves.requeue_at(self.context.picture.now);
+        self.moves.requeue_at(self.context.observed.now);
         waits("but its return has not started yet")
     }
 
@@ -383,7 +383,7 @@ impl CopyPair<'_, '_, '_> {
         }
         let remove = copy_removal_advice(context);
         let stay = format!("The copies on clusters {keeper} and {other} both stay");
-        if is_kept_if_deselected(&context.picture.placement, self.other.stored.binding) {
+        if is_kept_if_deselected(&context.observed.placement, self.other.stored.binding) {
             let sentence = format!(
                 "{stay}, because the annotation {DELETION_PROTECTION} is all; to remove one, {remove}"
             );
@@ -417,7 +417,7 @@ impl CopyPair<'_, '_, '_> {
             return Some((MoveState::Waiting, sentence));
         }
         self.other.record.moves_to = Some(to.to_owned());
-        self.moves.requeue_at(self.context.picture.now);
+        self.moves.requeue_at(self.context.observed.now);
         if reason == MoveReason::Return {
             let message = format!(
                 "Removing the copy on cluster {from}, because only the one on {to} is needed now"

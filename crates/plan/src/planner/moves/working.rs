@@ -3,7 +3,8 @@
 //! It is the first of these that still exists, and has not failed an update run:
 //!
 //! 1. In a rebalance, the copy's version. Otherwise that only if it has been available, there or on another cluster.
-//! 2. The last version that was available on the copy's cluster, the one before its last run, or the last that succeeded.
+//! 2. The last version that was available on the copy's cluster, the one before its last run, or the last that
+//!    succeeded.
 //! 3. The copy's version.
 
 use kube_core::ResourceExt;
@@ -29,12 +30,12 @@ pub(super) fn version_for_new_copy(
 ) -> Option<ResolvedVersion> {
     let own = source.version.as_ref()?;
     let proves = |other: &StoredBinding<'_>| {
-        other.has_been_available(context.picture)
+        other.has_been_available(context.observed)
             && !other.has_any_zero_share()
             && has_version_of_source(context, other, source)
     };
     let is_trusted = reason == MoveReason::Rebalance
-        || source.has_been_available(context.picture)
+        || source.has_been_available(context.observed)
         || context.selected_bindings().any(proves);
     let earlier = earlier_versions(context, source);
     let earlier = earlier.map(|it| with_existing_overrides(context, source.cluster, it, own));
@@ -103,8 +104,8 @@ pub(super) fn has_failed(
     cluster: &str,
     version: &ResolvedVersion,
 ) -> bool {
-    let picture = context.picture;
-    let hash = |name: &str| picture.groups.by_name(name).and_then(|(_, it)| it.hash());
+    let observed = context.observed;
+    let hash = |name: &str| observed.groups.by_name(name).and_then(|(_, it)| it.hash());
     let is_about = |run: &&UpdateRun| match clusters(run).find(|it| it.cluster_name == cluster) {
         Some(entry) => context
             .version_from_run(run, entry)

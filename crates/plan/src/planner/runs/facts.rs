@@ -19,7 +19,7 @@ use windlass_status::{freshness, runs};
 
 use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{on, staying};
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::planner::policy;
 use crate::removal::selected;
 use crate::selection::error::SelectError;
@@ -28,7 +28,7 @@ use crate::snapshots::LatestSnapshot;
 /// The facts for the runs of a placement.
 pub struct RunFacts<'a> {
     /// Everything that is known about the placement.
-    pub picture: &'a Picture,
+    pub picture: &'a ObservedState,
     /// Whether the clusters that the placement selects are known.
     pub is_settled: bool,
     /// The selected clusters. While they are not known, the clusters that have a binding.
@@ -49,19 +49,19 @@ impl<'a> RunFacts<'a> {
     /// The facts for a scheduled placement. `policy_snapshot` names the latest policy snapshot.
     #[must_use]
     pub fn decided(
-        picture: &'a Picture,
+        observed: &'a ObservedState,
         schedule: &'a Schedule,
         policy_snapshot: &str,
         latest: &'a LatestSnapshot,
     ) -> Self {
-        let index = names::snapshot_index(&picture.key().name, policy_snapshot);
+        let index = names::snapshot_index(&observed.key().name, policy_snapshot);
         let chosen = schedule.selected.iter();
         Self {
-            picture,
+            picture: observed,
             is_settled: true,
             selected: chosen.map(|decision| &*decision.cluster_name).collect(),
             unfulfilled: (!schedule.fulfilled).then_some(schedule.message.as_str()),
-            outdated: why_latest_is_unusable(picture),
+            outdated: why_latest_is_unusable(observed),
             may_begin: true,
             policy_index: index.map(|index| index.to_string()).unwrap_or_default(),
             latest,
@@ -72,16 +72,16 @@ impl<'a> RunFacts<'a> {
     /// approving it or rolling it back does not depend on a broken selector. None if nothing was decided before.
     #[must_use]
     pub fn undecided(
-        picture: &'a Picture,
+        observed: &'a ObservedState,
         why: &SelectError,
         latest: &'a LatestSnapshot,
     ) -> Option<Self> {
-        let policy_index = policy::latest_index(&picture.policies)?;
-        let members = staying(&picture.clusters);
+        let policy_index = policy::latest_index(&observed.policies)?;
+        let members = staying(&observed.clusters);
         let chosen =
-            selected(&picture.bindings).filter(|b| members.contains(&b.spec.target_cluster));
+            selected(&observed.bindings).filter(|b| members.contains(&b.spec.target_cluster));
         (!latest.name.is_empty()).then(|| Self {
-            picture,
+            picture: observed,
             is_settled: false,
             selected: chosen.map(|b| b.spec.target_cluster.as_str()).collect(),
             unfulfilled: None,
@@ -115,12 +115,12 @@ impl<'a> RunFacts<'a> {
 }
 
 /// Why no run can start with the latest snapshot.
-fn why_latest_is_unusable(picture: &Picture) -> Option<String> {
-    if let Some(why) = &picture.refused {
+fn why_latest_is_unusable(observed: &ObservedState) -> Option<String> {
+    if let Some(why) = &observed.refused {
         Some(format!("the selected resources can't be stored: {why}"))
-    } else if picture.snapshot_waits {
+    } else if observed.snapshot_waits {
         Some("Waiting for a snapshot of the selected resources".to_owned())
-    } else if picture.is_current == Some(false) {
+    } else if observed.is_current == Some(false) {
         let why = "Waiting for the hub to see the latest version of the selected resources";
         Some(why.to_owned())
     } else {

@@ -49,7 +49,7 @@ impl<'a> RolloutAttempt<'a> {
 /// Adds the clusters that must go to the last version that succeeded, instead of the one that they had.
 pub fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mut RunInput<'a>) {
     let is_new_version =
-        |run: &UpdateRun| !is_catch_up(run) && !is_rollback(run, &context.picture.bindings);
+        |run: &UpdateRun| !is_catch_up(run) && !is_rollback(run, &context.observed.bindings);
     let succeeded = context
         .gates
         .auto_run_settings()
@@ -69,7 +69,7 @@ pub fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mut RunIn
     let failed = Vec::from_iter(failed.filter_map(|it| RolloutAttempt::of(it)));
     let hash = |name: &str| {
         context
-            .picture
+            .observed
             .groups
             .by_name(name)
             .and_then(|(_, it)| it.hash())

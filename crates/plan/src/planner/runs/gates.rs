@@ -58,7 +58,7 @@ pub(super) struct GatedRun<'a> {
 impl<'a> GatedRun<'a> {
     /// None if the run is a rollback.
     pub fn of(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Option<Self> {
-        let applies = !is_rollback(run, &context.picture.bindings);
+        let applies = !is_rollback(run, &context.observed.bindings);
         applies.then(|| Self {
             context,
             run,
@@ -171,7 +171,7 @@ impl<'a> GatedRun<'a> {
     /// Adds the checks that hold stages. Returns when one of them is stuck.
     fn add_checks(&self, status: &UpdateRunStatus, gates: &mut RunGates) -> Option<Timestamp> {
         self.class_checks().next()?;
-        let (now, measured) = (self.context.picture.now, measured_stages(status));
+        let (now, measured) = (self.context.observed.now, measured_stages(status));
         let (stages, mut wake_at) = (self.stages(status), None);
         for (at, &(stage, effect)) in stages.all.iter().enumerate() {
             let name = &stage.stage_name;
@@ -222,8 +222,8 @@ impl<'a> GatedRun<'a> {
         let context = self.context;
         let unchanged = LazyCell::new(|| unchanged_clusters(context, self.run));
         let placed = MeasuredPlacement {
-            placement: &context.picture.placement,
-            bindings: &context.picture.bindings,
+            placement: &context.observed.placement,
+            bindings: &context.observed.bindings,
             checks: &context.gates.checks,
             health: &|cluster| context.health(cluster),
             is_unchanged: &|cluster| unchanged.contains(cluster),
@@ -280,7 +280,7 @@ impl<'a> GatedRun<'a> {
         check: &Check,
         coverage: StageCoverage,
     ) -> Option<(Wait, Timestamp)> {
-        let (now, available) = (self.context.picture.now, coverage.since());
+        let (now, available) = (self.context.observed.now, coverage.since());
         let object = self.find_metric_check(name, check);
         let (why, mut stuck_at) = match check.gate_state_for_coverage(object, coverage, now) {
             Standing::Released => return None,
@@ -318,7 +318,7 @@ impl<'a> GatedRun<'a> {
         let mut active = Vec::new();
         for (at, &(stage, effect)) in stages.all.iter().enumerate() {
             let is_measured = measured.iter().any(|it| std::ptr::eq(*it, stage))
-                && early_measurement_time(stage).is_none_or(|at| at <= self.context.picture.now);
+                && early_measurement_time(stage).is_none_or(|at| at <= self.context.observed.now);
             let has_succeeded =
                 effect != StageEffect::Gone && runs::is(&stage.conditions, RunCondition::Succeeded);
             let checks = self
@@ -350,8 +350,9 @@ impl<'a> GatedRun<'a> {
         }
         let (stages, mut names) = (self.stages(status), Vec::new());
         for (at, &(stage, _)) in stages.all.iter().enumerate() {
-            let all =
-                StageCoverage::Complete(available_since(stage).unwrap_or(self.context.picture.now));
+            let all = StageCoverage::Complete(
+                available_since(stage).unwrap_or(self.context.observed.now),
+            );
             let mut checks = self
                 .checks_for_stage(&stages, at)
                 .filter(|it| !it.is_dry_run());

@@ -40,7 +40,7 @@ pub(super) fn build_run_input<'a>(
     let is_ours = [keys::REQUESTED_BY, keys::NOW].map(|key| run.annotations().contains_key(key));
     let of_class = context.gates.auto_run_settings().filter(|_| !goes_back);
     let mut input = RunInput {
-        blocked: summary::run_blockers_message(context.picture, context.latest, run),
+        blocked: summary::run_blockers_message(context.observed, context.latest, run),
         is_partial: is_catch_up(run),
         is_rollback: goes_back && (is_automatic(run) || is_ours.contains(&true)),
         abort: abort_reason(context, run),
@@ -125,7 +125,7 @@ impl RunClusterReader<'_> {
 
     /// Adds how the version of a binding differs from those that the run and its rollback give it.
     fn add_versions(&self, stored: &StoredBinding<'_>, cluster: &mut RunCluster) {
-        let (name, overrides) = (stored.cluster, &self.context.picture.overrides);
+        let (name, overrides) = (stored.cluster, &self.context.observed.overrides);
         let entry = || self.entries.get(name).copied();
         let effect = stored.version.as_ref().and_then(|it| it.effect);
         let changes =
@@ -168,13 +168,13 @@ fn checks_for_regressions(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
     let strategy = run.status.iter().flat_map(|it| &it.strategy_snapshot);
     let mut stages = strategy.flat_map(|it| &it.stages);
     is_automatic(run)
-        || class_of(&*context.picture.placement).is_some()
+        || class_of(&*context.observed.placement).is_some()
         || run.spec.failure_threshold.is_some()
         || stages.any(|it| it.failure_threshold.is_some())
 }
 
-/// None if a cluster is available. An unreachable one is if its last report doesn't deny it, and so is one that has only
-/// drifted.
+/// None if a cluster is available. An unreachable one is if its last report doesn't deny it, and so is one that has
+/// only drifted.
 fn cluster_unavailability(
     context: &PlanContext<'_>,
     stored: &StoredBinding<'_>,

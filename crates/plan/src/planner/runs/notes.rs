@@ -1,5 +1,5 @@
-//! What a run tells the people who approve it or get its notifications: which images change, and whether a newer version
-//! waits. No decision depends on these conditions.
+//! What a run tells the people who approve it or get its notifications: which images change, and whether a newer
+//! version waits. No decision depends on these conditions.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -21,14 +21,15 @@ use crate::planner::gates::is_rollback;
 use crate::planner::wanted;
 use crate::snapshots::annotation;
 
-/// Adds the changed images to the first status of a run that has a class or an approval. `overrides` are those of the run.
+/// Adds the changed images to the first status of a run that has a class or an approval. `overrides` are those of the
+/// run.
 pub(super) fn report_image_changes(
     context: &PlanContext<'_>,
     run: &UpdateRun,
     overrides: &Resolved,
     status: &mut UpdateRunStatus,
 ) {
-    let is_read = class_of(&*context.picture.placement).is_some()
+    let is_read = class_of(&*context.observed.placement).is_some()
         || stages(status)
             .flat_map(tasks)
             .any(|it| it.type_ == TaskType::Approval);
@@ -54,7 +55,7 @@ pub(super) fn report_image_changes(
     if !is_known && !new.is_empty() {
         message += "; the hub has no record of the earlier images";
     }
-    ConditionStamp::of(run, context.picture.now).set_custom_condition(
+    ConditionStamp::of(run, context.observed.now).set_custom_condition(
         status,
         condition_types::CHANGES,
         reasons::IMAGES,
@@ -115,13 +116,13 @@ fn distinct_cluster_baselines<'a>(
 
 /// None if the snapshot doesn't record its images.
 fn snapshot_images(context: &PlanContext<'_>, name: &str) -> Option<Images> {
-    let picture = context.picture;
-    if name == context.latest.name && picture.unselected.is_none() && !picture.snapshot_waits {
+    let observed = context.observed;
+    if name == context.latest.name && observed.unselected.is_none() && !observed.snapshot_waits {
         return Some(images::images_in_objects(
-            picture.manifests.iter().map(|it| &it.object),
+            observed.manifests.iter().map(|it| &it.object),
         ));
     }
-    let (_, group) = picture.groups.by_name(name)?;
+    let (_, group) = observed.groups.by_name(name)?;
     let text = annotation(group.master.as_ref()?, keys::IMAGES)?;
     Some(text.split_whitespace().map(str::to_owned).collect())
 }
@@ -137,20 +138,20 @@ pub(super) fn report_newer_version(
     {
         return;
     }
-    let (picture, latest) = (context.picture, context.latest);
+    let (observed, latest) = (context.observed, context.latest);
     let waits = match context.gates.auto_run_settings() {
         Some(_) => wanted::is_latest_due_for_run(context) && context.auto_runs.started.is_some(),
         None => index_used(run).is_some_and(|index| {
-            picture
+            observed
                 .groups
                 .hashes()
                 .get(&index)
                 .is_some_and(|it| *it != latest.hash)
         }),
     };
-    if waits && status.rollback_status.is_none() && !is_rollback(run, &picture.bindings) {
+    if waits && status.rollback_status.is_none() && !is_rollback(run, &observed.bindings) {
         let message = wanted::newer_version_message(context);
-        ConditionStamp::of(run, picture.now).set_custom_condition(
+        ConditionStamp::of(run, observed.now).set_custom_condition(
             status,
             condition_types::NEWER_VERSION,
             reasons::WAITING,

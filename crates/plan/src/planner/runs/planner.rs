@@ -47,19 +47,19 @@ pub(crate) struct RunPlanner<'a> {
 
 impl<'a> RunPlanner<'a> {
     pub fn new(context: &'a PlanContext<'a>, facts: &'a RunFacts<'a>) -> Self {
-        let (picture, stored) = (context.picture, context.stored.iter());
+        let (observed, stored) = (context.observed, context.stored.iter());
         let protected = stored.clone().filter(|it| {
-            is_kept_if_deselected(&picture.placement, it.binding)
+            is_kept_if_deselected(&observed.placement, it.binding)
                 && !facts.selected.contains(it.cluster)
         });
-        let mut members = members(&picture.clusters);
+        let mut members = members(&observed.clusters);
         replacements::inherit_original_labels(context, &mut members);
         Self {
             context,
             facts,
             bindings: stored.map(|it| to_run_binding(context, it)).collect(),
             members,
-            apply: apply_strategy(picture.strategy()),
+            apply: apply_strategy(observed.strategy()),
             protected: protected.map(|it| it.cluster).collect(),
         }
     }
@@ -95,11 +95,11 @@ impl<'a> RunPlanner<'a> {
         strategy: Option<&UpdateStrategy>,
         overrides: &Resolved,
     ) -> Init {
-        let (facts, picture) = (self.facts, self.facts.picture);
+        let (facts, observed) = (self.facts, self.facts.picture);
         let catch_up = self.catch_up_version_and_clusters(run);
         let is_outdated = is_catch_up(run) && catch_up.is_none();
         let outdated = is_outdated.then_some("this is no longer the last version that succeeded");
-        let unfit = unfit(&picture.placement)
+        let unfit = unfit(&observed.placement)
             .or_else(|| overrides.restore_error().or(outdated).map(str::to_owned));
         let selected = catch_up.as_ref().map_or(&facts.selected, |(_, some)| some);
         let known = facts.snapshot_indexes();
@@ -109,8 +109,8 @@ impl<'a> RunPlanner<'a> {
             .as_ref()
             .filter(|_| wants_latest(run) || !facts.is_settled)
             .cloned()
-            .or_else(|| unresolved(overrides, &facts.selected, &picture.bindings))
-            .or_else(|| unknown_strategy(run, strategy, picture.now))
+            .or_else(|| unresolved(overrides, &facts.selected, &observed.bindings))
+            .or_else(|| unknown_strategy(run, strategy, observed.now))
             .or_else(|| unfulfilled(run, facts));
         // The run must not list protected clusters for removal, nor selected ones that it leaves out.
         let mut bindings = self.bindings.clone();
@@ -142,7 +142,7 @@ impl<'a> RunPlanner<'a> {
                 (lists.cluster, lists.namespaced)
             },
         };
-        let mut result = init(&view, picture.now);
+        let mut result = init(&view, observed.now);
         if let Init::Status(status) = &mut result {
             notes::report_image_changes(self.context, run, overrides, status);
         }
@@ -215,7 +215,7 @@ pub(crate) fn to_run_binding<'a>(
     context: &PlanContext<'_>,
     stored: &StoredBinding<'a>,
 ) -> RunBinding<'a> {
-    let is_unknown = context.picture.is_unknown(stored.cluster);
+    let is_unknown = context.observed.is_unknown(stored.cluster);
     // A hub that has just started has no connections yet. The clusters' last written status still applies.
     let unheard = is_unknown
         && context
@@ -231,7 +231,7 @@ pub(crate) fn to_run_binding<'a>(
         unheard,
         readiness: match is_unknown {
             true if !unheard => Readiness::Unreachable,
-            false if stored.is_status_current() => stored.last_reported_readiness(context.picture),
+            false if stored.is_status_current() => stored.last_reported_readiness(context.observed),
             _ => Readiness::InProgress,
         },
         why: first_unmet_condition(binding, fresh)

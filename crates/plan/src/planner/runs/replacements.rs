@@ -24,7 +24,7 @@ pub(super) fn inherit_original_labels<'a>(
     context: &'a PlanContext<'a>,
     members: &mut [Member<'a>],
 ) {
-    let picture = context.picture;
+    let observed = context.observed;
     let has_own_copy = |cluster: &str| {
         context
             .selected_bindings()
@@ -43,7 +43,7 @@ pub(super) fn inherit_original_labels<'a>(
             member.labels = labels;
         }
     }
-    for (home, copies) in slots::multi_copy_groups(picture) {
+    for (home, copies) in slots::multi_copy_groups(observed) {
         let found = members.iter().find(|it| it.name == home);
         let Some(labels) = found.map(|it| it.labels) else {
             continue;
@@ -70,9 +70,9 @@ pub(super) fn add_replacements_to_input<'a>(
     run: &UpdateRun,
     input: &mut RunInput<'a>,
 ) {
-    let picture = context.picture;
+    let observed = context.observed;
     let snapshot =
-        index_used(run).map(|index| master_snapshot(&picture.placement.name_any(), index));
+        index_used(run).map(|index| master_snapshot(&observed.placement.name_any(), index));
     let replaced = context.replacements_by_cluster();
     for name in replaced.keys() {
         input.cluster_mut(name).is_replaced = true;

@@ -20,7 +20,7 @@ use super::overrides::say_refused;
 use crate::binding_status::kept::VERSION_KEPT;
 use crate::overrides::resolved::Resolved;
 use crate::placement::bindings::{BindingPlan, Desired, digest_of, of_leaving, plan, staying};
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::render::Refusal;
 use crate::snapshots::{Groups, LatestSnapshot};
 
@@ -71,19 +71,19 @@ impl Fleet {
         let mut placement = Placement::new("p", Default::default());
         placement.spec.strategy = Some(self.strategy.clone());
         let member = |name: &String| Arc::new(MemberCluster::new(name, Default::default()));
-        let picture = Picture {
+        let observed = ObservedState {
             bindings: existing,
             clusters: self.members.iter().map(member).collect(),
             unreachable: self.unreachable.clone(),
             overrides: self.overrides.clone(),
-            ..Picture::of(Arc::new(placement), NOW)
+            ..ObservedState::of(Arc::new(placement), NOW)
         };
         let desired = Desired {
             selected: &selected,
             policy_snapshot: "p-0",
             latest: &self.latest,
         };
-        plan(&picture, &desired)
+        plan(&observed, &desired)
     }
 
     pub fn carry_out(&mut self) -> BindingPlan {

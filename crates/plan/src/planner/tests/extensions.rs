@@ -12,7 +12,7 @@ use crate::binding_status::extensions::BindingExtensions;
 use crate::legacy::replicas::format_reason;
 use crate::planner::context::{PlanContext, PlannerInput};
 use crate::planner::gates::Gates;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::snapshots::LatestSnapshot;
 
 #[test]
@@ -44,12 +44,12 @@ fn steps_see_a_workload_that_the_reason_has_no_room_for() {
         ("with another status", vec![Arc::new(simulated)], false),
     ] {
         let placement = Arc::new(Placement::new("web", Default::default()));
-        let picture = Picture {
+        let observed = ObservedState {
             bindings,
-            ..Picture::of(placement, now)
+            ..ObservedState::of(placement, now)
         };
         let (input, latest) = (
-            PlannerInput::new(&picture, &gates),
+            PlannerInput::new(&observed, &gates),
             LatestSnapshot::default(),
         );
         let context = PlanContext::new(&input, &latest, "");

@@ -11,7 +11,7 @@ use windlass_api::scoped::PolicySnapshot;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::{PolicySnapshotSpec, PolicySnapshotStatus};
 
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::planner::policy::{PolicyPlan, decided_generation, plan};
 
 fn pick_n(number: i32) -> PlacementPolicy {
@@ -30,14 +30,14 @@ fn fixed(names: &[&str]) -> PlacementPolicy {
     }
 }
 
-/// The picture of a placement whose bindings refer to the policy snapshots in `named`.
-fn picture(
+/// The observed state of a placement whose bindings refer to the policy snapshots in `named`.
+fn observed_state(
     policy: Option<&PlacementPolicy>,
     generation: i64,
     policies: &[Arc<PolicySnapshot>],
     limit: usize,
     named: &[&str],
-) -> Picture {
+) -> ObservedState {
     let mut placement = Placement::new("p", Default::default());
     placement.metadata.uid = Some("u".to_owned());
     placement.metadata.generation = Some(generation);
@@ -48,10 +48,10 @@ fn picture(
         (*name).clone_into(&mut binding.spec.scheduling_policy_snapshot_name);
         Arc::new(binding)
     };
-    Picture {
+    ObservedState {
         policies: policies.to_vec(),
         bindings: named.iter().map(binding).collect(),
-        ..Picture::of(Arc::new(placement), Timestamp::UNIX_EPOCH)
+        ..ObservedState::of(Arc::new(placement), Timestamp::UNIX_EPOCH)
     }
 }
 
@@ -62,7 +62,13 @@ fn last_plan(
 ) -> (Vec<Arc<PolicySnapshot>>, PolicyPlan) {
     let mut store: Vec<Arc<PolicySnapshot>> = Vec::new();
     for (policy, generation) in policies.iter().zip(1..) {
-        let plan = plan(&picture(policy.as_ref(), generation, &store, limit, &[]));
+        let plan = plan(&observed_state(
+            policy.as_ref(),
+            generation,
+            &store,
+            limit,
+            &[],
+        ));
         if generation == policies.len() as i64 {
             return (store, plan);
         }
@@ -128,8 +134,8 @@ fn policy_snapshot_used_by_a_binding_does_not_expire() {
     let (store, _) = last_plan(&policies, 1);
     for (named, expired) in [(None, 1), (Some("p-0"), 0), (Some("p-1"), 1)] {
         let named: Vec<&str> = named.into_iter().collect();
-        let picture = picture(policies[1].as_ref(), 2, &store, 1, &named);
-        assert_eq!(plan(&picture).expired.len(), expired, "{named:?}");
+        let observed = observed_state(policies[1].as_ref(), 2, &store, 1, &named);
+        assert_eq!(plan(&observed).expired.len(), expired, "{named:?}");
     }
 }
 
@@ -172,7 +178,7 @@ fn policy_snapshot_from_kubefleet_or_an_earlier_release_is_reused() {
         ("none, and one is named", vec![], &["p-7", "p-3"], "p-8"),
     ];
     for (what, snapshots, named, latest) in rows {
-        let plan = plan(&picture(Some(&pick_n(3)), 1, &snapshots, 10, named));
+        let plan = plan(&observed_state(Some(&pick_n(3)), 1, &snapshots, 10, named));
         assert_eq!(plan.latest, latest, "{what}");
         assert_eq!(
             plan.create.is_none(),
@@ -192,7 +198,8 @@ fn scaling_pick_n_updates_the_snapshot_annotations_once() {
     assert_eq!(changed.annotations()[labels::NUMBER_OF_CLUSTERS], "3");
     assert_eq!(changed.annotations()[labels::PLACEMENT_GENERATION], "2");
     let settled = [Arc::new(changed.clone())];
-    let again = crate::planner::policy::plan(&picture(Some(&pick_n(3)), 2, &settled, 10, &[]));
+    let again =
+        crate::planner::policy::plan(&observed_state(Some(&pick_n(3)), 2, &settled, 10, &[]));
     assert!(again.create.is_none() && again.update.is_empty() && again.expired.is_empty());
 }
 

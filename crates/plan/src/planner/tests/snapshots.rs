@@ -16,7 +16,7 @@ use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 use crate::packing::PART_LIMIT;
-use crate::planner::picture::Picture;
+use crate::planner::observed_state::ObservedState;
 use crate::planner::resource_snapshots::{SnapshotPlan, plan};
 use crate::snapshots::{Groups, meta_of};
 
@@ -42,17 +42,17 @@ fn plan_of(
         .iter()
         .map(|manifest| manifest.digest.to_string())
         .collect();
-    plan(&Picture {
+    plan(&ObservedState {
         groups: Groups::of(&known),
         manifests: manifests.to_vec(),
         hash: Digest::of_bytes(text.as_bytes()),
         bindings: in_use.iter().map(|name| binding(name, None)).collect(),
-        ..picture(limit, RolloutStrategyType::RollingUpdate)
+        ..observed_state(limit, RolloutStrategyType::RollingUpdate)
     })
 }
 
-/// The picture of a placement that keeps `limit` snapshots.
-fn picture(limit: usize, strategy: RolloutStrategyType) -> Picture {
+/// The observed state of a placement that keeps `limit` snapshots.
+fn observed_state(limit: usize, strategy: RolloutStrategyType) -> ObservedState {
     let mut placement = Placement::new("p", Default::default());
     placement.metadata.uid = Some("u".to_owned());
     placement.spec.revision_history_limit = Some(i32::try_from(limit).unwrap());
@@ -60,15 +60,15 @@ fn picture(limit: usize, strategy: RolloutStrategyType) -> Picture {
         type_: Some(strategy),
         ..Default::default()
     });
-    Picture::of(Arc::new(placement), Timestamp::UNIX_EPOCH)
+    ObservedState::of(Arc::new(placement), Timestamp::UNIX_EPOCH)
 }
 
 /// A binding that names a snapshot, and whose status mentions one.
-fn binding(name: &str, observed: Option<&str>) -> Arc<Binding> {
+fn binding(name: &str, reported: Option<&str>) -> Arc<Binding> {
     let mut binding = Binding::new("b", Default::default());
     name.clone_into(&mut binding.spec.resource_snapshot_name);
     binding.status = Some(BindingStatus {
-        observed_resource_snapshot_name: observed.map(str::to_owned),
+        observed_resource_snapshot_name: reported.map(str::to_owned),
         ..Default::default()
     });
     Arc::new(binding)
@@ -191,12 +191,12 @@ fn new_snapshot_does_not_reuse_a_name_still_in_use() {
             "p-0-snapshot",
         ),
     ];
-    for (what, in_use, observed, expected) in rows {
+    for (what, in_use, reported, expected) in rows {
         let named = in_use.iter().map(|name| binding(name, None));
-        let observed = observed.iter().map(|name| binding("", Some(name)));
-        let plan = plan(&Picture {
-            bindings: named.chain(observed).collect(),
-            ..picture(10, RolloutStrategyType::RollingUpdate)
+        let reported = reported.iter().map(|name| binding("", Some(name)));
+        let plan = plan(&ObservedState {
+            bindings: named.chain(reported).collect(),
+            ..observed_state(10, RolloutStrategyType::RollingUpdate)
         });
         assert_eq!(plan.latest.name, expected, "{what}");
         assert_eq!(plan.create[0].name_any(), expected, "{what}");
@@ -328,12 +328,12 @@ fn external_strategy_prunes_never_rolled_out_snapshots_first() {
             4.. => vec![binding("p-3-snapshot", None)],
             _ => Vec::new(),
         };
-        let plan = plan(&Picture {
+        let plan = plan(&ObservedState {
             groups: Groups::of(&known),
             hash: manifests[0].digest,
             manifests: manifests.to_vec(),
             bindings: named,
-            ..picture(3, RolloutStrategyType::External)
+            ..observed_state(3, RolloutStrategyType::External)
         });
         carry_out(&mut store, &plan, usize::MAX);
     }

@@ -19,8 +19,8 @@ use crate::content::{Content, hashes_of};
 use crate::planner::bindings::digest_of;
 use crate::planner::forecast::add_snapshots;
 use crate::planner::gates::Gates;
+use crate::planner::observed_state::ObservedState;
 use crate::planner::output::{Missing, PlacementPlan};
-use crate::planner::picture::Picture;
 use crate::planner::{PlannerInput, plan};
 use crate::record::shares_of;
 use crate::workloads::{Scale, Workloads};
@@ -38,7 +38,7 @@ fn condition(type_: &str, reason: &str, generation: Option<i64>) -> Value {
 }
 
 pub struct Fleet {
-    pub picture: Picture,
+    pub observed: ObservedState,
     /// The spec of the class; null if the class is missing.
     pub class: Value,
     pub total: u32,
@@ -71,9 +71,9 @@ impl Fleet {
         let placement = json!({"metadata": {"name": "web", "uid": "u", "generation": 1}, "spec": {
             "resourceSelectors": [], "strategy": {"rollingUpdate": {"maxUnavailable": 1, "maxSurge": 4}}}});
         Self {
-            picture: Picture {
+            observed: ObservedState {
                 clusters: NAMES[..weights.len()].iter().map(cluster).collect(),
-                ..Picture::of(Arc::new(parse(placement)), NOW)
+                ..ObservedState::of(Arc::new(parse(placement)), NOW)
             },
             class: json!({"replicas": {"clusters": rules}}),
             total,
@@ -108,7 +108,7 @@ impl Fleet {
     }
 
     pub fn select(&mut self, clusters: &[&str]) {
-        let placement = Arc::make_mut(&mut self.picture.placement);
+        let placement = Arc::make_mut(&mut self.observed.placement);
         let names = json!([{"key": "name", "operator": "In", "values": clusters}]);
         let terms =
             json!({"clusterSelectorTerms": [{"labelSelector": {"matchExpressions": names}}]});
@@ -119,13 +119,13 @@ impl Fleet {
 
     pub fn set_ill(&mut self, cluster: &str, is_ill: bool) {
         match is_ill {
-            true => self.picture.unreachable.insert(cluster.to_owned()),
-            false => self.picture.unreachable.remove(cluster),
+            true => self.observed.unreachable.insert(cluster.to_owned()),
+            false => self.observed.unreachable.remove(cluster),
         };
     }
 
     pub fn binding(&mut self, cluster: &str) -> &mut Binding {
-        let mut all = self.picture.bindings.iter_mut();
+        let mut all = self.observed.bindings.iter_mut();
         Arc::make_mut(all.find(|it| it.spec.target_cluster == cluster).unwrap())
     }
 
@@ -144,10 +144,10 @@ impl Fleet {
             "spec": {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}}});
         let objects = [Some(web), self.is_autoscaled.then_some(autoscaler)];
         let manifests = objects.into_iter().flatten().map(Manifest::of_snapshot);
-        let picture = &mut self.picture;
-        picture.manifests = manifests.map(Arc::new).collect();
-        picture.hash = Digest::of_json(&json!([self.image, self.annotation, self.is_autoscaled]));
-        let workloads = Workloads::of(&picture.placement, &picture.manifests, &|_| Scale::Absent);
+        let observed = &mut self.observed;
+        observed.manifests = manifests.map(Arc::new).collect();
+        observed.hash = Digest::of_json(&json!([self.image, self.annotation, self.is_autoscaled]));
+        let workloads = Workloads::of(&observed.placement, &observed.manifests, &|_| Scale::Absent);
         let class = match &self.class {
             Value::Null => Err(Problem::class_invalid("c", "it is missing")),
             spec => Class::new(Arc::new(parse(
@@ -165,39 +165,39 @@ impl Fleet {
     /// Carries out one plan. Deleted bindings disappear at once.
     pub fn step(&mut self) -> PlacementPlan {
         let gates = self.gates();
-        let picture = &mut self.picture;
-        picture.contents.clear();
+        let observed = &mut self.observed;
+        observed.contents.clear();
         let plan = loop {
-            let plan = plan(PlannerInput::new(picture, &gates)).placement;
+            let plan = plan(PlannerInput::new(observed, &gates)).placement;
             let Some(Missing::Content(name)) = plan.missing else {
                 break plan;
             };
             let content = self.contents.get(&name).cloned();
-            picture.contents.insert(name, content);
+            observed.contents.insert(name, content);
         };
         let content = || Content {
-            placement: picture.key(),
+            placement: observed.key(),
             name: plan.latest.name.clone(),
             index: plan.latest.index,
             hash: plan.latest.hash.clone(),
             hashes: hashes_of(&[]),
-            manifests: picture.manifests.clone().into(),
+            manifests: observed.manifests.clone().into(),
             selected: Vec::new(),
             problems: Vec::new(),
         };
         let known = self.contents.entry(plan.latest.name.clone());
         known.or_insert_with(|| Arc::new(content()));
-        add_snapshots(picture, &plan);
+        add_snapshots(observed, &plan);
         let writes = &plan.bindings;
         self.writes += writes.create.len() + writes.replace.len() + writes.delete.len();
-        picture.bindings = writes.after(&picture.bindings, NOW);
-        picture
+        observed.bindings = writes.after(&observed.bindings, NOW);
+        observed
             .bindings
             .retain(|it| it.metadata.deletion_timestamp.is_none());
-        for binding in &mut picture.bindings {
+        for binding in &mut observed.bindings {
             Arc::make_mut(binding).metadata.uid = Some(binding.name_any());
         }
-        Arc::make_mut(&mut picture.placement)
+        Arc::make_mut(&mut observed.placement)
             .status
             .clone_from(&plan.status);
         plan
@@ -205,14 +205,14 @@ impl Fleet {
 
     /// The clusters report that they are available, unless they are stuck or ill.
     pub fn report(&mut self) {
-        let picture = &mut self.picture;
-        let latest = picture.groups.newest().unwrap();
-        for binding in &mut picture.bindings {
+        let observed = &mut self.observed;
+        let latest = observed.groups.newest().unwrap();
+        for binding in &mut observed.bindings {
             let cluster = binding.spec.target_cluster.as_str();
-            let digest = digest_of(binding, &picture.groups, &latest, &picture.overrides);
+            let digest = digest_of(binding, &observed.groups, &latest, &observed.overrides);
             if digest.is_none()
                 || self.stuck.contains(cluster)
-                || picture.unreachable.contains(cluster)
+                || observed.unreachable.contains(cluster)
             {
                 continue;
             }
@@ -255,7 +255,7 @@ impl Fleet {
 
     pub fn counts(&self) -> String {
         let count = |name: &&str| {
-            let mut bindings = self.picture.bindings.iter();
+            let mut bindings = self.observed.bindings.iter();
             let Some(binding) = bindings.find(|it| it.spec.target_cluster == *name) else {
                 return ".".to_owned();
             };
@@ -263,12 +263,12 @@ impl Fleet {
             let share = record.and_then(|record| record.workloads.into_values().next());
             share.map_or("-".to_owned(), |share| share.count.to_string())
         };
-        let names = NAMES[..self.picture.clusters.len()].iter();
+        let names = NAMES[..self.observed.clusters.len()].iter();
         Vec::from_iter(names.map(count)).join("/")
     }
 
     pub fn status(&self) -> &PlacementStatus {
-        self.picture.placement.status.as_ref().unwrap()
+        self.observed.placement.status.as_ref().unwrap()
     }
 
     /// The status, reason and message of a condition of the placement; empty if it is missing.

@@ -109,10 +109,10 @@ fn cluster_that_recovers_during_a_move_shrinks_only_once_the_growth_is_available
 fn rebalance_leaves_the_other_clusters_alone() {
     let mut fleet = Fleet::new(&[1, 1, 1], 12);
     let policy = parse(json!({"placementType": "PickN", "numberOfClusters": 2}));
-    Arc::make_mut(&mut fleet.picture.placement).spec.policy = Some(policy);
+    Arc::make_mut(&mut fleet.observed.placement).spec.policy = Some(policy);
     assert_eq!(fleet.settle(), ["./6/6"]);
     let request = json!({"moves": [{"from": "b", "to": "a"}]}).to_string();
-    let annotations = Arc::make_mut(&mut fleet.picture.placement).annotations_mut();
+    let annotations = Arc::make_mut(&mut fleet.observed.placement).annotations_mut();
     annotations.insert(REBALANCE.to_owned(), request);
     assert_eq!(fleet.settle(), ["6/6/6", "6/0/6"]);
 }
@@ -120,7 +120,7 @@ fn rebalance_leaves_the_other_clusters_alone() {
 fn evict(fleet: &mut Fleet, cluster: &str) {
     let eviction = json!({"metadata": {"name": format!("from-{cluster}")},
         "spec": {"placementName": "web", "clusterName": cluster}});
-    fleet.picture.evictions.all.push(Arc::new(parse(eviction)));
+    fleet.observed.evictions.all.push(Arc::new(parse(eviction)));
 }
 
 fn outcomes(fleet: &mut Fleet) -> Vec<Outcome> {
@@ -132,7 +132,7 @@ fn outcomes(fleet: &mut Fleet) -> Vec<Outcome> {
 fn eviction_waits_until_the_others_have_the_replicas() {
     let mut fleet = Fleet::settled(&[1, 1], 8);
     let budget = json!({"metadata": {"name": "web"}, "spec": {"minAvailable": 1}});
-    fleet.picture.evictions.budget = Some(Arc::new(parse(budget)));
+    fleet.observed.evictions.budget = Some(Arc::new(parse(budget)));
     evict(&mut fleet, "a");
     fleet.stuck.insert("b");
     assert_eq!(outcomes(&mut fleet), [Outcome::Waiting]);
@@ -151,7 +151,7 @@ fn eviction_waits_until_the_others_have_the_replicas() {
 fn budget_refuses_an_eviction_before_replicas_move() {
     let mut fleet = Fleet::settled(&[1, 1], 8);
     let budget = json!({"metadata": {"name": "web"}, "spec": {"minAvailable": 1}});
-    fleet.picture.evictions.budget = Some(Arc::new(parse(budget)));
+    fleet.observed.evictions.budget = Some(Arc::new(parse(budget)));
     evict(&mut fleet, "a");
     evict(&mut fleet, "b");
     assert_eq!(
@@ -175,7 +175,7 @@ fn withdrawn_eviction_returns_the_replicas() {
     let mut fleet = Fleet::settled(&[1, 1], 8);
     evict(&mut fleet, "a");
     assert_eq!(fleet.settle(), ["4/8", "0/8"]);
-    fleet.picture.evictions.all.clear();
+    fleet.observed.evictions.all.clear();
     fleet.omits_evictions = true;
     assert_eq!(fleet.settle(), ["0/8"]);
     fleet.omits_evictions = false;

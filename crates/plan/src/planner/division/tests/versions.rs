@@ -13,7 +13,7 @@ use crate::overrides::version::Version;
 fn external(weights: &[u32], total: u32) -> Fleet {
     let mut fleet = Fleet::new(weights, total);
     let strategy = parse(json!({"type": "External"}));
-    Arc::make_mut(&mut fleet.picture.placement).spec.strategy = Some(strategy);
+    Arc::make_mut(&mut fleet.observed.placement).spec.strategy = Some(strategy);
     fleet
 }
 
@@ -114,8 +114,8 @@ fn cluster_on_which_an_override_deletes_the_workload_has_no_share() {
         "overrideSpec": {"resourceSelectors": [{"group": "apps", "version": "v1", "kind": "Deployment", "name": "web"}],
             "policy": {"overrideRules": [{"clusterSelector": on_a, "overrideType": "Delete"}]}}}});
     let current = vec![Version::Namespaced(Arc::new(parse(snapshot)))];
-    let clusters = fleet.picture.clusters.clone();
-    fleet.picture.overrides =
+    let clusters = fleet.observed.clusters.clone();
+    fleet.observed.overrides =
         Resolved::new(ObjectKey::cluster("web"), current, [], clusters, Vec::new());
     assert_eq!(fleet.settle(), ["-/6/6"]);
 }

@@ -11,7 +11,7 @@ const FULL: &[(&str, &str)] = &[("WorkloadFailing", "Unschedulable")];
 impl World {
     /// Lets a cluster's Pods wait for a node. It gets its permission to fail over at once.
     pub(super) fn lose_nodes(&mut self, name: &str) {
-        let now = self.picture.now;
+        let now = self.observed.now;
         let list = self
             .cluster(name)
             .status
@@ -111,7 +111,7 @@ fn replacement_keeps_the_stage_of_its_home_even_after_that_has_left() {
         world.converge();
         match has_left {
             true => world
-                .picture
+                .observed
                 .clusters
                 .retain(|it| it.metadata.name.as_deref() != Some("e")),
             false => world.recover("e"),
@@ -119,7 +119,7 @@ fn replacement_keeps_the_stage_of_its_home_even_after_that_has_left() {
         world.edit();
         world.start_run(&[&["e"], &["c", "d"]], json!({}));
         assert_eq!(world.copies(), "c1 d0");
-        let stages = world.picture.runs[0]
+        let stages = world.observed.runs[0]
             .run
             .status
             .as_ref()
@@ -232,7 +232,7 @@ fn attempts_go_on_after_the_lost_cluster_has_left_the_fleet() {
     let mut world = World::running(1, json!({}));
     world.lose("e");
     world
-        .picture
+        .observed
         .clusters
         .retain(|it| it.metadata.name.as_deref() != Some("e"));
     world.settle();

@@ -36,10 +36,10 @@ fn replacement_is_added_after_the_delay_and_the_old_copy_stays_bound() {
 #[test]
 fn entry_of_each_cluster_names_its_part_in_the_move() {
     let world = World::failed_over(1, json!({}));
-    let status = json!(world.picture.placement.status);
+    let status = json!(world.observed.placement.status);
     let entries = status["placementStatuses"].as_array().unwrap().iter();
     let messages: Vec<_> = entries.map(|it| &it["conditions"][0]["message"]).collect();
-    let failed_over = format!("Picked by policy; failed over at {}", world.picture.now);
+    let failed_over = format!("Picked by policy; failed over at {}", world.observed.now);
     assert_eq!(
         messages,
         [
@@ -54,7 +54,7 @@ fn plan_wakes_when_the_delay_ends() {
     let mut world = World::running(1, json!({"after": "90s"}));
     world.set_health("e", false);
     let wake_at = world.plan().1.wake_at.unwrap();
-    assert_eq!(wake_at.duration_since(world.picture.now).as_secs(), 90);
+    assert_eq!(wake_at.duration_since(world.observed.now).as_secs(), 90);
 }
 
 /// opendatahub-io/ai-edge PR 170: an OCM cluster on a bad link drops out of its placements.
@@ -103,7 +103,7 @@ fn without_a_candidate_only_the_condition_changes() {
         json!({"failover": {}}),
     );
     world.converge();
-    let before = world.picture.bindings.clone();
+    let before = world.observed.bindings.clone();
     world.cluster("d").spec.taints = Some(vec![parse(json!({"key": "k", "effect": "NoSchedule"}))]);
     // The scheduler alone would still accept a cluster that has only just become unhealthy.
     world.set_health("e", false);
@@ -112,7 +112,7 @@ fn without_a_candidate_only_the_condition_changes() {
     world.pass(1);
     world.expect("e0", "False NoCandidate");
     world.says("c (it is not healthy)");
-    assert_eq!(world.picture.bindings, before);
+    assert_eq!(world.observed.bindings, before);
     world.set_health("c", true);
     world.settle();
     world.expect("c0 e0", "False Moving");
@@ -192,14 +192,14 @@ fn only_a_permission_from_this_outage_and_since_the_brake_starts_the_delay() {
         (
             "the cluster has recovered in between",
             |world| {
-                let now = Time(world.picture.now);
+                let now = Time(world.observed.now);
                 condition(world, "Healthy").last_transition_time = now;
             },
             "e0",
         ),
         (
             "the brake was engaged in between",
-            |world| world.gates.brake.released = Some(world.picture.now),
+            |world| world.gates.brake.released = Some(world.observed.now),
             "e0",
         ),
         (
@@ -232,7 +232,7 @@ fn new_hub_continues_the_timer_once_it_has_seen_the_failure() {
     let mut world = World::running(1, json!({}));
     world.set_health("e", false);
     world.pass(10);
-    world.gates.brake.since = Some(world.picture.now);
+    world.gates.brake.since = Some(world.observed.now);
     world.pass(AFTER - 10);
     world.expect("e0", "False Waiting");
     world.says("the hub has restarted");
@@ -354,7 +354,7 @@ fn changed_policy_counts_the_copies_of_a_slot_as_one() {
 #[test]
 fn replacement_stays_for_good_when_the_lost_cluster_leaves() {
     let mut world = World::failed_over(1, json!({}));
-    world.picture.clusters.retain(|it| it.name_any() != "e");
+    world.observed.clusters.retain(|it| it.name_any() != "e");
     world.settle();
     world.expect("d0", "True NotNeeded");
     assert!(!world.binding("d").annotations().contains_key(REPLACES));
@@ -364,7 +364,7 @@ fn replacement_stays_for_good_when_the_lost_cluster_leaves() {
 fn hub_reads_the_whole_fleet_only_while_a_slot_has_no_working_copy() {
     let needs_fleet = |world: &mut World| {
         let (plan, _) = world.plan();
-        OtherClusters::of(&world.picture, &plan, &[].into()).is_none()
+        OtherClusters::of(&world.observed, &plan, &[].into()).is_none()
     };
     let mut world = World::running(1, json!({}));
     assert!(!needs_fleet(&mut world));

@@ -37,7 +37,7 @@ fn a_step_that_adds_a_hold_keeps_every_rollout_from_the_cluster() {
         }
         let updated = |steps: &[&[PlannerStep]]| {
             let gates = Gates::default();
-            let plan = execute_steps(&PlannerInput::new(&world.picture, &gates), steps);
+            let plan = execute_steps(&PlannerInput::new(&world.observed, &gates), steps);
             plan.placement.bindings.replace.len()
         };
         assert_eq!(
@@ -68,7 +68,7 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
     world.set_class(frozen());
     world.start_run(&[&["d", "e"]], json!({}));
     let window =
-        WindowStates::new(&world.picture, &world.gates).hold_for_cluster("d", &Labels::new());
+        WindowStates::new(&world.observed, &world.gates).hold_for_cluster("d", &Labels::new());
     let upgrade = DependencyUpgrade {
         dependency: "db".to_owned(),
         has_failed: false,
@@ -107,7 +107,7 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
             | RolloutHold::Count => "d",
         };
         HOLD.set(Some(hold.clone()));
-        let plan = execute_steps(&PlannerInput::new(&world.picture, &gates), &[&steps]);
+        let plan = execute_steps(&PlannerInput::new(&world.observed, &gates), &[&steps]);
         let written = plan.placement.bindings.replace.iter().map(|it| &it.spec);
         let updated = written.filter(|it| !it.resource_snapshot_name.is_empty());
         let updated: String = updated.map(|it| &*it.target_cluster).collect();
@@ -155,7 +155,7 @@ fn dependents_wait_everywhere_while_the_latest_version_has_no_snapshot() {
         let mut world = World::running(2, json!({}));
         world.gates.has_dependents = true;
         let has_failed = refused.is_some();
-        (world.picture.snapshot_waits, world.picture.refused) = (true, refused);
+        (world.observed.snapshot_waits, world.observed.refused) = (true, refused);
         let lag = world.plan().1.lag.unwrap();
         assert_eq!((lag.is_unknown, lag.has_failed), (true, has_failed));
     }

@@ -40,10 +40,10 @@ fn event() -> impl Strategy<Value = Event> {
 }
 
 fn is_available(world: &World, cluster: &str) -> bool {
-    let (picture, binding) = (&world.picture, world.binding(cluster));
-    let latest = picture.groups.newest().unwrap();
-    let digest = digest_of(binding, &picture.groups, &latest, &picture.overrides);
-    picture.binding_readiness(binding, digest) == Readiness::Ready
+    let (observed, binding) = (&world.observed, world.binding(cluster));
+    let latest = observed.groups.newest().unwrap();
+    let digest = digest_of(binding, &observed.groups, &latest, &observed.overrides);
+    observed.binding_readiness(binding, digest) == Readiness::Ready
 }
 
 /// Carries out a plan, and checks each deletion.
@@ -55,12 +55,12 @@ fn checked_step(world: &mut World, mut written: u8) {
         .iter()
         .map(|it| &*it.spec.target_cluster);
     let deleted: BTreeSet<&str> = deleted.collect();
-    for copies in slots::scheduled_copies(&world.picture).values() {
+    for copies in slots::scheduled_copies(&world.observed).values() {
         let names = copies.iter().map(|it| &*it.spec.target_cluster);
         let (gone, left): (Vec<_>, Vec<_>) = names.partition(|it| deleted.contains(it));
         assert!(
             gone.iter()
-                .all(|it| !world.picture.unreachable.contains(*it))
+                .all(|it| !world.observed.unreachable.contains(*it))
         );
         assert!(gone.is_empty() || left.iter().any(|it| is_available(world, it)));
     }
@@ -82,25 +82,25 @@ proptest! {
         let mut world = World::running(number, json!({"onReturn": mode}));
         for event in events {
             match event {
-                Event::Toggle(name) => world.set_health(name, world.picture.unreachable.contains(name)),
-                Event::Report(name) if world.picture.unreachable.contains(name) => {}
+                Event::Toggle(name) => world.set_health(name, world.observed.unreachable.contains(name)),
+                Event::Report(name) if world.observed.unreachable.contains(name) => {}
                 Event::Report(name) => drop(world.report(name)),
-                Event::Pass(seconds) => world.picture.now += SignedDuration::from_secs(seconds),
+                Event::Pass(seconds) => world.observed.now += SignedDuration::from_secs(seconds),
                 Event::Edit => world.edit(),
                 Event::Rebalance(from, to) => {
                     world.annotate(REBALANCE, &json!({"moves": [Route::new(from, to)]}).to_string());
                 }
                 Event::Plan(written) => checked_step(&mut world, written),
             }
-            prop_assert_eq!(slots::scheduled_copies(&world.picture).len(), number as usize);
+            prop_assert_eq!(slots::scheduled_copies(&world.observed).len(), number as usize);
         }
         world.annotate(REBALANCE, r#"{"moves": []}"#);
         for name in NAMES {
             world.set_health(name, true);
         }
         world.recover("a");
-        let bindings = &world.picture.bindings;
-        let latest = world.picture.groups.newest().unwrap().name;
+        let bindings = &world.observed.bindings;
+        let latest = world.observed.groups.newest().unwrap().name;
         prop_assert!(mode == "Both" || bindings.len() == number as usize, "{:?}", world.condition("Failover"));
         for binding in bindings {
             prop_assert!(slots::is_in_service(binding), "{:?}", binding.annotations());

@@ -9,18 +9,18 @@ fn ready_is_true_only_if_the_hubs_version_is_known_to_run_everywhere() {
     type Change = fn(&mut World);
     let rows: [(Change, &str); 7] = [
         (
-            |world| world.picture.snapshot_waits = true,
+            |world| world.observed.snapshot_waits = true,
             "SnapshotPending",
         ),
         (
             |world| {
-                world.picture.snapshot_waits = true;
-                world.picture.refused = Some("it is too large".to_owned());
+                world.observed.snapshot_waits = true;
+                world.observed.refused = Some("it is too large".to_owned());
             },
             "SnapshotRejected",
         ),
         (
-            |world| world.picture.manifests.clear(),
+            |world| world.observed.manifests.clear(),
             "NoResourceSelected",
         ),
         (|world| world.set_health("e", false), "ReadyWhereReachable"),

@@ -26,11 +26,11 @@ fn outdated(number: u32, strategy: Value, best: &[&str]) -> World {
 
 /// Requests the moves that the hub proposes, as the command does.
 fn request(world: &mut World, allow_volumes: bool) -> Result<String, String> {
-    let bindings = world.picture.bindings.clone();
+    let bindings = world.observed.bindings.clone();
     bindings
         .iter()
         .for_each(|it| world.load(&it.spec.resource_snapshot_name));
-    let moves = rebalance(&world.picture, &world.gates, allow_volumes)?;
+    let moves = rebalance(&world.observed, &world.gates, allow_volumes)?;
     world.annotate(
         REBALANCE,
         &json!({"moves": moves, "allowVolumes": allow_volumes}).to_string(),
@@ -61,7 +61,7 @@ fn rebalance_adds_before_it_removes_and_keeps_to_max_surge() {
     assert_eq!(state(&world), is("a0 b0", ""));
     assert!(
         !world
-            .picture
+            .observed
             .placement
             .annotations()
             .contains_key(REBALANCE)
@@ -109,7 +109,7 @@ fn rebalance_leaves_an_unhealthy_cluster_and_removes_its_copy_when_it_is_back() 
     assert_eq!(state(&world), is("d0 e0", "True Moving"));
     assert!(
         !world
-            .picture
+            .observed
             .placement
             .annotations()
             .contains_key(REBALANCE)

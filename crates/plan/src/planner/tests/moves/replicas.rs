@@ -21,8 +21,8 @@ pub fn divided(spec: Value, failover: Value, total: u32) -> World {
     );
     world.select(json!({"apiVersion": "apps/v1", "kind": "Deployment", "spec": {"replicas": total},
         "metadata": {"name": "web", "namespace": "web", "annotations": {"windlass.dev/divide-replicas": "true"}}}));
-    let picture = &world.picture;
-    let workloads = Workloads::of(&picture.placement, &picture.manifests, &|_| Scale::Absent);
+    let observed = &world.observed;
+    let workloads = Workloads::of(&observed.placement, &observed.manifests, &|_| Scale::Absent);
     world.gates.workloads = Some(Arc::new(workloads));
     world.converge();
     world
@@ -30,7 +30,7 @@ pub fn divided(spec: Value, failover: Value, total: u32) -> World {
 
 /// Each cluster with its count, such as `d4 e6`.
 pub fn counts(world: &World) -> String {
-    let counts = world.picture.bindings.iter().map(|binding| {
+    let counts = world.observed.bindings.iter().map(|binding| {
         let shares = shares_of(binding).unwrap_or_default();
         let count: u32 = shares.workloads.values().map(|it| it.count).sum();
         format!("{}{count}", binding.spec.target_cluster)
@@ -104,13 +104,13 @@ fn eviction_of_the_only_cluster_waits_for_a_replacement() {
     let mut world = divided(json!({"policy": pick(1)}), Value::Null, 5);
     let eviction =
         json!({"metadata": {"name": "out"}, "spec": {"placementName": "web", "clusterName": "e"}});
-    world.picture.evictions.all.push(Arc::new(parse(eviction)));
+    world.observed.evictions.all.push(Arc::new(parse(eviction)));
     world.settle();
     assert_eq!(counts(&world), "d5 e5");
     world.converge();
     assert_eq!(counts(&world), "d5 e0");
     // The user withdraws it at the last moment.
-    world.picture.evictions.all.clear();
+    world.observed.evictions.all.clear();
     world.converge();
     assert_eq!(counts(&world), "e5");
 }
@@ -231,7 +231,7 @@ fn rollouts_pass_over_a_cluster_whose_replicas_others_run_and_it_catches_up_befo
         roll_out(&mut world);
         world.lose("e");
         world.converge();
-        let mut next = world.picture.manifests[0].object.clone();
+        let mut next = world.observed.manifests[0].object.clone();
         next["spec"]["paused"] = json!(false);
         world.select(next);
         roll_out(&mut world);
@@ -275,11 +275,11 @@ fn canary_that_is_ahead_of_the_others_gets_its_share_back_during_the_run() {
     );
     world.start_run(&[&["e"], &["d"]], json!({}));
     world.converge();
-    let mut next = world.picture.manifests[0].object.clone();
+    let mut next = world.observed.manifests[0].object.clone();
     next["spec"]["paused"] = json!(false);
     world.select(next);
     world.start_run(&[&["e"], &["d"]], json!({}));
-    Arc::make_mut(&mut world.picture.runs[0].run).spec.state = Some(parse(json!("Stop")));
+    Arc::make_mut(&mut world.observed.runs[0].run).spec.state = Some(parse(json!("Stop")));
     world.converge();
     world.lose("e");
     world.converge();

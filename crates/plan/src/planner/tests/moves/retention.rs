@@ -17,7 +17,7 @@ use crate::planner::retention::message;
 const RETAINED: &str = "ClusterResourcePlacementDataRetained";
 
 fn record(world: &mut World, cluster: &str, record: Value) {
-    let mut bindings = world.picture.bindings.iter_mut();
+    let mut bindings = world.observed.bindings.iter_mut();
     let binding = bindings.find(|it| it.spec.target_cluster == cluster);
     let annotations = Arc::make_mut(binding.unwrap()).annotations_mut();
     annotations.insert(keys::DATA.to_owned(), record.to_string());
@@ -44,13 +44,13 @@ fn fixed(clusters: &[&str]) -> Value {
 
 /// The clusters that have the app, each with its index.
 fn running(world: &mut World) -> String {
-    let all = world.picture.bindings.clone();
+    let all = world.observed.bindings.clone();
     world
-        .picture
+        .observed
         .bindings
         .retain(|it| !is_only_retaining_data(it));
     let copies = world.copies();
-    world.picture.bindings = all;
+    world.observed.bindings = all;
     copies
 }
 
@@ -60,7 +60,7 @@ fn left_e(strategy: Value, class: Value) -> World {
     let mut world = World::new(spec, class);
     let run = |world: &mut World| {
         world.converge();
-        if world.picture.is_external() {
+        if world.observed.is_external() {
             world.start_run(&[&["d", "e"]], json!({}));
             world.converge();
         }
@@ -128,7 +128,7 @@ fn a_rebalance_ends_with_both_copies_if_a_claim_appears_during_it() {
         assert_eq!(world.condition("Rebalance").0, "False HasVolumes");
         assert!(
             !world
-                .picture
+                .observed
                 .placement
                 .annotations()
                 .contains_key(REBALANCE)
@@ -146,9 +146,9 @@ fn a_rebalance_of_a_reported_claim_needs_consent() {
     let labels = world.cluster("a").labels_mut();
     labels.insert("best".to_owned(), "yes".to_owned());
     world.load("web-0-snapshot");
-    assert!(rebalance(&world.picture, &world.gates, false).is_ok());
+    assert!(rebalance(&world.observed, &world.gates, false).is_ok());
     report_claim(&mut world, "e");
-    let error = rebalance(&world.picture, &world.gates, false).unwrap_err();
+    let error = rebalance(&world.observed, &world.gates, false).unwrap_err();
     assert!(error.contains("--allow-volumes"), "{error}");
 }
 
@@ -168,12 +168,12 @@ fn a_retention_is_reported_and_the_placement_is_ready() {
     let (_, scheduled) = world.condition("ClusterResourcePlacementScheduled");
     assert!(!scheduled.contains("removed"), "{scheduled}");
     let (plan, _) = world.plan();
-    assert_eq!(plan.status, world.picture.placement.status);
-    let others = OtherClusters::of(&world.picture, &plan, &Default::default()).unwrap();
-    assert_eq!(others.needed(&world.picture), Some(["d"].into()));
+    assert_eq!(plan.status, world.observed.placement.status);
+    let others = OtherClusters::of(&world.observed, &plan, &Default::default()).unwrap();
+    assert_eq!(others.needed(&world.observed), Some(["d"].into()));
 
     world
-        .picture
+        .observed
         .bindings
         .retain(|it| !is_only_retaining_data(it));
     world.settle();
@@ -187,7 +187,7 @@ fn the_message_groups_clusters_and_confirms_the_latest_retention() {
     let many = (0..12).map(|at| retained(&format!("other-{at}"), 3));
     let many = Vec::from_iter(many.chain([retained("main", 1)]));
     record(&mut world, "e", json!({"retained": many}));
-    let text = message(&world.picture.bindings).unwrap();
+    let text = message(&world.observed.bindings).unwrap();
     for part in [
         ": Database n/main on d, e, between 2030-01-02T00:00:01Z and 2030-01-02T00:00:07Z; ",
         "; and 3 more. ",
@@ -204,7 +204,7 @@ fn a_retaining_cluster_takes_no_surge_and_pins_no_snapshot() {
     world.set_policy(fixed(&["c", "d"]));
     world.converge();
     assert_eq!(running(&mut world), "c0 d0");
-    Arc::make_mut(&mut world.picture.placement)
+    Arc::make_mut(&mut world.observed.placement)
         .spec
         .revision_history_limit = Some(1);
     world.edit();
@@ -235,7 +235,7 @@ fn a_cluster_that_is_selected_again_gets_a_new_binding() {
         world.set_policy(fixed(&["d", "e"]));
         world.settle();
         assert_eq!(running(&mut world), expected);
-        let names = world.picture.bindings.iter().map(|it| it.name_any());
+        let names = world.observed.bindings.iter().map(|it| it.name_any());
         assert_eq!(std::collections::BTreeSet::from_iter(names).len(), 3);
     }
 }
@@ -261,7 +261,7 @@ fn a_budget_does_not_count_a_retaining_cluster() {
     world.set_budget(Some(json!({"maxUnavailable": 1})));
     let verdict = |world: &mut World, cluster: &str| {
         let eviction = json!({"metadata": {"name": "x"}, "spec": {"placementName": "web", "clusterName": cluster}});
-        world.picture.evictions.all = vec![Arc::new(parse(eviction))];
+        world.observed.evictions.all = vec![Arc::new(parse(eviction))];
         format!("{:?}", world.plan().0.evictions.verdicts[0].outcome)
     };
     assert!(verdict(&mut world, "e").starts_with("Evict"));

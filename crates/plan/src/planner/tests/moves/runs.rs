@@ -36,9 +36,9 @@ fn waiting() -> World {
 /// Each cluster of the last run with its last condition, and the run's message.
 fn outcome(world: &World) -> (String, String) {
     assert!(
-        world.picture.runs.is_empty(),
+        world.observed.runs.is_empty(),
         "{:#?}",
-        world.picture.runs[0].run.status
+        world.observed.runs[0].run.status
     );
     let run = world.ended.last().unwrap();
     let all = clusters(run).map(|it| {
@@ -154,10 +154,10 @@ fn rollback_reaches_a_replacement_that_took_the_bad_version_from_a_finished_stag
     assert_eq!(world.copies(), "c1 d1 e1");
     world.report("c");
     world.report("d");
-    let mut bindings = world.picture.bindings.iter_mut();
+    let mut bindings = world.observed.bindings.iter_mut();
     let failed = Arc::make_mut(bindings.find(|it| it.spec.target_cluster == "d").unwrap());
     let applied = json!({"type": "Applied", "status": "False", "reason": "NotAllWorkHaveBeenApplied", "message": "",
-        "observedGeneration": failed.metadata.generation, "lastTransitionTime": world.picture.now});
+        "observedGeneration": failed.metadata.generation, "lastTransitionTime": world.observed.now});
     failed.status.as_mut().unwrap().conditions = Some(vec![parse(applied)]);
     world.pass(120);
     world.converge();
@@ -188,7 +188,7 @@ fn home_does_not_take_a_version_that_is_not_available_on_its_replacement() {
     world.lose("e");
     world.converge();
     world.start_run(STAGES, json!({}));
-    world.picture.runs.clear();
+    world.observed.runs.clear();
     world.settle();
     assert_eq!(world.copies(), "c1 d0 e0");
 }
@@ -215,7 +215,7 @@ fn second_replacement_knows_the_version_before_the_run() {
     world.lose("c");
     world.report("b");
     world.settle();
-    let entry = clusters(&world.picture.runs[0].run).find(|it| it.cluster_name == "b");
+    let entry = clusters(&world.observed.runs[0].run).find(|it| it.cluster_name == "b");
     let previous = entry
         .unwrap()
         .previous

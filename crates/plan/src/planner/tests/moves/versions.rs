@@ -12,9 +12,9 @@ const ALL: &[&str] = &["a", "b", "c", "d", "e"];
 /// Starts the rollout of what is on the hub, to the only cluster.
 fn roll_out(world: &mut World) {
     world.settle();
-    if world.picture.is_external() {
+    if world.observed.is_external() {
         // The user deletes a run that has not ended.
-        let open = world.picture.runs.drain(..);
+        let open = world.observed.runs.drain(..);
         world.ended.extend(open.map(|it| it.run));
         world.start_run(&[ALL], json!({}));
     }
@@ -76,7 +76,7 @@ fn a_version_that_was_never_available_is_not_remembered() {
 #[test]
 fn a_cluster_without_replicas_proves_no_version() {
     let mut world = divided(json!({"policy": pick(2)}), json!(null), 1);
-    let mut next = world.picture.manifests[0].object.clone();
+    let mut next = world.observed.manifests[0].object.clone();
     next["spec"]["paused"] = json!(false);
     world.select(next);
     world.converge();

@@ -33,7 +33,7 @@ fn on_return_decides_which_copy_stays_once_the_cluster_has_been_healthy_for_long
         world.expect(copies, state);
         assert_eq!(world.steps, steps, "{mode}");
         let marks = world
-            .picture
+            .observed
             .bindings
             .iter()
             .flat_map(|it| it.annotations().keys());
@@ -78,7 +78,7 @@ fn recovery_before_the_replacement_is_available_cancels_the_move() {
 fn no_timeout_removes_a_copy_while_the_other_one_is_not_available() {
     for (mode, last) in [("Return", "e"), ("Stay", "d")] {
         let mut world = World::failed_over(1, json!({"onReturn": mode}));
-        let mut bindings = world.picture.bindings.iter_mut();
+        let mut bindings = world.observed.bindings.iter_mut();
         let binding = bindings.find(|it| it.spec.target_cluster == last).unwrap();
         std::sync::Arc::make_mut(binding).status = None;
         world.set_health("e", true);
@@ -133,7 +133,7 @@ fn removal_waits_for_an_interrupted_eviction_of_the_copy() {
     world.set_budget(Some(json!({"minAvailable": 2})));
     world.recover("e");
     world.expect("d0 e0", "False RemovalBlocked");
-    let mut bindings = world.picture.bindings.iter_mut();
+    let mut bindings = world.observed.bindings.iter_mut();
     let binding = bindings.find(|it| it.spec.target_cluster == "d").unwrap();
     give_up(std::sync::Arc::make_mut(binding));
     world.gates.evicting.extend(binding.uid());
@@ -200,9 +200,9 @@ fn brake_delays_the_return_and_a_new_hub_does_not() {
     world.recover("e");
     world.expect("d0 e0", "False FleetUnhealthy");
     world.set_health("a", true);
-    world.gates.brake.released = Some(world.picture.now);
+    world.gates.brake.released = Some(world.observed.now);
     world.pass(AFTER);
-    world.gates.brake.since = Some(world.picture.now);
+    world.gates.brake.since = Some(world.observed.now);
     world.expect("d0 e0", "True FailedOver");
     world.pass(RETURN_AFTER - AFTER);
     world.expect("e0", "True NotNeeded");

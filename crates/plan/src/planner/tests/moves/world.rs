@@ -1,4 +1,5 @@
-//! A hub and its clusters as one picture. The tests decide when clusters fail and when their copies are available.
+//! A hub and its clusters as one observed state. The tests decide when clusters fail and when their copies are
+//! available.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,9 +26,9 @@ use crate::overrides::version::Version;
 use crate::planner::bindings::digest_of;
 use crate::planner::forecast::add_snapshots;
 use crate::planner::gates::{GatePlan, Gates};
+use crate::planner::observed_state::ObservedState;
 use crate::planner::open::OpenRun;
 use crate::planner::output::{Missing, PlacementPlan};
-use crate::planner::picture::Picture;
 use crate::planner::{self, PlannerInput};
 
 const START: Timestamp = Timestamp::constant(1_750_000_000, 0);
@@ -45,7 +46,7 @@ fn condition(type_: &str, is_true: bool, at: Timestamp) -> Value {
 }
 
 pub struct World {
-    pub picture: Picture,
+    pub observed: ObservedState,
     pub gates: Gates,
     /// The steps so far, such as `Started Failover e>d`.
     pub steps: Vec<String>,
@@ -67,7 +68,7 @@ impl World {
             "annotations": {"windlass.dev/class": "c"}}, "spec": spec});
         placement["spec"]["resourceSelectors"] = json!([]);
         let mut world = Self {
-            picture: Picture::of(Arc::new(parse(placement)), START),
+            observed: ObservedState::of(Arc::new(parse(placement)), START),
             gates: Gates::default(),
             steps: Vec::new(),
             ended: Vec::new(),
@@ -79,12 +80,12 @@ impl World {
         for name in ["a", "b", "c", "d", "e"] {
             let cluster = json!({"metadata": {"name": name, "labels": {"name": name}},
                 "spec": {"identity": {"kind": "User", "name": "x"}}});
-            world.picture.clusters.push(Arc::new(parse(cluster)));
+            world.observed.clusters.push(Arc::new(parse(cluster)));
             world.set_health(name, true);
         }
         world.set_class(class);
         world.select(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "v0"}}));
-        world.picture.now += SignedDuration::from_hours(1);
+        world.observed.now += SignedDuration::from_hours(1);
         world
     }
 
@@ -113,28 +114,28 @@ impl World {
     }
 
     pub fn set_policy(&mut self, policy: Value) {
-        let placement = Arc::make_mut(&mut self.picture.placement);
+        let placement = Arc::make_mut(&mut self.observed.placement);
         placement.spec.policy = Some(parse(policy));
         placement.metadata.generation = placement.metadata.generation.map(|it| it + 1);
     }
 
     pub fn annotate(&mut self, key: &str, value: &str) {
-        let annotations = Arc::make_mut(&mut self.picture.placement).annotations_mut();
+        let annotations = Arc::make_mut(&mut self.observed.placement).annotations_mut();
         annotations.insert(key.to_owned(), value.to_owned());
     }
 
     pub fn set_budget(&mut self, spec: Option<Value>) {
         let budget = spec.map(|spec| parse(json!({"metadata": {"name": "web"}, "spec": spec})));
-        self.picture.evictions.budget = budget.map(Arc::new);
+        self.observed.evictions.budget = budget.map(Arc::new);
     }
 
     /// Makes one object the next version.
     pub fn select(&mut self, object: Value) {
-        self.picture.hash = Digest::of_json(&object);
-        self.picture.manifests = vec![Arc::new(Manifest::of_snapshot(object))];
+        self.observed.hash = Digest::of_json(&object);
+        self.observed.manifests = vec![Arc::new(Manifest::of_snapshot(object))];
         let version = (
-            self.picture.hash.to_string(),
-            self.picture.manifests.clone(),
+            self.observed.hash.to_string(),
+            self.observed.manifests.clone(),
         );
         self.versions.push(version);
     }
@@ -147,19 +148,19 @@ impl World {
     /// Sets the current versions of the overrides. Earlier ones stay known.
     pub fn set_overrides(&mut self, current: &[Version]) {
         self.overrides.extend_from_slice(current);
-        let (key, clusters) = (ObjectKey::cluster("web"), self.picture.clusters.clone());
+        let (key, clusters) = (ObjectKey::cluster("web"), self.observed.clusters.clone());
         let known = self.overrides.clone();
-        self.picture.overrides = Resolved::new(key, current.to_vec(), known, clusters, Vec::new());
+        self.observed.overrides = Resolved::new(key, current.to_vec(), known, clusters, Vec::new());
     }
 
     pub fn cluster(&mut self, name: &str) -> &mut MemberCluster {
-        let mut clusters = self.picture.clusters.iter_mut();
+        let mut clusters = self.observed.clusters.iter_mut();
         Arc::make_mut(clusters.find(|it| it.name_any() == name).unwrap())
     }
 
     /// Changes a cluster's health. An unhealthy one gets its permission to fail over at once.
     pub fn set_health(&mut self, name: &str, is_healthy: bool) {
-        let now = self.picture.now;
+        let now = self.observed.now;
         let own = [
             condition("Joined", true, START),
             condition("Healthy", is_healthy, now),
@@ -169,8 +170,8 @@ impl World {
         let agent = json!({"type": "MemberAgent", "lastReceivedHeartbeat": now, "conditions": own});
         self.cluster(name).status = Some(parse(json!({"conditions": all, "agentStatus": [agent]})));
         match is_healthy {
-            true => self.picture.unreachable.remove(name),
-            false => self.picture.unreachable.insert(name.to_owned()),
+            true => self.observed.unreachable.remove(name),
+            false => self.observed.unreachable.insert(name.to_owned()),
         };
         let Brake {
             since, released, ..
@@ -178,7 +179,7 @@ impl World {
         self.gates.brake = Brake {
             since,
             released,
-            ..Brake::of(&self.picture.clusters)
+            ..Brake::of(&self.observed.clusters)
         };
     }
 
@@ -198,22 +199,22 @@ impl World {
 
     pub fn pass(&mut self, seconds: i64) {
         self.settle();
-        self.picture.now += SignedDuration::from_secs(seconds);
+        self.observed.now += SignedDuration::from_secs(seconds);
         self.settle();
     }
 
     /// One plan, with the contents and heartbeats that it needs.
     pub fn plan(&mut self) -> (PlacementPlan, GatePlan) {
-        let picture = &mut self.picture;
-        let names = picture.clusters.iter().map(|it| it.name_any());
+        let observed = &mut self.observed;
+        let names = observed.clusters.iter().map(|it| it.name_any());
         let heard =
-            names.filter(|it| !picture.unreachable.contains(it) && !self.silent.contains(it));
-        let heard: Vec<_> = heard.map(|name| (name, picture.now)).collect();
-        picture.heartbeats.extend(heard);
-        picture.is_current = Some(true);
-        picture.contents.clear();
+            names.filter(|it| !observed.unreachable.contains(it) && !self.silent.contains(it));
+        let heard: Vec<_> = heard.map(|name| (name, observed.now)).collect();
+        observed.heartbeats.extend(heard);
+        observed.is_current = Some(true);
+        observed.contents.clear();
         loop {
-            let plan = planner::plan(PlannerInput::new(&self.picture, &self.gates));
+            let plan = planner::plan(PlannerInput::new(&self.observed, &self.gates));
             let Some(Missing::Content(name)) = plan.placement.missing.clone() else {
                 return (plan.placement, plan.gates);
             };
@@ -222,11 +223,11 @@ impl World {
     }
 
     pub fn load(&mut self, name: &str) {
-        let content = self.picture.groups.by_name(name).map(|(index, group)| {
+        let content = self.observed.groups.by_name(name).map(|(index, group)| {
             let mut versions = self.versions.iter();
             let (hash, manifests) = versions.find(|it| Some(&*it.0) == group.hash()).unwrap();
             Arc::new(Content {
-                placement: self.picture.key(),
+                placement: self.observed.key(),
                 name: name.to_owned(),
                 index,
                 hash: hash.clone(),
@@ -236,28 +237,28 @@ impl World {
                 problems: Vec::new(),
             })
         });
-        self.picture.contents.insert(name.to_owned(), content);
+        self.observed.contents.insert(name.to_owned(), content);
     }
 
     /// Carries out one plan. `is_written` says for each write of a binding whether it succeeds. Returns whether the
     /// plan has writes.
     pub fn step(&mut self, is_written: &mut dyn FnMut() -> bool) -> bool {
         let (mut plan, gated) = self.plan();
-        let now = self.picture.now;
+        let now = self.observed.now;
         let mut has_writes = !plan.bindings.is_empty() || gated.moves.ends_rebalance;
         for snapshot in plan.snapshots.iter_mut().flat_map(|it| &mut it.create) {
             snapshot.metadata.creation_timestamp = Some(Time(now));
         }
-        add_snapshots(&mut self.picture, &plan);
+        add_snapshots(&mut self.observed, &plan);
         for step in &plan.runs.steps {
-            let mut runs = self.picture.runs.iter_mut();
+            let mut runs = self.observed.runs.iter_mut();
             let open = runs
                 .find(|it| it.run.metadata.name == step.run.metadata.name)
                 .unwrap();
             has_writes |= open.run.status.as_ref() != Some(&step.plan.status);
             Arc::make_mut(&mut open.run).status = Some(step.plan.status.clone());
         }
-        let ended = self.picture.runs.extract_if(.., |it| is_over(&it.run));
+        let ended = self.observed.runs.extract_if(.., |it| is_over(&it.run));
         self.ended.extend(ended.map(|it| it.run));
         let bindings = &mut plan.bindings;
         bindings.create.retain(|_| is_written());
@@ -276,11 +277,11 @@ impl World {
             binding.metadata.creation_timestamp = Some(Time(now));
             binding.metadata.uid = Some(format!("{} {now}", binding.name_any()));
         }
-        self.picture.bindings = bindings.after(&self.picture.bindings, now);
-        self.picture
+        self.observed.bindings = bindings.after(&self.observed.bindings, now);
+        self.observed
             .bindings
             .retain(|it| it.metadata.deletion_timestamp.is_none() || is_only_retaining_data(it));
-        let placement = Arc::make_mut(&mut self.picture.placement);
+        let placement = Arc::make_mut(&mut self.observed.placement);
         placement.status = plan.status;
         if gated.moves.ends_rebalance {
             placement.annotations_mut().remove(REBALANCE);
@@ -305,14 +306,14 @@ impl World {
 
     /// Reports that a cluster's copy is available. Returns whether that is new.
     pub fn report(&mut self, cluster: &str) -> bool {
-        let picture = &mut self.picture;
-        let latest = picture.groups.newest().unwrap_or_default();
-        let mut bindings = picture.bindings.iter_mut();
+        let observed = &mut self.observed;
+        let latest = observed.groups.newest().unwrap_or_default();
+        let mut bindings = observed.bindings.iter_mut();
         let binding = bindings.find(|it| it.spec.target_cluster == cluster);
         let Some(binding) = binding.filter(|it| !it.spec.resource_snapshot_name.is_empty()) else {
             return false;
         };
-        let digest = digest_of(binding, &picture.groups, &latest, &picture.overrides);
+        let digest = digest_of(binding, &observed.groups, &latest, &observed.overrides);
         let conditions = [
             "RolloutStarted",
             "Overridden",
@@ -335,7 +336,7 @@ impl World {
     /// Reports that a cluster's copy is applied and not available, with these further conditions as type and reason.
     pub fn report_unavailable(&mut self, cluster: &str, more: &[(&str, &str)]) {
         self.report(cluster);
-        let (now, mut bindings) = (self.picture.now, self.picture.bindings.iter_mut());
+        let (now, mut bindings) = (self.observed.now, self.observed.bindings.iter_mut());
         let binding = Arc::make_mut(
             bindings
                 .find(|it| it.spec.target_cluster == cluster)
@@ -367,12 +368,12 @@ impl World {
         let is_quiet = (0..30).any(|_| {
             self.settle();
             let mut names: Vec<_> = self
-                .picture
+                .observed
                 .clusters
                 .iter()
                 .map(|it| it.name_any())
                 .collect();
-            names.retain(|name| !self.picture.unreachable.contains(name));
+            names.retain(|name| !self.observed.unreachable.contains(name));
             names.iter().filter(|name| self.report(name)).count() == 0
         });
         assert!(is_quiet, "no end of changes: {}", self.copies());
@@ -396,7 +397,7 @@ impl World {
             .map(|(at, names)| json!({"name": format!("s{at}"), "labelSelector": selector(names)}));
         let strategy =
             json!({"metadata": {"name": "s"}, "spec": {"stages": stages.collect::<Vec<_>>()}});
-        self.picture.runs.push(OpenRun {
+        self.observed.runs.push(OpenRun {
             run: Arc::new(parse(run)),
             requests: Vec::new(),
             strategy: Some(parse(strategy)),
@@ -407,7 +408,7 @@ impl World {
     }
 
     pub fn binding(&self, cluster: &str) -> &Binding {
-        let mut bindings = self.picture.bindings.iter();
+        let mut bindings = self.observed.bindings.iter();
         bindings
             .find(|it| it.spec.target_cluster == cluster)
             .unwrap()
@@ -415,10 +416,10 @@ impl World {
 
     /// Each cluster that has a binding, with the index of its snapshot, such as `d1 e0`.
     pub fn copies(&self) -> String {
-        let copies = self.picture.bindings.iter().map(|binding| {
+        let copies = self.observed.bindings.iter().map(|binding| {
             let name = &binding.spec.resource_snapshot_name;
             let index = self
-                .picture
+                .observed
                 .groups
                 .by_name(name)
                 .map(|(index, _)| index.to_string());
@@ -433,7 +434,7 @@ impl World {
 
     /// The status and reason of a condition, and its message.
     pub fn condition(&self, type_: &str) -> (String, String) {
-        let status = self.picture.placement.status.as_ref().unwrap();
+        let status = self.observed.placement.status.as_ref().unwrap();
         let found = status
             .conditions
             .iter()

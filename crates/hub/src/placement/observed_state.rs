@@ -10,8 +10,8 @@ use windlass_api::extension::Extended;
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::packing::{Places, needs_places};
+use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::output::{Missing, PlacementPlan};
-use windlass_plan::planner::picture::Picture;
 use windlass_plan::planner::protection::{self, Protected};
 use windlass_plan::planner::reader::{self, SelectionInput};
 use windlass_plan::planner::runs::wants_latest;
@@ -46,7 +46,7 @@ const LAG_RETRY: Duration = Duration::from_millis(200);
 const LONGEST_LAG: Duration = Duration::from_secs(10);
 
 impl Actor {
-    /// Reads the picture: all inputs for planning a placement.
+    /// Reads the observed state: all inputs for planning a placement.
     pub(super) async fn read_observed_state(
         &self,
         placement: &Arc<Placement>,
@@ -58,7 +58,7 @@ impl Actor {
         if let Some(message) = self.world.unreadable(&key) {
             let mut state = self.state_from_caches(placement);
             // Some bindings may be missing, so the runs wait.
-            hold_runs(&mut state.picture);
+            hold_runs(&mut state.observed);
             state.timers.push(UNREADABLE_RETRY);
             self.keep_last_decision(&mut state, permanent_error(message))
                 .await;
@@ -71,14 +71,14 @@ impl Actor {
             self.keep_last_decision(&mut state, why).await;
             return state;
         }
-        // Selecting can take many requests. It comes first, so that the rest of the picture is recent.
+        // Selecting can take many requests. It comes first, so that the rest of the observed state is recent.
         let known = self.select_resources(placement).await;
         let mut state = self.state_from_caches(placement);
         self.read_new_runs(&mut state).await;
         if !matches!(known.outcome, Err(SelectError::Pending(_))) {
             state.timers.extend(known.wait());
         }
-        let latest = state.picture.groups.latest().map(|(_, group)| group);
+        let latest = state.observed.groups.latest().map(|(_, group)| group);
         let outcome = match known.outcome {
             Ok(found) => {
                 let settled = self
@@ -103,7 +103,7 @@ impl Actor {
             }
             Err(error) => {
                 if matches!(error, SelectError::User(_)) {
-                    state.picture.kept = self.resources.stuck_selection_message(placement);
+                    state.observed.kept = self.resources.stuck_selection_message(placement);
                 }
                 self.keep_last_decision(&mut state, error).await;
             }
@@ -113,20 +113,20 @@ impl Actor {
             .get(&key)
             .map(|memory| memory.deleted_overrides.next_check_delay());
         state.timers.extend(check.flatten());
-        for name in contents_shown(&state.picture) {
+        for name in contents_shown(&state.observed) {
             self.fetch_missing_input(&mut state, &Missing::Content(name))
                 .await;
         }
         state
     }
 
-    /// Starts the picture with the data from the caches.
+    /// Starts the observed state with the data from the caches.
     pub(super) fn state_from_caches(&self, placement: &Arc<Placement>) -> PlacementReconcileState {
         let mut source = CachedStateSource::new(self, ObjectKey::of(&**placement));
-        let (picture, clusters) = reader::read(Arc::clone(placement), &mut source, clock::now());
+        let (observed, clusters) = reader::read(Arc::clone(placement), &mut source, clock::now());
         PlacementReconcileState {
             clusters,
-            picture,
+            observed,
             selected: None,
             workloads: None,
             related: Vec::new(),
@@ -146,7 +146,7 @@ impl Actor {
     pub(super) async fn plan(&self, state: &mut PlacementReconcileState) -> PlacementPlan {
         loop {
             let gates = self.read_gates(state, state.class.as_ref());
-            let input = PlannerInput::new(&state.picture, &gates)
+            let input = PlannerInput::new(&state.observed, &gates)
                 .with_other_clusters(state.clusters.others());
             let planned = planner::plan(input);
             let mut plan = planned.placement;
@@ -156,7 +156,7 @@ impl Actor {
                     rolled_up();
                 }
                 if let Some(snapshots) = &mut plan.snapshots {
-                    let key = state.picture.key();
+                    let key = state.observed.key();
                     self.resources
                         .record_crds_on_snapshots(&key, &mut snapshots.create);
                     related::record_related_objects(&mut snapshots.create, &state.related);
@@ -168,7 +168,7 @@ impl Actor {
     }
 
     async fn fetch_missing_input(&self, state: &mut PlacementReconcileState, missing: &Missing) {
-        let key = state.picture.key();
+        let key = state.observed.key();
         match missing {
             Missing::Content(name) => {
                 let content = ObjectKey::namespaced(&key.namespace, name);
@@ -179,7 +179,7 @@ impl Actor {
                     state.content_error = Some(error);
                     None
                 });
-                state.picture.contents.insert(name.clone(), content);
+                state.observed.contents.insert(name.clone(), content);
             }
             Missing::Current => {
                 let found = state.selected.as_ref();
@@ -190,7 +190,7 @@ impl Actor {
                     state.record_failure("can't check whether the selection is up to date", error);
                     false
                 });
-                state.picture.is_current = Some(is_current);
+                state.observed.is_current = Some(is_current);
             }
         }
     }
@@ -202,31 +202,31 @@ impl Actor {
         state: &mut PlacementReconcileState,
         why: SelectError,
     ) {
-        let picture = &mut state.picture;
+        let observed = &mut state.observed;
         if matches!(why, SelectError::Unwritten(_))
-            && let Some(pause) = self.render_write_grace_period(&picture.key())
+            && let Some(pause) = self.render_write_grace_period(&observed.key())
         {
             state.timers.push(pause);
-            picture.status_waits = true;
+            observed.status_waits = true;
         }
-        let has_no_status = picture.status_waits || matches!(why, SelectError::Pending(_));
-        picture.unselected = Some(why);
-        if has_no_status && picture.runs.is_empty() && picture.evictions.all.is_empty() {
+        let has_no_status = observed.status_waits || matches!(why, SelectError::Pending(_));
+        observed.unselected = Some(why);
+        if has_no_status && observed.runs.is_empty() && observed.evictions.all.is_empty() {
             return;
         }
-        let Some(latest) = picture.groups.newest() else {
+        let Some(latest) = observed.groups.newest() else {
             return;
         };
         match self
-            .resolve_overrides(picture, None, Some(&latest.name))
+            .resolve_overrides(observed, None, Some(&latest.name))
             .await
         {
-            Ok(overrides) => picture.overrides = overrides,
+            Ok(overrides) => observed.overrides = overrides,
             Err(error) => {
                 tracing::debug!(%error, "can't determine the current versions");
-                picture.groups = Groups::default();
-                picture.evictions = Default::default();
-                hold_runs(picture);
+                observed.groups = Groups::default();
+                observed.evictions = Default::default();
+                hold_runs(observed);
                 state.timers.push(CONTENT_RETRY);
             }
         }
@@ -243,55 +243,55 @@ impl Actor {
         if matches!(error, ApiError::Rejected(_)) {
             state.is_rejected = true;
         } else {
-            state.picture.status_waits = true;
-            state.picture.runs.clear();
+            state.observed.status_waits = true;
+            state.observed.runs.clear();
             state.aborted = Some(error);
         }
         self.keep_last_decision(state, why).await;
     }
 
-    /// Adds the selection to the picture, unless it is empty because of an edit that is held.
+    /// Adds the selection to the observed state, unless it is empty because of an edit that is held.
     async fn add_selection_unless_held(
         &self,
         state: &mut PlacementReconcileState,
         found: Arc<Selection>,
     ) -> Result<(), ApiError> {
-        let picture = &mut state.picture;
-        let latest = picture.groups.latest().map(|(_, group)| group);
+        let observed = &mut state.observed;
+        let latest = observed.groups.latest().map(|(_, group)| group);
         let held = self
             .resources
-            .held_edit_message(&picture.placement, latest, &found);
+            .held_edit_message(&observed.placement, latest, &found);
         let Some(message) = held.await? else {
             return self.add_selection(state, found).await;
         };
-        picture.kept = Some(message.clone());
+        observed.kept = Some(message.clone());
         self.keep_last_decision(state, SelectError::User(message))
             .await;
         state.is_edit_held = true;
         Ok(())
     }
 
-    /// Adds the placement's selection to the picture, and whether its snapshots contain it.
+    /// Adds the placement's selection to the observed state, and whether its snapshots contain it.
     async fn add_selection(
         &self,
         state: &mut PlacementReconcileState,
         found: Arc<Selection>,
     ) -> Result<(), ApiError> {
-        let picture = &mut state.picture;
-        let key = picture.key();
-        let latest = picture.groups.latest().map(|(_, group)| group);
+        let observed = &mut state.observed;
+        let key = observed.key();
+        let latest = observed.groups.latest().map(|(_, group)| group);
         let selected =
             self.resources
-                .selection_with_held_objects(&picture.placement, latest, found);
+                .selection_with_held_objects(&observed.placement, latest, found);
         let selected = selected.await?;
         self.memory
             .entry(key.clone())
             .or_default()
             .deleted_overrides
             .held = selected.held();
-        state.class = class_of(&*picture.placement).map(|name| self.world.classes.get(name));
+        state.class = class_of(&*observed.placement).map(|name| self.world.classes.get(name));
         let divided =
-            self.split_divided_workloads(picture, state.class.as_ref(), &selected.selection);
+            self.split_divided_workloads(observed, state.class.as_ref(), &selected.selection);
         let (selection, workloads) = divided.await?;
         let stands = latest.and_then(Group::name);
         let hash = self.resources.hash_in(&key, latest, &selection).await?;
@@ -299,7 +299,7 @@ impl Actor {
         let waiting =
             left_out::note(content_awaiting_next_version(latest, &selection, hash).iter());
         // If an update run needs the latest content, its snapshot does not wait.
-        let mut runs = picture.runs.iter();
+        let mut runs = observed.runs.iter();
         let is_due = runs.any(|open| !is_initialized(&open.run) && wants_latest(&open.run));
         let outdated = latest.filter(|_| changed && stands.is_some());
         let pause = self
@@ -315,7 +315,7 @@ impl Actor {
         };
         let unconfirmed = (drops && !is_due).then_some(&selected);
         let wait = self.watch_lag_delay(&key, unconfirmed).await?.or(pause);
-        if drops && wait.is_none() && self.was_edited(&picture.placement).await? {
+        if drops && wait.is_none() && self.was_edited(&observed.placement).await? {
             let why = SelectError::Pending("the last edit of the placement".to_owned());
             state.timers.push(LONGEST_LAG);
             self.keep_last_decision(state, why).await;
@@ -337,9 +337,9 @@ impl Actor {
         let earlier = stands.as_deref().filter(|_| wait.is_some());
         let input = SelectionInput {
             overrides: self
-                .resolve_overrides(picture, Some(&selection), earlier)
+                .resolve_overrides(observed, Some(&selection), earlier)
                 .await?,
-            heartbeats: self.members.heartbeats(&picture.clusters),
+            heartbeats: self.members.heartbeats(&observed.clusters),
             manifests: selection.manifests.clone(),
             idle: selection.idle.iter().cloned().chain(waiting).collect(),
             kept: selected.kept.clone(),
@@ -348,7 +348,7 @@ impl Actor {
             hash,
             places,
         };
-        reader::add_selection(picture, input);
+        reader::add_selection(observed, input);
         state.timers.extend(wait);
         state.selected = Some(selected);
         state.workloads = Some(workloads);
@@ -359,7 +359,7 @@ impl Actor {
     /// so scaling makes no version until it is fixed.
     async fn split_divided_workloads(
         &self,
-        picture: &Picture,
+        observed: &ObservedState,
         class: Option<&ClassLookup>,
         selection: &Arc<Selection>,
     ) -> Result<(Arc<Selection>, Arc<Workloads>), ApiError> {
@@ -367,27 +367,27 @@ impl Actor {
         let last_valid = || {
             self.world
                 .classes
-                .last_valid_class(class_of(&*picture.placement)?)
+                .last_valid_class(class_of(&*observed.placement)?)
         };
         let may_have_rules = class.is_some_and(|class| {
             let class = class.clone().ok().or_else(last_valid);
             class.is_none_or(|class| class.spec().replicas.is_some())
         });
-        let Some(which) = DivisionScope::of(picture, may_have_rules) else {
+        let Some(which) = DivisionScope::of(observed, may_have_rules) else {
             return Ok((selection, Arc::default()));
         };
-        let latest = picture.groups.latest().map(|(_, group)| group);
+        let latest = observed.groups.latest().map(|(_, group)| group);
         let divided = self
             .resources
-            .split_divided_workloads(picture, latest, selection, which)
+            .split_divided_workloads(observed, latest, selection, which)
             .await?;
         Ok((divided.selection, divided.workloads))
     }
 
-    /// Reads the parts of the picture that the writes of a reconcile change.
+    /// Reads the parts of the observed state that the writes of a reconcile change.
     pub(super) fn refresh_observed_state(&self, state: &mut PlacementReconcileState) {
-        let source = CachedStateSource::new(self, state.picture.key());
-        reader::refresh_observed_state(&mut state.picture, &source);
+        let source = CachedStateSource::new(self, state.observed.key());
+        reader::refresh_observed_state(&mut state.observed, &source);
         state.extensions = source.extensions;
     }
 
@@ -497,8 +497,8 @@ pub(super) const fn permanent_error(message: String) -> SelectError {
 }
 
 /// Prevents the update runs of a placement from taking a step in this reconcile.
-fn hold_runs(picture: &mut Picture) {
-    for open in &mut picture.runs {
+fn hold_runs(observed: &mut ObservedState) {
+    for open in &mut observed.runs {
         open.is_stuck = true;
     }
 }

@@ -31,7 +31,7 @@ const DEFAULT_HISTORY: i32 = 10;
 
 /// The input of all decisions about a placement. The hub reads it once per reconcile, `windlass plan` once per call.
 #[derive(Clone, Debug)]
-pub struct Picture {
+pub struct ObservedState {
     /// The placement to plan for.
     pub placement: Arc<Placement>,
     /// Why the selection is unknown, if it is.
@@ -102,7 +102,7 @@ pub enum Writes {
     Rejected(String),
 }
 
-impl Picture {
+impl ObservedState {
     /// Messages about the rules of `ignoreDifferences` that have no effect on the selected resources.
     #[must_use]
     pub fn idle_ignore_rules(&self) -> Vec<String> {
@@ -118,7 +118,7 @@ impl Picture {
         windlass_render::ignore_rules::without_effect(&rules, &selected)
     }
 
-    /// A picture that contains only the placement.
+    /// An observed state that contains only the placement.
     #[must_use]
     pub fn of(placement: Arc<Placement>, now: Timestamp) -> Self {
         Self {
@@ -161,7 +161,7 @@ impl Picture {
             .filter(|it| !is_only_retaining_data(it))
     }
 
-    /// The picture with only those bindings.
+    /// The observed state with only those bindings.
     pub(super) fn with_active_bindings_only(&self) -> Cow<'_, Self> {
         let mut active = Cow::Borrowed(self);
         if self.bindings.iter().any(|it| is_only_retaining_data(it)) {
