@@ -10,14 +10,14 @@
 //! | has an order, and all Works that it lists | carries it out, and reports |
 //! | is still writing the Works, or they have no order | repairs the last version |
 //!
-//! Passes and reports have separate queues, so a hub that hangs does not delay a repair.
+//! Syncs and reports have separate queues, so a hub that hangs does not delay a repair.
 
 mod copies;
 mod inquiry;
 mod loaded;
-mod pass;
 mod reporter;
 mod status;
+mod sync;
 mod work;
 
 use std::collections::BTreeMap;
@@ -41,8 +41,8 @@ use windlass_plan::works::names::placements_of;
 
 use self::copies::LocalCopyStore;
 use self::loaded::{CompiledRulesCache, LoadedDesiredState};
-use self::pass::{AgentSyncEngine, PlacementSyncState};
 use self::reporter::Reporter;
+use self::sync::{AgentSyncEngine, PlacementSyncState};
 use self::work::{BY_PLACEMENT, HubWork};
 
 /// How long a new leader waits for the hub before it uses its copies, which may be outdated.
@@ -91,8 +91,8 @@ pub(crate) struct Delivery {
     membership: watch::Sender<DesiredMembership>,
     /// Whether the copies are loaded, and the hub has answered or is overdue.
     is_started: AtomicBool,
-    /// Passes share this lock, so that leaving can wait for them.
-    passes: RwLock<()>,
+    /// Syncs share this lock, so that leaving can wait for them.
+    syncs: RwLock<()>,
     count: IntGauge,
     reconciles: IntCounterVec,
 }
@@ -143,7 +143,7 @@ impl Delivery {
             placements: Mutex::default(),
             membership: watch::Sender::new(DesiredMembership::Unknown),
             is_started: AtomicBool::new(false),
-            passes: RwLock::default(),
+            syncs: RwLock::default(),
             namespace,
             reporter,
             queue,
@@ -177,7 +177,7 @@ impl Delivery {
     /// The member did not answer.
     pub async fn leave(&self) -> Result<(), ApiError> {
         self.membership.send_replace(DesiredMembership::Left);
-        let _exclusive = self.passes.write().await;
+        let _exclusive = self.syncs.write().await;
         let names: Vec<String> = self.placements.lock().keys().cloned().collect();
         for name in names {
             self.forget(&name).await;
@@ -191,7 +191,7 @@ impl Delivery {
         self.works.failure()
     }
 
-    /// Closes the queues, so that no new pass starts.
+    /// Closes the queues, so that no new sync starts.
     pub fn close(&self) {
         self.queue.shutdown();
         self.reporter.close();
@@ -206,7 +206,7 @@ impl Delivery {
 
     /// Loads the copies, and starts with them if the hub does not answer.
     async fn start_from_local_copies(self: Arc<Self>) {
-        let exclusive = self.passes.write().await;
+        let exclusive = self.syncs.write().await;
         for (name, stored) in self.copies.load().await {
             if let Some(loaded) = LoadedDesiredState::of(&stored, &self.rules) {
                 self.placements
@@ -263,7 +263,7 @@ impl Delivery {
     }
 
     async fn sync_placement(&self, name: &str) -> Result<Next, ApiError> {
-        let _shared = self.passes.read().await;
+        let _shared = self.syncs.read().await;
         let membership = *self.membership.borrow();
         if membership == DesiredMembership::Left || !self.is_started.load(Ordering::SeqCst) {
             return Ok(Next::Event);
@@ -296,8 +296,8 @@ impl Delivery {
         }
         let others = head.iter().flat_map(|head| self.sibling_work_names(head));
         let others: Vec<String> = others.collect();
-        let pass = self.engine.sync(&mut progress, head.as_deref(), &others);
-        let (result, next) = Box::pin(pass).await;
+        let sync = self.engine.sync(&mut progress, head.as_deref(), &others);
+        let (result, next) = Box::pin(sync).await;
         self.replace_sync_state(name, Some(progress));
         if head.is_some() {
             self.reporter.enqueue_result(name, result);

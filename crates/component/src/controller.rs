@@ -1,6 +1,6 @@
 //! The control loop: watches components, reconciles them, writes their status, and requeues them.
 
-mod pass;
+mod reconcile;
 pub mod references;
 pub mod resources;
 mod unreadable;

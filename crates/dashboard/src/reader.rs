@@ -50,7 +50,7 @@ pub struct FeedReader {
     pub viewer: Arc<Viewer>,
     feeds: Arc<Feeds>,
     checks: HashMap<FeedSource, PermissionCheck>,
-    pass: PageReads,
+    page_reads: PageReads,
 }
 
 struct PermissionCheck {
@@ -98,7 +98,7 @@ impl FeedReader {
             viewer,
             feeds,
             checks: HashMap::new(),
-            pass: PageReads::new(),
+            page_reads: PageReads::new(),
         }
     }
 
@@ -107,19 +107,19 @@ impl FeedReader {
         for subscription in self.checks.values_mut().flat_map(|check| &mut check.result) {
             subscription.version.mark_unchanged();
         }
-        self.pass = PageReads::new();
+        self.page_reads = PageReads::new();
         self.warn_if_hub_down().await;
         // Drop the lease's version, so that the hub's constant renewals don't cause redraws.
-        self.pass.versions.clear();
+        self.page_reads.versions.clear();
     }
 
     /// Identifies the feeds that were read since [`Self::begin_reads`], and their content.
     pub fn version(&self) -> u64 {
-        hash(&self.pass.versions)
+        hash(&self.page_reads.versions)
     }
 
     pub fn notices(&self) -> &[Notice] {
-        &self.pass.notices
+        &self.page_reads.notices
     }
 
     /// Whether the API server no longer accepts the viewer's token.
@@ -135,7 +135,7 @@ impl FeedReader {
         let mut waits: Vec<_> = subscriptions
             .map(|of| of.version.changed().map(drop).boxed())
             .collect();
-        waits.push(match self.pass.wake_at {
+        waits.push(match self.page_reads.wake_at {
             Some(at) => clock::sleep_until(at).boxed(),
             None => std::future::pending().boxed(),
         });
@@ -148,7 +148,10 @@ impl FeedReader {
         missing: &'static str,
         result: Result<T, Problem>,
     ) -> Option<T> {
-        let notice = |problem| self.pass.add_notice(Notice::Missing(missing, problem));
+        let notice = |problem| {
+            self.page_reads
+                .add_notice(Notice::Missing(missing, problem))
+        };
         result.map_err(notice).ok()
     }
 
@@ -157,10 +160,10 @@ impl FeedReader {
         &mut self,
         namespace: &str,
     ) -> Result<Cache<K>, Problem> {
-        let until = self.pass.until;
-        self.pass.until = until.min(clock::monotonic() + OPTIONAL_LIST_TIMEOUT);
+        let until = self.page_reads.until;
+        self.page_reads.until = until.min(clock::monotonic() + OPTIONAL_LIST_TIMEOUT);
         let cache = self.read_scoped(namespace).await;
-        self.pass.until = until;
+        self.page_reads.until = until;
         cache
     }
 
@@ -244,11 +247,11 @@ impl FeedReader {
         };
         let now = clock::now();
         if let Some(since) = lease::stopped(&lease, now) {
-            self.pass.notices.push(Notice::NoHub(since));
+            self.page_reads.notices.push(Notice::NoHub(since));
         } else if let Some(overdue) = lease::overdue(&lease) {
             let left = now.duration_until(overdue).unsigned_abs();
             let pause = left.min(CONFIRMED_FOR) + Duration::from_secs(1);
-            self.pass.wake_at(clock::monotonic() + pause);
+            self.page_reads.wake_at(clock::monotonic() + pause);
         }
     }
 
@@ -283,7 +286,7 @@ impl FeedReader {
             Ok(subscription) => {
                 // Read the version first, so that the content is never older than its version.
                 check.shown = *subscription.version.borrow();
-                self.pass.versions.push(check.shown);
+                self.page_reads.versions.push(check.shown);
                 let listed = self
                     .wait_for_cache_sync(&*subscription.cache, resource)
                     .await;
@@ -291,12 +294,12 @@ impl FeedReader {
             }
             Err(error) => {
                 if let Some(at) = check.retry_at() {
-                    self.pass.wake_at(at);
+                    self.page_reads.wake_at(at);
                 }
                 Err(Problem::of(resource, error))
             }
         };
-        self.pass.versions.push(hash(result.as_ref().err()));
+        self.page_reads.versions.push(hash(result.as_ref().err()));
         self.checks.insert(source.clone(), check);
         result
     }
@@ -348,7 +351,7 @@ impl FeedReader {
             biased;
             () = cache.wait_synced() => {}
             () = cache.wait_failing(true) => {}
-            () = clock::sleep_until(self.pass.until) => {}
+            () = clock::sleep_until(self.page_reads.until) => {}
         }
         let failure = cache.failure();
         if !cache.is_synced() {
@@ -357,7 +360,7 @@ impl FeedReader {
                 None => Problem::Loading(resource),
             });
         }
-        let notices = &mut self.pass.notices;
+        let notices = &mut self.page_reads.notices;
         let is_reported = notices
             .iter()
             .any(|notice| matches!(notice, Notice::Stale(_)));
@@ -371,11 +374,11 @@ impl FeedReader {
         let (explained, others) = unreadable.split_at(unreadable.len().min(MAX_UNREADABLE_NOTICES));
         for object in explained {
             let why = format!("{resource} {}: {}", object.key, object.error);
-            self.pass.add_notice(Notice::Unreadable(why));
+            self.page_reads.add_notice(Notice::Unreadable(why));
         }
         if !others.is_empty() {
             let names: Vec<String> = others.iter().map(|object| object.key.to_string()).collect();
-            self.pass.add_notice(Notice::Unreadable(format!(
+            self.page_reads.add_notice(Notice::Unreadable(format!(
                 "{resource} {}",
                 names.join(", ")
             )));

@@ -40,9 +40,9 @@
 //!   (`crates/member/src/watch/first_list.rs`). A selection waits for the first lists of its kinds, too, for up to a
 //!   second (`select/watches.rs`).
 //! - **Watches report in any order.** Where that would do harm, the hub asks the API server. A placement's first
-//!   selection lists each kind whose watch was running already (`select/pass/catch_up.rs`), and the overrides. That
-//!   costs one list per kind and namespace, once. The lists only add objects, so a deletion just before may reach only
-//!   the second version. Before a deletion rolls out, the hub reads the placement again.
+//!   selection lists each kind whose watch was running already (`select/reconcile/catch_up.rs`), and the overrides.
+//!   That costs one list per kind and namespace, once. The lists only add objects, so a deletion just before may reach
+//!   only the second version. Before a deletion rolls out, the hub reads the placement again.
 //!   `crates/windlass/tests/simulation/races.rs` tests such cases with a delayed watch.
 //! - **Own writes.** A status that the hub has written itself does not trigger its writer, except while a cluster
 //!   leaves or changes its mode.

@@ -87,7 +87,7 @@ pub(crate) mod root {
     pub mod report {
         pub use windlass_render::report::{Failure, Summary};
 
-        use crate::pass::outcome::Outcome;
+        use crate::sync::outcome::Outcome;
 
         /// The former name of [`Summary`].
         #[deprecated(note = "use `Summary`")]
@@ -117,8 +117,9 @@ pub(crate) mod ownership {
 
     use crate::rules::ownership::{force_replace, takeover_fields_except};
 
-    /// As [`migration`](crate::ownership::migration), for an existing object that is taken over. Other managers lose the manifest's fields, so that a
-    /// field is deleted when it is removed from the manifest. Fields that the manifest never had stay as they are.
+    /// As [`migration`](crate::ownership::migration), for an existing object that is taken over. Other managers lose
+    /// the manifest's fields, so that a field is deleted when it is removed from the manifest. Fields that the manifest
+    /// never had stay as they are.
     #[must_use]
     pub fn takeover_fields(
         live: &DynamicObject,

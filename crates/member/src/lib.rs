@@ -16,42 +16,42 @@
 //! | `client` | requests and AppliedWorks; deletes a placed object only with a permit | [`applier`] |
 //! | `join` | the hub's account, and which hub may write | [`install`], [`credentials`], [`claim`] |
 //! | `removal` | deletes, releases and moves objects | [`remove`], [`release`], [`regroup`], [`demand`], [`contents`] |
-//! | `pass` | one pass over a placement | [`deliver`], [`outcome`], [`preview`] |
+//! | `sync` | one sync of a placement | [`deliver`], [`outcome`], [`preview`] |
 //!
 //! # Mechanisms
 //!
 //! - **Hooks.** The apply engine runs them, so push mode and our agent share the code. The AppliedWork records each
-//!   step before the write that depends on it. A pass never waits: the watch of a Job starts the next one.
+//!   step before the write that depends on it. A sync never waits: the watch of a Job starts the next one.
 //! - **Large apps.** The cache of a member's CRDs has no schemas: a generation proves that one is unchanged, and
 //!   otherwise the engine reads it. The engine drops the schemas from the answer to an apply, too.
-//! - **Own writes.** A watch may report a write before its answer arrives. So a change during a pass triggers another
-//!   pass only if the pass did not write it (`watch/echoes.rs`).
+//! - **Own writes.** A watch may report a write before its answer arrives. So a change during a sync triggers another
+//!   sync only if the sync did not write it (`watch/echoes.rs`).
 //!
 //! # Where a change goes
 //!
 //! - **A cluster's properties, in both modes:** `properties`.
 //! - **The order of a removal; when an old workload goes first:** `removal/order.rs` and
 //!   `crates/hub/src/delivery/dependents.rs`; the table in `crates/render/src/succession.rs`.
-//! - **When a new webhook fails open:** the tables in `rules/webhooks.rs` and `pass/webhooks.rs`.
+//! - **When a new webhook fails open:** the tables in `rules/webhooks.rs` and `sync/webhooks.rs`.
 //! - **Which hub has a cluster:** `join/claim.rs`; how a cluster is released: `removal/release.rs`.
 //! - **What happens to a desired object on a cluster, for the hub, components and Runtimes:** the table in
 //!   `rules/decision.rs`.
 //! - **Which fields of others an apply removes; which fields a cluster fills in:** the tables in `rules/additions.rs`
-//!   and `filled.rs`; the dry runs for rejected applies: `pass/overwrite.rs`.
-//! - **Dropped fields; keys in atomic maps; immutable fields:** the tables in `pass/update.rs` and
-//!   `rules/kept_keys.rs`; `pass/recreate.rs`.
+//!   and `filled.rs`; the dry runs for rejected applies: `sync/overwrite.rs`.
+//! - **Dropped fields; keys in atomic maps; immutable fields:** the tables in `sync/update.rs` and
+//!   `rules/kept_keys.rs`; `sync/recreate.rs`.
 //! - **What counts as drift or as a difference:** `rules/changed_fields.rs`, `stamps.rs` and `ignored.rs`; which
-//!   objects a rule is for: `crates/render/src/ignore_rules.rs`; the requests and watches for it: `pass/dry_run.rs`,
+//!   objects a rule is for: `crates/render/src/ignore_rules.rs`; the requests and watches for it: `sync/dry_run.rs`,
 //!   `watch/unmarked.rs`; the lists in a status: `crates/plan/src/binding_status/differences.rs`.
 
 mod client;
 mod compat;
 mod join;
 pub mod member;
-mod pass;
 pub mod properties;
 mod removal;
 mod rules;
+mod sync;
 #[cfg(test)]
 mod testing;
 mod watch;
@@ -60,19 +60,19 @@ pub use client::applier;
 #[doc(hidden)]
 pub use join::lifetime;
 pub use join::{claim, credentials, install};
-pub use pass::{deliver, outcome, preview};
 pub use removal::{contents, demand, regroup, release, remover as remove};
 pub use rules::{
     changed_fields as diff, decision, extract, ignored, inventory, marks as object, merge,
     ownership, schema, subset as compare, takeover, waves,
 };
+pub use sync::{deliver, outcome, preview};
 pub use watch::{memory, placed as watches};
 
 pub use compat::root::*;
 pub use member::{Member, MemberOptions};
-pub use pass::outcome::{Desired, Outcome};
 #[doc(hidden)]
 pub use removal::preview::{RemovalAction, RemovalPreview};
 pub use removal::remover::Removal;
+pub use sync::outcome::{Desired, Outcome};
 pub use windlass_render::manifest;
 pub use windlass_render::parent::{Parent, Rival};

@@ -56,7 +56,7 @@
 //! - **The status of a binding:** `binding_status`; of its objects: `crates/render/src/report.rs`.
 //! - **Whose envelopes may have Roles and quotas:** `deploy/guard-rails/envelope-authors.yaml`; the table in
 //!   `selection/authors.rs`; the record: `crates/hub/src/authors.rs`.
-//! - **Which objects belong to an app:** the table in `related.rs`; on a cluster: `crates/member/src/pass/related.rs`.
+//! - **Which objects belong to an app:** the table in `related.rs`; on a cluster: `crates/member/src/sync/related.rs`.
 //! - **Values from the hub's admission; a count that the hub's object has dropped:** the table in
 //!   `selection/admitted.rs`; `counts.rs` in that folder.
 //! - **Works, and the meaning of their statuses:** `works`; an agent's rights and namespace:

@@ -200,8 +200,8 @@ pub struct DroppedObjects {
 }
 
 impl DroppedObjects {
-    /// Sorts the objects by deadline. If there are too many, it omits some in the middle: the first one is deleted next,
-    /// and the last one says how to confirm the deletion of all.
+    /// Sorts the objects by deadline. If there are too many, it omits some in the middle: the first one is deleted
+    /// next, and the last one says how to confirm the deletion of all.
     #[must_use]
     pub fn new(mut retained: Vec<RetainedObject>, remains: Option<RemainingObjectsState>) -> Self {
         retained.stable_sort_by(|a, b| (a.until, &a.id).cmp(&(b.until, &b.id)));
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_changes_only_what_its_pass_has_seen() {
+    fn a_report_changes_only_what_its_sync_has_seen() {
         let previous = DataRecord {
             has_volumes: true,
             retained: vec![retained(0)],

@@ -1,8 +1,8 @@
-//! Asks the hub before an object is removed. A pass does not wait for the answer: it ends with an open question, and
-//! the answer triggers the next pass.
+//! Asks the hub before an object is removed. A sync does not wait for the answer: it ends with an open question, and
+//! the answer triggers the next sync.
 //!
-//! An answer allows a removal only in the first pass after it, and only if the question is recent by the agent's own
-//! clock. So an answer that an outage has delayed deletes nothing. Later passes use the answer to hold objects, which
+//! An answer allows a removal only in the first sync after it, and only if the question is recent by the agent's own
+//! clock. So an answer that an outage has delayed deletes nothing. Later syncs use the answer to hold objects, which
 //! costs no write on the hub.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,14 +46,14 @@ pub(super) type LastRemovalTimes = Arc<Mutex<BTreeMap<ObjectKey, Instant>>>;
 pub(super) struct RemovalInquiry {
     /// The question, and when it was asked.
     asked: Option<(Question, Instant)>,
-    /// When the answer for the running pass stops being current, if it is new.
+    /// When the answer for the running sync stops being current, if it is new.
     expiry: Option<Instant>,
     late_answers: u32,
     /// How often an answer was too old to act on, since the objects were last settled.
     repeats: u32,
 }
 
-/// What one pass may rely on.
+/// What one sync may rely on.
 #[derive(Debug, Default)]
 pub(super) struct AnsweredHubFacts {
     facts: BTreeMap<ManifestId, Facts>,
@@ -63,7 +63,7 @@ pub(super) struct AnsweredHubFacts {
     current: Option<(Instant, Instant)>,
 }
 
-/// What a pass has asked about, and what it has deleted.
+/// What a sync has asked about, and what it has deleted.
 #[derive(Debug, Default)]
 pub(super) struct InquiryLog {
     objects: BTreeSet<ManifestId>,
@@ -93,7 +93,7 @@ impl RemovalInquiry {
         }
     }
 
-    /// Reads the hub's answer at the start of a pass.
+    /// Reads the hub's answer at the start of a sync.
     pub fn begin_sync(&mut self, answer: Option<Answer>) -> AnsweredHubFacts {
         self.expiry = None;
         let (Some((question, at)), Some(answer)) = (&mut self.asked, answer) else {
@@ -118,7 +118,7 @@ impl RemovalInquiry {
         }
     }
 
-    /// Updates the question at the end of a pass. `is_settled`: no object waits for anything.
+    /// Updates the question at the end of a sync. `is_settled`: no object waits for anything.
     pub fn finish_sync(&mut self, needs: &InquiryLog, is_settled: bool, now: Instant) {
         if !needs.is_incomplete && !needs.is_outdated {
             if is_settled {
@@ -131,7 +131,7 @@ impl RemovalInquiry {
             self.late_answers = MAX_DOUBLINGS.min(self.late_answers + u32::from(was_late));
             self.repeats = self.repeats.saturating_add(1);
         }
-        // A pass skips objects that wait for a retry, so the question keeps those of earlier passes.
+        // A sync skips objects that wait for a retry, so the question keeps those of earlier syncs.
         let old = self.question();
         let earlier = old.map(Question::objects).unwrap_or_default();
         let others = earlier.iter().filter(|id| !needs.objects.contains(id));
@@ -173,7 +173,7 @@ impl AnsweredHubFacts {
     }
 }
 
-/// Answers the apply engine during one pass, and records what it asks.
+/// Answers the apply engine during one sync, and records what it asks.
 pub(super) struct HubAnswerReferences {
     placement: ObjectKey,
     protection: Protection,

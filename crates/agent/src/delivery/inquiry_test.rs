@@ -15,8 +15,8 @@ fn answer_to(inquiry: &RemovalInquiry) -> Option<Answer> {
     Some(Answer::new(question, facts, Vec::new(), Vec::new()))
 }
 
-/// One pass over these objects. `removes`: the engine would remove them, instead of holding them.
-fn pass(
+/// One sync of these objects. `removes`: the engine would remove them, instead of holding them.
+fn sync(
     inquiry: &mut RemovalInquiry,
     answer: Option<Answer>,
     names: &[&str],
@@ -60,7 +60,7 @@ fn only_a_new_answer_to_a_recent_question_allows_a_removal() {
         let answer = answer_to(&inquiry).filter(|_| is_answered);
         let now = start + Duration::from_secs(second);
         assert_eq!(
-            pass(&mut inquiry, answer, &["a"], removes, now),
+            sync(&mut inquiry, answer, &["a"], removes, now),
             [expected],
             "{second}"
         );
@@ -75,12 +75,12 @@ fn only_a_new_answer_to_a_recent_question_allows_a_removal() {
 #[test]
 fn answer_to_an_earlier_question_is_ignored() {
     let (mut inquiry, now) = (RemovalInquiry::default(), clock::monotonic());
-    pass(&mut inquiry, None, &["a"], true, now);
+    sync(&mut inquiry, None, &["a"], true, now);
     let old = answer_to(&inquiry);
     let mut restarted = RemovalInquiry::default();
     for _ in 0..2 {
         assert_eq!(
-            pass(&mut restarted, old.clone(), &["a"], true, now),
+            sync(&mut restarted, old.clone(), &["a"], true, now),
             [Freshness::Missing]
         );
     }
@@ -92,7 +92,7 @@ fn objects_that_take_turns_stay_in_one_question() {
     let mut questions = BTreeSet::new();
     for name in ["a", "a", "b", "b", "a", "b", "a"] {
         let answer = answer_to(&inquiry);
-        pass(&mut inquiry, answer, &[name], false, now);
+        sync(&mut inquiry, answer, &[name], false, now);
         questions.insert(inquiry.question().unwrap().id.clone());
     }
     assert_eq!(questions.len(), 2);
@@ -104,7 +104,7 @@ fn member_that_answers_slowly_gets_more_time() {
     let mut seen = Vec::new();
     for _ in 0..4 {
         let answer = answer_to(&inquiry);
-        seen.extend(pass(&mut inquiry, answer, &["a"], true, now));
+        seen.extend(sync(&mut inquiry, answer, &["a"], true, now));
         // The hub answers at once, but the reads before the engine's decision take this long.
         now += Duration::from_secs(30);
     }

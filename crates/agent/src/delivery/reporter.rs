@@ -1,4 +1,4 @@
-//! Writes the results of passes into the statuses of Works. Only the newest result of a placement is sent, and only to
+//! Writes the results of syncs into the statuses of Works. Only the newest result of a placement is sent, and only to
 //! the Works whose status differs.
 
 use std::collections::BTreeMap;
@@ -11,8 +11,8 @@ use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, Cache, Queue, Writer, clock};
 use windlass_status::digest::Digest;
 
-use super::pass::AgentSyncResult;
 use super::status::status_of;
+use super::sync::AgentSyncResult;
 use super::work::{HubWork, HubWorkStatus};
 
 /// Sends reports to the hub.
@@ -38,10 +38,10 @@ impl Reporter {
     }
 
     /// Replaces the result that waits to be sent.
-    pub fn enqueue_result(&self, name: &str, passed: AgentSyncResult) {
+    pub fn enqueue_result(&self, name: &str, synced: AgentSyncResult) {
         self.pending
             .lock()
-            .insert(name.to_owned(), Arc::new(passed));
+            .insert(name.to_owned(), Arc::new(synced));
         self.queue.add(name.to_owned());
     }
 
@@ -74,27 +74,27 @@ impl Reporter {
     ) -> Result<Next, ApiError> {
         // The watch reconnects with a backoff. Until then, a write would only add to the load on the hub.
         works.wait_failing(false).await;
-        let Some(passed) = self.pending.lock().get(name).cloned() else {
+        let Some(synced) = self.pending.lock().get(name).cloned() else {
             return Ok(Next::Event);
         };
         let now = clock::monotonic();
-        if let Some(later) = passed.not_before.filter(|at| *at > now) {
+        if let Some(later) = synced.not_before.filter(|at| *at > now) {
             return Ok(Next::After(later - now));
         }
         let find = |name: &str| works.get(&ObjectKey::namespaced(&self.namespace, name));
-        // A new order triggers a new pass.
-        if let Some(head) = find(name).filter(|head| passed.loaded.matches_work(head)) {
-            let parts = passed.loaded.version().map_or(&[][..], |it| &it.works);
+        // A new order triggers a new sync.
+        if let Some(head) = find(name).filter(|head| synced.loaded.matches_work(head)) {
+            let parts = synced.loaded.version().map_or(&[][..], |it| &it.works);
             // The head comes last, so that all statuses are current when the hub reads the report.
             for (index, part) in parts.iter().enumerate().skip(1) {
                 if let Some(work) = find(&part.name).filter(|work| work.matches_part(part)) {
-                    self.write_status(&passed, index, &work, works).await?;
+                    self.write_status(&synced, index, &work, works).await?;
                 }
             }
-            self.write_status(&passed, 0, &head, works).await?;
+            self.write_status(&synced, 0, &head, works).await?;
         }
         let mut pending = self.pending.lock();
-        if pending.get(name).is_some_and(|it| Arc::ptr_eq(it, &passed)) {
+        if pending.get(name).is_some_and(|it| Arc::ptr_eq(it, &synced)) {
             pending.remove(name);
         }
         Ok(Next::Event)
@@ -102,12 +102,12 @@ impl Reporter {
 
     async fn write_status(
         &self,
-        passed: &AgentSyncResult,
+        synced: &AgentSyncResult,
         index: usize,
         work: &HubWork,
         works: &Cache<HubWork>,
     ) -> Result<(), ApiError> {
-        let status = status_of(passed, index, work, clock::now());
+        let status = status_of(synced, index, work, clock::now());
         if *work.status.as_ref().unwrap_or(&HubWorkStatus::default()) == status {
             return Ok(());
         }

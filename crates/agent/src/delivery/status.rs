@@ -25,7 +25,7 @@ use windlass_render::report::ManifestOutcome;
 use windlass_status::conditions::{NewCondition, find, is_true, time};
 use windlass_status::defaults::EffectiveApply;
 
-use super::pass::AgentSyncResult;
+use super::sync::AgentSyncResult;
 use super::work::{HubWork, HubWorkStatus};
 
 /// The size of a Work above which its status is shortened. etcd accepts 1.5 MiB.
@@ -33,7 +33,7 @@ const MAX_BYTES: usize = 1_415_578;
 
 /// The status for the Work with this index in the order. The first one gets the report.
 pub(super) fn status_of(
-    passed: &AgentSyncResult,
+    synced: &AgentSyncResult,
     index: usize,
     work: &HubWork,
     now: Timestamp,
@@ -44,14 +44,14 @@ pub(super) fn status_of(
         previous: &previous.conditions,
         now,
     };
-    let version = passed.loaded.version();
+    let version = synced.loaded.version();
     let compares = version.is_some_and(|it| EffectiveApply::of(Some(&it.strategy)).reports_diff());
     let has_packs = version.is_some_and(Version::has_packs);
     let mut status = HubWorkStatus::default();
-    match &passed.report.state {
+    match &synced.report.state {
         State::Delivered(_) => {
             let covers = |at| at == index || has_packs && index == 0;
-            let mut all = build_manifest_conditions(passed, covers, work, compares, now);
+            let mut all = build_manifest_conditions(synced, covers, work, compares, now);
             status.conditions = summarize_conditions(&all, compares, &writer);
             all.retain(|it| !has_packs || index > 0 && needs_reporting(it) && !is_only_waiting(it));
             status.manifest_conditions = all;
@@ -69,11 +69,11 @@ pub(super) fn status_of(
     if has_packs && index > 0 && status.manifest_conditions.is_empty() {
         return HubWorkStatus::default();
     }
-    status.report = (index == 0).then(|| passed.report.text());
+    status.report = (index == 0).then(|| synced.report.text());
     shrink_to_size(
         status,
         MAX_BYTES.saturating_sub(work.size()),
-        &passed.report,
+        &synced.report,
         &writer,
     )
 }
@@ -197,7 +197,7 @@ fn summarize_conditions(
 
 /// One entry per manifest of the Works whose indexes `covers` accepts, in order.
 fn build_manifest_conditions(
-    passed: &AgentSyncResult,
+    synced: &AgentSyncResult,
     covers: impl Fn(usize) -> bool,
     work: &HubWork,
     compares: bool,
@@ -208,12 +208,12 @@ fn build_manifest_conditions(
     };
     let previous = work.status.iter().flat_map(|it| &it.manifest_conditions);
     let previous: BTreeMap<_, _> = previous.map(|it| (key(&it.identifier), it)).collect();
-    let differences = passed.outcome.differences.iter();
+    let differences = synced.outcome.differences.iter();
     let differences: BTreeMap<_, _> = differences.map(|it| (&it.id, it)).collect();
-    let all = passed.outcome.manifests.iter().zip(&passed.loaded.works);
+    let all = synced.outcome.manifests.iter().zip(&synced.loaded.works);
     let own = all.filter_map(|(outcome, work)| work.is_some_and(&covers).then_some(outcome));
     let entry = |(ordinal, outcome): (i32, &ManifestOutcome)| {
-        let identifier = identifier(ordinal, &outcome.id, passed);
+        let identifier = identifier(ordinal, &outcome.id, synced);
         let old = previous.get(&key(&identifier)).copied();
         let writer = WorkConditionBuilder {
             generation: Some(outcome.generation).filter(|it| *it != 0),
@@ -238,14 +238,14 @@ fn build_manifest_conditions(
     (0..).zip(own).map(entry).collect()
 }
 
-fn identifier(ordinal: i32, id: &ManifestId, passed: &AgentSyncResult) -> WorkResourceIdentifier {
+fn identifier(ordinal: i32, id: &ManifestId, synced: &AgentSyncResult) -> WorkResourceIdentifier {
     let some = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
     WorkResourceIdentifier {
         ordinal,
         group: some(&id.group),
         version: some(&id.version),
         kind: some(&id.kind),
-        resource: passed
+        resource: synced
             .resources
             .get(&(id.group.clone(), id.kind.clone()))
             .cloned(),

@@ -9,7 +9,7 @@ use windlass_cluster::{ApiError, clock};
 
 use crate::component::{Component, Settings};
 use crate::controller::ComponentReconciler;
-use crate::controller::pass::timing;
+use crate::controller::reconcile::timing;
 use crate::error::Error;
 use crate::state::{Deletion, Next, Outcome, View, close};
 use crate::status::ComponentStatus;

@@ -21,7 +21,7 @@ use super::{Delivery, PreparedDelivery};
 use crate::mirror;
 use crate::worker::Next;
 
-/// What a pass has found out besides its [`Outcome`].
+/// What a sync has found out besides its [`Outcome`].
 pub(super) struct SyncObservations {
     pub diagnoses: Diagnoses,
     pub replicas: ReplicaReport,

@@ -25,7 +25,7 @@ use windlass_plan::snapshots::Group;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::held::PlacementWatches;
-use super::pass::kind_of;
+use super::reconcile::kind_of;
 use super::{Resources, crd_kind};
 
 /// How long to wait for the first list of a new watch. If it takes longer, the edit is held until the list is complete.

@@ -10,7 +10,7 @@ use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_plan::selection::written::is_created_for;
 
-use super::pass::kind_of;
+use super::reconcile::kind_of;
 use super::{Resources, id_of};
 
 impl Resources {

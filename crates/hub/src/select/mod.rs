@@ -8,7 +8,7 @@
 //! | [`sanitise`], `written`, [`order`] | which parts of an object are stored, and where in the snapshot |
 //! | `enveloped` | the same rules for objects in envelopes |
 //! | `watches` | one metadata-only watch per kind that some placement needs, shared by all |
-//! | `pass` | one selection for a placement |
+//! | `reconcile` | one selection for a placement |
 //! | `remembered` | the objects that a placement has selected so far |
 //! | `kept` | the last selection, while it is valid |
 //! | `current` | whether that matches the API server |
@@ -34,8 +34,8 @@ mod excluded;
 mod fetch;
 mod held;
 mod kept;
-mod pass;
 mod proposed;
+mod reconcile;
 mod related;
 mod remembered;
 mod settled;
@@ -73,7 +73,7 @@ pub use self::fetch::HubObject;
 use self::held::HeldObjectTracker;
 pub use self::kept::Known;
 use self::kept::{SelectionCache, SelectionCacheInputs};
-use self::pass::SelectionAttempt;
+use self::reconcile::SelectionAttempt;
 pub(crate) use self::remembered::previously_selected_objects;
 use self::settled::CompletedSelectionCache;
 use self::stored::SnapshotCheckCache;
@@ -302,29 +302,34 @@ impl Resources {
             inner.watches.leave_all_except(placement, &HashSet::new());
             SelectError::User(why)
         })?;
-        let mut pass = SelectionAttempt::new(inner, placement, remembered);
-        let chosen = pass.choose_objects(&terms).await.inspect_err(|error| {
-            if let (SelectError::User(_), Some(kinds)) = (error, pass.kinds_to_keep(&terms)) {
-                inner.watches.leave_all_except(placement, &kinds);
-            }
-        })?;
+        let mut reconcile = SelectionAttempt::new(inner, placement, remembered);
+        let chosen = reconcile
+            .choose_objects(&terms)
+            .await
+            .inspect_err(|error| {
+                if let (SelectError::User(_), Some(kinds)) =
+                    (error, reconcile.kinds_to_keep(&terms))
+                {
+                    inner.watches.leave_all_except(placement, &kinds);
+                }
+            })?;
         let entries = inner.store.fetch(&chosen).await?;
         let vanished = fetch::vanished_uids(&chosen, &entries);
         inner.holds.record_vanished_uids(placement, vanished);
         let kinds = inner
             .earlier
-            .kinds_to_watch(placement, pass.watched_kinds());
+            .kinds_to_watch(placement, reconcile.watched_kinds());
         inner.watches.leave_all_except(placement, &kinds);
-        let (found, former) = pass.manifests_to_place(&entries);
+        let (found, former) = reconcile.manifests_to_place(&entries);
         inner.store.set_selected(placement, entries);
         let renders = inner.filter.renders();
         let manifests = renders::settle(placement, found.clone(), renders)?;
         let mut manifests = listed::settle(selectors, manifests, &inner.filter)?;
         renders.none_lost(placement, placed)?;
-        pass.record_unlisted_envelopes(&found, &manifests);
+        reconcile.record_unlisted_envelopes(&found, &manifests);
         manifests.stable_sort_by_key(|manifest| order::key(&manifest.id));
-        let again = pass.needs_polling().then_some(BLIND);
-        let (idle, left_out) = pass.into_notes_and_omissions();
+        let again = reconcile.needs_polling().then_some(BLIND);
+        let (idle, left_out) = reconcile.into_notes_and_omissions();
         let selection = Selection {
             hash: hash_of(&manifests),
             manifests,

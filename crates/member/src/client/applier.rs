@@ -25,7 +25,7 @@ const MOST_VERSIONS: usize = 4;
 pub enum Refusal {
     /// The server returned an error.
     Answer(ApiError),
-    /// The object has changed since it was read. The next pass sees the change.
+    /// The object has changed since it was read. The next sync sees the change.
     Raced,
 }
 

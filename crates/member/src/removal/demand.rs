@@ -127,7 +127,7 @@ pub trait Demand: Send + Sync {
     /// try again by itself.
     fn ask_again(&self) {}
 
-    /// Reports what a pass or a step of a removal has learned about the placement's data.
+    /// Reports what a sync or a step of a removal has learned about the placement's data.
     #[doc(hidden)]
     fn report_data(&self, _report: DataReport) {}
 
@@ -137,7 +137,7 @@ pub trait Demand: Send + Sync {
         None
     }
 
-    /// Reports what the cluster runs after a pass.
+    /// Reports what the cluster runs after a sync.
     #[doc(hidden)]
     fn report_replicas(&self, _report: ReplicaReport) {}
 
@@ -153,7 +153,7 @@ pub trait Demand: Send + Sync {
         false
     }
 
-    /// Reports the state of a version's hooks after a pass, if it has any.
+    /// Reports the state of a version's hooks after a sync, if it has any.
     #[doc(hidden)]
     fn report_hooks(&self, _report: HookReport) {}
 

@@ -43,7 +43,7 @@ pub(crate) struct OwnershipTransferrer<'a> {
 
 impl OwnershipTransferrer<'_> {
     /// Hands objects over. Returns for each object whether the receiving placement now owns it. If not, there was a
-    /// concurrent change, and the next pass decides again.
+    /// concurrent change, and the next sync decides again.
     pub async fn run(
         &self,
         from: &ExtendedAppliedWork,

@@ -85,7 +85,7 @@ pub(crate) async fn forecast_workload_removal(
     Ok(outlook)
 }
 
-/// Whether an entry is about an object that a pass has applied. Jobs and Pods that run as hooks have no digest.
+/// Whether an entry is about an object that a sync has applied. Jobs and Pods that run as hooks have no digest.
 const fn is_non_hook_entry(entry: &AppliedResourceMeta) -> bool {
     entry.digest.is_some()
 }

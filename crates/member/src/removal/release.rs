@@ -27,10 +27,10 @@ use crate::removal::remover::{
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::rules::marks::works_of;
 
-/// Time between two passes. Requests that others sent before they saw the deletion arrive within it.
+/// Time between two sweeps. Requests that others sent before they saw the deletion arrive within it.
 const PAUSE: Duration = Duration::from_millis(300);
-/// Maximum number of passes in a row.
-const MAX_PASSES: usize = 4;
+/// Maximum number of sweeps in a row.
+const MAX_SWEEPS: usize = 4;
 
 pub(super) fn has_orphan_finalizer(work: &ExtendedAppliedWork) -> bool {
     finalizers::has(work, keys::RELEASE)
@@ -124,8 +124,8 @@ pub(super) async fn orphan_all(
     delete_with_finalizer(writer, works, &work).await?;
     let mut waits = Vec::new();
     let (mut retry, mut progress) = (None, Progress::Routine);
-    for pass in 0..MAX_PASSES {
-        if pass > 0 {
+    for sync in 0..MAX_SWEEPS {
+        if sync > 0 {
             clock::sleep(PAUSE).await;
         }
         let task = RemovalTask::for_all_objects(&work, fate);

@@ -111,7 +111,7 @@ pub(super) enum ObjectRemovalState {
     Blocked(String, RemovalDelay),
     /// The object was blocked in an earlier step, and is checked again after this time.
     BackingOff(String, RemovalDelay, Duration),
-    /// The object stays until a change triggers another pass.
+    /// The object stays until a change triggers another sync.
     Held(Hold),
     /// The object holds data, and stays until its deadline.
     Retained(RetainedObject, DependencyNeed),

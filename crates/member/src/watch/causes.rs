@@ -44,7 +44,7 @@ impl WorkloadDiagnoser {
         })
     }
 
-    /// Records the workloads of a Work after a pass.
+    /// Records the workloads of a Work after a sync.
     pub fn record_workloads(self: &Arc<Self>, work: &str, seen: Vec<WorkloadState>) {
         let mut state = self.state.lock();
         let again = state

@@ -1,8 +1,8 @@
-//! Keeps a pass from being woken by its own writes.
+//! Keeps a sync from being woken by its own writes.
 //!
 //! A watch often reports a write before the answer to it is processed. Until then, the change can't be told from
-//! somebody else's. So the changes during a pass wait for its end, and wake the Work only if the pass has not written
-//! them. That delays nothing, because passes of one Work never overlap.
+//! somebody else's. So the changes during a sync wait for its end, and wake the Work only if the sync has not written
+//! them. That delays nothing, because syncs of one Work never overlap.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -12,11 +12,11 @@ use parking_lot::Mutex;
 
 use crate::rules::marks::state_of_meta;
 
-/// The changes during the passes on one cluster. Clones share them.
+/// The changes during the syncs on one cluster. Clones share them.
 #[derive(Clone)]
 pub(crate) struct OwnWriteFilter {
     wake: Arc<dyn Fn(&str) + Send + Sync>,
-    passes: Arc<Mutex<HashMap<String, SyncObjectVersions>>>,
+    syncs: Arc<Mutex<HashMap<String, SyncObjectVersions>>>,
 }
 
 /// Versions of objects, each as its UID and resourceVersion.
@@ -26,7 +26,7 @@ struct SyncObjectVersions {
     written: HashSet<(String, String)>,
 }
 
-/// A pass in progress. It ends when this is dropped, so a cancelled pass loses no change.
+/// A sync in progress. It ends when this is dropped, so a cancelled sync loses no change.
 #[must_use]
 pub(crate) struct SyncGuard<'a> {
     echoes: &'a OwnWriteFilter,
@@ -37,29 +37,29 @@ impl OwnWriteFilter {
     pub fn new(wake: impl Fn(&str) + Send + Sync + 'static) -> Self {
         Self {
             wake: Arc::new(wake),
-            passes: Arc::default(),
+            syncs: Arc::default(),
         }
     }
 
-    /// Starts a pass. The caller has the Work's lock.
+    /// Starts a sync. The caller has the Work's lock.
     pub fn begin_sync<'a>(&'a self, work: &'a str) -> SyncGuard<'a> {
-        self.passes.lock().entry(work.to_owned()).or_default();
+        self.syncs.lock().entry(work.to_owned()).or_default();
         SyncGuard { echoes: self, work }
     }
 
     /// Records the answer to a write of a Work's object.
     pub fn record_write(&self, work: &str, answer: &ObjectMeta) {
-        if let Some(pass) = self.passes.lock().get_mut(work) {
-            pass.written.insert(state_of_meta(answer));
+        if let Some(sync) = self.syncs.lock().get_mut(work) {
+            sync.written.insert(state_of_meta(answer));
         }
     }
 
     /// Wakes a Work for a change that a watch has reported. `new` is none after a deletion.
     pub fn handle_watch_event(&self, work: &str, new: Option<&ObjectMeta>) {
         if let Some(new) = new
-            && let Some(pass) = self.passes.lock().get_mut(work)
+            && let Some(sync) = self.syncs.lock().get_mut(work)
         {
-            pass.reported.insert(state_of_meta(new));
+            sync.reported.insert(state_of_meta(new));
             return;
         }
         (self.wake)(work);
@@ -68,8 +68,8 @@ impl OwnWriteFilter {
 
 impl Drop for SyncGuard<'_> {
     fn drop(&mut self) {
-        let pass = self.echoes.passes.lock().remove(self.work);
-        if pass.is_some_and(|pass| !pass.reported.is_subset(&pass.written)) {
+        let sync = self.echoes.syncs.lock().remove(self.work);
+        if sync.is_some_and(|sync| !sync.reported.is_subset(&sync.written)) {
             (self.echoes.wake)(self.work);
         }
     }
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn pass_is_repeated_only_for_changes_that_it_has_not_written() {
+    fn sync_is_repeated_only_for_changes_that_it_has_not_written() {
         use Event::{Deleted, Reported, Written};
         let table: [(&str, &[Event], usize); 6] = [
             ("an early echo", &[Reported("a", "2"), Written("a", "2")], 0),
@@ -119,7 +119,7 @@ mod tests {
         for (about, events, expected) in table {
             let (told, woken) = std::sync::mpsc::channel();
             let echoes = OwnWriteFilter::new(move |work| told.send(work.to_owned()).unwrap());
-            let pass = echoes.begin_sync("web");
+            let sync = echoes.begin_sync("web");
             for event in events {
                 match event {
                     Reported(uid, version) => {
@@ -130,7 +130,7 @@ mod tests {
                 }
             }
             echoes.handle_watch_event("other", Some(&object("a", "2")));
-            drop(pass);
+            drop(sync);
             let all = Vec::from_iter(woken.try_iter());
             let count = |work| all.iter().filter(|it| *it == work).count();
             assert_eq!((count("web"), count("other")), (expected, 1), "{about}");

@@ -1,14 +1,14 @@
 //! Whether the first list of a watch must wake the owners of its objects.
 //!
-//! After a restart, the hub delivers every binding, and each pass waits for the lists that it needs. If those lists
-//! woke the owners, too, every binding would get a second pass that finds nothing new.
+//! After a restart, the hub delivers every binding, and each sync waits for the lists that it needs. If those lists
+//! woke the owners, too, every binding would get a second sync that finds nothing new.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
 use windlass_cluster::Change;
 
-/// Tells which changes no pass has to hear of. By default there are none. Clones share their state.
+/// Tells which changes no sync has to hear of. By default there are none. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct InitialListFilter(Arc<InitialListFlags>);
 
@@ -19,7 +19,7 @@ struct InitialListFlags {
 }
 
 impl InitialListFilter {
-    /// Records that every owner gets a pass without being woken.
+    /// Records that every owner gets a sync without being woken.
     pub fn expect_initial_syncs(&self) {
         self.0.are_expected.store(true, SeqCst);
     }
@@ -30,7 +30,7 @@ impl InitialListFilter {
         self.0.was_missed.store(true, SeqCst);
     }
 
-    /// Whether every pass sees this change anyway.
+    /// Whether every sync sees this change anyway.
     pub fn can_skip_wakeup<K>(&self, change: &Change<K>) -> bool {
         change.initial && self.0.are_expected.load(SeqCst) && !self.0.was_missed.load(SeqCst)
     }
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_first_list_that_all_passes_wait_for_wakes_nobody() {
+    fn only_a_first_list_that_all_syncs_wait_for_wakes_nobody() {
         for (initial, expects, misses, is_covered) in [
             (true, true, false, true),
             (true, true, true, false),

@@ -1,4 +1,4 @@
-//! The health rules that the Works on a cluster use. Passes and watches share them.
+//! The health rules that the Works on a cluster use. Syncs and watches share them.
 
 use std::collections::HashMap;
 use std::sync::Arc;

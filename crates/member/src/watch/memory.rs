@@ -1,4 +1,4 @@
-//! Facts about objects that are remembered between two passes. Losing them costs only a few more requests.
+//! Facts about objects that are remembered between two syncs. Losing them costs only a few more requests.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -50,7 +50,7 @@ struct SyncMemoryState {
     sharers: HashMap<ManifestId, BTreeSet<String>>,
     /// By CRD and Work: the digest of a generation and a manifest for which the CRD was good enough to share.
     covered: HashMap<ManifestId, HashMap<String, Digest>>,
-    /// The comparisons of each Work's last pass.
+    /// The comparisons of each Work's last sync.
     comparisons: HashMap<String, HashMap<ManifestId, CachedComparison>>,
     /// The cluster has refused a Namespace that was presumed to be new.
     has_refused_namespace: bool,

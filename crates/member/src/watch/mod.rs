@@ -1,4 +1,4 @@
-//! Watches that wake the caller, and the state that survives between passes. Nothing here writes to the cluster.
+//! Watches that wake the caller, and the state that survives between syncs. Nothing here writes to the cluster.
 
 pub(crate) mod autoscalers;
 pub(crate) mod causes;

@@ -33,16 +33,16 @@ use crate::watch::health_rules::RulesByWork;
 use crate::watch::impact::{ChangeImpact, classify_change, is_status_new};
 use crate::watch::memory::Memory;
 
-/// How long a pass waits for a first list. After that, it reads each object. So a list that is rejected or slow
+/// How long a sync waits for a first list. After that, it reads each object. So a list that is rejected or slow
 /// blocks nothing.
 pub(crate) const SYNC_TIMEOUT: Duration = Duration::from_secs(2);
-/// Delay before a pass if only a condition's message has changed. Some controllers put a counter or a time into
-/// messages. Without the delay, each such update would cause a pass and a write on every cluster.
+/// Delay before a sync if only a condition's message has changed. Some controllers put a counter or a time into
+/// messages. Without the delay, each such update would cause a sync and a write on every cluster.
 const MESSAGE_DELAY: Duration = Duration::from_secs(30);
 /// The delay for changes that must be processed immediately.
 pub(crate) const AT_ONCE: Duration = Duration::ZERO;
 
-/// Called with the name of the owner whose objects have changed, and how long it may wait. One pass at the end of
+/// Called with the name of the owner whose objects have changed, and how long it may wait. One sync at the end of
 /// that time covers all changes until then.
 pub type Wake = Arc<dyn Fn(&str, Duration) + Send + Sync>;
 

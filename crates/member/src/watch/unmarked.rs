@@ -71,7 +71,7 @@ impl LastReadObject {
     }
 }
 
-/// An object that a pass has read; `live` is none if it does not exist.
+/// An object that a sync has read; `live` is none if it does not exist.
 pub(crate) struct ObjectRead<'a> {
     pub kind: &'a KnownKind,
     pub id: &'a ManifestId,

@@ -11,7 +11,7 @@ use crate::watch::memory::Memory;
 use crate::watch::placed::{Scope, Wake, Watches};
 use crate::watch::unmarked::UnlabelledWatches;
 
-/// The watches for all Works, and the state that they share with passes.
+/// The watches for all Works, and the state that they share with syncs.
 pub(crate) struct Watchers {
     pub memory: Arc<Memory>,
     pub placed: Watches,

@@ -12,7 +12,7 @@ use windlass_api::{names, text};
 use windlass_status::runs::{clusters_in, find_custom_condition, index_used};
 
 use super::gates::Wait;
-use super::pass::{NAMED, RunReconcile, RunVerdict};
+use super::reconcile::{NAMED, RunReconcile, RunVerdict};
 use super::replacements;
 use super::stage::fail_stage;
 use super::stamp::{self, ConditionStamp};
@@ -161,7 +161,7 @@ fn reconcile_run(
         let message = "status.resourceSnapshotIndexUsed is not a number; start another run";
         return record_run_end(stamp, status, Err(message.to_owned()));
     };
-    let pass = RunReconcile {
+    let reconcile = RunReconcile {
         view,
         clusters: RunClusters::new(view, input),
         stamp,
@@ -177,25 +177,25 @@ fn reconcile_run(
             .filter(|_| input.is_rollback)
             .and_then(|view| tasks::reason_to_skip_all(view, stamp, status, plan)),
     };
-    let verdict = advance_or_roll_back(&pass, status, aborted, plan);
-    report_joined_clusters(&pass, status, plan);
-    record_run_verdict(&pass, status, verdict);
+    let verdict = advance_or_roll_back(&reconcile, status, aborted, plan);
+    report_joined_clusters(&reconcile, status, plan);
+    record_run_verdict(&reconcile, status, verdict);
 }
 
 /// The next step forward, or of the rollback.
 fn advance_or_roll_back(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     status: &mut UpdateRunStatus,
     aborted: Option<String>,
     plan: &mut RunPlan,
 ) -> RunVerdict {
     if status.rollback_status.is_none() {
-        replacements::add_to_unfinished_stages(pass, status);
+        replacements::add_to_unfinished_stages(reconcile, status);
         let verdict = match aborted {
             Some(why) => RunVerdict::Exceeded(why, OnExceeded::Rollback),
-            None => match advance_stages(pass, status, plan) {
+            None => match advance_stages(reconcile, status, plan) {
                 // That would bring back the version that somebody has rejected.
-                RunVerdict::Exceeded(why, _) if pass.clusters.input.is_rollback => {
+                RunVerdict::Exceeded(why, _) if reconcile.clusters.input.is_rollback => {
                     RunVerdict::Failed(why)
                 }
                 other => other,
@@ -205,17 +205,21 @@ fn advance_or_roll_back(
             return verdict;
         };
         stage::fail_current_stage(
-            pass.stamp,
+            reconcile.stamp,
             status.stages_status.get_or_insert_default(),
             &why,
         );
-        back::start_rollback(pass, status, &why);
+        back::start_rollback(reconcile, status, &why);
     }
-    replacements::add_to_rollback(pass, status);
-    back::advance_rollback(pass, status, plan)
+    replacements::add_to_rollback(reconcile, status);
+    back::advance_rollback(reconcile, status, plan)
 }
 
-fn record_run_verdict(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, verdict: RunVerdict) {
+fn record_run_verdict(
+    reconcile: &RunReconcile<'_>,
+    status: &mut UpdateRunStatus,
+    verdict: RunVerdict,
+) {
     let is_back = status.rollback_status.is_some();
     let going = if is_back {
         RunReason::UpdateRunRollingBack
@@ -228,9 +232,9 @@ fn record_run_verdict(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, ver
         RunVerdict::Moving { .. } | RunVerdict::Stopping { .. }
     );
     let (state, reason, mut message) = match verdict {
-        RunVerdict::Done => return record_run_end(pass.stamp, status, Ok(())),
+        RunVerdict::Done => return record_run_end(reconcile.stamp, status, Ok(())),
         RunVerdict::Failed(message) | RunVerdict::Exceeded(message, _) => {
-            return record_run_end(pass.stamp, status, Err(message));
+            return record_run_end(reconcile.stamp, status, Err(message));
         }
         RunVerdict::Moving { stage, found } if found.stuck.is_empty() => {
             let mut message = format!(
@@ -279,7 +283,7 @@ fn record_run_verdict(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, ver
             (Status::False, RunReason::UpdateRunStuck, message)
         }
         RunVerdict::Stopped(stage) => {
-            let message = match &pass.clusters.input.gates.failed {
+            let message = match &reconcile.clusters.input.gates.failed {
                 Some((_, why)) => {
                     format!("The run is stopped, and {why}; to roll back, set its state to Run")
                 }
@@ -290,7 +294,13 @@ fn record_run_verdict(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, ver
             (Status::False, RunReason::UpdateRunStopped, message)
         }
     };
-    if let Some(blocked) = pass.clusters.input.blocked.as_ref().filter(|_| is_updating) {
+    if let Some(blocked) = reconcile
+        .clusters
+        .input
+        .blocked
+        .as_ref()
+        .filter(|_| is_updating)
+    {
         message += &format!(". {blocked}");
     }
     let list = &mut status.conditions;
@@ -298,8 +308,9 @@ fn record_run_verdict(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, ver
     let is_set = stamp::find(list, RunCondition::Progressing).is_some_and(|condition| {
         condition.status == state.as_str() && condition.reason == reason.as_str()
     });
-    if pass.view.is_settled || !is_set {
-        pass.stamp
+    if reconcile.view.is_settled || !is_set {
+        reconcile
+            .stamp
             .set(list, RunCondition::Progressing, state, reason, message);
     }
 }
@@ -419,8 +430,12 @@ fn change_since_initialization(view: &RunView<'_>, status: &UpdateRunStatus) -> 
 
 /// Clusters that were selected later, skipped clusters that are back, and clusters that have lost their content (by
 /// an eviction).
-fn report_joined_clusters(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, plan: &RunPlan) {
-    if !pass.view.is_settled || pass.clusters.input.is_partial {
+fn report_joined_clusters(
+    reconcile: &RunReconcile<'_>,
+    status: &mut UpdateRunStatus,
+    plan: &RunPlan,
+) {
+    if !reconcile.view.is_settled || reconcile.clusters.input.is_partial {
         return;
     }
     let moved: BTreeSet<&str> = plan
@@ -429,7 +444,7 @@ fn report_joined_clusters(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus,
         .map(|change| change.binding.as_str())
         .collect();
     let lost = |cluster: &str| {
-        let bare = pass.clusters.binding_without_version(cluster);
+        let bare = reconcile.clusters.binding_without_version(cluster);
         bare.is_some_and(|binding| !moved.contains(binding.name))
     };
     let taking_part: BTreeSet<&str> = clusters_in(status)
@@ -437,13 +452,13 @@ fn report_joined_clusters(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus,
         .filter(|cluster| walk::is_unfinished(cluster) || !lost(&cluster.cluster_name))
         .map(|cluster| cluster.cluster_name.as_str())
         .collect();
-    let joined: Vec<String> = pass
+    let joined: Vec<String> = reconcile
         .view
         .selected
         .iter()
-        .filter(|cluster| !taking_part.contains(**cluster) && pass.clusters.is_member(cluster))
+        .filter(|cluster| !taking_part.contains(**cluster) && reconcile.clusters.is_member(cluster))
         .filter(|cluster| {
-            let cluster = pass.clusters.get(cluster);
+            let cluster = reconcile.clusters.get(cluster);
             !cluster.is_replaced && !cluster.is_updated_replacement
         })
         .take(JOINED)
@@ -453,23 +468,23 @@ fn report_joined_clusters(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus,
 }
 
 fn advance_stages(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
 ) -> RunVerdict {
     if let Some(verdict) =
-        stage::fail_stage_with_failed_check(pass, status.stages_status.get_or_insert_default())
+        stage::fail_stage_with_failed_check(reconcile, status.stages_status.get_or_insert_default())
     {
         return verdict;
     }
     let stages = status.stages_status.get_or_insert_default();
-    let relapses = relapse::check_regressions(pass, stages, plan);
-    if pass.clusters.has_unavailable()
-        && let Some((why, then)) = stage::find_exceeded_threshold(pass, stages.iter())
+    let relapses = relapse::check_regressions(reconcile, stages, plan);
+    if reconcile.clusters.has_unavailable()
+        && let Some((why, then)) = stage::find_exceeded_threshold(reconcile, stages.iter())
     {
         return RunVerdict::Exceeded(why, then);
     }
-    stage::skip_needless_tasks(pass, stages);
+    stage::skip_needless_tasks(reconcile, stages);
     let mut verdict = RunVerdict::Done;
     for at in 0..stages.len() {
         let (earlier, rest) = stages.split_at_mut(at);
@@ -479,8 +494,10 @@ fn advance_stages(
         if stamp::is(&current.conditions, RunCondition::Succeeded) {
             continue;
         }
-        verdict = match pass.stages.get(at) {
-            Some(config) => stage::advance_stage(pass, config, earlier, current, &relapses, plan),
+        verdict = match reconcile.stages.get(at) {
+            Some(config) => {
+                stage::advance_stage(reconcile, config, earlier, current, &relapses, plan)
+            }
             None => RunVerdict::Failed("status.stagedUpdateStrategySnapshot lacks a stage".into()),
         };
         if !matches!(verdict, RunVerdict::Done) {
@@ -491,7 +508,7 @@ fn advance_stages(
         && !relapses.is_empty()
     {
         let stage = last.stage_name.clone();
-        return match pass.may_begin {
+        return match reconcile.may_begin {
             true => RunVerdict::Waiting {
                 stage,
                 waits: relapses,
@@ -500,7 +517,7 @@ fn advance_stages(
         };
     }
     match (verdict, &mut status.deletion_stage_status) {
-        (RunVerdict::Done, Some(stage)) => removal::advance_deletion_stage(pass, stage, plan),
+        (RunVerdict::Done, Some(stage)) => removal::advance_deletion_stage(reconcile, stage, plan),
         (verdict, _) => verdict,
     }
 }

@@ -13,7 +13,7 @@ use windlass_api::run::{
 use windlass_api::text;
 use windlass_status::assignment::Assignment;
 
-use super::pass::{NAMED, RunReconcile, RunVerdict};
+use super::reconcile::{NAMED, RunReconcile, RunVerdict};
 use super::room;
 use super::stage::{advance_unfinished_stage, concurrency_limit, fail_stage, finish_stage};
 use super::stamp::{self, ConditionStamp};
@@ -21,16 +21,16 @@ use super::view::{RunBinding, RunPlan, has_no_version, is_bound_to};
 use super::walk::{self, StageReconcile, StageReconcileResult, UpdateDirection};
 
 /// Records the start of the rollback.
-pub fn start_rollback(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, why: &str) {
+pub fn start_rollback(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus, why: &str) {
     let stages = status.stages_status.as_deref().unwrap_or_default();
     let goes_back = |it: &&ClusterStatus| {
-        it.previous.is_some() || pass.clusters.get(&it.cluster_name).is_left_behind
+        it.previous.is_some() || reconcile.clusters.get(&it.cluster_name).is_left_behind
     };
     let back = stages.iter().rev().filter_map(|stage| {
         let moved = stage.clusters.iter().filter(goes_back);
         let clusters: Vec<ClusterStatus> = moved
             .rev()
-            .map(|cluster| rollback_entry(pass, cluster))
+            .map(|cluster| rollback_entry(reconcile, cluster))
             .collect();
         (!clusters.is_empty()).then(|| StageStatus {
             stage_name: stage.stage_name.clone(),
@@ -41,7 +41,8 @@ pub fn start_rollback(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus, why
     status.rollback_status = Some(back.collect());
     let list = &mut status.conditions;
     let reason = RunReason::UpdateRunRollingBack;
-    pass.stamp
+    reconcile
+        .stamp
         .set(list, RunCondition::RolledBack, Status::Unknown, reason, why);
 }
 
@@ -69,8 +70,8 @@ fn kept_clusters_message<'a>(all: impl Iterator<Item = &'a ClusterStatus>) -> Op
     })
 }
 
-pub fn rollback_entry(pass: &RunReconcile<'_>, cluster: &ClusterStatus) -> ClusterStatus {
-    let own = pass.clusters.get(&cluster.cluster_name);
+pub fn rollback_entry(reconcile: &RunReconcile<'_>, cluster: &ClusterStatus) -> ClusterStatus {
+    let own = reconcile.clusters.get(&cluster.cluster_name);
     let ran = own.rollback_version.as_deref();
     let previous = ran
         .or(cluster.previous.as_ref())
@@ -85,7 +86,7 @@ pub fn rollback_entry(pass: &RunReconcile<'_>, cluster: &ClusterStatus) -> Clust
     };
     if previous.resource_snapshot_name.is_none() {
         let message = "The cluster had no version before this run, so it keeps the current one";
-        pass.stamp.set(
+        reconcile.stamp.set(
             &mut entry.conditions,
             RunCondition::Skipped,
             Status::True,
@@ -98,17 +99,17 @@ pub fn rollback_entry(pass: &RunReconcile<'_>, cluster: &ClusterStatus) -> Clust
 
 /// The previous and the current version of each cluster.
 struct RollbackDirection<'a> {
-    pass: &'a RunReconcile<'a>,
+    reconcile: &'a RunReconcile<'a>,
     /// The run's own records of the clusters in the rollback.
     there: BTreeMap<&'a str, &'a ClusterStatus>,
 }
 
 impl<'a> RollbackDirection<'a> {
-    fn new(pass: &'a RunReconcile<'a>, stages: &'a [StageStatus]) -> Self {
+    fn new(reconcile: &'a RunReconcile<'a>, stages: &'a [StageStatus]) -> Self {
         let clusters = stages.iter().flat_map(|stage| &stage.clusters);
         let moved = clusters.filter(|cluster| cluster.previous.is_some());
         Self {
-            pass,
+            reconcile,
             there: moved.map(|c| (c.cluster_name.as_str(), c)).collect_map(),
         }
     }
@@ -116,8 +117,12 @@ impl<'a> RollbackDirection<'a> {
     fn can_roll_back_from(&self, cluster: &ClusterStatus, has: &BindingSpec) -> bool {
         let there = self.there.get(cluster.cluster_name.as_str());
         has_no_version(has)
-            || self.pass.clusters.get(&cluster.cluster_name).is_left_behind
-            || there.is_some_and(|there| is_bound_to(has, self.pass.assignment(there)))
+            || self
+                .reconcile
+                .clusters
+                .get(&cluster.cluster_name)
+                .is_left_behind
+            || there.is_some_and(|there| is_bound_to(has, self.reconcile.assignment(there)))
     }
 }
 
@@ -129,9 +134,9 @@ impl UpdateDirection for RollbackDirection<'_> {
             .previous
             .as_ref()
             .or(previous)
-            .and_then(|previous| Assignment::from_record(previous, &self.pass.apply))
+            .and_then(|previous| Assignment::from_record(previous, &self.reconcile.apply))
             // Clusters without a previous version are skipped, so this never happens.
-            .unwrap_or_else(|| self.pass.assignment(cluster))
+            .unwrap_or_else(|| self.reconcile.assignment(cluster))
     }
 
     fn begin(&self, cluster: &mut ClusterStatus, has: &BindingSpec) -> Result<(), &'static str> {
@@ -148,7 +153,7 @@ impl UpdateDirection for RollbackDirection<'_> {
 
 /// The next step of the rollback.
 pub fn advance_rollback(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     status: &mut UpdateRunStatus,
     plan: &mut RunPlan,
 ) -> RunVerdict {
@@ -156,7 +161,7 @@ pub fn advance_rollback(
         .map(|condition| condition.message.clone())
         .unwrap_or_default();
     let stages = status.stages_status.as_deref().unwrap_or_default();
-    let back = RollbackDirection::new(pass, stages);
+    let back = RollbackDirection::new(reconcile, stages);
     let mut verdict = RunVerdict::Done;
     let mut cut_off = None;
     for stage in status.rollback_status.iter_mut().flatten() {
@@ -190,12 +195,14 @@ pub fn advance_rollback(
         other => return other,
     };
     let list = &mut status.conditions;
-    pass.stamp
+    reconcile
+        .stamp
         .set(list, RunCondition::RolledBack, how, reason, &message);
     RunVerdict::Failed(message)
 }
 
-/// The condition `RolledBack` of a finished rollback. It is True only if no cluster keeps the run's version for lack of another.
+/// The condition `RolledBack` of a finished rollback. It is True only if no cluster keeps the run's version for lack of
+/// another.
 fn rolled_back_condition(status: &UpdateRunStatus, why: &str) -> (Status, RunReason, String) {
     let stages = status.rollback_status.iter().flatten();
     let all = stages.flat_map(|stage| &stage.clusters);
@@ -256,37 +263,42 @@ fn roll_back_stage(
     stage: &mut StageStatus,
     plan: &mut RunPlan,
 ) -> RunVerdict {
-    let pass = back.pass;
-    let mut configs = pass.stages.iter();
+    let reconcile = back.reconcile;
+    let mut configs = reconcile.stages.iter();
     let config = configs.find(|config| config.name == stage.stage_name);
     let failures = FailureThreshold {
         count: Some(vec![FailureKind::ApplyFailed, FailureKind::Timeout]),
         ..FailureThreshold::default()
     };
     let walk = StageReconcile {
-        clusters: &pass.clusters,
-        stamp: pass.stamp,
+        clusters: &reconcile.clusters,
+        stamp: reconcile.stamp,
         limit: config
             .and_then(|config| concurrency_limit(config, size))
             .unwrap_or(1),
-        may_begin: pass.may_begin,
+        may_begin: reconcile.may_begin,
         is_forward: false,
         threshold: Some(&failures),
-        longest: room::max_cluster_message_size(pass.total),
+        longest: room::max_cluster_message_size(reconcile.total),
         waits: &[],
     };
     let mut found = walk::check_started_clusters(&walk, back, stage, plan);
     if let Some(why) = rollback_blocker(stage, &found) {
         plan.moves.clear();
-        fail_stage(pass.stamp, stage, &why);
+        fail_stage(reconcile.stamp, stage, &why);
         return RunVerdict::Failed(format!("stage {}, {why}", stage.stage_name));
     }
     walk::start_next_clusters(&walk, back, stage, plan, &mut found);
     if found.unfinished == 0 {
-        finish_stage(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
+        finish_stage(
+            reconcile.stamp,
+            stage,
+            RunReason::StageUpdatingSucceeded,
+            "",
+        );
         return RunVerdict::Done;
     }
-    advance_unfinished_stage(pass, stage, found, "Clusters are being rolled back")
+    advance_unfinished_stage(reconcile, stage, found, "Clusters are being rolled back")
 }
 
 /// Why the rollback can't continue, if it can't.

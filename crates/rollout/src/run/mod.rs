@@ -16,7 +16,7 @@ mod back;
 mod gates;
 mod holder;
 mod init;
-mod pass;
+mod reconcile;
 mod relapse;
 mod removal;
 mod replacements;

@@ -12,7 +12,7 @@ use windlass_status::duration;
 use windlass_status::ready::Readiness;
 
 use super::gates::Wait;
-use super::pass::{NAMED, RunReconcile};
+use super::reconcile::{NAMED, RunReconcile};
 use super::room;
 use super::threshold::{
     SETTLES, counts_failure_kind, is_terminal_failure, pending_message, unavailability_timeout,
@@ -22,19 +22,19 @@ use super::walk::{self, RunParticipation};
 
 /// Fails the clusters that have been unavailable for too long. Returns the waits for the other unavailable ones.
 pub(super) fn check_regressions(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     stages: &mut [StageStatus],
     plan: &mut RunPlan,
 ) -> Vec<Wait> {
-    if !pass.clusters.has_unavailable() {
+    if !reconcile.clusters.has_unavailable() {
         return Vec::new();
     }
     let mut waits = Vec::new();
-    for (stage, config) in stages.iter_mut().zip(pass.stages) {
+    for (stage, config) in stages.iter_mut().zip(reconcile.stages) {
         for cluster in stage.clusters.iter_mut().filter(|it| walk::is_done(it)) {
             waits.extend(check_cluster_regression(
-                pass,
-                pass.threshold_of(config),
+                reconcile,
+                reconcile.threshold_of(config),
                 cluster,
                 plan,
             ));
@@ -49,21 +49,21 @@ pub(super) fn check_regressions(
 }
 
 fn check_cluster_regression(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     threshold: Option<&FailureThreshold>,
     cluster: &mut ClusterStatus,
     plan: &mut RunPlan,
 ) -> Option<Wait> {
     let name = cluster.cluster_name.as_str();
-    let own = pass.clusters.get(name);
+    let own = reconcile.clusters.get(name);
     let unavailable = own.unavailable?;
-    let RunParticipation::Bound(binding) = pass.clusters.participation(name) else {
+    let RunParticipation::Bound(binding) = reconcile.clusters.participation(name) else {
         return None;
     };
-    if own.is_absent || !is_bound_to(binding.spec, pass.assignment(cluster)) {
+    if own.is_absent || !is_bound_to(binding.spec, reconcile.assignment(cluster)) {
         return None;
     }
-    let (why, now) = (pending_message(binding), pass.stamp.now);
+    let (why, now) = (pending_message(binding), reconcile.stamp.now);
     let what = format!("for cluster {name} to be available again ({why})");
     let Some(since) = unavailable
         .since
@@ -80,8 +80,8 @@ fn check_cluster_regression(
     {
         if at <= now {
             walk::fail(
-                pass.stamp,
-                room::max_cluster_message_size(pass.total),
+                reconcile.stamp,
+                room::max_cluster_message_size(reconcile.total),
                 cluster,
                 &message,
             );

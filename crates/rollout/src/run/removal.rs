@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::{ClusterStatus, StageStatus};
 
-use super::pass::{RunReconcile, RunVerdict};
+use super::reconcile::{RunReconcile, RunVerdict};
 use super::stage::{advance_unfinished_stage, finish_stage, mark_stopped};
 use super::stamp;
 use super::view::{RunBinding, RunPlan};
@@ -15,7 +15,7 @@ use super::walk::{
 
 /// The next step of the deletion stage. If the run is stopped before the stage begins, the stop is complete at once.
 pub fn advance_deletion_stage(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     stage: &mut StageStatus,
     plan: &mut RunPlan,
 ) -> RunVerdict {
@@ -23,41 +23,51 @@ pub fn advance_deletion_stage(
         return RunVerdict::Done;
     }
     if stage.clusters.is_empty() {
-        finish_stage(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
+        finish_stage(
+            reconcile.stamp,
+            stage,
+            RunReason::StageUpdatingSucceeded,
+            "",
+        );
         return RunVerdict::Done;
     }
     // Remove nothing while the selection is unknown.
-    let found = if pass.view.is_settled {
-        remove_bindings(pass, stage, plan)
+    let found = if reconcile.view.is_settled {
+        remove_bindings(reconcile, stage, plan)
     } else {
         StageReconcileResult {
             unfinished: stage.clusters.iter().filter(|c| is_unfinished(c)).count(),
             ..StageReconcileResult::default()
         }
     };
-    match (found.unfinished, pass.may_begin) {
+    match (found.unfinished, reconcile.may_begin) {
         (0, true) => {
-            finish_stage(pass.stamp, stage, RunReason::StageUpdatingSucceeded, "");
+            finish_stage(
+                reconcile.stamp,
+                stage,
+                RunReason::StageUpdatingSucceeded,
+                "",
+            );
             RunVerdict::Done
         }
-        (0, false) => mark_stopped(pass.stamp, stage),
+        (0, false) => mark_stopped(reconcile.stamp, stage),
         _ => {
             let doing = "Resources that are no longer placed are being removed";
-            advance_unfinished_stage(pass, stage, found, doing)
+            advance_unfinished_stage(reconcile, stage, found, doing)
         }
     }
 }
 
 fn remove_bindings(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     stage: &mut StageStatus,
     plan: &mut RunPlan,
 ) -> StageReconcileResult {
     let mut doomed: BTreeMap<&str, Vec<&RunBinding<'_>>> = BTreeMap::new();
-    for binding in pass.view.bindings {
+    for binding in reconcile.view.bindings {
         let cluster = binding.spec.target_cluster.as_str();
         // If this reconcile has selected the cluster again, its resources stay, whatever its binding still says.
-        if binding.deleting || !pass.view.selected.contains(cluster) {
+        if binding.deleting || !reconcile.view.selected.contains(cluster) {
             doomed.entry(cluster).or_default().push(binding);
         }
     }
@@ -67,41 +77,42 @@ fn remove_bindings(
         .iter_mut()
         .filter(|cluster| is_unfinished(cluster))
     {
-        let own = pass.clusters.get(&cluster.cluster_name);
+        let own = reconcile.clusters.get(&cluster.cluster_name);
         if own.is_protected {
             let message =
                 "The placement no longer selects the cluster, but protection keeps its resources";
             let reason = RunReason::ClusterNotSelected;
             let list = &mut cluster.conditions;
-            pass.stamp
+            reconcile
+                .stamp
                 .set_true(list, RunCondition::Skipped, reason, message);
             continue;
         }
         let Some(bindings) = doomed.get(cluster.cluster_name.as_str()) else {
-            finish_cluster_entry(pass, cluster);
+            finish_cluster_entry(reconcile, cluster);
             continue;
         };
         found.unfinished += 1;
         let goes_anyway = bindings.iter().all(|binding| binding.deleting);
         if !is_started(cluster) {
-            let common = pass.clusters.input.gates.all.as_ref();
+            let common = reconcile.clusters.input.gates.all.as_ref();
             let closed = common.or(own.removal_wait.as_ref()).cloned();
-            if (!pass.may_begin || closed.is_some()) && !goes_anyway {
+            if (!reconcile.may_begin || closed.is_some()) && !goes_anyway {
                 found.held = closed.into_iter().collect();
                 continue;
             }
-            mark_started(pass.stamp, cluster);
-            let now = windlass_status::conditions::time(pass.stamp.now);
+            mark_started(reconcile.stamp, cluster);
+            let now = windlass_status::conditions::time(reconcile.stamp.now);
             stage.start_time.get_or_insert(now);
         }
         found.under_way += 1;
         if own.is_draining {
             let why = "other clusters have not taken over its replicas";
-            report_stuck_or_requeue(pass.stamp, cluster, why, plan, &mut found);
+            report_stuck_or_requeue(reconcile.stamp, cluster, why, plan, &mut found);
             continue;
         }
         report_stuck_or_requeue(
-            pass.stamp,
+            reconcile.stamp,
             cluster,
             "its removal has not finished",
             plan,
@@ -115,8 +126,8 @@ fn remove_bindings(
 }
 
 /// Finishes the entry of a cluster that has no binding left to delete.
-fn finish_cluster_entry(pass: &RunReconcile<'_>, cluster: &mut ClusterStatus) {
-    let (type_, reason, message) = if pass.clusters.is_bound(&cluster.cluster_name) {
+fn finish_cluster_entry(reconcile: &RunReconcile<'_>, cluster: &mut ClusterStatus) {
+    let (type_, reason, message) = if reconcile.clusters.is_bound(&cluster.cluster_name) {
         (
             RunCondition::Skipped,
             RunReason::ClusterSelectedAgain,
@@ -126,6 +137,7 @@ fn finish_cluster_entry(pass: &RunReconcile<'_>, cluster: &mut ClusterStatus) {
         let reason = RunReason::ClusterUpdatingSucceeded;
         (RunCondition::Succeeded, reason, "")
     };
-    pass.stamp
+    reconcile
+        .stamp
         .set_true(&mut cluster.conditions, type_, reason, message);
 }

@@ -6,28 +6,28 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_status::runs::clusters_in;
 
-use super::pass::RunReconcile;
+use super::reconcile::RunReconcile;
 use super::walk::{RunParticipation, is_started};
 use super::{back, stamp};
 
 /// Adds the replacements to the stages that have not succeeded. The run updates and checks them there.
-pub(super) fn add_to_unfinished_stages(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
-    let mut listed = clusters_in_run(pass, status);
+pub(super) fn add_to_unfinished_stages(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
+    let mut listed = clusters_in_run(reconcile, status);
     let stages = status.stages_status.iter_mut().flatten();
     for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
-        insert_replacements(pass, stage, &mut listed, &|_| true);
-        reopen_recovered_clusters(pass, stage);
+        insert_replacements(reconcile, stage, &mut listed, &|_| true);
+        reopen_recovered_clusters(reconcile, stage);
     }
 }
 
 /// Takes back the clusters that were skipped after a failover, and can do their work again.
-fn reopen_recovered_clusters(pass: &RunReconcile<'_>, stage: &mut StageStatus) {
+fn reopen_recovered_clusters(reconcile: &RunReconcile<'_>, stage: &mut StageStatus) {
     for entry in &mut stage.clusters {
         let skipped = stamp::find(&entry.conditions, RunCondition::Skipped);
         if skipped.is_some_and(|it| it.reason == RunReason::ClusterUnreachable.as_str())
-            && !pass.clusters.get(&entry.cluster_name).is_absent
+            && !reconcile.clusters.get(&entry.cluster_name).is_absent
             && matches!(
-                pass.clusters.participation(&entry.cluster_name),
+                reconcile.clusters.participation(&entry.cluster_name),
                 RunParticipation::Bound(_)
             )
         {
@@ -35,7 +35,8 @@ fn reopen_recovered_clusters(pass: &RunReconcile<'_>, stage: &mut StageStatus) {
             // The outage must not count against the cluster's time.
             if is_started(entry) {
                 let (list, reason) = (&mut entry.conditions, RunReason::ClusterUnreachable);
-                pass.stamp
+                reconcile
+                    .stamp
                     .set(list, RunCondition::InReach, Status::False, reason, "");
             }
         }
@@ -43,21 +44,21 @@ fn reopen_recovered_clusters(pass: &RunReconcile<'_>, stage: &mut StageStatus) {
 }
 
 /// Adds the replacements that have taken the run's version from a cluster, so that the rollback reaches them.
-pub(super) fn add_to_rollback(pass: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
+pub(super) fn add_to_rollback(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus) {
     let stages = status.rollback_status.iter_mut().flatten();
     for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
-        reopen_recovered_clusters(pass, stage);
+        reopen_recovered_clusters(reconcile, stage);
     }
-    let mut listed = clusters_in_run(pass, status);
+    let mut listed = clusters_in_run(reconcile, status);
     for stage in status.stages_status.iter_mut().flatten() {
-        let added = insert_replacements(pass, stage, &mut listed, &|it| it.previous.is_some());
+        let added = insert_replacements(reconcile, stage, &mut listed, &|it| it.previous.is_some());
         for entry in &mut stage.clusters {
             if !added.contains(&entry.cluster_name) {
                 continue;
             }
             let message = "The cluster got this version from a cluster that it replaces";
             let reason = RunReason::ClusterChangedByOthers;
-            pass.stamp.set_true(
+            reconcile.stamp.set_true(
                 &mut entry.conditions,
                 RunCondition::Skipped,
                 reason,
@@ -65,7 +66,7 @@ pub(super) fn add_to_rollback(pass: &RunReconcile<'_>, status: &mut UpdateRunSta
             );
             let mut stages = status.rollback_status.iter_mut().flatten();
             if let Some(stage) = stages.find(|it| it.stage_name == stage.stage_name) {
-                stage.clusters.push(back::rollback_entry(pass, entry));
+                stage.clusters.push(back::rollback_entry(reconcile, entry));
                 stamp::remove_condition(&mut stage.conditions, RunCondition::Succeeded);
             }
         }
@@ -74,15 +75,15 @@ pub(super) fn add_to_rollback(pass: &RunReconcile<'_>, status: &mut UpdateRunSta
 
 /// The entries for replacements, each after the name of the cluster that it replaces.
 fn replacement_entries<'a>(
-    pass: &RunReconcile<'a>,
+    reconcile: &RunReconcile<'a>,
 ) -> impl Iterator<Item = (&'a str, &'a ClusterStatus)> {
-    let all = pass.clusters.input.clusters.iter();
+    let all = reconcile.clusters.input.clusters.iter();
     all.filter_map(|(name, it)| Some((*name, it.replacement.as_deref()?)))
 }
 
 /// The clusters of a run. Without replacements, nothing needs them.
-fn clusters_in_run(pass: &RunReconcile<'_>, status: &UpdateRunStatus) -> BTreeSet<String> {
-    if replacement_entries(pass).next().is_none() {
+fn clusters_in_run(reconcile: &RunReconcile<'_>, status: &UpdateRunStatus) -> BTreeSet<String> {
+    if replacement_entries(reconcile).next().is_none() {
         return BTreeSet::new();
     }
     clusters_in(status)
@@ -92,13 +93,13 @@ fn clusters_in_run(pass: &RunReconcile<'_>, status: &UpdateRunStatus) -> BTreeSe
 
 /// Inserts each replacement after the cluster that it replaces. Returns their names.
 fn insert_replacements(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     stage: &mut StageStatus,
     listed: &mut BTreeSet<String>,
     is_wanted: &dyn Fn(&ClusterStatus) -> bool,
 ) -> Vec<String> {
     let mut added = Vec::new();
-    for (lost, entry) in replacement_entries(pass) {
+    for (lost, entry) in replacement_entries(reconcile) {
         let at = stage.clusters.iter().position(|it| it.cluster_name == lost);
         if let Some(at) = at.filter(|_| is_wanted(entry))
             && listed.insert(entry.cluster_name.clone())

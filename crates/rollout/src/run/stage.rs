@@ -8,7 +8,7 @@ use windlass_status::assignment::Assignment;
 use windlass_status::runs::is_changed_by_run;
 
 use super::gates::Wait;
-use super::pass::{NAMED, RunReconcile, RunVerdict};
+use super::reconcile::{NAMED, RunReconcile, RunVerdict};
 use super::stamp::{self, ConditionStamp};
 use super::threshold::{action_if_exceeded, resolve_int_or_percent};
 use super::view::{RunBinding, RunPlan, has_no_version, version_of};
@@ -17,36 +17,36 @@ use super::{room, tasks};
 
 /// The forward direction of an update run, as opposed to a rollback.
 struct ForwardDirection<'a> {
-    pass: &'a RunReconcile<'a>,
+    reconcile: &'a RunReconcile<'a>,
 }
 
 impl UpdateDirection for ForwardDirection<'_> {
     fn version<'a>(&'a self, cluster: &'a ClusterStatus) -> Assignment<'a> {
-        self.pass.assignment(cluster)
+        self.reconcile.assignment(cluster)
     }
 
     fn begin(&self, cluster: &mut ClusterStatus, has: &BindingSpec) -> Result<(), &'static str> {
-        cluster.previous = Some(version_of(has, &self.pass.apply));
+        cluster.previous = Some(version_of(has, &self.reconcile.apply));
         Ok(())
     }
 
     fn is_unwritten(&self, cluster: &ClusterStatus, binding: &RunBinding<'_>) -> bool {
         let as_before = || {
-            let has = version_of(binding.spec, &self.pass.apply);
+            let has = version_of(binding.spec, &self.reconcile.apply);
             cluster.previous.as_ref() == Some(&has)
         };
         has_no_version(binding.spec)
-            || binding.moved_by != self.pass.view.run.metadata.uid.as_deref() && as_before()
+            || binding.moved_by != self.reconcile.view.run.metadata.uid.as_deref() && as_before()
     }
 }
 
 /// Whether too many clusters of one of these stages, or of all together, have failed.
 pub(super) fn find_exceeded_threshold<'a>(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     stages: impl Iterator<Item = &'a StageStatus>,
 ) -> Option<(String, OnExceeded)> {
     let mut all = Vec::new();
-    for (stage, config) in stages.zip(pass.stages) {
+    for (stage, config) in stages.zip(reconcile.stages) {
         let failed = Vec::from_iter(stage.clusters.iter().filter(|it| walk::has_failed(it)));
         let of_what = format!("stage {}", stage.stage_name);
         let threshold = config.failure_threshold.as_ref();
@@ -57,10 +57,10 @@ pub(super) fn find_exceeded_threshold<'a>(
         }
         all.extend(failed);
     }
-    let mut thresholds = pass.thresholds();
+    let mut thresholds = reconcile.thresholds();
     let (message, _) =
-        thresholds.find_map(|it| check_failure_threshold(it, &all, pass.total, "the run"))?;
-    Some((message, failure_action(pass, None)))
+        thresholds.find_map(|it| check_failure_threshold(it, &all, reconcile.total, "the run"))?;
+    Some((message, failure_action(reconcile, None)))
 }
 
 /// The message starts with the cause on the first cluster.
@@ -88,26 +88,26 @@ fn check_failure_threshold(
 }
 
 /// Skips the tasks of a rollback that a user has waived, and those that guard no change.
-pub(super) fn skip_needless_tasks(pass: &RunReconcile<'_>, stages: &mut [StageStatus]) {
-    if !pass.clusters.input.is_rollback {
+pub(super) fn skip_needless_tasks(reconcile: &RunReconcile<'_>, stages: &mut [StageStatus]) {
+    if !reconcile.clusters.input.is_rollback {
         return;
     }
     let stays = |cluster: &ClusterStatus| {
         !is_changed_by_run(cluster)
             && (!walk::is_unfinished(cluster)
-                || pass.clusters.get(&cluster.cluster_name).is_unchanged)
+                || reconcile.clusters.get(&cluster.cluster_name).is_unchanged)
     };
     // None for the last stage, whose tasks guard the removals.
     let mut is_rest_idle = None;
     for stage in stages.iter_mut().rev().filter(|it| !it.clusters.is_empty()) {
         let is_idle = stage.clusters.iter().all(stays);
         let idle = is_idle.then_some("The rollback changes no cluster of this stage");
-        if let Some(why) = pass.skips_tasks.as_deref().or(idle) {
-            tasks::skip_unfinished_tasks(pass.stamp, &mut stage.before_stage_task_status, why);
-            tasks::skip_unfinished_tasks(pass.stamp, &mut stage.after_stage_task_status, why);
+        if let Some(why) = reconcile.skips_tasks.as_deref().or(idle) {
+            tasks::skip_unfinished_tasks(reconcile.stamp, &mut stage.before_stage_task_status, why);
+            tasks::skip_unfinished_tasks(reconcile.stamp, &mut stage.after_stage_task_status, why);
         } else if is_rest_idle == Some(true) {
             let why = "The rollback changes no cluster of a later stage";
-            tasks::skip_unfinished_tasks(pass.stamp, &mut stage.after_stage_task_status, why);
+            tasks::skip_unfinished_tasks(reconcile.stamp, &mut stage.after_stage_task_status, why);
         }
         is_rest_idle = Some(is_idle && is_rest_idle != Some(false));
     }
@@ -116,32 +116,32 @@ pub(super) fn skip_needless_tasks(pass: &RunReconcile<'_>, stages: &mut [StageSt
 /// Advances one stage, including the tasks before and after it. `relapses` are the waits for clusters that have become
 /// unavailable after their update.
 pub(super) fn advance_stage(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     config: &StageConfig,
     earlier: &[StageStatus],
     stage: &mut StageStatus,
     relapses: &[Wait],
     plan: &mut RunPlan,
 ) -> RunVerdict {
-    let gates = &pass.clusters.input.gates;
+    let gates = &reconcile.clusters.input.gates;
     let holds = |stage: &StageStatus| [relapses, &gates.blocking_checks(earlier, stage)].concat();
     if stage.clusters.is_empty() {
-        return finish_empty_stage(pass, stage);
+        return finish_empty_stage(reconcile, stage);
     }
     if stage.start_time.is_none() {
-        if !pass.may_begin {
-            return mark_stopped(pass.stamp, stage);
+        if !reconcile.may_begin {
+            return mark_stopped(reconcile.stamp, stage);
         }
-        match tasks::check_before_stage_tasks(pass.view, pass.stamp, stage, plan) {
-            Err(why) => return fail_stage_and_run(pass.stamp, stage, &why),
+        match tasks::check_before_stage_tasks(reconcile.view, reconcile.stamp, stage, plan) {
+            Err(why) => return fail_stage_and_run(reconcile.stamp, stage, &why),
             Ok(tasks) if !tasks.is_empty() => {
                 let holds = holds(stage);
-                return mark_waiting(pass.stamp, stage, tasks, holds);
+                return mark_waiting(reconcile.stamp, stage, tasks, holds);
             }
             Ok(_) => {}
         }
     }
-    let found = match update_stage_clusters(pass, config, earlier, stage, &holds, plan) {
+    let found = match update_stage_clusters(reconcile, config, earlier, stage, &holds, plan) {
         Ok(found) => found,
         Err(verdict) => {
             plan.moves.clear();
@@ -149,19 +149,19 @@ pub(super) fn advance_stage(
         }
     };
     if found.unfinished > 0 {
-        return advance_unfinished_stage(pass, stage, found, "Clusters are being updated");
+        return advance_unfinished_stage(reconcile, stage, found, "Clusters are being updated");
     }
     if let Some(why) = gates.why_unmeasurable(stage) {
-        fail_stage(pass.stamp, stage, &why);
-        return RunVerdict::Exceeded(why, failure_action(pass, Some(config)));
+        fail_stage(reconcile.stamp, stage, &why);
+        return RunVerdict::Exceeded(why, failure_action(reconcile, Some(config)));
     }
     let holds = holds(stage);
-    advance_after_stage_tasks(pass, config, stage, holds, plan)
+    advance_after_stage_tasks(reconcile, config, stage, holds, plan)
 }
 
 /// Follows and starts the clusters of a stage. Fails with the verdict that ends the run.
 fn update_stage_clusters(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     config: &StageConfig,
     earlier: &[StageStatus],
     stage: &mut StageStatus,
@@ -170,17 +170,20 @@ fn update_stage_clusters(
 ) -> Result<StageReconcileResult, Box<RunVerdict>> {
     let Some(limit) = concurrency_limit(config, stage.clusters.len()) else {
         let why = "maxConcurrency is neither a number nor a percentage";
-        return Err(fail_stage_and_run(pass.stamp, stage, why).into());
+        return Err(fail_stage_and_run(reconcile.stamp, stage, why).into());
     };
-    let (way, gates) = (ForwardDirection { pass }, &pass.clusters.input.gates);
+    let (way, gates) = (
+        ForwardDirection { reconcile },
+        &reconcile.clusters.input.gates,
+    );
     let walk = StageReconcile {
-        clusters: &pass.clusters,
-        stamp: pass.stamp,
+        clusters: &reconcile.clusters,
+        stamp: reconcile.stamp,
         limit,
-        may_begin: pass.may_begin,
+        may_begin: reconcile.may_begin,
         is_forward: true,
-        threshold: pass.threshold_of(config),
-        longest: room::max_cluster_message_size(pass.total),
+        threshold: reconcile.threshold_of(config),
+        longest: room::max_cluster_message_size(reconcile.total),
         waits: &[],
     };
     if !gates.checks.is_empty() {
@@ -192,10 +195,12 @@ fn update_stage_clusters(
         walk::check_started_clusters(&StageReconcile { waits, ..walk }, &way, stage, plan);
     if let Some((cluster, why)) = &found.changed {
         let why = format!("cluster {cluster}: {why}");
-        return Err(fail_stage_and_run(pass.stamp, stage, &why).into());
+        return Err(fail_stage_and_run(reconcile.stamp, stage, &why).into());
     }
-    if let Some((message, then)) = find_exceeded_threshold(pass, earlier.iter().chain([&*stage])) {
-        fail_stage(pass.stamp, stage, &message);
+    if let Some((message, then)) =
+        find_exceeded_threshold(reconcile, earlier.iter().chain([&*stage]))
+    {
+        fail_stage(reconcile.stamp, stage, &message);
         return Err(RunVerdict::Exceeded(message, then).into());
     }
     // The first cluster may just have finished, and its checks then hold the others.
@@ -211,10 +216,10 @@ fn update_stage_clusters(
 }
 
 /// Finishes a stage without clusters.
-fn finish_empty_stage(pass: &RunReconcile<'_>, stage: &mut StageStatus) -> RunVerdict {
+fn finish_empty_stage(reconcile: &RunReconcile<'_>, stage: &mut StageStatus) -> RunVerdict {
     let message = "No cluster of the placement is in this stage";
     finish_stage(
-        pass.stamp,
+        reconcile.stamp,
         stage,
         RunReason::StageUpdatingSkippedNoClusters,
         message,
@@ -224,51 +229,58 @@ fn finish_empty_stage(pass: &RunReconcile<'_>, stage: &mut StageStatus) -> RunVe
 
 /// Advances a stage that has unfinished clusters.
 pub(super) fn advance_unfinished_stage(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     stage: &mut StageStatus,
     found: StageReconcileResult,
     doing: &str,
 ) -> RunVerdict {
     let name = stage.stage_name.clone();
-    if pass.may_begin && found.under_way == 0 && !found.held.is_empty() {
-        return mark_waiting(pass.stamp, stage, Vec::new(), found.held);
+    if reconcile.may_begin && found.under_way == 0 && !found.held.is_empty() {
+        return mark_waiting(reconcile.stamp, stage, Vec::new(), found.held);
     }
-    if pass.may_begin {
+    if reconcile.may_begin {
         let reason = RunReason::StageUpdatingStarted;
-        set_progressing(pass.stamp, stage, Status::True, reason, doing);
+        set_progressing(reconcile.stamp, stage, Status::True, reason, doing);
         return RunVerdict::Moving { stage: name, found };
     }
     if found.under_way == 0 {
-        return mark_stopped(pass.stamp, stage);
+        return mark_stopped(reconcile.stamp, stage);
     }
     let reason = RunReason::StageUpdatingStopping;
     let message = "Waiting for clusters in progress";
-    set_progressing(pass.stamp, stage, Status::Unknown, reason, message);
+    set_progressing(reconcile.stamp, stage, Status::Unknown, reason, message);
     RunVerdict::Stopping { stage: name, found }
 }
 
 /// Advances a stage in which every cluster has finished. A stopping run also stops here, and later resumes from its
 /// status.
 fn advance_after_stage_tasks(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     config: &StageConfig,
     stage: &mut StageStatus,
     checks: Vec<Wait>,
     plan: &mut RunPlan,
 ) -> RunVerdict {
-    if !pass.may_begin {
-        return mark_stopped(pass.stamp, stage);
+    if !reconcile.may_begin {
+        return mark_stopped(reconcile.stamp, stage);
     }
     let finished = stage.clusters.iter().filter_map(finished_at).max();
-    let finished = finished.unwrap_or(pass.stamp.now);
-    match tasks::check_after_stage_tasks(pass.view, pass.stamp, config, stage, finished, plan) {
-        Err(why) => fail_stage_and_run(pass.stamp, stage, &why),
+    let finished = finished.unwrap_or(reconcile.stamp.now);
+    match tasks::check_after_stage_tasks(
+        reconcile.view,
+        reconcile.stamp,
+        config,
+        stage,
+        finished,
+        plan,
+    ) {
+        Err(why) => fail_stage_and_run(reconcile.stamp, stage, &why),
         Ok(tasks) if tasks.len() + checks.len() > 0 => {
-            mark_waiting(pass.stamp, stage, tasks, checks)
+            mark_waiting(reconcile.stamp, stage, tasks, checks)
         }
         Ok(_) => {
             let reason = RunReason::StageUpdatingSucceeded;
-            finish_stage(pass.stamp, stage, reason, "");
+            finish_stage(reconcile.stamp, stage, reason, "");
             RunVerdict::Done
         }
     }
@@ -300,18 +312,18 @@ fn mark_waiting(
 
 /// Fails the stage whose check has failed, although it may have succeeded before.
 pub(super) fn fail_stage_with_failed_check(
-    pass: &RunReconcile<'_>,
+    reconcile: &RunReconcile<'_>,
     stages: &mut [StageStatus],
 ) -> Option<RunVerdict> {
-    let (name, why) = pass.clusters.input.gates.failed.as_ref()?;
-    fail_current_stage(pass.stamp, stages, why);
+    let (name, why) = reconcile.clusters.input.gates.failed.as_ref()?;
+    fail_current_stage(reconcile.stamp, stages, why);
     for stage in stages.iter_mut().filter(|it| it.stage_name == *name) {
-        fail_stage(pass.stamp, stage, why);
+        fail_stage(reconcile.stamp, stage, why);
     }
-    let config = pass.stages.iter().find(|config| config.name == *name);
+    let config = reconcile.stages.iter().find(|config| config.name == *name);
     Some(RunVerdict::Exceeded(
         why.clone(),
-        failure_action(pass, config),
+        failure_action(reconcile, config),
     ))
 }
 
@@ -326,9 +338,9 @@ pub(super) fn fail_current_stage(stamp: ConditionStamp, stages: &mut [StageStatu
     }
 }
 
-fn failure_action(pass: &RunReconcile<'_>, config: Option<&StageConfig>) -> OnExceeded {
+fn failure_action(reconcile: &RunReconcile<'_>, config: Option<&StageConfig>) -> OnExceeded {
     let of_stage = config.and_then(|config| config.failure_threshold.as_ref());
-    let mut thresholds = of_stage.into_iter().chain(pass.thresholds());
+    let mut thresholds = of_stage.into_iter().chain(reconcile.thresholds());
     let then = thresholds.find_map(|threshold| threshold.on_exceeded);
     then.unwrap_or_default()
 }

@@ -38,7 +38,7 @@ const CONCEPTS: [Concept; 8] = [
             "Err(ApiError::Rejected(_)) => Ok(Vec::new())",
         ],
         // The second is about a dry run of a patch, not about a read.
-        allowed: &["cluster/src/error.rs", "member/src/pass/overwrite.rs"],
+        allowed: &["cluster/src/error.rs", "member/src/sync/overwrite.rs"],
     },
     Concept {
         helper: "is_schema_mismatch",

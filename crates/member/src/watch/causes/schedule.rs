@@ -29,7 +29,7 @@ const CALM: Duration = Duration::from_secs(60);
 /// After this time without a delivery, a Work is woken. If it still gets none, the hub has stopped delivering it.
 const RENEWAL: Duration = Duration::from_secs(600);
 
-/// The state of a workload at the end of a pass.
+/// The state of a workload at the end of a sync.
 pub(crate) struct WorkloadState {
     pub id: ManifestId,
     pub workload: Workload,
@@ -46,7 +46,7 @@ pub(super) struct WorkloadCheck {
 
 #[derive(Default)]
 pub(super) struct DiagnosisSchedule {
-    /// The Works that have had a pass, and have workloads.
+    /// The Works that have had a sync, and have workloads.
     known: BTreeSet<String>,
     /// The known Works that have workloads to track.
     works: BTreeMap<String, ScheduledWork>,

@@ -1,0 +1,128 @@
+//! The steps of a sync that concern data: taking retained objects back, and finding out which objects hold any.
+
+use std::collections::HashSet;
+
+use kube::ResourceExt;
+use serde_json::Value;
+use windlass_api::collections::StableSort;
+use windlass_api::registry::keys;
+use windlass_cluster::ApiError;
+use windlass_render::data::{AffectedVolumes, MAX_LISTED, VolumeHolder, VolumeInventory};
+use windlass_render::deletion::{is_container, is_crd, is_workload};
+use windlass_render::manifest::ManifestId;
+use windlass_render::volumes::{DeletionCandidate, VolumeOrClaim, is_volume};
+
+use crate::client::connection::MemberApiConnection;
+use crate::client::survey::{OwnerTraceDepth, trace_volume_owners};
+use crate::client::writer::MemberWriter;
+use crate::rules::inventory::id_of;
+use crate::rules::marks::{OWNER_KIND, is_owned_by, retention_patch};
+use crate::sync::facts::SyncContext;
+use crate::sync::item::SyncItem;
+use crate::watch::claims::{VolumeWatchScope, VolumeWatches};
+use crate::watch::memory::Memory;
+
+/// Ends the retention of objects that are desired again. Otherwise the next mistake would find it used up.
+///
+/// # Errors
+/// The cluster no longer accepts the credentials.
+pub(crate) async fn cancel_retention(
+    writer: &MemberWriter,
+    memory: &Memory,
+    items: &mut [SyncItem<'_>],
+    facts: &SyncContext,
+) -> Result<(), ApiError> {
+    for item in items {
+        let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
+            continue;
+        };
+        let is_retained = live.annotations().contains_key(keys::RETAINED_SINCE);
+        if !is_retained || !is_owned_by(live, &facts.work_uid) {
+            continue;
+        }
+        let patch = retention_patch(live, None);
+        match writer
+            .json_patch_dyn(&kind.resource, item.id(), &patch)
+            .await
+        {
+            Ok(_) => tracing::info!(object = %item.id(), "took {} back", item.id()),
+            Err(error) => {
+                let message = format!("ending its retention failed: {}", error.message());
+                item.fail_write(memory, facts, error, message)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The claims and volumes that the placement's objects hold; none if they are unknown now. This sends a request only
+/// for an owner that is new, and is not one of the placement's objects.
+pub(crate) async fn find_data_holdings(
+    connection: &MemberApiConnection,
+    claims: &VolumeWatches,
+    items: &[SyncItem<'_>],
+    facts: &SyncContext,
+) -> Option<VolumeInventory> {
+    let entries = facts.inventory.entries().iter();
+    let placed: Vec<(ManifestId, &str)> = entries
+        .filter_map(|entry| Some((id_of(entry), entry.uid.as_deref()?)))
+        .collect();
+    let interest = volume_watch_scope(&placed);
+    let reach = match interest.is_everywhere {
+        true => OwnerTraceDepth::Containers,
+        false => OwnerTraceDepth::Owners,
+    };
+    let mut volumes = claims.watch_volumes(facts.work_name(), interest).await?;
+    let mut holdings = VolumeInventory::default();
+    if volumes.is_empty() {
+        return Some(holdings);
+    }
+    let uids: HashSet<&str> = placed.iter().map(|(_, uid)| *uid).collect();
+    let known = connection.known_owners();
+    for volume in &mut volumes {
+        // The decision about a deletion asks again, so an owner that can't be read now is only missing in the status.
+        drop(trace_volume_owners(connection, volume, reach, known, |uid| uids.contains(uid)).await);
+        volume.has_unknown_owners = false;
+    }
+    let is_of_another = |volume: &VolumeOrClaim| {
+        let mut owners = volume.owners.iter();
+        owners.any(|it| it.id.kind == OWNER_KIND && it.uid != facts.work_uid)
+    };
+    for (id, uid) in &placed {
+        let definition = || items.iter().find(|item| item.id() == id);
+        let definition = is_crd(id).then(definition).flatten();
+        let object = definition.map_or(&Value::Null, |item| &item.manifest.object);
+        let candidate = DeletionCandidate { id, uid, object };
+        let own = volumes
+            .iter()
+            .filter(|volume| !is_container(id) || !is_of_another(volume));
+        holdings.has_volumes |=
+            !is_crd(id) && candidate.affected_volumes(own) != AffectedVolumes::None;
+        let (id, volumes) = (id.clone(), candidate.affected_volumes(&volumes));
+        holdings
+            .holders
+            .extend((volumes != AffectedVolumes::None).then_some(VolumeHolder { id, volumes }));
+    }
+    // If there are too many, drop claims and volumes first: their kind already shows that they hold data.
+    let rank = |it: &VolumeHolder| (is_volume(&it.id), it.id.clone());
+    holdings.holders.stable_sort_by_key(rank);
+    holdings.holders.truncate(MAX_LISTED);
+    Some(holdings)
+}
+
+/// Where the claims of some objects can be. Configuration alone is not worth a watch.
+fn volume_watch_scope(placed: &[(ManifestId, &str)]) -> VolumeWatchScope {
+    let ids = || placed.iter().map(|(id, _)| id);
+    let may_own = |id: &&ManifestId| is_workload(id) || is_volume(id) || is_crd(id);
+    if !ids().any(|id| may_own(&id)) {
+        return VolumeWatchScope::default();
+    }
+    let namespace = |id: &ManifestId| match is_container(id) && !is_crd(id) {
+        true => Some(id.name.clone()),
+        false => id.namespace.clone(),
+    };
+    VolumeWatchScope {
+        namespaces: ids().filter_map(namespace).collect(),
+        is_everywhere: ids().filter(may_own).any(|id| id.namespace.is_none()),
+    }
+}

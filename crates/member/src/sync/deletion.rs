@@ -1,0 +1,52 @@
+//! Gathers the facts for a deletion that a sync judges without asking the hub: of an object that it replaces, of a
+//! hook that has ended, or in a preview.
+
+use kube::core::DynamicObject;
+use windlass_cluster::clock;
+use windlass_render::data::DataRetention;
+use windlass_render::deletion::facts::{
+    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
+};
+use windlass_render::deletion::{Cause, Rollout, Verdict, decide_deletion};
+use windlass_render::manifest::ManifestId;
+
+use crate::rules::marks::as_json;
+use crate::sync::facts::SyncContext;
+
+/// The facts that differ between those deletions.
+pub(crate) struct SyncDeletion<'a> {
+    pub id: &'a ManifestId,
+    pub live: &'a DynamicObject,
+    pub cause: Cause,
+    /// The manifest that replaces the object has a keep annotation.
+    pub is_kept_on_hub: bool,
+    pub owners: OwnerFacts,
+    /// The object is a Job or a hook that has not finished.
+    pub is_running: bool,
+}
+
+impl SyncDeletion<'_> {
+    pub fn verdict(&self, sync: &SyncContext, survey: SurveyFacts) -> Verdict {
+        decide_deletion(&DeletionFacts {
+            object: ObjectFacts::of(self.id, &as_json(self.live)),
+            placement: sync.demand.placement(),
+            protection: sync.demand.protection(),
+            // The rules for replacements and hooks don't depend on other placements, a retention or the rollout.
+            hub: HubFacts {
+                cause: self.cause,
+                wants: Vec::new(),
+                is_kept: self.is_kept_on_hub,
+                keeps_inherited: false,
+                retention: DataRetention::Off,
+                is_deleted_on_hub: false,
+            },
+            owners: self.owners.clone(),
+            survey,
+            rollout: Rollout::Available,
+            may_go_first: false,
+            has_dependents: self.is_running,
+            serves_retained: false,
+            now: clock::now(),
+        })
+    }
+}

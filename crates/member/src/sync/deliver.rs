@@ -1,0 +1,413 @@
+//! Delivers a desired state: creates the AppliedWork, runs the pre hooks, records the objects, applies them by waves,
+//! runs the post hooks, prunes, records the result, and reports.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::ResourceExt;
+use windlass_api::work::ExtendedAppliedWork;
+use windlass_cluster::ApiError;
+use windlass_render::data::{DataReport, DroppedObjects};
+use windlass_render::parent::whose;
+pub use windlass_render::revision::Kept;
+use windlass_render::revision::{Known, Standing, Unknown, assess_version_with_counts, text_of};
+use windlass_status::defaults::EffectiveApply;
+
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
+use crate::join::claimant::{AccessIntent, OwnershipLockClient};
+use crate::removal::demand::Demand;
+use crate::removal::release::ensure_work;
+use crate::removal::remover::{RemovalProgress, Remover};
+use crate::sync::apply::WaveApplier;
+use crate::sync::autoscalers::watch_autoscalers;
+use crate::sync::data::{cancel_retention, find_data_holdings};
+use crate::sync::facts::SyncContext;
+use crate::sync::follow::{
+    evaluate_health_rules, track_availability, watch_kinds, watch_unlabelled_objects,
+};
+use crate::sync::generated::fill_generated_values;
+use crate::sync::hook_objects::HookObjects;
+use crate::sync::hook_runner::HookRunner;
+use crate::sync::hooks::EventHooks;
+use crate::sync::inspect::{Inspector, rule_out_outage};
+use crate::sync::item::{SyncItem, WAIT, build_outcome, build_sync_items};
+use crate::sync::new_namespaces::SyncInterruption;
+use crate::sync::outcome::{Desired, Outcome};
+use crate::sync::prune::{dropped_kinds, prune};
+use crate::sync::record::{ensure_work_not_deleted, needs_writes, record_result, write_ahead};
+use crate::sync::replace_jobs::JobReplacer;
+use crate::sync::report_only::report_diff;
+use crate::sync::share::SharedNamespaceUpdater;
+use crate::sync::{new_namespaces, related, replicas};
+use crate::watch::watchers::Watchers;
+
+/// Retry delay for a cluster that is not set up for deliveries.
+const UNPREPARED: Duration = Duration::from_secs(30);
+
+/// How a sync ended, if the cluster answered.
+type WorkSyncResult = Result<Outcome, Kept>;
+
+/// One delivery of a desired state.
+pub(crate) struct WorkSync<'a> {
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
+    pub watchers: &'a Watchers,
+    pub claimant: &'a OwnershipLockClient,
+    pub remover: Remover<'a>,
+    pub desired: &'a Desired,
+    pub known: Option<&'a Known>,
+    pub demand: Option<&'a Arc<dyn Demand>>,
+}
+
+impl WorkSync<'_> {
+    /// Runs the sync under the Work's lock. Retries if a Namespace is not new, and if the AppliedWork may have changed.
+    pub async fn run(&self) -> WorkSyncResult {
+        let work_lock = self.works.lock(&self.desired.work_name);
+        let _guard = work_lock.lock().await;
+        let _sync = self
+            .watchers
+            .placed
+            .own_write_filter()
+            .begin_sync(&self.desired.work_name);
+        let mut result = self.attempt().await;
+        if matches!(result, Err(SyncInterruption::NamespaceRefused(_))) {
+            result = self.attempt_again().await;
+        }
+        if self.may_be_outdated(&result) {
+            result = self.attempt_again().await;
+        }
+        match result.map_err(SyncInterruption::into_error) {
+            Ok(passed) => {
+                self.connection.record_contact();
+                passed
+            }
+            Err(ApiError::NotFound(_)) => {
+                let why = format!(
+                    "cluster {} lacks the CustomResourceDefinition of AppliedWork; run windlass join {0} \
+                     --member-context CONTEXT",
+                    self.connection.cluster
+                );
+                Ok(Outcome::unsupported(why, Some(UNPREPARED)))
+            }
+            Err(error) => Ok(Outcome {
+                error: Some(error),
+                ..Outcome::default()
+            }),
+        }
+    }
+
+    /// Reads the AppliedWork again, and checks everything once more.
+    async fn attempt_again(&self) -> Result<WorkSyncResult, SyncInterruption> {
+        self.works.read(&self.desired.work_name).await?;
+        self.attempt().await
+    }
+
+    /// Whether an attempt may have used an outdated AppliedWork. An attempt that keeps a version writes nothing, so no
+    /// conflict would reveal that.
+    fn may_be_outdated(&self, result: &Result<WorkSyncResult, SyncInterruption>) -> bool {
+        match result {
+            Ok(Err(kept)) => self
+                .known
+                .is_some_and(|it| it.kept.as_ref() != Some(&kept.record)),
+            Ok(Ok(_)) => false,
+            Err(why) => matches!(
+                why,
+                SyncInterruption::Failed(ApiError::Conflict(_) | ApiError::NotFound(_))
+            ),
+        }
+    }
+
+    async fn report_only(&self) -> Result<WorkSyncResult, ApiError> {
+        if let Some(refused) = self.outcome_if_locked_out(AccessIntent::Read).await? {
+            return Ok(Ok(refused));
+        }
+        let work = self.works.find_or_empty(&self.desired.work_name).await?;
+        // Only the binding's status records an unknown version. A report of differences would erase that record.
+        let why = Unknown::Version;
+        if self.judge_applied_version(&work) == Standing::Kept(why) {
+            return Ok(keep_applied_version(&work, why));
+        }
+        let manifests = &self.desired.manifests;
+        let adapted =
+            fill_generated_values(self.connection, &self.watchers.placed, &work, manifests).await?;
+        // Values that can't be kept are differences.
+        let manifests = adapted.unwrap_or_else(|_| Arc::clone(manifests));
+        let facts = SyncContext::new(self.desired, None, work);
+        let items = build_sync_items(self.desired, &manifests);
+        report_diff(&self.inspector(&facts), items).await.map(Ok)
+    }
+
+    async fn attempt(&self) -> Result<WorkSyncResult, SyncInterruption> {
+        if EffectiveApply::of(Some(&self.desired.strategy)).reports_diff() {
+            self.watchers.causes.forget_work(&self.desired.work_name);
+            self.watchers.claims.forget_work(&self.desired.work_name);
+            self.watchers
+                .autoscalers
+                .forget_work(&self.desired.work_name);
+            // Nothing is deleted in this mode, so no deadline applies.
+            let (holdings, dropped) = (None, Some(DroppedObjects::default()));
+            self.demand
+                .inspect(|it| it.report_data(DataReport { holdings, dropped }));
+            return Ok(self.report_only().await?);
+        }
+        // Two copies of a hub with the same desired state don't conflict, because a process signs the claim only if
+        // it must write.
+        let intent = if self.works.may_exist(&self.desired.work_name) {
+            AccessIntent::Read
+        } else {
+            AccessIntent::Write
+        };
+        if let Some(refused) = self.outcome_if_locked_out(intent).await? {
+            return Ok(Ok(refused));
+        }
+        let work = match self.ensure_applied_work().await? {
+            Ok(work) => work,
+            Err(outcome) => return Ok(Ok(outcome)),
+        };
+        let standing = self.judge_applied_version(&work);
+        if let Standing::Kept(why) = standing {
+            return Ok(keep_applied_version(&work, why));
+        }
+        let manifests = &self.desired.manifests;
+        if work.metadata.deletion_timestamp.is_some() {
+            return Ok(Ok(wait_for_work_deletion(
+                &work,
+                build_sync_items(self.desired, manifests),
+            )));
+        }
+        let manifests =
+            match fill_generated_values(self.connection, &self.watchers.placed, &work, manifests)
+                .await?
+            {
+                Ok(manifests) => manifests,
+                Err(why) => return Ok(Ok(Outcome::unsupported(why, Some(UNPREPARED)))),
+            };
+        let items = build_sync_items(self.desired, &manifests);
+        let revision = self.known.map(|known| known.wanted.clone());
+        let mut facts = SyncContext::new(self.desired, revision, work);
+        facts.is_taken = standing == Standing::Taken;
+        if let Some(demand) = self.demand {
+            facts.demand = Arc::clone(demand);
+        }
+        self.converge(items, facts).await.map(Ok)
+    }
+
+    /// Finds out what the cluster lacks, changes it, and reports.
+    async fn converge<'m>(
+        &self,
+        mut items: Vec<SyncItem<'m>>,
+        mut facts: SyncContext,
+    ) -> Result<Outcome, SyncInterruption> {
+        let (connection, works, watchers) = (self.connection, self.works, self.watchers);
+        self.inspector(&facts).resolve_kinds(&mut items).await?;
+        let runner = self.hook_runner();
+        let mut hooks = Box::pin(runner.begin_event(self.desired, &mut items, &mut facts)).await?;
+        let mut kinds = dropped_kinds(&connection.discovery, &items, &facts).await;
+        kinds.extend(hooks.iter().flat_map(|it| it.awaited_kinds(&facts)));
+        watch_kinds(&watchers.placed, self.desired, &items, &kinds).await;
+        watch_autoscalers(watchers, &self.desired.work_name, &items).await;
+        let inspector = self.inspector(&facts);
+        inspector.inspect_cached(&mut items);
+        // Hooks run first, and depend on what exists.
+        if hooks.is_none() {
+            new_namespaces::assume_namespaces_missing(&inspector.planner(), &mut items);
+        }
+        inspector.inspect_uncached(&mut items).await?;
+        replicas::keep_undivided_replicas(&mut items, &facts);
+        rule_out_outage(connection, &mut items).await?;
+        ensure_work_not_deleted(works, &items, &facts).await?;
+        if (needs_writes(&items, &facts)
+            || hooks.as_ref().is_some_and(|it| it.needs_writes(&facts)))
+            && let Some(refused) = self.outcome_if_locked_out(AccessIntent::Write).await?
+        {
+            return Ok(refused);
+        }
+        let pruned = self
+            .apply_and_prune(&mut items, hooks.as_mut(), &mut facts)
+            .await?;
+        Ok(self.report_and_watch(items, hooks, pruned, &facts).await?)
+    }
+
+    /// Applies the objects between their hooks, prunes obsolete ones, and records the result.
+    async fn apply_and_prune<'m>(
+        &self,
+        items: &mut Vec<SyncItem<'m>>,
+        mut hooks: Option<&mut EventHooks<'m>>,
+        facts: &mut SyncContext,
+    ) -> Result<RemovalProgress, SyncInterruption> {
+        let (runner, placed) = (self.hook_runner(), &self.watchers.placed);
+        if let Some(hooks) = &mut hooks {
+            Box::pin(runner.run_pre_hooks(hooks, items, facts)).await?;
+            if hooks.obstacle.is_some() {
+                evaluate_health_rules(placed, &self.desired.work_name, items);
+                return Ok(RemovalProgress::undecided());
+            }
+        }
+        write_ahead(self.works, items, facts).await?;
+        self.write_objects(items, facts).await?;
+        rule_out_outage(self.connection, items).await?;
+        if let Some(hooks) = &mut hooks {
+            Box::pin(runner.run_post_hooks(hooks, items, facts)).await?;
+        }
+        evaluate_health_rules(placed, &self.desired.work_name, items);
+        let pruned = match hooks.is_some_and(|it| it.obstacle.is_some()) {
+            true => RemovalProgress::undecided(),
+            false => prune(&self.remover, self.watchers, items, facts).await?,
+        };
+        record_result(self.works, items, facts).await?;
+        Ok(pruned)
+    }
+
+    /// Reports what the cluster runs, and makes sure that its changes cause another sync.
+    async fn report_and_watch<'m>(
+        &self,
+        mut items: Vec<SyncItem<'m>>,
+        hooks: Option<EventHooks<'m>>,
+        pruned: RemovalProgress,
+        facts: &SyncContext,
+    ) -> Result<Outcome, ApiError> {
+        let (connection, watchers) = (self.connection, self.watchers);
+        let name = &self.desired.work_name;
+        facts.demand.report_data(DataReport {
+            holdings: find_data_holdings(connection, &watchers.claims, &items, facts).await,
+            dropped: pruned.retention_report(false),
+        });
+        let mut replicas = replicas::replica_report(&items);
+        let inspector = self.inspector(facts);
+        inspector.comparer().find_added_fields(&mut items).await?;
+        rule_out_outage(connection, &mut items).await?;
+        track_availability(
+            watchers,
+            name,
+            &mut items,
+            hooks.as_ref().and_then(EventHooks::awaited_job),
+        );
+        for (id, running) in &mut replicas.divided {
+            running.is_between_crashes = watchers.causes.is_between_crashes(name, id);
+        }
+        facts.demand.report_replicas(replicas);
+        if let Some(hooks) = hooks {
+            if let Some(report) = hooks.report(facts, &watchers.causes.diagnoses(name)) {
+                facts.demand.report_hooks(report);
+            }
+            hooks.return_to_items(&mut items);
+        }
+        let related = related::read_related_objects(connection, &watchers.unmarked, facts).await;
+        let again = watch_unlabelled_objects(watchers, &items, &related, facts).await;
+        let mut outcome = Outcome {
+            leftovers: pruned.waits,
+            stuck: pruned.stuck,
+            ..build_outcome(&items, again.into_iter().chain(pruned.retry).min())
+        };
+        if self.desired.mirror {
+            for (item, manifest) in items.iter().zip(&mut outcome.manifests) {
+                manifest.live = item.applied_object();
+            }
+        }
+        Ok(outcome)
+    }
+
+    const fn hook_runner(&self) -> HookRunner<'_> {
+        HookRunner {
+            objects: HookObjects {
+                connection: self.connection,
+                works: self.works,
+                watchers: self.watchers,
+            },
+        }
+    }
+
+    /// Writes the objects that need it.
+    async fn write_objects(
+        &self,
+        items: &mut [SyncItem<'_>],
+        facts: &SyncContext,
+    ) -> Result<(), SyncInterruption> {
+        let (connection, watchers) = (self.connection, self.watchers);
+        let (writer, memory) = (&connection.writer, &*watchers.memory);
+        let jobs = JobReplacer {
+            connection,
+            memory,
+            facts,
+        };
+        jobs.run(items).await?;
+        let waves = WaveApplier {
+            connection,
+            watchers,
+            facts,
+        };
+        waves.run(items).await?;
+        waves.unmark_daemon_sets(items).await;
+        let shared = SharedNamespaceUpdater {
+            writer,
+            works: self.works,
+            claimant: self.claimant,
+            memory,
+            facts,
+        };
+        shared.run(items).await?;
+        Ok(cancel_retention(writer, memory, items, facts).await?)
+    }
+
+    fn inspector<'f>(&'f self, facts: &'f SyncContext) -> Inspector<'f> {
+        Inspector {
+            connection: self.connection,
+            works: self.works,
+            watchers: self.watchers,
+            facts,
+        }
+    }
+
+    fn judge_applied_version(&self, work: &ExtendedAppliedWork) -> Standing {
+        let counts = self.demand.and_then(|it| it.counts());
+        let judged = |known| assess_version_with_counts(work, self.desired.digest, known, counts);
+        self.known.map_or(Standing::Ours, judged)
+    }
+
+    /// The outcome for a cluster that another hub manages; none if this hub may continue.
+    async fn outcome_if_locked_out(
+        &self,
+        intent: AccessIntent,
+    ) -> Result<Option<Outcome>, ApiError> {
+        let elsewhere = self.claimant.check_ownership(intent).await?;
+        Ok(elsewhere.map(|elsewhere| Outcome::unsupported(elsewhere.message, None)))
+    }
+
+    /// The AppliedWork for the desired state, or the outcome to report if it can't be created.
+    async fn ensure_applied_work(&self) -> Result<Result<ExtendedAppliedWork, Outcome>, ApiError> {
+        let (name, namespace) = (&self.desired.work_name, &self.desired.work_namespace);
+        let work = ensure_work(&self.remover, &self.desired.parent, name, namespace).await?;
+        let refused = |message, retry| Ok(Err(Outcome::unsupported(message, Some(retry))));
+        if let Some(message) = other_cluster_conflict(&work, namespace) {
+            return refused(message, UNPREPARED);
+        }
+        if whose(&work).is_some_and(|placement| placement != self.desired.parent.placement) {
+            // Another placement got the name at the same moment. The next sync uses the other name.
+            let message = format!(
+                "AppliedWork {} belongs to another placement",
+                work.name_any()
+            );
+            return refused(message, WAIT);
+        }
+        Ok(Ok(work))
+    }
+}
+
+fn keep_applied_version(work: &ExtendedAppliedWork, why: Unknown) -> WorkSyncResult {
+    let record = text_of(work).unwrap_or_default().to_owned();
+    Err(Kept { why, record })
+}
+
+/// Makes all manifests wait while their AppliedWork is being deleted.
+fn wait_for_work_deletion(work: &ExtendedAppliedWork, mut items: Vec<SyncItem<'_>>) -> Outcome {
+    let message = format!(
+        "AppliedWork {} is being deleted on the cluster; waiting for the deletion to finish",
+        work.name_any()
+    );
+    items
+        .iter_mut()
+        .filter(|item| item.problem.is_none())
+        .for_each(|item| item.mark_waiting(message.clone()));
+    build_outcome(&items, None)
+}

@@ -1,0 +1,121 @@
+//! The state that all manifests of a sync share.
+
+use std::sync::Arc;
+
+use kube::ResourceExt;
+use windlass_api::extension::work::AppliedVersion;
+use windlass_api::placement::ApplyStrategyType;
+use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
+use windlass_render::deletion::Cause;
+use windlass_render::manifest::ManifestId;
+use windlass_render::revision::{Record, Revision, version_of};
+use windlass_status::defaults::EffectiveApply;
+use windlass_status::digest::Digest;
+
+use crate::removal::demand::{Demand, SinglePlacementReferences};
+use crate::rules::inventory::{Inventory, inventory_of};
+use crate::sync::outcome::Desired;
+
+pub(crate) struct SyncContext {
+    pub work: ExtendedAppliedWork,
+    pub work_uid: String,
+    pub inventory: Inventory,
+    pub apply: EffectiveApply,
+    pub digest: Digest,
+    /// The version to deliver, if the caller tracks versions.
+    pub revision: Option<Revision>,
+    /// The existing objects were not placed by this placement.
+    pub is_taken: bool,
+    /// How many of those objects are retained, and so stay in the inventory although they are not desired.
+    pub inherited: usize,
+    /// What all placements want on the cluster.
+    pub demand: Arc<dyn Demand>,
+    /// The hooks of the version. They are desired, although most steps of a sync don't see them.
+    pub hooks: Vec<ManifestId>,
+}
+
+impl SyncContext {
+    pub fn new(desired: &Desired, revision: Option<Revision>, work: ExtendedAppliedWork) -> Self {
+        Self {
+            work_uid: work.uid().unwrap_or_default(),
+            inventory: inventory_of(&work),
+            work,
+            apply: EffectiveApply::of(Some(&desired.strategy)),
+            digest: desired.digest,
+            revision,
+            is_taken: false,
+            inherited: 0,
+            hooks: Vec::new(),
+            demand: SinglePlacementReferences::new_shared(
+                &desired.parent.placement,
+                Cause::Removed,
+                desired.is_protected,
+            ),
+        }
+    }
+
+    /// Identifies what a sync tries. A failure delays the next attempt only while this stays the same.
+    pub fn attempt_digest(&self) -> Digest {
+        match self.demand.allows_recreation() {
+            true => Digest::of_bytes(self.digest.to_string().as_bytes()),
+            false => self.digest,
+        }
+    }
+
+    /// The entries of the inventory that are neither among these objects nor hooks.
+    pub fn obsolete_entries<'a>(
+        &'a self,
+        ids: impl Iterator<Item = &'a ManifestId>,
+    ) -> Vec<AppliedResourceMeta> {
+        self.inventory.surplus(ids.chain(&self.hooks))
+    }
+
+    /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same
+    /// content costs no write. A record without a version gets one: otherwise a hub that is restored from a backup
+    /// would not detect that the cluster has a later version.
+    pub fn completed_record(&self) -> AppliedVersion {
+        let digest = Some(self.digest.to_string());
+        let known = version_of(&self.work).unwrap_or_default();
+        let is_recorded = known.digest == digest && known.revision.is_some();
+        match &self.revision {
+            None => AppliedVersion {
+                digest,
+                ..AppliedVersion::default()
+            },
+            Some(_) if !self.is_taken && is_recorded => known,
+            Some(revision) => {
+                Record::new(Some(self.digest), revision).into_version(self.demand.counts())
+            }
+        }
+    }
+
+    /// The record to write while some objects are not applied yet, because the cluster no longer has the complete
+    /// earlier version.
+    pub fn in_progress_record(&self) -> Option<AppliedVersion> {
+        let Some(revision) = &self.revision else {
+            return version_of(&self.work);
+        };
+        let mut record = Record::new(None, revision);
+        record.is_taking = self.is_taken;
+        Some(record.into_version(self.demand.counts()))
+    }
+
+    /// Whether the AppliedWork names neither the desired state nor the attempt to reach it.
+    pub fn is_attempt_unrecorded(&self) -> bool {
+        let has_digest = Record::read(&self.work)
+            .digest
+            .is_some_and(|it| self.digest.is(&it));
+        !has_digest && version_of(&self.work) != self.in_progress_record()
+    }
+
+    /// Whether an apply takes over fields that others own. The API's client-side apply takes over every field in the
+    /// manifest, like a forced apply.
+    pub fn forces_field_ownership(&self) -> bool {
+        self.apply.type_ != ApplyStrategyType::ServerSideApply || self.apply.force_conflicts
+    }
+
+    /// Name of the AppliedWork. Failures are stored under it.
+    pub fn work_name(&self) -> &str {
+        self.work.metadata.name.as_deref().unwrap_or_default()
+    }
+}

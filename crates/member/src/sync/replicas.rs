@@ -1,0 +1,112 @@
+//! Tells the hub what the cluster runs, so that it divides replicas and fails over by that.
+
+use std::cmp::Ordering;
+
+use kube::ResourceExt;
+use kube::core::DynamicObject;
+use windlass_api::conditions::ManifestReason;
+use windlass_api::division::DIVIDED_FIELD;
+use windlass_render::availability::{Availability, assess};
+use windlass_render::replicas::{ReplicaConflict, ReplicaReport, RunningReplicas};
+
+use crate::sync::facts::SyncContext;
+use crate::sync::item::{ItemAction, SyncItem};
+
+fn count_at_pointer(live: &DynamicObject, pointer: &str) -> Option<u32> {
+    u32::try_from(live.data.pointer(pointer)?.as_u64()?).ok()
+}
+
+/// How the replicas of a workload that is not divided yet compare with the cluster's share.
+fn compare_undivided_replicas(item: &SyncItem<'_>) -> Option<(u32, Ordering)> {
+    let (field, live) = (item.divided_replicas_pointer()?, item.live.as_deref()?);
+    let (runs, share) = (
+        count_at_pointer(live, field)?,
+        item.manifest.object.pointer(field)?.as_u64()?,
+    );
+    let is_divided = live.annotations().contains_key(DIVIDED_FIELD);
+    (!is_divided && !item.ignored.is_scaled).then(|| (runs, u64::from(runs).cmp(&share)))
+}
+
+/// Leaves the workloads alone that their first share would shrink. The hub then raises the share, and lowers it when
+/// the other clusters are available.
+pub(crate) fn keep_undivided_replicas(items: &mut [SyncItem<'_>], facts: &SyncContext) {
+    if facts.demand.counts().is_none() {
+        return;
+    }
+    for item in items
+        .iter_mut()
+        .filter(|it| matches!(it.todo, ItemAction::Apply(_)))
+    {
+        if let Some((runs, Ordering::Greater)) = compare_undivided_replicas(item) {
+            let message =
+                format!("it already runs {runs} replicas; waiting for the hub to count them");
+            item.skip_with_problem(ManifestReason::PreparingToProcess, message, None);
+        }
+    }
+}
+
+/// What the cluster runs after the writes of a sync.
+pub(crate) fn replica_report(items: &[SyncItem<'_>]) -> ReplicaReport {
+    let (divided, others): (Vec<_>, Vec<_>) = items
+        .iter()
+        .partition(|it| it.divided_replicas_pointer().is_some());
+    let others = others.into_iter().filter(|it| is_built_in(it));
+    let serves = |it: &SyncItem<'_>| available_replicas(it).is_some_and(|it| it > 0);
+    let is_short = |it: &SyncItem<'_>| it.problem.is_some() || it.is_unavailable();
+    ReplicaReport {
+        divided: Vec::from_iter(
+            divided
+                .into_iter()
+                .filter_map(|it| Some((it.id().clone(), running_replicas(it)?))),
+        ),
+        others_serve: others
+            .clone()
+            .any(is_short)
+            .then(|| others.clone().any(serves)),
+    }
+}
+
+fn is_built_in(item: &SyncItem<'_>) -> bool {
+    item.id().group == "apps" && ["Deployment", "StatefulSet"].contains(&&*item.id().kind)
+}
+
+/// The available Pods of a workload, of any version. A built-in workload omits a zero.
+fn available_replicas(item: &SyncItem<'_>) -> Option<u32> {
+    let live = item.live.as_deref()?;
+    let stated = count_at_pointer(live, "/status/availableReplicas");
+    match is_built_in(item) {
+        true => stated.or(Some(0)),
+        false => stated.or_else(|| count_at_pointer(live, "/status/readyReplicas")),
+    }
+}
+
+fn running_replicas(item: &SyncItem<'_>) -> Option<RunningReplicas> {
+    let live = item.live.as_deref()?;
+    let replicas = count_at_pointer(live, item.divided_replicas_pointer()?)?;
+    let available = match item
+        .verdict
+        .clone()
+        .unwrap_or_else(|| assess(item.id(), live))
+    {
+        Availability::Available | Availability::ScaledToZero => Some(replicas),
+        // Its health rule objects to more than the number of Pods.
+        _ if item.verdict.is_some() => available_replicas(item).filter(|it| *it < replicas),
+        _ => available_replicas(item).map(|it| it.min(replicas)),
+    };
+    // That lasts until the share is applied. Otherwise the hub would lower and raise it while the apply fails.
+    let rival = match compare_undivided_replicas(item)
+        .filter(|(_, order)| order.is_ge() && item.problem.is_some())
+    {
+        Some(_) => Some(ReplicaConflict::Earlier),
+        None => item
+            .ignored
+            .is_scaled
+            .then_some(ReplicaConflict::Autoscaler),
+    };
+    Some(RunningReplicas {
+        replicas,
+        available,
+        rival,
+        is_between_crashes: false,
+    })
+}
