@@ -1,4 +1,5 @@
-//! Carries out the hub's orders ([`windlass_plan::works::agent`]) with the apply engine, and reports the results.
+//! Carries out the hub's desired states ([`windlass_plan::works::agent`]) with the apply engine, and reports the
+//! results.
 //!
 //! The first matching row applies to a placement:
 //!
@@ -6,9 +7,9 @@
 //! |---|---|
 //! | has asked the agent to leave | nothing |
 //! | has not answered since the agent started | repairs the version in its copy, if the AppliedWork exists |
-//! | has no Work, or has paused its order | forgets the placement, and leaves its objects unchanged |
-//! | has an order, and all Works that it lists | carries it out, and reports |
-//! | is still writing the Works, or they have no order | repairs the last version |
+//! | has no Work, or has paused its desired state | forgets the placement, and leaves its objects unchanged |
+//! | has a desired state, and all Works that it lists | carries it out, and reports |
+//! | is still writing the Works, or they have no desired state | repairs the last version |
 //!
 //! Syncs and reports have separate queues, so a hub that hangs does not delay a repair.
 
@@ -289,7 +290,7 @@ impl Delivery {
         let head = head.filter(|head| progress.loaded.matches_work(head));
         // Only the hub can tell whether somebody has deleted the AppliedWork on purpose.
         let is_confirmed = head.is_some() && self.works.failure().is_none();
-        let parent = &progress.loaded.order.parent;
+        let parent = &progress.loaded.desired_state.parent;
         progress.work = self.engine.applied_work_name(name, parent).await?;
         if !is_confirmed && !self.engine.member().has_work(&progress.work).await? {
             return Ok(Next::Backoff(Some(HUB_WAIT)));
@@ -313,8 +314,8 @@ impl Delivery {
         names.filter(|name| name != head.name())
     }
 
-    /// Takes a new order if all its Works have arrived. The copy is stored first, so that it is never older than the
-    /// objects on the cluster.
+    /// Takes a new desired state if all its Works have arrived. The copy is stored first, so that it is never older
+    /// than the objects on the cluster.
     async fn load_desired_state(&self, head: &HubWork) -> Result<(), ApiError> {
         let name = head.name();
         let previous = self.placements.lock().get(name).cloned();

@@ -35,28 +35,33 @@ pub(super) struct RenderedVariant {
 }
 
 struct VariantRenderer<'a> {
-    order: &'a ReleaseRenderRequest<'a>,
+    release_request: &'a ReleaseRenderRequest<'a>,
     chart: &'a PreparedChart,
 }
 
 impl VariantRenderer<'_> {
     /// A placeholder would fail a schema's pattern, so only real values are checked.
     async fn run(&self, run: HelmRunOptions<'_>) -> Result<HelmRunOutput, RenderError> {
-        let order = self.order;
+        let release_request = self.release_request;
         let checked = self.chart.checked.as_deref().filter(|_| run.checks_schema);
         let run = HelmRunOptions {
-            hooks: order.options.hooks.unwrap_or_default(),
-            crds: order.options.crds.unwrap_or_default(),
+            hooks: release_request.options.hooks.unwrap_or_default(),
+            crds: release_request.options.crds.unwrap_or_default(),
             checks_schema: checked.is_some(),
             ..run
         };
-        let archive = checked.unwrap_or(order.archive);
-        let output = order
+        let archive = checked.unwrap_or(release_request.archive);
+        let output = release_request
             .renderer
-            .run(order.request, archive, order.scope_of, run)
+            .run(
+                release_request.request,
+                archive,
+                release_request.scope_of,
+                run,
+            )
             .await?;
         // The result must not be stored under the digest for another version.
-        if output.rendered.helm_version != order.helm {
+        if output.rendered.helm_version != release_request.helm {
             let what = "Helm was replaced while the hub rendered the chart; the hub will retry";
             return Err(RenderError::new(RenderFault::HelmFailed, what));
         }
@@ -105,17 +110,20 @@ impl VariantRenderer<'_> {
 }
 
 pub(super) async fn render(
-    order: &ReleaseRenderRequest<'_>,
+    release_request: &ReleaseRenderRequest<'_>,
     chart: &PreparedChart,
     group: &VariantGroup,
     previous: &[Value],
 ) -> Result<RenderedVariant, Outcome> {
-    let helm = VariantRenderer { order, chart };
+    let helm = VariantRenderer {
+        release_request,
+        chart,
+    };
     let base = HelmRunOptions {
         values: &group.values,
         ..HelmRunOptions::default()
     };
-    let rotations = Rotations::of(order.options, order.previous);
+    let rotations = Rotations::of(release_request.options, release_request.previous);
     let seen = Vec::from_iter(previous.iter().filter(|it| !rotations.is_due(it)).cloned());
     let first = HelmRunOptions {
         existing: &seen,
@@ -167,14 +175,18 @@ pub(super) async fn render(
     let checksums = proof.checksums;
     proof::add_variables_to_checksums(&checksums, &mut content.objects);
     let evidence = VariantRuns {
-        values: &[slice::from_ref(&order.request.values), &group.values].concat(),
+        values: &[
+            slice::from_ref(&release_request.request.values),
+            &group.values,
+        ]
+        .concat(),
         previous,
         first: &first,
         existing: &existing,
         blind: blind.as_deref(),
         looked_up: &second.looked_up,
         has_unanswered_lookups: chart.generates_on_install
-            || chart.mentions_lookup && !supports_lookup(order.helm),
+            || chart.mentions_lookup && !supports_lookup(release_request.helm),
         rotations: &rotations,
     };
     generated::mark_generated_values(&evidence, &mut content.objects)

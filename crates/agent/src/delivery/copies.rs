@@ -1,5 +1,5 @@
-//! Keeps a copy of each order and its manifests on the member, so that the agent can repair drift after a restart
-//! without the hub. The manifests may contain Secrets, so the copies are Secrets.
+//! Keeps a copy of each desired state and its manifests on the member, so that the agent can repair drift after a
+//! restart without the hub. The manifests may contain Secrets, so the copies are Secrets.
 //!
 //! A copy is gzipped JSON, in as many Secrets as it needs. A copy whose Secrets don't fit together is not used. A
 //! watch of their metadata shows when a copy must be stored again, for example after a restore of the member.

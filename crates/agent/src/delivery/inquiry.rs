@@ -41,7 +41,7 @@ pub(super) const MAX_PATIENCE: Duration = PATIENCE.saturating_mul(1 << MAX_DOUBL
 /// When the agent last worked on the removal of each placement.
 pub(super) type LastRemovalTimes = Arc<Mutex<BTreeMap<ObjectKey, Instant>>>;
 
-/// The agent's question about one order.
+/// The agent's question about one desired state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RemovalInquiry {
     /// The question, and when it was asked.
@@ -188,19 +188,23 @@ pub(super) struct HubAnswerReferences {
 }
 
 impl HubAnswerReferences {
-    pub fn new(order: &Order, knowledge: AnsweredHubFacts, removals: LastRemovalTimes) -> Self {
-        let version = match &order.task {
+    pub fn new(
+        desired_state: &Order,
+        knowledge: AnsweredHubFacts,
+        removals: LastRemovalTimes,
+    ) -> Self {
+        let version = match &desired_state.task {
             Task::Deliver(version) => Some(version),
             _ => None,
         };
         Self {
-            placement: order.parent.placement.clone(),
-            protection: order.protection,
+            placement: desired_state.parent.placement.clone(),
+            protection: desired_state.protection,
             counts: version.and_then(|it| it.counts.clone()),
             direction: version
                 .and_then(|it| it.direction)
                 .unwrap_or(RolloutDirection::Forward),
-            skips_delete_hooks: order.skips_delete_hooks,
+            skips_delete_hooks: desired_state.skips_delete_hooks,
             allows_recreation: version.is_some_and(|it| it.allows_recreation),
             related: version.map(|it| it.related.clone()).unwrap_or_default(),
             knowledge,
@@ -235,7 +239,7 @@ impl Demand for HubAnswerReferences {
         ready(all).boxed()
     }
 
-    /// The answer depends only on the order, so it is never outdated.
+    /// The answer depends only on the desired state, so it is never outdated.
     fn is_replaced<'a>(&'a self, id: &'a ManifestId, source_uid: &'a str) -> BoxFuture<'a, bool> {
         let key = (id.clone(), source_uid.to_owned());
         let answer = self.knowledge.replaced.get(&key).copied();

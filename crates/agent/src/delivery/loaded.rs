@@ -1,4 +1,4 @@
-//! An order in the form that the apply engine needs.
+//! A desired state in the form that the apply engine needs.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -14,30 +14,30 @@ use windlass_status::digest::Digest;
 
 use super::work::{HubWork, StoredDesiredState};
 
-/// An order with its manifests and health rules.
+/// A desired state with its manifests and health rules.
 pub(super) struct LoadedDesiredState {
     pub id: OrderId,
-    pub order: Order,
+    pub desired_state: Order,
     pub manifests: Arc<[Arc<Manifest>]>,
-    /// For each manifest, the index of its Work in the order.
+    /// For each manifest, the index of its Work in the desired state.
     pub works: Vec<Option<usize>>,
     /// The compiled health rules, or why they don't compile.
     pub rules: Result<Option<Arc<Rules>>, String>,
 }
 
 impl LoadedDesiredState {
-    /// Prepares an order; none if it does not fit its manifests.
+    /// Prepares a desired state; none if it does not fit its manifests.
     pub fn of(stored: &StoredDesiredState, compiled: &CompiledRulesCache) -> Option<Arc<Self>> {
-        let (id, order) = (
+        let (id, desired_state) = (
             OrderId::of(&stored.order)?,
             Order::parse(&stored.order).ok()?,
         );
-        let (placed, rules) = match &order.task {
+        let (placed, rules) = match &desired_state.task {
             Task::Deliver(version) => {
                 let works = stored.works.iter().map(|it| serde_json::from_str(it).ok());
                 let works = works.collect::<Option<_>>();
                 let Some(placed) = works.and_then(|works| version.assemble(works)) else {
-                    let placement = &order.parent.placement;
+                    let placement = &desired_state.parent.placement;
                     tracing::error!(%placement, "the Works lack objects that their order lists; the agent ignores them");
                     return None;
                 };
@@ -47,7 +47,7 @@ impl LoadedDesiredState {
         };
         Some(Arc::new(Self {
             id,
-            order,
+            desired_state,
             works: placed.iter().map(|it| it.work).collect(),
             manifests: placed.into_iter().map(|it| it.manifest).collect(),
             rules,
@@ -56,19 +56,19 @@ impl LoadedDesiredState {
 
     /// The version to deliver; none for a removal.
     pub fn version(&self) -> Option<&Version> {
-        match &self.order.task {
+        match &self.desired_state.task {
             Task::Deliver(version) => Some(version),
             _ => None,
         }
     }
 
-    /// Whether the order writes objects. Only then is there drift to repair.
+    /// Whether the desired state writes objects. Only then is there drift to repair.
     pub fn writes_objects(&self) -> bool {
         self.version()
             .is_some_and(|version| !EffectiveApply::of(Some(&version.strategy)).reports_diff())
     }
 
-    /// Whether a Work has this order.
+    /// Whether a Work has this desired state.
     pub fn matches_work(&self, head: &HubWork) -> bool {
         let text = head.desired_state_json().unwrap_or_default();
         Digest::of_bytes(text.as_bytes()) == self.id.text

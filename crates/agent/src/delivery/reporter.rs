@@ -82,7 +82,7 @@ impl Reporter {
             return Ok(Next::After(later - now));
         }
         let find = |name: &str| works.get(&ObjectKey::namespaced(&self.namespace, name));
-        // A new order triggers a new sync.
+        // A new desired state triggers a new sync.
         if let Some(head) = find(name).filter(|head| synced.loaded.matches_work(head)) {
             let parts = synced.loaded.version().map_or(&[][..], |it| &it.works);
             // The head comes last, so that all statuses are current when the hub reads the report.

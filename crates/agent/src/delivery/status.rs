@@ -31,7 +31,7 @@ use super::work::{HubWork, HubWorkStatus};
 /// The size of a Work above which its status is shortened. etcd accepts 1.5 MiB.
 const MAX_BYTES: usize = 1_415_578;
 
-/// The status for the Work with this index in the order. The first one gets the report.
+/// The status for the Work with this index in the desired state. The first one gets the report.
 pub(super) fn status_of(
     synced: &AgentSyncResult,
     index: usize,

@@ -23,7 +23,7 @@ use super::inquiry::{HubAnswerReferences, LastRemovalTimes, MAX_PATIENCE, Remova
 use super::loaded::LoadedDesiredState;
 use super::work::HubWork;
 
-/// How long the first report on an order waits for objects to become available. This usually saves a write.
+/// How long the first report on a desired state waits for objects to become available. This usually saves a write.
 const SETTLING: Duration = Duration::from_secs(1);
 
 /// What the agent remembers about a placement between syncs.
@@ -34,7 +34,7 @@ pub(super) struct PlacementSyncState {
     pub work: String,
     inquiry: RemovalInquiry,
     deleted_claims: Vec<Deleted>,
-    /// When the order arrived; none if it comes from a copy.
+    /// When the desired state arrived; none if it comes from a copy.
     arrived: Option<Instant>,
 }
 
@@ -49,7 +49,7 @@ impl PlacementSyncState {
         }
     }
 
-    /// The state for an order from the hub.
+    /// The state for a desired state from the hub.
     pub fn for_new_desired_state(
         previous: Option<Self>,
         loaded: Arc<LoadedDesiredState>,
@@ -79,7 +79,7 @@ pub(super) struct AgentSyncResult {
     pub not_before: Option<Instant>,
 }
 
-/// Runs the apply engine for orders.
+/// Runs the apply engine for desired states.
 pub(super) struct AgentSyncEngine {
     member: Arc<Member>,
     /// The cluster's namespace on the hub.
@@ -162,8 +162,8 @@ impl AgentSyncEngine {
         })
     }
 
-    /// Takes the next step for a placement. `head` is its first Work, if that still has the order. `others` are the
-    /// names of its other Works.
+    /// Takes the next step for a placement. `head` is its first Work, if that still has the desired state. `others` are
+    /// the names of its other Works.
     pub async fn sync(
         &self,
         progress: &mut PlacementSyncState,
@@ -177,7 +177,11 @@ impl AgentSyncEngine {
             .newly_recreatable()
             .for_each(|id| self.member.retry(id));
         let removals = Arc::clone(&self.removals);
-        let demand = Arc::new(HubAnswerReferences::new(&loaded.order, knowledge, removals));
+        let demand = Arc::new(HubAnswerReferences::new(
+            &loaded.desired_state,
+            knowledge,
+            removals,
+        ));
         let reports_back = head.is_some_and(HubWork::reports_back);
         let attempt = self.attempt(
             &progress.work,
@@ -209,7 +213,8 @@ impl AgentSyncEngine {
         report.deleted_claims.clone_from(&progress.deleted_claims);
         report.running = loaded.version().and_then(|version| {
             let uid = &version.known.wanted.placement_uid;
-            self.member.applied_revision(&loaded.order.parent, uid)
+            self.member
+                .applied_revision(&loaded.desired_state.parent, uid)
         });
         let next = match attempt.next {
             // The answer triggers the next step of a removal.
@@ -242,11 +247,11 @@ impl AgentSyncEngine {
                 taken.push(other.clone());
             }
         }
-        let parent = &parent_with_work_name(&loaded.order.parent, name);
+        let parent = &parent_with_work_name(&loaded.desired_state.parent, name);
         self.member
             .absorb(parent, name, &self.namespace, &taken)
             .await?;
-        match &loaded.order.task {
+        match &loaded.desired_state.task {
             Task::Deliver(version) => {
                 self.deliver(name, loaded, version, &demand, reports_back)
                     .await
@@ -283,14 +288,14 @@ impl AgentSyncEngine {
         };
         self.member.set_health_rules(name, rules);
         let desired = Desired {
-            parent: parent_with_work_name(&loaded.order.parent, name),
+            parent: parent_with_work_name(&loaded.desired_state.parent, name),
             work_name: name.to_owned(),
             work_namespace: self.namespace.clone(),
             digest: version.digest,
             strategy: version.strategy.clone(),
             mirror: version.mirror || reports_back,
             ignored: version.ignored.clone(),
-            is_protected: loaded.order.protection != Protection::Off,
+            is_protected: loaded.desired_state.protection != Protection::Off,
             manifests: Arc::clone(&loaded.manifests),
         };
         let mut outcome = match self

@@ -1,4 +1,4 @@
-//! A Work as the agent caches it, and which Works belong to an order.
+//! A Work as the agent caches it, and which Works belong to a desired state.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -61,12 +61,12 @@ pub(super) struct HubWorkStatus {
     pub report: Option<String>,
 }
 
-/// An order with the manifests of its Works: all that the agent needs to carry it out.
+/// A desired state with the manifests of its Works: all that the agent needs to carry it out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct StoredDesiredState {
-    /// The text of the order.
+    /// The text of the desired state.
     pub order: String,
-    /// For each Work of the order, its manifests as a JSON array.
+    /// For each Work of the desired state, its manifests as a JSON array.
     pub works: Vec<String>,
 }
 
@@ -98,7 +98,9 @@ impl HubWork {
         let both = self
             .desired_state_json()
             .zip(self.annotations().get(labels::PAUSED));
-        both.is_some_and(|(order, paused)| Digest::of_bytes(order.as_bytes()).is(paused))
+        both.is_some_and(|(desired_state, paused)| {
+            Digest::of_bytes(desired_state.as_bytes()).is(paused)
+        })
     }
 
     pub fn answer(&self) -> Option<Answer> {
@@ -121,7 +123,7 @@ impl HubWork {
         self.manifests().len() + annotations.sum::<usize>()
     }
 
-    /// Whether the Work has the content that an order lists, and nobody has edited it since the hub wrote it.
+    /// Whether the Work has the content that a desired state lists, and nobody has edited it since the hub wrote it.
     pub fn matches_part(&self, part: &Part) -> bool {
         let generation = self.metadata.generation.unwrap_or_default();
         self.annotations().get(labels::WRITTEN) == Some(&written(generation, part.digest))
@@ -158,14 +160,15 @@ pub(super) fn first_work_names(placement: ObjectKey) -> [String; 2] {
     [parent.usual_name(), parent.hashed_name()]
 }
 
-/// The order on a Work, with its manifests. None if the Work has no order, or if the hub has not written all Works yet.
+/// The desired state on a Work, with its manifests. None if the Work has no desired state, or if the hub has not
+/// written all Works yet.
 pub(super) fn assemble_desired_state(
     head: &HubWork,
     find: impl Fn(&str) -> Option<Arc<HubWork>>,
 ) -> Option<StoredDesiredState> {
     let text = head.desired_state_json()?;
-    let order = Order::parse(text).inspect_err(|error| {
-        // The message of a data error may quote the order.
+    let desired_state = Order::parse(text).inspect_err(|error| {
+        // The message of a data error may quote the desired state.
         let column = error.column();
         tracing::error!(
             column,
@@ -176,7 +179,7 @@ pub(super) fn assemble_desired_state(
         let work = find(&part.name).filter(|work| work.matches_part(part))?;
         Some(work.manifests().to_owned())
     };
-    let works = match order.ok()?.task {
+    let works = match desired_state.ok()?.task {
         Task::Deliver(version) => {
             // Somebody may have copied the Work under another name.
             version.works.first().filter(|it| it.name == head.name())?;
@@ -184,8 +187,11 @@ pub(super) fn assemble_desired_state(
         }
         _ => Vec::new(),
     };
-    let order = text.to_owned();
-    Some(StoredDesiredState { order, works })
+    let desired_state = text.to_owned();
+    Some(StoredDesiredState {
+        order: desired_state,
+        works,
+    })
 }
 
 impl Resource for HubWork {
@@ -226,7 +232,7 @@ mod tests {
 
     use super::*;
 
-    /// The two Works of an order, as the hub writes them.
+    /// The two Works of a desired state, as the hub writes them.
     fn works() -> Vec<HubWork> {
         let part = |name: &str| Part::new(name.to_owned(), Digest::of_bytes(name.as_bytes()), None);
         let work = |part: &Part| -> HubWork {
@@ -241,14 +247,14 @@ mod tests {
             placement: ObjectKey::cluster("web"),
             rival: None,
         };
-        let order = Order::new(parent, Protection::Off, Task::Deliver(Box::new(version)));
+        let desired_state = Order::new(parent, Protection::Off, Task::Deliver(Box::new(version)));
         let annotations = works[0].annotations_mut();
-        annotations.insert(labels::ORDER.to_owned(), order.text());
+        annotations.insert(labels::ORDER.to_owned(), desired_state.text());
         works
     }
 
     #[test]
-    fn order_counts_only_if_all_its_works_are_as_the_hub_wrote_them() {
+    fn desired_state_counts_only_if_all_its_works_are_as_the_hub_wrote_them() {
         type Change = fn(&mut Vec<HubWork>);
         let rows: [(&str, Change, bool); 6] = [
             ("complete", |_| (), true),

@@ -179,7 +179,7 @@ impl AddonPreviewer<'_> {
                 .await
                 .map_err(|it| api_error_message(&it))?,
         );
-        let order = ReleaseRenderRequest {
+        let release_request = ReleaseRenderRequest {
             renderer: &renderer,
             helm: &helm,
             addon: &addon.name_any(),
@@ -192,9 +192,9 @@ impl AddonPreviewer<'_> {
             previous: &previous,
             scope: RenderScope::All,
         };
-        let release = order.render().await;
+        let release = release_request.render().await;
         release
-            .and_then(|it| rendering::pack_release(self.filter, &order, it))
+            .and_then(|it| rendering::pack_release(self.filter, &release_request, it))
             .map_err(outcome_message)
     }
 

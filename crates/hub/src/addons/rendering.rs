@@ -83,7 +83,8 @@ pub(super) fn render_request(addon: &Addon, chart_digest: String) -> RenderReque
     }
 }
 
-/// Like [`render_request`], for the selected version. Returns `None` if the chart's digest is known only from its archive.
+/// Like [`render_request`], for the selected version. Returns `None` if the chart's digest is known only from its
+/// archive.
 pub(super) fn render_request_for_version(
     addon: &Addon,
     known: &AddonStatus,
@@ -203,7 +204,7 @@ pub(super) async fn render_and_pack(
     let previous = actor
         .read_previous_render(addon, known.envelopes.as_deref().unwrap_or_default())
         .await?;
-    let order = ReleaseRenderRequest {
+    let release_request = ReleaseRenderRequest {
         renderer: &actor.renderer,
         helm: job.helm,
         addon: &addon.name_any(),
@@ -219,9 +220,9 @@ pub(super) async fn render_and_pack(
             RenderScope::All
         },
     };
-    Ok(order.render().await.and_then(|mut release| {
+    Ok(release_request.render().await.and_then(|mut release| {
         // The status describes the variants that were not rendered again.
-        if order.scope == RenderScope::MissingVariants {
+        if release_request.scope == RenderScope::MissingVariants {
             add_missing(
                 &mut release.content.skipped_hooks,
                 known.skipped_hooks.clone().unwrap_or_default(),
@@ -232,13 +233,13 @@ pub(super) async fn render_and_pack(
             );
             release.is_reproducible &= known.not_reproducible != Some(true);
         }
-        pack_release(&actor.filter, &order, release)
+        pack_release(&actor.filter, &release_request, release)
     }))
 }
 
 pub(super) fn pack_release(
     filter: &ApiFilter,
-    order: &ReleaseRenderRequest<'_>,
+    release_request: &ReleaseRenderRequest<'_>,
     release: Release,
 ) -> Result<PackedRender, Outcome> {
     let Content {
@@ -257,14 +258,14 @@ pub(super) fn pack_release(
     let rules = Rules {
         refuses: &|object| filter.refuses_enveloped(object),
         is_reserved: &|namespace| filter.is_reserved(namespace),
-        permitted: &order.request.reserved_namespaces,
+        permitted: &release_request.request.reserved_namespaces,
     };
     skipped_hooks.truncate(HOOKS);
     assumed.truncate(KINDS);
     Ok(PackedRender {
-        chart_digest: order.request.chart_digest.clone(),
+        chart_digest: release_request.request.chart_digest.clone(),
         details: release.details,
-        envelopes: pack(order.addon, objects, &rules)?,
+        envelopes: pack(release_request.addon, objects, &rules)?,
         objects: release.counts,
         skipped_hooks,
         assumed,

@@ -41,13 +41,13 @@ use super::remove::unreachable_wait_message;
 use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
 use crate::pull::deliver::is_report_diff;
-use crate::pull::orders::DesiredStateWriter;
+use crate::pull::desired_state::DesiredStateWriter;
 use crate::worker::Next;
 
 /// When the hub checks an answer again that may change without an event.
 const LATER: Duration = Duration::from_secs(60);
 
-/// The state of an order.
+/// The state of a desired state.
 enum AgentResponse {
     /// The agent's report, and when to check the hub's answer to its question again.
     Report(Box<AgentReport>, Next),
@@ -58,7 +58,7 @@ enum AgentResponse {
 }
 
 impl Delivery {
-    /// Writes the Works and the order of a binding if necessary, and copies the agent's report to the binding.
+    /// Writes the Works and the desired state of a binding if necessary, and copies the agent's report to the binding.
     pub(super) async fn deliver_to_agent(
         self: &Arc<Self>,
         sending: &PreparedDelivery<'_>,
@@ -78,21 +78,21 @@ impl Delivery {
             return Ok(Next::Event);
         }
         let plan = self.pull.plan(cluster, &desired);
-        let has_order = self
+        let has_desired_state = self
             .first_work(&desired, &plan)
             .is_some_and(|it| it.order().is_some());
         // KubeFleet's agent has recorded no version on the cluster, so only its Works show whose objects these are.
-        if let Some(record) = plan.kept.clone().filter(|_| !has_order) {
+        if let Some(record) = plan.kept.clone().filter(|_| !has_desired_state) {
             let why = Unknown::Placement;
             return self
                 .report_kept_version(binding, content, digest, &Kept { why, record })
                 .await;
         }
         let version = Version::new(digest, &sending.manifests, places, known);
-        let order = self.build_desired_state(sending, version, &desired, &plan);
+        let desired_state = self.build_desired_state(sending, version, &desired, &plan);
         match self
             .desired_state_writer()
-            .write(&desired, &plan, &order.text())
+            .write(&desired, &plan, &desired_state.text())
             .await
         {
             Ok(true) => self.pull.expect_report(&ObjectKey::of(&**binding)),
@@ -120,8 +120,8 @@ impl Delivery {
         }
     }
 
-    /// Runs while the hub can't write a new order. The agent keeps repairing the last version, unless the placement is
-    /// being deleted, or a user has changed what may be repaired.
+    /// Runs while the hub can't write a new desired state. The agent keeps repairing the last version, unless the
+    /// placement is being deleted, or a user has changed what may be repaired.
     pub(super) async fn pause_outdated_desired_state(
         &self,
         binding: &Binding,
@@ -132,13 +132,13 @@ impl Delivery {
             .world
             .pull
             .works_of(cluster, &placement_key_of(binding));
-        let ordered = works.iter().find_map(|it| Some((it, it.order()?.limits?)));
-        let Some((head, ordered)) = ordered else {
+        let requested = works.iter().find_map(|it| Some((it, it.order()?.limits?)));
+        let Some((head, requested)) = requested else {
             return Ok(());
         };
         let strategy = binding.spec.apply_strategy.clone().unwrap_or_default();
         let is_outdated = placement.metadata.deletion_timestamp.is_some()
-            || ordered != limits(&strategy, &ignored(placement), level(placement));
+            || requested != limits(&strategy, &ignored(placement), level(placement));
         self.desired_state_writer()
             .set_paused(head, is_outdated)
             .await
@@ -246,7 +246,7 @@ impl Delivery {
         Ok(Next::Event.sooner(late))
     }
 
-    /// Orders the agent to remove or release a binding's objects. Then it deletes the Works, and releases the binding.
+    /// Tells the agent to remove or release a binding's objects. Then it deletes the Works, and releases the binding.
     pub(super) async fn remove_by_agent(
         self: &Arc<Self>,
         binding: &Binding,
@@ -312,8 +312,8 @@ impl Delivery {
         Some(RemovalWait::Blocked(format!("{wait}: {why}")))
     }
 
-    /// Puts the order on the placement's first Work, and returns that. A placement without a Work gets an empty one,
-    /// because it may have received objects from another placement. None while no Work can be written.
+    /// Puts the desired state on the placement's first Work, and returns that. A placement without a Work gets an empty
+    /// one, because it may have received objects from another placement. None while no Work can be written.
     async fn request_agent_removal(
         &self,
         binding: &Binding,
@@ -332,23 +332,23 @@ impl Delivery {
             binding_uid: binding.uid().unwrap_or_default(),
         };
         let protection = live.map_or(Protection::Off, level);
-        let mut order = Order::new(
+        let mut desired_state = Order::new(
             self.parent_named_after_work(binding, &plan),
             protection,
             task,
         );
-        order.skips_delete_hooks = live.is_some_and(removal::skips_delete_hooks);
-        let order = order.text();
+        desired_state.skips_delete_hooks = live.is_some_and(removal::skips_delete_hooks);
+        let desired_state = desired_state.text();
         let before = self.first_work(&desired, &plan);
         match &before {
             Some(head) => {
                 self.desired_state_writer()
-                    .set_desired_state(head, &binding.name_any(), &order)
+                    .set_desired_state(head, &binding.name_any(), &desired_state)
                     .await?;
             }
             None => drop(
                 self.desired_state_writer()
-                    .write(&desired, &plan, &order)
+                    .write(&desired, &plan, &desired_state)
                     .await?,
             ),
         }
@@ -359,7 +359,7 @@ impl Delivery {
         Ok(head)
     }
 
-    /// Reads the agent's report on the current order, and answers its question.
+    /// Reads the agent's report on the current desired state, and answers its question.
     async fn process_agent_report(
         &self,
         binding: &Binding,
@@ -440,17 +440,17 @@ impl Delivery {
     }
 }
 
-/// The report on a Work's current order. A report that this release can't read becomes a message for the user.
+/// The report on a Work's current desired state. A report that this release can't read becomes a message for the user.
 fn current_report(head: &WorkMeta, cluster: &str) -> Option<AgentReport> {
-    let order = head.order()?.text;
+    let desired_state = head.order()?.text;
     let unsupported = |_| {
         AgentReport::new(
-            order,
+            desired_state,
             State::Unsupported(unreadable_report_message(cluster)),
         )
     };
     let report = head.report()?.unwrap_or_else(unsupported);
-    (report.order == order).then_some(report)
+    (report.order == desired_state).then_some(report)
 }
 
 fn unreadable_report_message(cluster: &str) -> String {

@@ -30,7 +30,7 @@ pub(super) fn rollout_direction(binding: &Binding) -> RolloutDirection {
 }
 
 impl Delivery {
-    /// An agent that has not reported yet counts as capable: an earlier release can't read an order with hooks.
+    /// An agent that has not reported yet counts as capable: an earlier release can't read a desired state with hooks.
     fn can_run_hooks(&self, cluster: &str, kind: DeliveryKind) -> bool {
         match kind {
             DeliveryKind::Push => true,

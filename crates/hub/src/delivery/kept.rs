@@ -167,7 +167,7 @@ impl Delivery {
     }
 
     /// Deletes the Works of a placement, so that the Windlass agent leaves its objects alone, as the hub does in push
-    /// mode. Works without an order stay: they are the only record of what KubeFleet's agent has applied.
+    /// mode. Works without a desired state stay: they are the only record of what KubeFleet's agent has applied.
     pub(super) async fn withdraw_desired_state(
         &self,
         cluster: &str,

@@ -42,7 +42,7 @@ impl Delivery {
         // The bindings of the placement are deleted next. Until then nothing is applied, so objects that are missing
         // on the cluster are not recreated.
         if placement.metadata.deletion_timestamp.is_some() {
-            // Without protection, the order to remove follows in a moment.
+            // Without protection, the request to remove follows in a moment.
             if is_protected(placement) {
                 self.pause_outdated_desired_state(binding, placement)
                     .await?;

@@ -131,8 +131,8 @@ impl Delivery {
         }
     }
 
-    /// How objects leave a cluster. The Windlass agent takes no orders once the hub has asked it to leave, and a leaving
-    /// cluster's namespace is not recreated. Then only its Works are left to remove.
+    /// How objects leave a cluster. The Windlass agent takes no desired states once the hub has asked it to leave, and
+    /// a leaving cluster's namespace is not recreated. Then only its Works are left to remove.
     fn delivery_kind_for_removal(&self, cluster: &MemberCluster) -> DeliveryKind {
         let (name, leaves) = (
             cluster.name_any(),
@@ -169,7 +169,7 @@ impl Delivery {
             .await?;
         let data = demand.take_data_report();
         let binding = &*self.record_data(binding, data.as_ref()).await?;
-        // If a migration is reversed, an order that is left would bring the objects back.
+        // If a migration is reversed, a desired state that is left would bring the objects back.
         if matches!(step.removal, Removal::Done) {
             self.withdraw_desired_state(cluster, &placement_key_of(binding))
                 .await?;

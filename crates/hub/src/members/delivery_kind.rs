@@ -17,9 +17,9 @@ impl Members {
         }
         let is_ours =
             |agents: AgentStatuses<'_>| Some(AgentKind::of(agents)? == AgentKind::Windlass);
-        let takes_orders =
+        let reads_desired_state =
             self.has_agent_capability(cluster, is_ours, |work| work.order().is_some());
-        match takes_orders {
+        match reads_desired_state {
             true => DeliveryKind::WindlassAgent,
             false => DeliveryKind::KubeFleetAgent,
         }

@@ -310,7 +310,7 @@ impl Members {
             .map(|placement| self.world.pull.works_of(cluster, &placement))
             .unwrap_or_default();
         if kind == DeliveryKind::WindlassAgent {
-            // It reports on the whole placement in the one Work that has the order.
+            // It reports on the whole placement in the one Work that has the desired state.
             return works
                 .iter()
                 .any(|work| work.order().is_some() && has_report(work));
@@ -504,8 +504,8 @@ fn reports_diff(binding: &Binding) -> bool {
     EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff()
 }
 
-/// Whether the agent has reported on the current version of a Work, or on its current order if it has one. An agent
-/// that could not look at the objects has not taken them over.
+/// Whether the agent has reported on the current version of a Work, or on its current desired state if it has one. An
+/// agent that could not look at the objects has not taken them over.
 pub(super) fn has_report(work: &WorkMeta) -> bool {
     if let Some(order) = work.order() {
         return work.report().and_then(Result::ok).is_some_and(|report| {

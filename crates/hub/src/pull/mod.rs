@@ -7,9 +7,9 @@
 
 pub mod abandon;
 pub mod deliver;
+pub(crate) mod desired_state;
 pub(crate) mod end;
 pub(crate) mod left;
-pub(crate) mod orders;
 pub(crate) mod packs;
 mod withheld;
 

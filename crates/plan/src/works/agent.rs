@@ -9,7 +9,7 @@
 //! | [`report::AgentReport`]: the result | agent | `status.report` |
 //! | [`question::Question`]: may these objects be removed? | agent | in the report |
 //! | [`question::Answer`] | hub | annotation `windlass.dev/answer` |
-//! | a pause: the order is outdated, and no new one can be written yet | hub | annotation `windlass.dev/paused` |
+//! | a pause: the desired state is outdated, and no new one can be written yet | hub | annotation `windlass.dev/paused` |
 //!
 //! The names of fields and variants are a storage format, and `format_test.rs` pins them. A reader ignores unknown
 //! fields. It does nothing with a message that it can't read.
@@ -96,7 +96,7 @@ impl AgentKind {
 pub enum DeliveryKind {
     /// The hub applies them.
     Push,
-    /// Our agent applies them, on the hub's orders.
+    /// Our agent applies them, as the hub tells it.
     WindlassAgent,
     /// An agent that follows KubeFleet's contract applies the Works.
     KubeFleetAgent,

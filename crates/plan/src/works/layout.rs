@@ -11,7 +11,7 @@ use super::agent::order::Place;
 use super::plan::Group;
 
 /// One group per part of the snapshot and one per envelope, and the place of each manifest. The first group is the
-/// head. It exists even if it is empty, so that the order is always on the same Work.
+/// head. It exists even if it is empty, so that the desired state is always on the same Work.
 #[must_use]
 pub fn layout(manifests: &[Arc<Manifest>]) -> (Vec<Group>, Vec<Place>) {
     let empty = |part, envelope| Group {

@@ -34,7 +34,7 @@ pub struct WorkMeta {
 
 #[derive(Clone, Debug, PartialEq)]
 struct AgentExchange {
-    order: Option<OrderId>,
+    desired_state: Option<OrderId>,
     report: Option<Box<str>>,
 }
 
@@ -94,24 +94,28 @@ const UNREAD: [&str; 4] = [
 
 impl WorkMeta {
     fn new(metadata: ObjectMeta, status: Option<WorkStatus>, report: Option<Box<str>>) -> Self {
-        let order = metadata.annotations.as_ref();
-        let order = order.and_then(|all| OrderId::of(all.get(labels::ORDER)?));
+        let desired_state = metadata.annotations.as_ref();
+        let desired_state = desired_state.and_then(|all| OrderId::of(all.get(labels::ORDER)?));
         Self {
             metadata,
             status,
             ours: Box::default(),
-            head: (order.is_some() || report.is_some())
-                .then(|| Box::new(AgentExchange { order, report })),
+            head: (desired_state.is_some() || report.is_some()).then(|| {
+                Box::new(AgentExchange {
+                    desired_state,
+                    report,
+                })
+            }),
         }
     }
 
-    /// The order for the Windlass agent, if the Work has one.
+    /// The desired state for the Windlass agent, if the Work has one.
     #[must_use]
     pub fn order(&self) -> Option<OrderId> {
-        self.head.as_ref()?.order
+        self.head.as_ref()?.desired_state
     }
 
-    /// The last report of the Windlass agent, which may be about an earlier order.
+    /// The last report of the Windlass agent, which may be about an earlier desired state.
     #[must_use]
     pub fn report(&self) -> Option<Result<AgentReport, serde_json::Error>> {
         let text = self.head.as_ref()?.report.as_deref()?;
@@ -125,7 +129,7 @@ impl WorkMeta {
         self.mark(keys::PACKED).is_some()
     }
 
-    /// Whether the orders and the reports are equal.
+    /// Whether the desired states and the reports are equal.
     #[must_use]
     pub fn has_messages_of(&self, other: &Self) -> bool {
         self.head == other.head

@@ -32,7 +32,7 @@ fn config(name: &str) -> Manifest {
     Manifest::of_snapshot(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}))
 }
 
-/// The order for these manifests, and the objects of each of its Works.
+/// The desired state for these manifests, and the objects of each of its Works.
 fn order(manifests: &[Arc<Manifest>], known: Known) -> (Order, Vec<Vec<Value>>) {
     let (groups, places) = layout(manifests);
     let digest = Digest::of_bytes(b"version");
@@ -101,7 +101,7 @@ fn agent_assembles_the_manifests_that_the_hub_has_rendered() {
         );
         assert_eq!(got.digest == sent.digest, sent.problem.is_none());
     }
-    // A missing object would be deleted, so Works that don't fit the order are not used.
+    // A missing object would be deleted, so Works that don't fit the desired state are not used.
     let (mut fewer, mut more) = (objects.clone(), objects);
     fewer[0].pop();
     more[2].push(config("x").object);
@@ -109,7 +109,7 @@ fn agent_assembles_the_manifests_that_the_hub_has_rendered() {
 }
 
 #[test]
-fn order_for_very_many_objects_fits_into_an_annotation() {
+fn desired_state_for_very_many_objects_fits_into_an_annotation() {
     let manifest = Arc::new(config("a").made_from(Some(Source::new("12345678", None))));
     let (order, objects) = order(&vec![manifest; 40_000], Known::default());
     let text = order.text();
@@ -118,7 +118,7 @@ fn order_for_very_many_objects_fits_into_an_annotation() {
 }
 
 #[test]
-fn only_what_a_cluster_must_run_changes_the_essence_of_an_order() {
+fn only_what_a_cluster_must_run_changes_the_essence_of_a_desired_state() {
     let id = |edit: Edit| {
         let mut known = Known::default();
         edit(&mut known);
@@ -142,9 +142,9 @@ fn only_what_a_cluster_must_run_changes_the_essence_of_an_order() {
     }
 }
 
-/// A report names its order, so one on an earlier removal can't end a later one.
+/// A report names its desired state, so one on an earlier removal can't end a later one.
 #[test]
-fn removals_of_two_bindings_are_different_orders() {
+fn removals_of_two_bindings_are_different_desired_states() {
     let [first, second] = ["first", "second"].map(|binding| {
         let mut order = order(&[], Known::default()).0;
         order.task = Task::Remove {

@@ -1,4 +1,4 @@
-//! The hub's order for one placement on one cluster.
+//! The hub's desired state for one placement on one cluster.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use windlass_status::digest::Digest;
 use super::run_length_encode;
 use crate::works::packs;
 
-/// The longest order that lists [`Version::sources`]. All annotations of an object may have 256 KiB together.
+/// The longest desired state that lists [`Version::sources`]. All annotations of an object may have 256 KiB together.
 const MAX_BYTES: usize = 200 * 1024;
 
 /// What an agent must do with a placement.
@@ -135,15 +135,16 @@ pub struct Placed {
     pub work: Option<usize>,
 }
 
-/// Identifies an order without its text.
+/// Identifies a desired state without its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct OrderId {
-    /// Digest of the text. A report names its order with it.
+    /// Digest of the text. A report names its desired state with it.
     pub text: Digest,
-    /// Digest of the order without the hub's records, which change much more often than what a cluster must run.
+    /// Digest of the desired state without the hub's records, which change much more often than what a cluster must
+    /// run.
     pub essence: Digest,
-    /// The [`limits`] of an order to deliver.
+    /// The [`limits`] of a desired state to deliver.
     pub limits: Option<Digest>,
 }
 
@@ -158,7 +159,7 @@ pub fn limits(
 }
 
 impl Order {
-    /// Creates an order.
+    /// Creates a desired state.
     #[must_use]
     pub const fn new(parent: Parent, protection: Protection, task: Task) -> Self {
         Self {
@@ -169,15 +170,15 @@ impl Order {
         }
     }
 
-    /// Reads an order from its annotation.
+    /// Reads a desired state from its annotation.
     ///
     /// # Errors
-    /// The text is not an order that this release knows.
+    /// The text is not a desired state that this release knows.
     pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
         serde_json::from_str(text)
     }
 
-    /// The value of the annotation. A very large order has no sources, so that it fits.
+    /// The value of the annotation. A very large desired state has no sources, so that it fits.
     #[must_use]
     pub fn text(&self) -> String {
         let text = serde_json::to_string(self).unwrap_or_default();
@@ -209,7 +210,7 @@ impl Order {
 }
 
 impl OrderId {
-    /// The identity of the order in an annotation; none if it can't be read.
+    /// The identity of the desired state in an annotation; none if it can't be read.
     #[must_use]
     pub fn of(text: &str) -> Option<Self> {
         let order = Order::parse(text).ok()?;
@@ -282,7 +283,7 @@ impl Version {
     }
 
     /// The manifests that the hub has rendered, from the objects of each Work in [`Self::works`]. None if the Works
-    /// have more or fewer objects than the order lists.
+    /// have more or fewer objects than the desired state lists.
     #[must_use]
     pub fn assemble(&self, works: Vec<Vec<Value>>) -> Option<Vec<Placed>> {
         let open = |(at, manifests): (usize, Vec<Value>)| match self

@@ -1,5 +1,5 @@
-//! An agent's report on an order. It has everything that the apply engine returns in push mode, so the hub computes
-//! the same status from it.
+//! An agent's report on a desired state. It has everything that the apply engine returns in push mode, so the hub
+//! computes the same status from it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,14 +30,14 @@ use crate::lists::LIMIT;
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct AgentReport {
-    /// Digest of the text of the order that the report is about.
+    /// Digest of the text of the desired state that the report is about.
     pub order: Digest,
     /// The result of the last attempt.
     pub state: State,
     /// What the agent must know to continue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub question: Option<Question>,
-    /// The last PersistentVolumeClaims that the agent has deleted for this order.
+    /// The last PersistentVolumeClaims that the agent has deleted for this desired state.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deleted_claims: Vec<Deleted>,
     /// The version that is applied completely.
@@ -55,7 +55,7 @@ pub struct AgentReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hooks: Option<HookReport>,
-    /// The related objects of the order that the cluster lacks.
+    /// The related objects of the desired state that the cluster lacks.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<ManifestId>,
@@ -85,7 +85,7 @@ impl AgentReport {
     }
 }
 
-/// The result of an agent's attempt to carry out an order.
+/// The result of an agent's attempt to carry out a desired state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum State {
@@ -244,7 +244,7 @@ impl Results {
         self
     }
 
-    /// The result for each manifest of the order; none if their numbers differ.
+    /// The result for each manifest of the desired state; none if their numbers differ.
     #[must_use]
     pub fn manifests(&self, ordered: &[Arc<Manifest>]) -> Option<Vec<ManifestOutcome>> {
         let outcome = |(manifest, object): (&Arc<Manifest>, &AgentObjectResult)| {
@@ -269,7 +269,7 @@ impl Results {
         Some(ordered.iter().zip(objects).map(outcome).collect())
     }
 
-    /// The objects that have drifted or differ. An agent can write anything, so only those of the order count.
+    /// The objects that have drifted or differ. An agent can write anything, so only those of the desired state count.
     #[must_use]
     pub fn differences(&self, ordered: &[Arc<Manifest>]) -> Vec<ObjectDiff> {
         if self.differences.is_empty() {

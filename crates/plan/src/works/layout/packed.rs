@@ -25,7 +25,8 @@ const PLAIN_BYTES: usize = 20 << 10;
 const PACK_BYTES: usize = 32 << 10;
 /// The same for CustomResourceDefinitions, and for all objects of a very large version.
 const LARGE_PACK_BYTES: usize = 1 << 20;
-/// A version has at most about twice this many packs, because the order lists them all. Beyond that, packs grow.
+/// A version has at most about twice this many packs, because the desired state lists them all. Beyond that, packs
+/// grow.
 const MANY: usize = 128;
 
 /// An object that goes into a pack.

@@ -1,7 +1,7 @@
-//! Writes Works and orders for the Windlass agent ([`windlass_plan::works::agent`]).
+//! Writes Works and desired states for the Windlass agent ([`windlass_plan::works::agent`]).
 //!
 //! The agent deletes nothing because of a Work, so the hub writes them in a plain layout, and deletes them without
-//! waiting. The head is written last: the agent takes an order only when it has all the Works that the order lists.
+//! waiting. The head is written last: the agent takes a desired state only when it has all the Works that it lists.
 
 use std::sync::Arc;
 
@@ -33,17 +33,18 @@ pub(crate) struct DesiredStateWriter<'a> {
 }
 
 impl DesiredStateWriter<'_> {
-    /// Writes the missing or outdated Works of a plan, and the order on the first. Returns whether it wrote anything.
+    /// Writes the missing or outdated Works of a plan, and the desired state on the first. Returns whether it wrote
+    /// anything.
     pub async fn write(
         &self,
         desired: &DesiredWorks,
         plan: &Plan,
-        order: &str,
+        desired_state: &str,
     ) -> Result<bool, ApiError> {
         let mut has_written = false;
         for (at, item) in plan.items.iter().enumerate().rev() {
-            let order = (at == 0).then_some(order);
-            has_written |= self.write_item(desired, item, order).await?;
+            let desired_state = (at == 0).then_some(desired_state);
+            has_written |= self.write_item(desired, item, desired_state).await?;
         }
         Ok(has_written)
     }
@@ -52,7 +53,7 @@ impl DesiredStateWriter<'_> {
         &self,
         desired: &DesiredWorks,
         item: &Item,
-        order: Option<&str>,
+        desired_state: Option<&str>,
     ) -> Result<bool, ApiError> {
         let key = windlass_api::ObjectKey::namespaced(&desired.namespace, &item.name);
         let mut item = item.clone();
@@ -65,7 +66,9 @@ impl DesiredStateWriter<'_> {
             (Act::Keep, Some(live))
                 if finalizers::has(&*live, labels::WORK_FINALIZER)
                     || live.mark(labels::PAUSED).is_some()
-                    || order.is_some_and(|order| !is_desired_state_current(&live, order)) =>
+                    || desired_state.is_some_and(|desired_state| {
+                        !is_desired_state_current(&live, desired_state)
+                    }) =>
             {
                 item.act = Act::Replace(live);
             }
@@ -77,9 +80,9 @@ impl DesiredStateWriter<'_> {
             build_work_with_packer(desired, &item, |all| self.packs.get(item.digest, all));
         finalizers::remove(&mut work, &[labels::WORK_FINALIZER]);
         work.annotations_mut().remove(labels::PAUSED);
-        if let Some(order) = order {
+        if let Some(desired_state) = desired_state {
             let key = labels::ORDER.to_owned();
-            work.annotations_mut().insert(key, order.to_owned());
+            work.annotations_mut().insert(key, desired_state.to_owned());
         }
         let mut live = match item.act {
             Act::Create => {
@@ -106,38 +109,40 @@ impl DesiredStateWriter<'_> {
         Ok(true)
     }
 
-    /// Puts an order on an existing Work without changing its manifests. Reports on it then wake this binding.
+    /// Puts a desired state on an existing Work without changing its manifests. Reports on it then wake this binding.
     pub async fn set_desired_state(
         &self,
         head: &WorkMeta,
         binding: &str,
-        order: &str,
+        desired_state: &str,
     ) -> Result<(), ApiError> {
-        if is_desired_state_current(head, order)
+        if is_desired_state_current(head, desired_state)
             && head.mark(labels::PARENT_BINDING) == Some(binding)
         {
             return Ok(());
         }
-        let order = metadata_patch_op("annotations", labels::ORDER, order);
+        let desired_state = metadata_patch_op("annotations", labels::ORDER, desired_state);
         self.patch(
             head,
             vec![
-                order,
+                desired_state,
                 metadata_patch_op("labels", labels::PARENT_BINDING, binding),
             ],
         )
         .await
     }
 
-    /// Pauses or resumes the order on a Work.
+    /// Pauses or resumes the desired state on a Work.
     pub async fn set_paused(&self, head: &WorkMeta, is_paused: bool) -> Result<(), ApiError> {
-        let order = head.order().filter(|_| is_paused);
+        let desired_state = head.order().filter(|_| is_paused);
         let step = match (
-            order.map(|it| it.text.to_string()),
+            desired_state.map(|it| it.text.to_string()),
             head.mark(labels::PAUSED),
         ) {
             (wanted, live) if wanted.as_deref() == live => return Ok(()),
-            (Some(order), _) => metadata_patch_op("annotations", labels::PAUSED, &order),
+            (Some(desired_state), _) => {
+                metadata_patch_op("annotations", labels::PAUSED, &desired_state)
+            }
             (None, _) => {
                 json!({ "op": "remove", "path": metadata_patch_path("annotations", labels::PAUSED) })
             }
@@ -167,7 +172,8 @@ impl DesiredStateWriter<'_> {
         Ok(())
     }
 
-    /// Patches a Work only if it still has the cached resourceVersion, so that an answer never joins a newer order.
+    /// Patches a Work only if it still has the cached resourceVersion, so that an answer never joins a newer desired
+    /// state.
     async fn patch(&self, work: &WorkMeta, mut steps: Vec<Value>) -> Result<(), ApiError> {
         let version = work.resource_version();
         steps.push(
@@ -183,10 +189,10 @@ impl DesiredStateWriter<'_> {
     }
 }
 
-/// Whether a Work's order needs no update. A change of only the hub's snapshot records needs one only while the agent
-/// reports that it keeps an unknown version.
-fn is_desired_state_current(head: &WorkMeta, order: &str) -> bool {
-    let (Some(live), Some(wanted)) = (head.order(), OrderId::of(order)) else {
+/// Whether a Work's desired state needs no update. A change of only the hub's snapshot records needs one only while the
+/// agent reports that it keeps an unknown version.
+fn is_desired_state_current(head: &WorkMeta, desired_state: &str) -> bool {
+    let (Some(live), Some(wanted)) = (head.order(), OrderId::of(desired_state)) else {
         return false;
     };
     let keeps = || {
