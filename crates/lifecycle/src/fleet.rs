@@ -30,7 +30,7 @@ pub fn condition<'a>(cluster: &'a MemberCluster, type_: &str) -> Option<&'a Cond
     conditions::find(cluster.status.as_ref()?.conditions.as_deref()?, type_)
 }
 
-/// The UID that identifies the hub in the claims on its clusters.
+/// The UID that identifies the hub in the ownership locks on its clusters.
 pub async fn hub_uid(hub: &Writer) -> Result<String, Failure> {
     let uid = claims::hub_uid(hub).await;
     uid.context("reading the hub's namespace kube-system")

@@ -3,12 +3,12 @@
 
 mod account;
 pub(crate) mod address;
-pub(crate) mod claim;
 mod endpoint;
 pub(crate) mod grant;
 pub(crate) mod identity;
 mod marks;
 pub(crate) mod method;
+pub(crate) mod ownership_lock;
 pub(crate) mod pull;
 pub(crate) mod register;
 mod rules;
@@ -32,12 +32,12 @@ use windlass_member::install;
 use windlass_plan::cluster::is_push;
 
 pub use self::address::AddressOptions;
-use self::claim::JoinContext;
-pub use self::claim::Verbosity;
 use self::grant::AccessGrant;
 use self::identity::{JoinCandidate, MemberConnector};
 pub use self::marks::{ClusterMetadataEdits, KeyEdit, as_flags};
 pub use self::method::{AuthMethodOptions, ProviderSetting};
+use self::ownership_lock::JoinContext;
+pub use self::ownership_lock::Verbosity;
 pub use self::pull::{AgentInstallOptions, DEFAULT_ACCOUNT};
 use self::pull::{AgentInstallRequest, installed};
 pub(crate) use self::rules::load_rbac_rules;
@@ -238,7 +238,7 @@ async fn wait_until_joinable(member: &Writer, joining: &JoinContext) -> Result<(
     })
 }
 
-/// Installs the hub's ClusterRole, claims the cluster, and returns the role's UID. After the claim, no other hub
+/// Installs the hub's ClusterRole, locks the cluster, and returns the role's UID. After that, no other hub
 /// removes the role.
 async fn install_on_member(
     hub: &Writer,

@@ -17,10 +17,10 @@ use windlass_plan::cluster::is_push;
 
 use crate::fleet;
 use crate::join::address::AddressOptions;
-use crate::join::claim::{JoinContext, Verbosity};
 use crate::join::grant::AccessGrant;
 use crate::join::identity::JoinCandidate;
 use crate::join::method::AuthMethodOptions;
+use crate::join::ownership_lock::{JoinContext, Verbosity};
 use crate::join::pull::{
     self, AgentInstallOptions, AgentInstallRequest, AgentInstaller, installed,
 };

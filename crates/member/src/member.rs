@@ -17,8 +17,8 @@ use windlass_render::revision::{Kept, Known, Record, Revision};
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
 use crate::join::claim::{Elsewhere, Hub};
-use crate::join::claimant::{AccessIntent, OwnershipLockClient};
 use crate::join::install::Rights;
+use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
 use crate::removal::demand::Demand;
 use crate::removal::preview::{RemovalPreview, preview_removal};
 use crate::removal::regroup::{AppliedWorkRegrouper, Share};
@@ -52,7 +52,7 @@ pub struct Member {
     connection: Arc<MemberApiConnection>,
     works: Arc<AppliedWorkStore>,
     watchers: Watchers,
-    claimant: OwnershipLockClient,
+    lock_client: OwnershipLockClient,
     promised: OrphanedObjects,
 }
 
@@ -71,7 +71,7 @@ impl Member {
         let echoes = watchers.placed.own_write_filter().clone();
         let works = Arc::new(AppliedWorkStore::start(connection.writer.clone(), echoes));
         Arc::new(Self {
-            claimant: OwnershipLockClient::new(Arc::clone(&connection), Arc::clone(&works)),
+            lock_client: OwnershipLockClient::new(Arc::clone(&connection), Arc::clone(&works)),
             watchers,
             promised: OrphanedObjects::default(),
             connection,
@@ -187,26 +187,26 @@ impl Member {
 
     /// Makes the engine write on behalf of a hub, if that hub manages the cluster.
     pub fn act_for(&self, hub: Hub) {
-        self.claimant.set_hub(hub);
+        self.lock_client.set_hub(hub);
     }
 
-    /// Returns the other hub that manages the cluster. If there is none, this hub claims the cluster. This sends no
-    /// request while the claim is unchanged.
+    /// Returns the other hub that manages the cluster. If there is none, this hub locks the cluster. This sends no
+    /// request while the ownership lock is unchanged.
     ///
     /// # Errors
     /// The cluster or the hub did not answer.
     pub async fn elsewhere(&self) -> Result<Option<Elsewhere>, ApiError> {
-        self.claimant.check_ownership(AccessIntent::Read).await
+        self.lock_client.check_ownership(AccessIntent::Read).await
     }
 
-    /// Removes all of the hub's own rights on the member at once, together with its claim. Safe to repeat. After this
-    /// call, a rejection means that the rights are removed. All hubs share the same account there, so nothing is
-    /// removed if another hub manages the cluster.
+    /// Removes all of the hub's own rights on the member at once, together with its ownership lock. Safe to repeat.
+    /// After this call, a rejection means that the rights are removed. All hubs share the same account there, so
+    /// nothing is removed if another hub manages the cluster.
     ///
     /// # Errors
     /// The member did not answer, or rejected the request.
     pub async fn remove_rights(&self) -> Result<Rights, ApiError> {
-        Box::pin(self.claimant.remove_account_and_lock()).await
+        Box::pin(self.lock_client.remove_account_and_lock()).await
     }
 
     /// Brings the cluster to the desired state of one of several placements, unless it runs a version that the caller
@@ -267,7 +267,7 @@ impl Member {
             connection: &self.connection,
             works: &self.works,
             watchers: &self.watchers,
-            claimant: &self.claimant,
+            lock_client: &self.lock_client,
             promised: &self.promised,
             remover: self.remover(),
             preparation: &DeleteHooks {
@@ -342,7 +342,7 @@ impl Member {
             connection: &self.connection,
             works: &self.works,
             watchers: &self.watchers,
-            claimant: &self.claimant,
+            lock_client: &self.lock_client,
             remover: self.remover(),
             desired,
             known,
@@ -379,7 +379,7 @@ impl Member {
         AppliedWorkRegrouper {
             connection: &self.connection,
             works: &self.works,
-            claimant: &self.claimant,
+            lock_client: &self.lock_client,
             remover: self.remover(),
             parent,
             namespace,

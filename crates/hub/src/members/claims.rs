@@ -1,6 +1,6 @@
 //! Reports in the MemberCluster's status and in a metric which hub manages a cluster ([`windlass_member::claim`]).
 //!
-//! A cluster that another hub took over stays with that hub even if the claim on the cluster is deleted. The
+//! A cluster that another hub took over stays with that hub even if the ownership lock on the cluster is deleted. The
 //! condition records that, and only `windlass join` returns the cluster.
 
 use std::time::Duration;
@@ -44,7 +44,7 @@ pub async fn hub_uid(hub: &Writer) -> Result<String, ApiError> {
 }
 
 impl Members {
-    /// Reads this hub's identity, and retries until it succeeds. The hub can't claim a cluster without it.
+    /// Reads this hub's identity, and retries until it succeeds. The hub can't lock a cluster without it.
     pub async fn identify(&self, seat: Seat) {
         let uid = loop {
             match hub_uid(&self.writer).await {
@@ -118,8 +118,8 @@ impl Members {
         }
     }
 
-    /// The status to write for a cluster with an agent. Such a cluster has no claim, so it has the condition only
-    /// while it is the hub's own.
+    /// The status to write for a cluster with an agent. Such a cluster has no ownership lock, so it has the condition
+    /// only while it is the hub's own.
     pub(super) fn status_with_own_cluster(
         &self,
         cluster: &MemberCluster,

@@ -11,8 +11,8 @@ use windlass_client::Failure;
 use windlass_client::kubernetes::ApiErrorContext;
 use windlass_cluster::{ApiError, Propagation, Writer};
 
-use super::claim::JoinContext;
 use super::identity::stored_secret;
+use super::ownership_lock::JoinContext;
 use super::{check_role_not_terminating, retry_on_any_error};
 
 /// The hub's account on a member.

@@ -25,9 +25,9 @@ use windlass_member::{credentials, install, lifetime};
 
 use super::account::Account;
 use super::address::MemberAddress;
-use super::claim::{JoinContext, Verbosity};
 use super::identity::{JoinCandidate, stored_secret};
 use super::method::{HubAuthMethod, bound_subjects, is_service_account};
+use super::ownership_lock::{JoinContext, Verbosity};
 use super::{
     POLL_INTERVAL, READY_TIMEOUT, apply, install_on_member, register, wait_until_joinable,
 };

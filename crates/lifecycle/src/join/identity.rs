@@ -178,7 +178,7 @@ impl JoinCandidate {
         }
         let name = known.name_any();
         let server = stored_server(hub, &name).await?;
-        // A MemberCluster that was created by hand has no UID. But the hub claims each cluster that it reaches.
+        // A MemberCluster that was created by hand has no UID. But the hub locks each cluster that it reaches.
         let is_same = recorded.is_none()
             && (server.as_ref().is_none_or(|s| *s == self.endpoint.server)
                 || self.has_ownership_lock_for(&name).await?);
@@ -188,8 +188,8 @@ impl JoinCandidate {
     async fn has_ownership_lock_for(&self, name: &str) -> Result<bool, Failure> {
         let work = self.member.get::<AppliedWork>(None, claim::NAME).await;
         let work = work.context("checking which hub manages the cluster")?;
-        let claim = work.as_ref().and_then(Claim::of);
-        Ok(claim.is_some_and(|claim| claim.cluster == name))
+        let ownership_lock = work.as_ref().and_then(Claim::of);
+        Ok(ownership_lock.is_some_and(|ownership_lock| ownership_lock.cluster == name))
     }
 }
 

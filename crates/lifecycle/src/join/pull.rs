@@ -44,8 +44,8 @@ use self::hub_address::HubAddress;
 use self::installed::AgentOwner;
 use self::kubefleet::KubeFleetAgents;
 use self::manifests::AgentManifests;
-use super::claim::{JoinContext, Verbosity};
 use super::identity::{JoinCandidate, MemberConnector};
+use super::ownership_lock::{JoinContext, Verbosity};
 use super::{JoinOptions, apply, marks, register};
 use crate::fleet;
 

@@ -13,11 +13,11 @@ use windlass_cluster::kubeconfig::Files;
 use windlass_member::claim::{self, Claim};
 
 use super::address::{self, AddressOptions};
-use super::claim::Verbosity;
 use super::identity::{ConnectedCluster, MemberConnector};
 use super::marks::ClusterMetadataEdits;
 pub use super::marks::{CopiedMetadata, JoinedByAnnotation};
 use super::method::AuthMethodOptions;
+use super::ownership_lock::Verbosity;
 use super::pull::{self, AgentInstallOptions};
 use super::{JoinOptions, join_with_hub_writer, load_rbac_rules};
 use crate::fleet;
@@ -107,9 +107,11 @@ pub async fn describe_other_hub(
 ) -> Result<Option<String>, Failure> {
     let work = cluster.member.get::<AppliedWork>(None, claim::NAME).await;
     let work = work.context("checking which hub manages the cluster")?;
-    let claim = work.as_ref().and_then(Claim::of);
-    match claim.filter(|claim| claim.hub.split('/').next() != Some(hub_uid)) {
-        Some(claim) => Ok(Some(format!("another hub, {}", claim.whose()))),
+    let ownership_lock = work.as_ref().and_then(Claim::of);
+    match ownership_lock
+        .filter(|ownership_lock| ownership_lock.hub.split('/').next() != Some(hub_uid))
+    {
+        Some(ownership_lock) => Ok(Some(format!("another hub, {}", ownership_lock.whose()))),
         None => pull::describe_other_hub(&cluster.member, hub_uid).await,
     }
 }

@@ -244,7 +244,7 @@ async fn find_on_cluster(
     }
     let works = once::list::<AppliedWork>(&Api::all(client), None).await;
     let works = works.map_err(|error| unanswered(&name, &error))?;
-    // Check the hub's claim, because the cluster may belong to another hub.
+    // Check the hub's ownership lock, because the cluster may belong to another hub.
     if let Some(claim) = works
         .unreadable
         .iter()

@@ -8,20 +8,20 @@ use windlass_cluster::Unreadable;
 use windlass_member::claim::{self, Claim};
 use windlass_plan::cluster::is_push;
 
-/// Returns an error message if another hub has claimed the cluster. `hub` is this hub's UID.
+/// Returns an error message if another hub has locked the cluster. `hub` is this hub's UID.
 pub fn ownership_lock_conflict(
     works: &[AppliedWork],
     cluster: &MemberCluster,
     hub: &str,
 ) -> Option<String> {
-    let claim = works.iter().find(|work| work.name_any() == claim::NAME)?;
-    let claim = Claim::of(claim)?;
+    let ownership_lock = works.iter().find(|work| work.name_any() == claim::NAME)?;
+    let ownership_lock = Claim::of(ownership_lock)?;
     let copy = cluster.annotations().get(claim::COPY);
     let us = claim::hub_name(hub, copy.map(String::as_str));
-    if claim.hub == us && claim.contested_by.is_none() {
+    if ownership_lock.hub == us && ownership_lock.contested_by.is_none() {
         return None;
     }
-    Some(other_hub_message(cluster, &claim.whose()))
+    Some(other_hub_message(cluster, &ownership_lock.whose()))
 }
 
 /// The error message for a cluster that the hub `other` manages.
@@ -61,8 +61,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn foreign_or_contested_claim_is_detected() {
-        // The hub in the claim, who contests it, this hub's copy ID, and whether another hub manages the cluster.
+    fn foreign_or_contested_ownership_lock_is_detected() {
+        // The hub in the ownership lock, who contests it, this hub's copy ID, and whether another hub manages the
+        // cluster.
         let rows = [
             (None, None, None, false),
             (Some("us"), None, None, false),

@@ -1,19 +1,21 @@
 //! Determines which hub manages a cluster, because two hubs would undo each other's changes.
 //!
-//! The claim is the AppliedWork [`NAME`], which owns nothing. It identifies a hub by the UID of the hub's namespace
-//! `kube-system`, and each process of that hub by its own name, the session. Only the hub in the claim may write.
+//! The ownership lock is the AppliedWork [`NAME`], which owns nothing. It identifies a hub by the UID of the hub's
+//! namespace `kube-system`, and each process of that hub by its own name, the session. Only the hub in the ownership
+//! lock may write.
 //!
 //! Two hubs that were restored from the same snapshot have the same UID. So before its first change, a leader signs
-//! the claim with its session, and then waits for a moment. If another session signs afterwards while this process
-//! still holds its hub's lease, there are two hubs. The claim is then marked as contested, and neither hub writes
-//! until somebody has chosen one with `windlass join --take-over`.
+//! the ownership lock with its session, and then waits for a moment. If another session signs afterwards while this
+//! process still holds its hub's lease, there are two hubs. The ownership lock is then marked as contested, and neither
+//! hub writes until somebody has chosen one with `windlass join --take-over`.
 //!
-//! A normal change of the leader never looks like that. A process reads the claim first, then its hub's lease, and
-//! then replaces exactly the claim that it has read. So a process that has lost the lease can't overwrite the
+//! A normal change of the leader never looks like that. A process reads the ownership lock first, then its hub's lease,
+//! and then replaces exactly the lock that it has read. So a process that has lost the lease can't overwrite the
 //! signature of its successor. A restored API server of the cluster does not look like that either, because its
 //! signature is older than the process' own.
 //!
-//! A hub never manages its own cluster, whatever the claim says: there it would overwrite and delete its sources.
+//! A hub never manages its own cluster, whatever the ownership lock says: there it would overwrite and delete its
+//! sources.
 
 #[cfg(test)]
 #[path = "claim_test.rs"]
@@ -31,16 +33,16 @@ use windlass_cluster::{ApiError, Writer};
 /// Annotation of an InternalMemberCluster: the UID of the hub's namespace `kube-system`. With it, an agent notices
 /// that it runs on the hub's own cluster.
 pub const HUB_UID: &str = keys::HUB_UID;
-/// Name of the AppliedWork that is the claim. No placement's AppliedWork can have this name.
+/// Name of the AppliedWork that is the ownership lock. No placement's AppliedWork can have this name.
 pub const NAME: &str = "windlass-hub";
 /// Annotation on a MemberCluster that distinguishes this hub from others with the same UID. `join` writes it when it
 /// decides which of them manages the cluster.
 pub const COPY: &str = keys::HUB_COPY;
 
-/// The identity and leader state of the hub that claims clusters.
+/// The identity and leader state of the hub that locks clusters.
 #[derive(Clone)]
 pub struct Hub {
-    /// The hub's name in claims ([`hub_name`]).
+    /// The hub's name in ownership locks ([`hub_name`]).
     pub name: String,
     /// This process, and whether it is the leader.
     pub seat: Seat,
@@ -60,7 +62,7 @@ impl Hub {
     }
 }
 
-/// The content of a claim.
+/// The content of an ownership lock.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Claim {
     /// The hub: the UID of its namespace `kube-system`, plus a suffix if copies of the hub exist.
@@ -73,12 +75,12 @@ pub struct Claim {
     pub session: String,
     /// The process that has detected another session of the same hub.
     pub contested_by: Option<String>,
-    /// The cluster is leaving that hub. The claim is deleted with the hub's ServiceAccount.
+    /// The cluster is leaving that hub. The ownership lock is deleted with the hub's ServiceAccount.
     pub leaves: bool,
 }
 
 impl Claim {
-    /// Reads the claim from an AppliedWork; none if it names no hub.
+    /// Reads the ownership lock from an AppliedWork; none if it names no hub.
     #[must_use]
     pub fn of(work: &AppliedWork) -> Option<Self> {
         let text = |key: &str| work.annotations().get(key).filter(|text| !text.is_empty());
@@ -92,7 +94,7 @@ impl Claim {
         })
     }
 
-    /// Returns the AppliedWork that stores this claim, based on the one that was read.
+    /// Returns the AppliedWork that stores this ownership lock, based on the one that was read.
     pub(super) fn to_applied_work(
         &self,
         read: Option<&AppliedWork>,
@@ -125,8 +127,8 @@ impl Claim {
         work
     }
 
-    /// Replaces the claim that was read, or creates one if there was none. If an owner is given, the claim is deleted
-    /// with that owner.
+    /// Replaces the ownership lock that was read, or creates one if there was none. If an owner is given, the ownership
+    /// lock is deleted with that owner.
     ///
     /// # Errors
     /// See [`ApiError`]: `Conflict` or `AlreadyExists` if somebody else has written in the meantime.
@@ -143,7 +145,7 @@ impl Claim {
         }
     }
 
-    /// Describes the claiming hub for messages.
+    /// Describes the holder of the lock in messages.
     #[must_use]
     pub fn whose(&self) -> String {
         let uid = format!("UID {} of its namespace kube-system", hub_uid(&self.hub));
@@ -181,25 +183,25 @@ pub fn hub_name(uid: &str, copy: Option<&str>) -> String {
     }
 }
 
-/// The process that evaluates the claim.
+/// The process that evaluates the ownership lock.
 #[derive(Clone, Copy, Debug)]
 pub struct Me<'a> {
     /// The name of this process's hub.
     pub hub: &'a str,
     /// The signature of this process.
     pub session: &'a str,
-    /// Whether this process has signed an earlier state of the claim.
+    /// Whether this process has signed an earlier state of the ownership lock.
     pub has_signed: bool,
     /// Whether this hub has lost the cluster to another one, and nobody has returned it since.
     pub has_lost: bool,
 }
 
-/// The meaning of a claim for a process.
+/// The meaning of an ownership lock for a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// This process may write.
     Ours,
-    /// This process may write after it has signed the claim.
+    /// This process may write after it has signed the ownership lock.
     Sign,
     /// Another process of the same hub has replaced this one's signature. If this one is still the leader, there are
     /// two hubs.
@@ -212,9 +214,9 @@ pub enum Verdict {
     Lost,
 }
 
-/// Evaluates the claim. The first matching row applies:
+/// Evaluates the ownership lock. The first matching row applies:
 ///
-/// | the claim | verdict |
+/// | the ownership lock | verdict |
 /// |---|---|
 /// | does not exist, and this hub has lost the cluster before | lost |
 /// | does not exist | sign |
@@ -228,23 +230,25 @@ pub enum Verdict {
     clippy::match_same_arms,
     reason = "the rows are those of the table, in its order"
 )]
-pub fn decide(me: Me<'_>, claim: Option<&Claim>) -> Verdict {
-    match claim {
+pub fn decide(me: Me<'_>, ownership_lock: Option<&Claim>) -> Verdict {
+    match ownership_lock {
         None if me.has_lost => Verdict::Lost,
         None => Verdict::Sign,
-        Some(claim) if claim.hub != me.hub => Verdict::Another,
-        Some(claim) if claim.contested_by.is_some() => Verdict::Contested,
-        Some(claim) if claim.session == me.session => Verdict::Ours,
-        // A claim that `join` has written is not signed yet.
-        Some(claim) if me.has_signed && !claim.session.is_empty() => Verdict::Contest,
+        Some(ownership_lock) if ownership_lock.hub != me.hub => Verdict::Another,
+        Some(ownership_lock) if ownership_lock.contested_by.is_some() => Verdict::Contested,
+        Some(ownership_lock) if ownership_lock.session == me.session => Verdict::Ours,
+        // An ownership lock that `join` has written is not signed yet.
+        Some(ownership_lock) if me.has_signed && !ownership_lock.session.is_empty() => {
+            Verdict::Contest
+        }
         Some(_) => Verdict::Sign,
     }
 }
 
-/// The claim to write for `cluster` after a verdict.
+/// The ownership lock to write for `cluster` after a verdict.
 #[must_use]
-pub fn next(me: Me<'_>, verdict: Verdict, claim: Option<&Claim>, cluster: &str) -> Claim {
-    let old = claim.cloned().unwrap_or_default();
+pub fn next(me: Me<'_>, verdict: Verdict, ownership_lock: Option<&Claim>, cluster: &str) -> Claim {
+    let old = ownership_lock.cloned().unwrap_or_default();
     if verdict == Verdict::Contest {
         return Claim {
             contested_by: Some(me.session.to_owned()),
@@ -299,19 +303,23 @@ impl Elsewhere {
 pub(super) fn explain_lock_holder(
     me: Me<'_>,
     verdict: Verdict,
-    claim: Option<&Claim>,
+    ownership_lock: Option<&Claim>,
     cluster: &str,
 ) -> Option<Elsewhere> {
     const ANOTHER: &str = reasons::MANAGED_BY_ANOTHER_HUB;
     let none = Claim::default();
-    let claim = claim.unwrap_or(&none);
-    let is_copy = hub_uid(&claim.hub) == hub_uid(me.hub);
+    let ownership_lock = ownership_lock.unwrap_or(&none);
+    let is_copy = hub_uid(&ownership_lock.hub) == hub_uid(me.hub);
     let take = format!("windlass join {cluster} --take-over --member-context CONTEXT");
     let (reason, message) = match verdict {
         Verdict::Ours | Verdict::Sign | Verdict::Contest => return None,
         Verdict::Contested => {
-            let by = claim.contested_by.as_deref().unwrap_or_default();
-            let other = if by == me.session { &claim.session } else { by };
+            let by = ownership_lock.contested_by.as_deref().unwrap_or_default();
+            let other = if by == me.session {
+                &ownership_lock.session
+            } else {
+                by
+            };
             let message = format!(
                 "two copies of this hub manage cluster {cluster}, so neither changes anything there; the other one \
                  runs as {other}; stop one copy, then run this for the other: {take}"
@@ -329,8 +337,8 @@ pub(super) fn explain_lock_holder(
             let message = format!(
                 "cluster {cluster} is managed by another hub, {}, as {}, so this hub changes nothing there; to let \
                  this hub manage it: {take}; to leave it to the other one: windlass leave {cluster}",
-                claim.whose(),
-                claim.cluster,
+                ownership_lock.whose(),
+                ownership_lock.cluster,
             );
             (ANOTHER, message)
         }

@@ -14,7 +14,7 @@ fn claim(hub: &str, session: &str) -> Claim {
 }
 
 #[test]
-fn write_access_depends_on_the_hub_and_session_in_the_claim() {
+fn write_access_depends_on_the_hub_and_session_in_the_ownership_lock() {
     let contested = Claim {
         contested_by: Some("p1".into()),
         ..claim("hub", "p2")
@@ -35,19 +35,19 @@ fn write_access_depends_on_the_hub_and_session_in_the_claim() {
         ("joined again", true, false, Some(claim("hub", "")), Verdict::Sign),
         ("given back by join", false, true, Some(claim("hub", "")), Verdict::Sign),
     ];
-    for (about, signed, lost, claim, expected) in rows {
+    for (about, signed, lost, ownership_lock, expected) in rows {
         let me = Me {
             hub: "hub",
             session: "p1",
             has_signed: signed,
             has_lost: lost,
         };
-        assert_eq!(decide(me, claim.as_ref()), expected, "{about}");
+        assert_eq!(decide(me, ownership_lock.as_ref()), expected, "{about}");
     }
 }
 
 #[test]
-fn claim_conflict_message_names_the_other_hub_and_the_fix() {
+fn ownership_lock_conflict_message_names_the_other_hub_and_the_fix() {
     let me = Me {
         hub: "hub",
         session: "p1",
@@ -69,8 +69,14 @@ fn claim_conflict_message_names_the_other_hub_and_the_fix() {
         (claim("hub/x", "p9"), ["another copy of this hub", "--take-over"]),
         (contested, ["runs as p2;", "windlass join east --take-over"]),
     ];
-    for (claim, words) in rows {
-        let told = explain_lock_holder(me, decide(me, Some(&claim)), Some(&claim), "east").unwrap();
+    for (ownership_lock, words) in rows {
+        let told = explain_lock_holder(
+            me,
+            decide(me, Some(&ownership_lock)),
+            Some(&ownership_lock),
+            "east",
+        )
+        .unwrap();
         for part in words {
             assert!(told.message.contains(part), "{part}: {}", told.message);
         }
@@ -78,7 +84,7 @@ fn claim_conflict_message_names_the_other_hub_and_the_fix() {
 }
 
 #[test]
-fn claim_round_trips_through_an_applied_work() {
+fn ownership_lock_round_trips_through_an_applied_work() {
     let full = Claim {
         server: Some("https://a".into()),
         contested_by: Some("p2".into()),
@@ -109,16 +115,16 @@ struct Process {
 #[derive(Clone, Debug)]
 enum At {
     Rest,
-    /// The process has read this version of the claim.
+    /// The process has read this version of the ownership lock.
     Read(usize, Option<Claim>),
-    /// The process has read the claim, and then confirmed that it holds its hub's lease.
+    /// The process has read the ownership lock, and then confirmed that it holds its hub's lease.
     Holds(usize, Option<Claim>),
 }
 
-/// One member's claim, and the lease of each hub.
+/// One member's ownership lock, and the lease of each hub.
 #[derive(Default)]
 struct History {
-    claim: Option<Claim>,
+    ownership_lock: Option<Claim>,
     version: usize,
     holders: [Option<String>; 2],
     processes: Vec<Process>,
@@ -142,10 +148,10 @@ impl History {
         });
     }
 
-    fn write(&mut self, read: usize, claim: Claim) -> bool {
+    fn write(&mut self, read: usize, ownership_lock: Claim) -> bool {
         let fits = read == self.version;
         if fits {
-            self.claim = Some(claim);
+            self.ownership_lock = Some(ownership_lock);
             self.version += 1;
         }
         fits
@@ -167,8 +173,8 @@ impl History {
             has_lost: false,
         };
         process.step = match process.step {
-            At::Rest => At::Read(self.version, self.claim.clone()),
-            At::Read(version, claim) => match decide(me, claim.as_ref()) {
+            At::Rest => At::Read(self.version, self.ownership_lock.clone()),
+            At::Read(version, ownership_lock) => match decide(me, ownership_lock.as_ref()) {
                 Verdict::Ours => {
                     process.signed = true;
                     process.written += 1;
@@ -176,7 +182,7 @@ impl History {
                 }
                 Verdict::Sign | Verdict::Contest => {
                     if self.holders[process.hub].as_ref() == Some(&session) {
-                        At::Holds(version, claim)
+                        At::Holds(version, ownership_lock)
                     } else {
                         process.stopped = true;
                         At::Rest
@@ -187,9 +193,9 @@ impl History {
                     At::Rest
                 }
             },
-            At::Holds(version, claim) => {
-                let verdict = decide(me, claim.as_ref());
-                let next = next(me, verdict, claim.as_ref(), "east");
+            At::Holds(version, ownership_lock) => {
+                let verdict = decide(me, ownership_lock.as_ref());
+                let next = next(me, verdict, ownership_lock.as_ref(), "east");
                 if dies {
                     self.late.push((version, next));
                 } else if self.write(version, next) && verdict == Verdict::Sign {
@@ -203,8 +209,8 @@ impl History {
     }
 
     fn is_contested(&self) -> bool {
-        let claim = self.claim.as_ref();
-        claim.is_some_and(|claim| claim.contested_by.is_some())
+        let ownership_lock = self.ownership_lock.as_ref();
+        ownership_lock.is_some_and(|ownership_lock| ownership_lock.contested_by.is_some())
     }
 }
 
@@ -224,8 +230,8 @@ fn play(events: &[(u8, usize)], hubs: usize) -> History {
             0 => history.begin(which % hubs),
             1 => history.act(number, true),
             2 if !history.late.is_empty() => {
-                let (read, claim) = history.late.remove(which % history.late.len());
-                history.write(read, claim);
+                let (read, ownership_lock) = history.late.remove(which % history.late.len());
+                history.write(read, ownership_lock);
             }
             _ => history.act(number, false),
         }
@@ -237,7 +243,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
 
     #[test]
-    fn one_hub_never_contests_its_own_claim(events in events()) {
+    fn one_hub_never_contests_its_own_ownership_lock(events in events()) {
         prop_assert!(!play(&events, 1).is_contested());
     }
 

@@ -1,8 +1,8 @@
 //! A cluster's membership in a fleet: the hub's account and credentials there, and which hub may write.
 
 pub mod claim;
-pub(crate) mod claimant;
 pub mod credentials;
 pub mod install;
 #[doc(hidden)]
 pub mod lifetime;
+pub(crate) mod lock_client;

@@ -17,7 +17,7 @@ use windlass_render::parent::Parent;
 
 use crate::client::connection::{MemberApiConnection, ServedObject};
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
-use crate::join::claimant::OwnershipLockClient;
+use crate::join::lock_client::OwnershipLockClient;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::Remover;
 use crate::rules::inventory::{id_of, inventory_of, is_creation_intent};
@@ -36,7 +36,7 @@ pub struct Share {
 pub(crate) struct AppliedWorkRegrouper<'a> {
     pub connection: &'a MemberApiConnection,
     pub works: &'a AppliedWorkStore,
-    pub claimant: &'a OwnershipLockClient,
+    pub lock_client: &'a OwnershipLockClient,
     pub remover: Remover<'a>,
     pub parent: &'a Parent,
     /// The cluster's namespace on the hub.
@@ -48,7 +48,7 @@ impl AppliedWorkRegrouper<'_> {
         let Some(mut source) = self.read_own_work(from).await? else {
             return Ok(());
         };
-        self.claimant.check_write_allowed().await?;
+        self.lock_client.check_write_allowed().await?;
         let version = OwnerVersion::KubeFleet;
         for share in shares.iter().filter(|share| share.work != from) {
             let ids: HashSet<ManifestId> =
@@ -95,7 +95,7 @@ impl AppliedWorkRegrouper<'_> {
             let Some(source) = self.read_own_work(name).await? else {
                 continue;
             };
-            self.claimant.check_write_allowed().await?;
+            self.lock_client.check_write_allowed().await?;
             let entries = matching_entries(&source, |_| true);
             let target = self.adopt_or_create_work(into).await?;
             let version = OwnerVersion::of(&target);

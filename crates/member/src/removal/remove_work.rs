@@ -14,7 +14,7 @@ use windlass_render::revision::{Record, version_of};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
-use crate::join::claimant::{AccessIntent, OwnershipLockClient};
+use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
 use crate::removal::demand::Demand;
 use crate::removal::release::{
     OrphanedObjects, has_orphan_finalizer, orphan_all, remove_finalizer,
@@ -40,7 +40,7 @@ pub(crate) struct WorkRemover<'a> {
     pub connection: &'a MemberApiConnection,
     pub works: &'a AppliedWorkStore,
     pub watchers: &'a Watchers,
-    pub claimant: &'a OwnershipLockClient,
+    pub lock_client: &'a OwnershipLockClient,
     pub promised: &'a OrphanedObjects,
     pub remover: Remover<'a>,
     pub preparation: &'a dyn PreRemovalStep,
@@ -92,7 +92,7 @@ impl WorkRemover<'_> {
             || is_others && mode == RemovalMode::Purge
             || record.is_taking;
         if self
-            .claimant
+            .lock_client
             .check_ownership(AccessIntent::Remove)
             .await?
             .is_some()
@@ -166,7 +166,8 @@ impl WorkRemover<'_> {
         }
         let writer = &self.connection.writer;
         match writer.delete_work(&work, &left).await {
-            // `install::guard` lets a user delete only an empty AppliedWork. Controllers are exempt, and skip this write.
+            // `install::guard` lets a user delete only an empty AppliedWork. Controllers are exempt, and skip this
+            // write.
             Err(ApiError::Rejected(_)) if left.entries().is_empty() && !removed.gone.is_empty() => {
                 let work = self
                     .works

@@ -15,7 +15,7 @@ use windlass_status::defaults::EffectiveApply;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
-use crate::join::claimant::{AccessIntent, OwnershipLockClient};
+use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
 use crate::removal::demand::Demand;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::{RemovalProgress, Remover};
@@ -53,7 +53,7 @@ pub(crate) struct WorkSync<'a> {
     pub connection: &'a MemberApiConnection,
     pub works: &'a AppliedWorkStore,
     pub watchers: &'a Watchers,
-    pub claimant: &'a OwnershipLockClient,
+    pub lock_client: &'a OwnershipLockClient,
     pub remover: Remover<'a>,
     pub desired: &'a Desired,
     pub known: Option<&'a Known>,
@@ -342,7 +342,7 @@ impl WorkSync<'_> {
         let shared = SharedNamespaceUpdater {
             writer,
             works: self.works,
-            claimant: self.claimant,
+            lock_client: self.lock_client,
             memory,
             facts,
         };
@@ -370,7 +370,7 @@ impl WorkSync<'_> {
         &self,
         intent: AccessIntent,
     ) -> Result<Option<Outcome>, ApiError> {
-        let elsewhere = self.claimant.check_ownership(intent).await?;
+        let elsewhere = self.lock_client.check_ownership(intent).await?;
         Ok(elsewhere.map(|elsewhere| Outcome::unsupported(elsewhere.message, None)))
     }
 

@@ -20,7 +20,7 @@ use windlass_status::digest::Digest;
 
 use crate::client::works::AppliedWorkStore;
 use crate::client::writer::MemberWriter;
-use crate::join::claimant::OwnershipLockClient;
+use crate::join::lock_client::OwnershipLockClient;
 use crate::rules::changed_fields::{between, comparable};
 use crate::rules::marks::{Marks, as_json, is_owned_by, marked, precondition_op};
 use crate::sync::facts::SyncContext;
@@ -127,7 +127,7 @@ fn add_missing_pairs(
 pub(crate) struct SharedNamespaceUpdater<'a> {
     pub writer: &'a MemberWriter,
     pub works: &'a AppliedWorkStore,
-    pub claimant: &'a OwnershipLockClient,
+    pub lock_client: &'a OwnershipLockClient,
     pub memory: &'a Memory,
     pub facts: &'a SyncContext,
 }
@@ -184,7 +184,7 @@ impl SharedNamespaceUpdater<'_> {
             });
         }
         if next != now {
-            self.claimant.check_write_allowed().await?;
+            self.lock_client.check_write_allowed().await?;
             // The cache omits some annotations, so the patch names only the keys that change.
             let document = |of: &NamespaceMetadata| json!({"metadata": {"labels": of.labels, "annotations": of.annotations}});
             let mut patch = json_patch::diff(&document(&now), &document(&next));

@@ -1,4 +1,4 @@
-//! Claims a cluster during `join`. A cluster that another hub manages requires `--take-over`.
+//! Locks a cluster during `join`. A cluster that another hub manages requires `--take-over`.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
@@ -40,7 +40,7 @@ pub enum Verbosity {
 
 #[derive(Debug, PartialEq, Eq)]
 enum OwnershipLockAction {
-    /// The cluster is unclaimed, or claimed by this hub.
+    /// The cluster is unlocked, or locked by this hub.
     Ours,
     /// Wait, because the cluster's current hub is releasing it.
     Wait,
@@ -80,22 +80,22 @@ impl JoinContext {
         claim::hub_name(&self.uid, self.copy.as_deref())
     }
 
-    fn choose_lock_action(&self, claim: Option<&Claim>) -> OwnershipLockAction {
-        let Some(claim) = claim else {
+    fn choose_lock_action(&self, ownership_lock: Option<&Claim>) -> OwnershipLockAction {
+        let Some(ownership_lock) = ownership_lock else {
             return OwnershipLockAction::Ours;
         };
-        let is_copy = claim.hub.split('/').next() == Some(&self.uid);
-        let is_contested = claim.contested_by.is_some();
-        if claim.leaves {
-            // Allow a takeover, because the release may never finish. This hub's own claim needs no copy ID.
+        let is_copy = ownership_lock.hub.split('/').next() == Some(&self.uid);
+        let is_contested = ownership_lock.contested_by.is_some();
+        if ownership_lock.leaves {
+            // Allow a takeover, because the release may never finish. This hub's own ownership lock needs no copy ID.
             return if self.take_over {
-                let copy = is_copy && claim.hub != self.hub_name();
+                let copy = is_copy && ownership_lock.hub != self.hub_name();
                 OwnershipLockAction::Take { copy }
             } else {
                 OwnershipLockAction::Wait
             };
         }
-        if claim.hub == self.hub_name() && !is_contested {
+        if ownership_lock.hub == self.hub_name() && !is_contested {
             return OwnershipLockAction::Ours;
         }
         if self.take_over {
@@ -112,8 +112,8 @@ impl JoinContext {
                 "{name} is managed by another hub, {}, where its name is {}; nothing was changed there. To let this \
                  hub manage {name} instead, run this command again with --take-over: the other hub then stops writing \
                  there and reports that",
-                claim.whose(),
-                claim.cluster
+                ownership_lock.whose(),
+                ownership_lock.cluster
             )
         })
     }
@@ -136,16 +136,16 @@ impl JoinContext {
         }
     }
 
-    /// Whether the claim names another hub.
+    /// Whether the ownership lock names another hub.
     pub async fn is_locked_by_other_hub(&self, member: &Writer) -> Result<bool, ApiError> {
-        let claim = read_ownership_lock(member)
+        let ownership_lock = read_ownership_lock(member)
             .await?
             .as_ref()
             .and_then(Claim::of);
-        Ok(claim.is_some_and(|claim| claim.hub != self.hub_name()))
+        Ok(ownership_lock.is_some_and(|ownership_lock| ownership_lock.hub != self.hub_name()))
     }
 
-    /// Claims the cluster. `role` is the UID of the hub's ClusterRole there, which owns the claim. After a conflict,
+    /// Locks the cluster. `role` is the UID of the hub's ClusterRole there, which owns the lock. After a conflict,
     /// the caller must repeat its checks.
     pub async fn acquire_ownership_lock(
         &mut self,
@@ -205,14 +205,16 @@ impl JoinContext {
             (OwnershipLockAction::Ours, Some(known)) => known.session.clone(),
             _ => String::new(),
         };
-        let claim = Claim {
+        let ownership_lock = Claim {
             hub: self.hub_name(),
             server: Some(self.server.clone()),
             cluster: self.cluster.clone(),
             session,
             ..Default::default()
         };
-        claim.put(member, read.as_ref(), Some(owner)).await?;
+        ownership_lock
+            .put(member, read.as_ref(), Some(owner))
+            .await?;
         if let (OwnershipLockAction::Take { .. }, Some(known)) = (choice, known) {
             let name = &self.cluster;
             print_line(&format!("{name}: taken over from {}", known.whose()));
@@ -220,7 +222,8 @@ impl JoinContext {
         Ok(())
     }
 
-    /// Gives this hub a name that its copies don't have. The name is stored on the hub before it appears in the claim.
+    /// Gives this hub a name that its copies don't have. The name is stored on the hub before it appears in the
+    /// ownership lock.
     async fn assign_unique_name(&mut self, hub: &Writer) -> Result<(), ApiError> {
         let copy = format!("{:016x}", clock::random());
         let mark = |cluster: &mut MemberCluster| update::annotate(cluster, COPY, &copy);
@@ -238,7 +241,7 @@ impl JoinContext {
     }
 }
 
-/// Reads the claim. Also returns `None` if the member does not serve AppliedWork yet.
+/// Reads the ownership lock. Also returns `None` if the member does not serve AppliedWork yet.
 async fn read_ownership_lock(member: &Writer) -> Result<Option<AppliedWork>, ApiError> {
     member.get(None, claim::NAME).await
 }
@@ -257,7 +260,7 @@ mod tests {
             take_over,
             verbosity: Verbosity::Steps,
         };
-        let claim = |hub: &str| Claim {
+        let ownership_lock = |hub: &str| Claim {
             hub: hub.into(),
             cluster: "west".into(),
             session: "p".into(),
@@ -265,24 +268,28 @@ mod tests {
         };
         let contested = Claim {
             contested_by: Some("q".into()),
-            ..claim("hub")
+            ..ownership_lock("hub")
         };
         let leaves = |hub: &str| Claim {
             leaves: true,
-            ..claim(hub)
+            ..ownership_lock(hub)
         };
         let refused = |choice: &OwnershipLockAction| matches!(choice, OwnershipLockAction::Refuse(why) if why.contains("--take-over"));
-        for (about, claim, expected) in [
+        for (about, ownership_lock, expected) in [
             ("nobody's", None, OwnershipLockAction::Ours),
-            ("ours", Some(claim("hub")), OwnershipLockAction::Ours),
+            (
+                "ours",
+                Some(ownership_lock("hub")),
+                OwnershipLockAction::Ours,
+            ),
             (
                 "another hub's",
-                Some(claim("other")),
+                Some(ownership_lock("other")),
                 OwnershipLockAction::Take { copy: false },
             ),
             (
                 "a copy's",
-                Some(claim("hub/x")),
+                Some(ownership_lock("hub/x")),
                 OwnershipLockAction::Take { copy: true },
             ),
             (
@@ -291,24 +298,24 @@ mod tests {
                 OwnershipLockAction::Take { copy: true },
             ),
         ] {
-            let asked = joining(false).choose_lock_action(claim.as_ref());
+            let asked = joining(false).choose_lock_action(ownership_lock.as_ref());
             let is_taken = matches!(expected, OwnershipLockAction::Take { .. });
             assert_eq!(refused(&asked), is_taken, "{about}: {asked:?}");
             assert_eq!(
-                joining(true).choose_lock_action(claim.as_ref()),
+                joining(true).choose_lock_action(ownership_lock.as_ref()),
                 expected,
                 "{about}"
             );
         }
         // The hub is releasing the cluster, and may never finish.
         for (hub, copy) in [("other", false), ("hub", false), ("hub/x", true)] {
-            let claim = leaves(hub);
+            let ownership_lock = leaves(hub);
             assert_eq!(
-                joining(false).choose_lock_action(Some(&claim)),
+                joining(false).choose_lock_action(Some(&ownership_lock)),
                 OwnershipLockAction::Wait
             );
             assert_eq!(
-                joining(true).choose_lock_action(Some(&claim)),
+                joining(true).choose_lock_action(Some(&ownership_lock)),
                 OwnershipLockAction::Take { copy }
             );
         }

@@ -1,4 +1,5 @@
-//! Checks and signs the claim for the hub on whose behalf the engine writes. [`crate::claim`] has the protocol.
+//! Checks and signs the ownership lock for the hub on whose behalf the engine writes. [`crate::claim`] has the
+//! protocol.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -35,22 +36,22 @@ const TRIES: usize = 5;
 /// What the caller is about to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AccessIntent {
-    /// Only read, and claim the cluster if nobody manages it.
+    /// Only read, and lock the cluster if nobody manages it.
     Read,
     /// Write to the cluster.
     Write,
-    /// Remove or release objects. The claim is read again first.
+    /// Remove or release objects. The ownership lock is read again first.
     Remove,
     /// Remove the hub's rights. Other hubs no longer rely on them afterwards.
     Leave,
 }
 
-/// Acts for a hub on one cluster. Without a hub, it checks no claim.
+/// Acts for a hub on one cluster. Without a hub, it checks no ownership lock.
 pub(crate) struct OwnershipLockClient {
     connection: Arc<MemberApiConnection>,
     works: Arc<AppliedWorkStore>,
     hub: Mutex<Option<Hub>>,
-    /// The resourceVersion of the claim with the signature of this process; 0: it has not signed.
+    /// The resourceVersion of the ownership lock with the signature of this process; 0: it has not signed.
     signed: AtomicU64,
     /// The UID of the cluster's namespace `kube-system`, once it is read; none: it has no such namespace.
     cluster_uid: OnceCell<Option<String>>,
@@ -90,7 +91,7 @@ impl OwnershipLockClient {
         let Some(hub) = self.hub.lock().clone() else {
             return Ok(None);
         };
-        // Leaving is allowed even on the hub's own cluster, so that the hub's account and claim get removed.
+        // Leaving is allowed even on the hub's own cluster, so that the hub's account and ownership lock get removed.
         if intent != AccessIntent::Leave && self.cluster_uid().await? == Some(hub_uid(&hub.name)) {
             return Ok(Some(Elsewhere::the_hub(&self.connection.cluster)));
         }
@@ -109,7 +110,7 @@ impl OwnershipLockClient {
         Ok(uid.and_then(Option::as_deref))
     }
 
-    /// Reads the claim, and signs or contests it if the intended step requires that.
+    /// Reads the ownership lock, and signs or contests it if the intended step requires that.
     async fn reconcile_lock(
         &self,
         hub: &Hub,
@@ -125,7 +126,7 @@ impl OwnershipLockClient {
                 false => self.works.find_shared(NAME).await?,
             };
             let read = read.as_deref().map(|it| &it.work);
-            let claim = read.and_then(Claim::of);
+            let ownership_lock = read.and_then(Claim::of);
             let version = read.and_then(version);
             let signed_at = signed.load(Ordering::SeqCst);
             // If an older signature than this process' own is back, the cluster's API server was restored.
@@ -136,32 +137,36 @@ impl OwnershipLockClient {
                 has_signed: hub.seat.is_elected() && signed_at > 0 && is_later,
                 has_lost: hub.has_lost,
             };
-            let verdict = decide(me, claim.as_ref());
-            if let Some(elsewhere) = explain_lock_holder(me, verdict, claim.as_ref(), cluster) {
+            let verdict = decide(me, ownership_lock.as_ref());
+            if let Some(elsewhere) =
+                explain_lock_holder(me, verdict, ownership_lock.as_ref(), cluster)
+            {
                 signed.store(0, Ordering::SeqCst);
                 return Ok(Some(elsewhere));
             }
             if verdict == Verdict::Ours {
                 signed.store(version.unwrap_or(1), Ordering::SeqCst);
             }
-            if is_lock_sufficient(intent, verdict, claim.as_ref()) {
+            if is_lock_sufficient(intent, verdict, ownership_lock.as_ref()) {
                 return Ok(None);
             }
             if held.is_none() {
-                // If several callers need to write the claim at once, the lock lets only one of them write.
+                // If several callers need to write the ownership lock at once, the mutex lets only one of them write.
                 held = Some(work_lock.lock().await);
                 continue;
             }
-            // The lease is read after the claim, so a former leader can't overwrite its successor's signature.
+            // The lease is read after the ownership lock, so a former leader can't overwrite its successor's signature.
             if !hub.seat.is_held().await? {
                 return Err(ApiError::transient(NOT_LEADER));
             }
-            let mut next = next(me, verdict, claim.as_ref(), cluster);
+            let mut next = next(me, verdict, ownership_lock.as_ref(), cluster);
             next.leaves = intent == AccessIntent::Leave;
             let is_written = Box::pin(self.write_lock(&next, read)).await?;
             if !is_written {
                 bypass_cache = true;
-            } else if verdict == Verdict::Sign && claim.is_some_and(|old| !old.session.is_empty()) {
+            } else if verdict == Verdict::Sign
+                && ownership_lock.is_some_and(|old| !old.session.is_empty())
+            {
                 clock::sleep(OBJECTION).await;
                 bypass_cache = true;
             }
@@ -169,7 +174,7 @@ impl OwnershipLockClient {
         Err(ApiError::transient("the cluster's claim keeps changing"))
     }
 
-    /// Writes a claim. Returns false if another hub wrote first.
+    /// Writes an ownership lock. Returns false if another hub wrote first.
     async fn write_lock(&self, next: &Claim, read: Option<&AppliedWork>) -> Result<bool, ApiError> {
         let owner = match read {
             Some(_) => None,
@@ -193,24 +198,27 @@ impl OwnershipLockClient {
         }
     }
 
-    /// The account that owns the claim. If the hub's credentials were created by hand, there may be no such account,
-    /// or no right to read it.
+    /// The account that owns the ownership lock. If the hub's credentials were created by hand, there may be no such
+    /// account, or no right to read it.
     async fn account_owner_reference(&self) -> Result<Option<OwnerReference>, ApiError> {
         let writer = &self.connection.writer;
         let role = none_if_refused(writer.get::<ClusterRole>(None, SERVICE_ACCOUNT).await)?;
         Ok(role.and_then(|role| role?.uid()).as_deref().map(account))
     }
 
-    /// Removes the hub's account and claim, unless another hub manages the cluster.
+    /// Removes the hub's account and ownership lock, unless another hub manages the cluster.
     pub async fn remove_account_and_lock(&self) -> Result<Rights, ApiError> {
         if self.check_ownership(AccessIntent::Leave).await?.is_some() {
             return Ok(Rights::Gone);
         }
-        // A claim that the account owns is deleted with it.
-        if let Some(claim) = self.works.cached(NAME)
-            && claim.owner_references().is_empty()
+        // An ownership lock that the account owns is deleted with it.
+        if let Some(ownership_lock) = self.works.cached(NAME)
+            && ownership_lock.owner_references().is_empty()
         {
-            self.connection.writer.delete_ownership_lock(&claim).await?;
+            self.connection
+                .writer
+                .delete_ownership_lock(&ownership_lock)
+                .await?;
         }
         let role = ApiResource::erase::<ClusterRole>(&());
         let id = ManifestId {
@@ -226,12 +234,16 @@ impl OwnershipLockClient {
     }
 }
 
-/// Whether the intended step requires no change of the claim.
-fn is_lock_sufficient(intent: AccessIntent, verdict: Verdict, claim: Option<&Claim>) -> bool {
-    let leaves = claim.is_some_and(|claim| claim.leaves);
+/// Whether the intended step requires no change of the ownership lock.
+fn is_lock_sufficient(
+    intent: AccessIntent,
+    verdict: Verdict,
+    ownership_lock: Option<&Claim>,
+) -> bool {
+    let leaves = ownership_lock.is_some_and(|ownership_lock| ownership_lock.leaves);
     match intent {
-        AccessIntent::Leave => claim.is_none() || verdict != Verdict::Contest && leaves,
-        AccessIntent::Read => verdict != Verdict::Contest && claim.is_some(),
+        AccessIntent::Leave => ownership_lock.is_none() || verdict != Verdict::Contest && leaves,
+        AccessIntent::Read => verdict != Verdict::Contest && ownership_lock.is_some(),
         AccessIntent::Write | AccessIntent::Remove => verdict == Verdict::Ours && !leaves,
     }
 }
