@@ -15,7 +15,7 @@
 //! | `watch` | watches, and the state in memory | [`watches`], [`memory`] |
 //! | `client` | requests and AppliedWorks; deletes a placed object only with a permit | [`applier`] |
 //! | `join` | the hub's account, and which hub may write | [`install`], [`credentials`], [`claim`] |
-//! | `removal` | deletes, releases and moves objects | [`remove`], [`release`], [`regroup`], [`demand`], [`contents`] |
+//! | `removal` | deletes, orphans and moves objects | [`remove`], [`release`], [`regroup`], [`demand`], [`contents`] |
 //! | `sync` | one sync of a placement | [`deliver`], [`outcome`], [`preview`] |
 //!
 //! # Mechanisms
@@ -33,7 +33,7 @@
 //! - **The order of a removal; when an old workload goes first:** `removal/order.rs` and
 //!   `crates/hub/src/delivery/dependents.rs`; the table in `crates/render/src/succession.rs`.
 //! - **When a new webhook fails open:** the tables in `rules/webhooks.rs` and `sync/webhooks.rs`.
-//! - **Which hub has a cluster:** `join/claim.rs`; how a cluster is released: `removal/release.rs`.
+//! - **Which hub has a cluster:** `join/claim.rs`; how objects are orphaned: `removal/release.rs`.
 //! - **What happens to a desired object on a cluster, for the hub, components and Runtimes:** the table in
 //!   `rules/decision.rs`.
 //! - **Which fields of others an apply removes; which fields a cluster fills in:** the tables in `rules/additions.rs`

@@ -292,7 +292,7 @@ impl Member {
         Box::pin(preview_removal(&self.remover(), work, demand)).await
     }
 
-    /// Checks the objects that this engine has released because the cluster leaves.
+    /// Checks the objects that this engine has orphaned because the cluster leaves.
     ///
     /// # Errors
     /// The cluster did not answer.

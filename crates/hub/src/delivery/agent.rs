@@ -246,7 +246,8 @@ impl Delivery {
         Ok(Next::Event.sooner(late))
     }
 
-    /// Tells the agent to remove or release a binding's objects. Then it deletes the Works, and releases the binding.
+    /// Tells the agent to remove or orphan a binding's objects. Then it deletes the Works, and removes the binding's
+    /// finalizer.
     pub(super) async fn remove_by_agent(
         self: &Arc<Self>,
         binding: &Binding,

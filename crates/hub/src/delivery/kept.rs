@@ -113,7 +113,7 @@ impl Delivery {
         Ok(namespace.is_some_and(|namespace| namespace.metadata.deletion_timestamp.is_some()))
     }
 
-    /// Releases a deleted binding, and leaves the objects that it placed unchanged.
+    /// Removes the finalizer of a deleted binding, and leaves the objects that it placed unchanged.
     pub(super) async fn finalize_keeping_objects(
         &self,
         binding: &Binding,

@@ -151,7 +151,7 @@ impl Delivery {
         Ok(Next::Backoff(error.retry_after()))
     }
 
-    /// Deletes a binding's Works, with or without the objects in them, and then releases the binding.
+    /// Deletes a binding's Works, with or without the objects in them, and then removes the binding's finalizer.
     pub(super) async fn remove_pull(
         self: &Arc<Self>,
         binding: &Binding,

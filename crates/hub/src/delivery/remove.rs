@@ -36,7 +36,7 @@ pub(super) fn unreachable_wait_message(cluster: &str, mode: RemovalMode) -> Stri
 }
 
 impl Delivery {
-    /// Removes the objects that a deleted binding placed, then releases the binding.
+    /// Removes the objects that a deleted binding placed, then removes the binding's finalizer.
     pub(super) async fn remove(self: &Arc<Self>, binding: &Binding) -> Result<Next, ApiError> {
         let mut finalizers = binding.finalizers().iter();
         if !finalizers.any(|finalizer| FINALIZERS.contains(&&**finalizer)) {
@@ -177,7 +177,7 @@ impl Delivery {
         self.handle_removal_step(binding, step).await
     }
 
-    /// Releases the binding if its removal is done, or else reports what the removal waits for.
+    /// Removes the binding's finalizer if its removal is done, or else reports what the removal waits for.
     pub(super) async fn handle_removal_step(
         &self,
         binding: &Binding,

@@ -6,7 +6,7 @@
 //! | somebody deleted it | deleteStrategy decides |
 //! | somebody deleted it with `--cascade=orphan` | they stay, as with Abandon |
 //! | somebody deleted it, and it is protected ([`crate::placement::protection`]) | they stay, and the placement waits |
-//! | its CustomResourceDefinition is being deleted: the API server then deletes all placements, but nobody asked to remove the apps | they stay, with the bindings ([`super::missing`]); the placement is released |
+//! | its CustomResourceDefinition is being deleted: the API server then deletes all placements, but nobody asked to remove the apps | they stay, with the bindings ([`super::missing`]); the placement's finalizer is removed |
 //! | it belongs to an Addon that does not exist, and the hub has no record that somebody deleted the Addon (`addons::end`) | they stay in the same way |
 
 use std::collections::HashSet;

@@ -86,7 +86,7 @@ impl Actor {
             return Ok(Next::After(WATCH_RETRY));
         }
         self.world.decisions.begin_reconcile(key);
-        // A run that can't be released does not stop the reconcile.
+        // A run whose finalizer can't be removed does not stop the reconcile.
         if let Err(error) = self.remove_run_finalizers(key).await {
             tracing::warn!(
                 error = error.message(),

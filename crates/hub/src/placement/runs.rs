@@ -264,7 +264,7 @@ impl Actor {
         }
     }
 
-    /// Releases runs that are being deleted, with their approval requests. Their changes stay.
+    /// Removes the finalizers of runs that are being deleted, and deletes their approval requests. Their changes stay.
     pub(super) async fn remove_run_finalizers(
         &self,
         placement: &ObjectKey,

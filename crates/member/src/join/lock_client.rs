@@ -40,7 +40,7 @@ pub(crate) enum AccessIntent {
     Read,
     /// Write to the cluster.
     Write,
-    /// Remove or release objects. The ownership lock is read again first.
+    /// Remove or orphan objects. The ownership lock is read again first.
     Remove,
     /// Remove the hub's rights. Other hubs no longer rely on them afterwards.
     Leave,

@@ -114,7 +114,7 @@ impl DeletionExaminer<'_> {
         }
     }
 
-    /// Decides about an object. It is released if nobody has asked for its deletion.
+    /// Decides about an object. It is orphaned if nobody has asked for its deletion.
     pub fn verdict(
         &self,
         found: &RemovalCandidate<'_>,
@@ -129,7 +129,7 @@ impl DeletionExaminer<'_> {
         }
     }
 
-    /// The annotations of a released object: that it is kept, which also keeps its Namespace, and the placement that
+    /// The annotations of an orphaned object: that it is kept, which also keeps its Namespace, and the placement that
     /// created it. That placement may take it over later.
     pub fn orphan_annotations(
         &self,

@@ -1,4 +1,4 @@
-//! Takes objects away from an AppliedWork: deletes or releases them, or moves them to another AppliedWork.
+//! Takes objects away from an AppliedWork: deletes or orphans them, or moves them to another AppliedWork.
 
 pub mod contents;
 pub mod demand;

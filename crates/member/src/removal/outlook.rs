@@ -23,7 +23,7 @@ pub(crate) enum WorkloadRemovalForecast {
     Deleted,
     /// A workload stays for now, because it is protected, or its placement wants it again.
     Held,
-    /// A workload is handed over, released or retained.
+    /// A workload is handed over, orphaned or retained.
     Stays,
     /// The hub has not decided yet.
     Unknown,

@@ -1,10 +1,10 @@
-//! Releases objects that stay on a cluster: removes marks and owner references, then deletes the AppliedWork.
+//! Orphans objects that stay on a cluster: removes marks and owner references, then deletes the AppliedWork.
 //!
 //! The cluster's garbage collector deletes an object whose owner no longer exists, and another writer may restore the
 //! owner reference at any moment. So the AppliedWork is deleted first, with orphan propagation, while a finalizer
 //! holds it: nobody delivers for an AppliedWork that is being deleted. The finalizer is removed after a check has
 //! found that no object refers to the AppliedWork any more. If the process dies in between, the next removal or
-//! delivery finishes the release.
+//! delivery finishes the orphaning.
 
 use std::time::Duration;
 
@@ -36,16 +36,16 @@ pub(super) fn has_orphan_finalizer(work: &ExtendedAppliedWork) -> bool {
     finalizers::has(work, keys::RELEASE)
 }
 
-/// The result of checking the released objects.
+/// The result of checking the orphaned objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Kept {
     /// Number of objects that still exist without an owner.
     pub number: usize,
-    /// The problems with the remaining released objects, sorted.
+    /// The problems with the remaining orphaned objects, sorted.
     pub broken: Vec<String>,
 }
 
-/// Released objects that must still exist after the cluster has left.
+/// Orphaned objects that must still exist after the cluster has left.
 #[derive(Default)]
 pub(crate) struct OrphanedObjects(Mutex<Vec<AppliedResourceMeta>>);
 
@@ -89,7 +89,7 @@ async fn orphaned_object_problem(
     })
 }
 
-/// The AppliedWork of a placement. This finishes an interrupted release, and creates a missing AppliedWork.
+/// The AppliedWork of a placement. This finishes an interrupted orphaning, and creates a missing AppliedWork.
 pub(crate) async fn ensure_work(
     remover: &Remover<'_>,
     parent: &Parent,
@@ -97,22 +97,22 @@ pub(crate) async fn ensure_work(
     namespace: &str,
 ) -> Result<ExtendedAppliedWork, ApiError> {
     let works = remover.works;
-    let is_being_released = |work: &mut ExtendedAppliedWork| {
+    let is_being_orphaned = |work: &mut ExtendedAppliedWork| {
         work.metadata.deletion_timestamp.is_some() && has_orphan_finalizer(work)
     };
     if let Some(created) = works.create_if_new(parent, name, namespace).await? {
         return Ok(created);
     }
     let mut known = works.find(name).await?;
-    if let Some(work) = known.take_if(is_being_released) {
-        // The process that started the release may no longer exist.
+    if let Some(work) = known.take_if(is_being_orphaned) {
+        // The process that started the orphaning may no longer exist.
         Box::pin(orphan_all(remover, work, RemovalIntent::Left)).await?;
         known = works.read(name).await?;
     }
     works.label_or_create(known, parent, name, namespace).await
 }
 
-/// Releases all objects of an AppliedWork, and deletes it. Safe to repeat. Returns the objects that stay.
+/// Orphans all objects of an AppliedWork, and deletes it. Safe to repeat. Returns the objects that stay.
 pub(super) async fn orphan_all(
     remover: &Remover<'_>,
     work: ExtendedAppliedWork,

@@ -80,7 +80,7 @@ impl From<Removal> for RemovalStep {
 /// The progress of removing some objects.
 #[derive(Default)]
 pub(crate) struct RemovalProgress {
-    /// Objects that were deleted or released.
+    /// Objects that were deleted or orphaned.
     pub gone: Vec<ManifestId>,
     /// What the removal waits for, sorted.
     pub waits: Vec<String>,
@@ -175,7 +175,7 @@ pub(crate) struct Remover<'a> {
 }
 
 impl Remover<'_> {
-    /// Deletes, releases or hands over the objects of some entries.
+    /// Deletes, orphans or hands over the objects of some entries.
     ///
     /// # Errors
     /// The cluster did not answer.

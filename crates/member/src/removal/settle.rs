@@ -322,7 +322,7 @@ impl StageRemover<'_> {
         }
         let uid = live.uid().unwrap_or_default();
         if live == before {
-            // The object was released before, but the release was not recorded.
+            // The object was orphaned before, but the orphaning was not recorded.
             let changed = false;
             return Ok(ObjectRemovalState::Kept { uid, changed });
         }

@@ -43,7 +43,7 @@ pub(crate) enum RemovalIntent<'a> {
 }
 
 impl<'a> RemovalIntent<'a> {
-    /// The placements' demand; none if the objects are only released.
+    /// The placements' demand; none if the objects are only orphaned.
     pub(super) const fn references(self) -> Option<&'a dyn Demand> {
         match self {
             Self::Removed(demand) | Self::Pruned(demand, _) => Some(demand),
@@ -98,7 +98,7 @@ impl<'a> RemovalTask<'a> {
 /// The state of one object.
 pub(super) enum ObjectRemovalState {
     Gone,
-    /// The object stays without an owner. `changed` is true if this step released it.
+    /// The object stays without an owner. `changed` is true if this step orphaned it.
     Kept {
         uid: String,
         changed: bool,

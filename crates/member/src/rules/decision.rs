@@ -139,7 +139,7 @@ pub struct Policy {
 /// What happens to an object that is no longer desired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Removal {
-    /// Delete the object, or release it if it has another owner, too.
+    /// Delete the object, or orphan it if it has another owner, too.
     Delete,
     /// Delete the object, or refuse if it has another owner, too.
     DeleteUnshared,

@@ -521,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn release_removes_the_hubs_owner_label_and_field_manager() {
+    fn orphaning_removes_the_hubs_owner_label_and_field_manager() {
         let manifest = Manifest::of_snapshot(json!({
             "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "labels": {"l": "1"}}}));
         let mut live = prepared(&manifest, &work()).unwrap();

@@ -77,7 +77,7 @@ pub(crate) async fn prune(
     let again = again.or((facts.inherited > 0).then_some(WAIT));
     let task = RemovalTask {
         work: &facts.work,
-        // Release objects that another placement placed: their absence from this one is no reason to delete them.
+        // Orphan objects that another placement placed: their absence from this one is no reason to delete them.
         fate: match facts.is_taken {
             true => RemovalIntent::Released,
             false => RemovalIntent::Pruned(&*facts.demand, &successor),

@@ -146,12 +146,12 @@ pub(crate) async fn record_result(
     }
     let none = AppliedWorkStatus::default();
     let previous = facts.work.status.as_ref().unwrap_or(&none);
-    // Release another placement's leftover objects first. Once the record names this placement, they would be deleted.
-    let is_released = || {
+    // Orphan another placement's leftover objects first. Once the record names this placement, they would be deleted.
+    let is_orphaned = || {
         let surplus = facts.obsolete_entries(items.iter().map(SyncItem::id));
         !facts.is_taken || surplus.len() == facts.inherited
     };
-    let complete = items.iter().all(|item| item.problem.is_none()) && is_released();
+    let complete = items.iter().all(|item| item.problem.is_none()) && is_orphaned();
     let is_same =
         facts.inventory.entries() == previous.applied_resources.as_deref().unwrap_or_default();
     let recorded = version_of(&facts.work);

@@ -50,7 +50,7 @@ impl DeletionFacts<'_> {
         self.object.is_kept || self.hub.is_kept
     }
 
-    /// Why the object is released, if that is the verdict.
+    /// Why the object is orphaned, if that is the verdict.
     #[must_use]
     pub fn why_orphaned(&self) -> &'static str {
         if self.owners.is_adopted {
