@@ -17,6 +17,7 @@
 
 mod content;
 mod delta;
+mod entry;
 mod extended;
 mod feed;
 mod field;
@@ -25,7 +26,6 @@ pub mod once;
 mod outage;
 mod set;
 mod sizes;
-mod slot;
 mod source;
 mod store;
 #[cfg(test)]
@@ -48,10 +48,10 @@ use crate::managed_fields::strip_and_decode;
 use content::SharedStore;
 #[doc(hidden)]
 pub use delta::DeltaText;
+pub use entry::Similar;
+use entry::{CacheEntry, Codec};
 use object::{ErasedObject, ObjectCodec, downcast_object, trim_metadata};
 pub use set::CacheSet;
-pub use slot::Similar;
-use slot::{CacheEntry, Codec};
 pub use store::version;
 pub use windlass_api::ObjectKey;
 
@@ -252,8 +252,8 @@ where
     /// The object with that key.
     #[must_use]
     pub fn get(&self, key: &ObjectKey) -> Option<Arc<K>> {
-        let slot = self.content.store.read().get(key)?;
-        downcast_object(slot.object())
+        let entry = self.content.store.read().get(key)?;
+        downcast_object(entry.object())
     }
 
     /// Whether there is an object with that key. This does not decode a delta-encoded object.
@@ -282,7 +282,7 @@ where
     pub fn by_index(&self, index: &'static str, value: &str) -> Vec<Arc<K>> {
         downcast_all(
             self.content
-                .by_index(index, value, |_, slot| Arc::clone(slot)),
+                .by_index(index, value, |_, entry| Arc::clone(entry)),
         )
     }
 
@@ -309,10 +309,10 @@ where
         other: &'static str,
     ) -> Vec<String> {
         let other = self.content.index_position(other);
-        let slots = self
+        let entries = self
             .content
-            .by_index(index, value, |_, slot| Arc::clone(slot));
-        let all = slots.iter().flat_map(|slot| &slot.indexed);
+            .by_index(index, value, |_, entry| Arc::clone(entry));
+        let all = entries.iter().flat_map(|entry| &entry.indexed);
         let found = all.filter(|(position, _)| Some(*position) == other);
         found.map(|(_, value)| value.to_string()).collect()
     }
@@ -321,8 +321,8 @@ where
     #[must_use]
     pub fn index_value(&self, key: &ObjectKey, index: &'static str) -> Option<String> {
         let position = self.content.index_position(index)?;
-        let slot = self.content.store.read().get(key)?;
-        let found = slot.indexed.iter().find(|(at, _)| *at == position);
+        let entry = self.content.store.read().get(key)?;
+        let found = entry.indexed.iter().find(|(at, _)| *at == position);
         found.map(|(_, value)| value.to_string())
     }
 

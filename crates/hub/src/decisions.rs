@@ -56,7 +56,7 @@ struct DecisionEntryState {
 /// The last decision of each placement, and a way to wait for the next one. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct DecisionStore {
-    slots: Arc<DashMap<ObjectKey, Arc<DecisionEntry>>>,
+    entries: Arc<DashMap<ObjectKey, Arc<DecisionEntry>>>,
     ticks: Arc<AtomicU64>,
 }
 
@@ -72,8 +72,8 @@ impl DecisionStore {
 
     /// Publishes a decision. Call it after the reconcile has written its bindings, or has failed to.
     pub fn publish(&self, placement: &ObjectKey, mut decision: ReconcileDecision) {
-        let slot = self.entry(placement);
-        let mut state = slot.state.lock();
+        let entry = self.entry(placement);
+        let mut state = entry.state.lock();
         let hash = |decision: &ReconcileDecision| {
             decision.selection.as_ref().map(|selection| selection.hash)
         };
@@ -92,20 +92,20 @@ impl DecisionStore {
             decision.since = last.since;
         }
         state.last = Some((state.running.take().unwrap_or_default(), Arc::new(decision)));
-        slot.changed.notify_waiters();
+        entry.changed.notify_waiters();
     }
 
     /// Drops the decision of a deleted placement.
     pub fn forget(&self, placement: &ObjectKey) {
-        if let Some((_, slot)) = self.slots.remove(placement) {
-            slot.changed.notify_waiters();
+        if let Some((_, entry)) = self.entries.remove(placement) {
+            entry.changed.notify_waiters();
         }
     }
 
     /// The last decision, however old it is.
     pub fn last(&self, placement: &ObjectKey) -> Option<Arc<ReconcileDecision>> {
-        let slot = self.slots.get(placement)?;
-        let state = slot.state.lock();
+        let entry = self.entries.get(placement)?;
+        let state = entry.state.lock();
         state
             .last
             .as_ref()
@@ -124,12 +124,12 @@ impl DecisionStore {
     ) -> Option<Arc<ReconcileDecision>> {
         let (key, metadata) = (ObjectKey::of(placement), &placement.metadata);
         while is_there() {
-            let slot = self.entry(&key);
-            let changed = slot.changed.notified();
+            let entry = self.entry(&key);
+            let changed = entry.changed.notified();
             // Check the queue first, because a key moves from the queue to a running reconcile.
             let is_due = queue.is_due(&key);
             let current = {
-                let state = slot.state.lock();
+                let state = entry.state.lock();
                 state.last.clone().filter(|(began, decision)| {
                     decision.of.0 == metadata.uid
                         && decision.of.1 >= metadata.generation
@@ -149,6 +149,6 @@ impl DecisionStore {
     }
 
     fn entry(&self, placement: &ObjectKey) -> Arc<DecisionEntry> {
-        Arc::clone(&self.slots.entry(placement.clone()).or_default())
+        Arc::clone(&self.entries.entry(placement.clone()).or_default())
     }
 }

@@ -45,8 +45,9 @@
 //! - **Which clusters lack a dependency's latest version:** `planner/lag.rs`; `crates/hub/src/dependents.rs` passes
 //!   that to the dependent placements; in previews: `crates/hub/src/preview/gates/lag.rs`.
 //! - **When a cluster fails over; which copy stays; when a copy is removed:** the tables in `planner/moves/timers.rs`
-//!   and `way_back.rs`; `removal.rs` in that folder.
-//! - **The version of a replacement; its place in a run:** `planner/stand_in.rs`; `planner/runs/replacements.rs`.
+//!   and `failback.rs`; `removal.rs` in that folder.
+//! - **The version of a replacement; its place in a run:** `planner/inherited_version.rs`;
+//!   `planner/runs/replacements.rs`.
 //! - **The brake on failovers:** `brake.rs`; its turns: `crates/hub/src/failovers.rs`; the condition: the table in
 //!   `crates/hub/src/members/failover.rs`.
 //! - **Which workloads are divided; their shares; when a count changes:** `workloads.rs`;

@@ -74,7 +74,7 @@ schema! {
     /// The last version before the current one that was available on its cluster.
     LAST_AVAILABLE, last_available: ClusterVersion = keys::LAST_AVAILABLE;
     /// In a rolling update with gates: the version that it can return to outside a window.
-    WAY_BACK, way_back: LastGoodVersion = keys::PREVIOUS_DIGEST;
+    LAST_GOOD_VERSION, last_good_version: LastGoodVersion = keys::PREVIOUS_DIGEST;
     /// A rollback has given it its version, so the cluster runs the hooks of rollbacks.
     ROLLED_BACK, rolled_back: RollbackMarker = keys::ROLLED_BACK;
     /// The kept version that the hub may replace, from `windlass recover --accept hub`.
@@ -85,7 +85,7 @@ schema! {
     /// UID of that binding, so that no other one follows it.
     LOST_UID, lost_uid: String = keys::REPLACES_UID;
 
-    /// The home of its slot, if a move has added it.
+    /// The original cluster of its scheduled copy, if a move has added it.
     REPLACES, replaces: String = moves::REPLACES;
     /// That move. In a [`BindingRecord`], it is set if and only if `replaces` is.
     REPLACEMENT, replacement: Replacement = moves::REPLACEMENT;
@@ -179,7 +179,7 @@ impl BindingRecord {
         self.replicas.as_ref()?.as_ref().ok()
     }
 
-    /// Whether the copy does the work of its slot, and no move or eviction is about to end that.
+    /// Whether the binding does the work of its scheduled copy, and no move or eviction is about to end that.
     pub const fn is_in_service(&self) -> bool {
         self.failed_over.is_none() && self.moves_to.is_none() && self.evicting.is_none()
     }
@@ -196,7 +196,7 @@ impl BindingRecord {
         self.replaces.is_some() || self.moving_replicas.is_some() || !self.is_in_service()
     }
 
-    /// Makes it the home of its slot.
+    /// Makes it the original of its scheduled copy.
     pub fn promote_to_original(&mut self) {
         (self.replaces, self.replacement, self.tried_since) = (None, None, None);
     }

@@ -19,7 +19,7 @@
 //! # Where a change goes
 //!
 //! - **Where something is placed:** this crate; the return to clusters with data:
-//!   `crates/plan/src/planner/homecoming.rs`.
+//!   `crates/plan/src/planner/data_affinity.rs`.
 
 mod affinity;
 mod compat;

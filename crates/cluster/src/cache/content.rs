@@ -9,9 +9,9 @@ use tokio::task::JoinHandle;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
+use super::entry::{CacheEntry, Codec};
 use super::object::{ErasedObject, ObjectCodec};
 use super::sizes::ObjectSizes;
-use super::slot::{CacheEntry, Codec};
 use super::store::{CacheListRow, CacheStore, ListOutcome, ObjectOrigin, StoreChange, version_of};
 use crate::error::ApiError;
 use crate::signal::{Flag, Signal};
@@ -75,7 +75,7 @@ impl SharedStore {
         };
         let store = self.store.read();
         let found = store.by_index(position, value);
-        found.map(|(key, slot)| read(key, slot)).collect()
+        found.map(|(key, entry)| read(key, entry)).collect()
     }
 
     pub(super) fn failure(&self) -> Option<ApiError> {
@@ -123,15 +123,16 @@ impl SharedStore {
         (key, (!is_known).then(|| store.new_entry(object)))
     }
 
-    /// As [`Self::prepare_list_row`], for a page that others follow. The first list of a cache of deltas is stored and reported at
-    /// once, because its objects would be encoded before the list ends, and be decoded again only for the report.
+    /// As [`Self::prepare_list_row`], for a page that others follow. The first list of a cache of deltas is stored and
+    /// reported at once, because its objects would be encoded before the list ends, and be decoded again only for the
+    /// report.
     pub(super) fn prepare_early_list_row(&self, object: Arc<dyn ErasedObject>) -> CacheListRow {
         if self.synced.get() || !self.store.read().has_deltas() {
             return self.prepare_list_row(object);
         }
-        let (key, slot) = self.prepare_list_row(object);
+        let (key, entry) = self.prepare_list_row(object);
         let _order = self.order.lock();
-        let change = slot.and_then(|slot| self.store.write().apply_listed(key.clone(), slot));
+        let change = entry.and_then(|entry| self.store.write().apply_listed(key.clone(), entry));
         if let Some(change) = change {
             self.notify_change(change, true);
         }
@@ -203,7 +204,7 @@ impl SharedStore {
     }
 
     fn notify_change(&self, StoreChange { key, old, new }: StoreChange, initial: bool) {
-        let states = [old, new].map(|slot| slot.as_ref().map(CacheEntry::object));
+        let states = [old, new].map(|entry| entry.as_ref().map(CacheEntry::object));
         self.kind.report(key, states, initial);
     }
 }

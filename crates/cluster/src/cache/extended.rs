@@ -1,5 +1,5 @@
-//! Caches that also keep the fields of a status that its released type lacks. One slot has an object and its extension,
-//! so both are always of the same version.
+//! Caches that also keep the fields of a status that its released type lacks. One entry has an object and its
+//! extension, so both are always of the same version.
 
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
@@ -14,8 +14,8 @@ use windlass_api::ObjectKey;
 use windlass_api::extension::{Extended, Extensible};
 
 use super::content::SharedStore;
+use super::entry::{Codec, Similar};
 use super::object::{ErasedObject, ExtendedObject, ObjectCodec, downcast_object};
-use super::slot::{Codec, Similar};
 use super::store::ObjectOrigin;
 use super::{Cache, CacheOptions, trim_and_erase_type};
 use crate::managed_fields::strip_and_decode;
@@ -52,18 +52,18 @@ where
     #[doc(hidden)]
     #[must_use]
     pub fn get_extended(&self, key: &ObjectKey) -> Option<Extended<Arc<K>>> {
-        let slot = self.content.store.read().get(key)?;
-        from_stored(slot.object())
+        let entry = self.content.store.read().get(key)?;
+        from_stored(entry.object())
     }
 
     /// As [`Self::by_index`], with the extensions.
     #[doc(hidden)]
     #[must_use]
     pub fn extended_by_index(&self, index: &'static str, value: &str) -> Vec<Extended<Arc<K>>> {
-        let slots = self
+        let entries = self
             .content
-            .by_index(index, value, |_, slot| Arc::clone(slot));
-        slots
+            .by_index(index, value, |_, entry| Arc::clone(entry));
+        entries
             .iter()
             .filter_map(|it| from_stored(it.object()))
             .collect()
@@ -91,8 +91,8 @@ fn cached_extension(
     content: &SharedStore,
     object: &ObjectMeta,
 ) -> Option<Arc<dyn Any + Send + Sync>> {
-    let slot = content.store.read().get(&ObjectKey::of_metadata(object))?;
-    let cached = slot.object();
+    let entry = content.store.read().get(&ObjectKey::of_metadata(object))?;
+    let cached = entry.object();
     let extended = ExtendedObject::of(&*cached).filter(|it| it.metadata().uid == object.uid)?;
     Some(Arc::clone(&extended.extension))
 }

@@ -17,8 +17,8 @@ use kube::Resource;
 use windlass_api::ObjectKey;
 
 use super::Unreadable;
+use super::entry::{CacheEntry, Codec, ObjectRevision};
 use super::object::{ErasedObject, ObjectCodec};
-use super::slot::{CacheEntry, Codec, ObjectRevision};
 
 /// Maximum number of remembered deleted objects.
 const MAX_TOMBSTONES: usize = 4096;

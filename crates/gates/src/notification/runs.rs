@@ -108,11 +108,11 @@ fn events_in_status<'a>(
     let stuck = condition(RunCondition::Progressing).filter(is_stuck);
     let rolled_back = with(RunCondition::RolledBack, Status::True);
     let back = run.rollback_status.iter().flatten();
-    let has_way_back = back
+    let has_last_good_version = back
         .flat_map(|stage| &stage.clusters)
         .any(|it| find(&it.conditions, RunCondition::Skipped).is_none());
     let rollback = condition(RunCondition::RolledBack)
-        .filter(|it| has_way_back || it.reason != RunReason::NothingToGoBackTo.as_str());
+        .filter(|it| has_last_good_version || it.reason != RunReason::NothingToGoBackTo.as_str());
     let failed = with(RunCondition::Succeeded, Status::False)
         .or_else(|| with(RunCondition::Initialized, Status::False));
     let succeeded = with(RunCondition::Succeeded, Status::True);

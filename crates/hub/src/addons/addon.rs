@@ -10,7 +10,7 @@ use windlass_cluster::{Discovery, Writer};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::digest::Digest;
 
-use super::slots::DownloadLimiter;
+use super::download_limiter::DownloadLimiter;
 use crate::contents::Contents;
 use crate::select::Resources;
 use crate::world::World;
@@ -28,7 +28,7 @@ pub struct AddonActor {
     /// Digests of the current envelopes, by resourceVersion. This cache is safe to lose.
     pub(super) seen: crate::addons::envelope_digests::EnvelopeDigestCache,
     /// Limits parallel downloads per repository.
-    pub(super) slots: DownloadLimiter,
+    pub(super) limiter: DownloadLimiter,
     /// Rejected renders. They are remembered because a retry would have the same result.
     pub(super) refused: Arc<Mutex<HashMap<String, (Digest, Why)>>>,
     /// What each Addon has lacked since its last render. Failed variants are tried again when that changes.
@@ -48,7 +48,7 @@ impl AddonActor {
         renderer: Arc<Renderer>,
     ) -> Self {
         Self {
-            slots: DownloadLimiter::new(world.queues.addons.clone()),
+            limiter: DownloadLimiter::new(world.queues.addons.clone()),
             world,
             writer,
             resources,

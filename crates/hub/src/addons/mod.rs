@@ -9,6 +9,7 @@ pub mod addon;
 mod catalogue;
 mod choice;
 pub mod deletion;
+mod download_limiter;
 #[doc(hidden)]
 pub mod draft;
 pub mod envelope_digests;
@@ -20,7 +21,6 @@ mod previous;
 mod reconcile;
 pub mod rendering;
 pub mod repository;
-mod slots;
 mod source;
 mod status;
 

@@ -54,9 +54,9 @@ impl AddonActor {
     async fn process(&self, name: &str) -> Result<Next, ApiError> {
         let began = clock::monotonic();
         let next = self.reconcile(name, began).await;
-        // If the Addon didn't ask for a slot again, it has changed or can't be reconciled now. Let other Addons go
+        // If the Addon didn't ask for a permit again, it has changed or can't be reconciled now. Let other Addons go
         // first.
-        self.slots.remove_stale_waiter(name, began);
+        self.limiter.remove_stale_waiter(name, began);
         next
     }
 
@@ -99,7 +99,7 @@ impl AddonActor {
             None => self.reconcile_spec(&mut live, &mut known).await?,
         };
         if let Some(left) = self
-            .slots
+            .limiter
             .remaining_grace_period(name, began, clock::monotonic())
         {
             return Ok(Next::After(left));

@@ -27,7 +27,7 @@ use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
 use super::choice::ChosenVersion;
-use super::slots::{ARCHIVES, DownloadPermit, FETCHES};
+use super::download_limiter::{ARCHIVES, DownloadPermit, FETCHES};
 use super::source;
 
 /// Maximum number of hooks in a status.
@@ -143,9 +143,9 @@ impl AddonActor {
         };
         let limits = archive::Limits::default();
         let asks = self
-            .slots
+            .limiter
             .try_acquire(name, &addon.name_any(), clock::monotonic());
-        let Some(mut slot) = asks else {
+        let Some(mut permit) = asks else {
             let message = format!(
                 "Waiting to download the chart from AddonRepository {name}: the hub runs at most {FETCHES} \
                  downloads at once per repository, and {ARCHIVES} in total"
@@ -153,7 +153,7 @@ impl AddonActor {
             return waits(reasons::CHART_QUEUED, message);
         };
         let fetched = archive::fetch(&source, &choice.name, &chosen.version, &limits).await;
-        slot.finish_download(clock::monotonic());
+        permit.finish_download(clock::monotonic());
         let archive = match fetched {
             Ok(archive) => archive,
             Err(failure)
@@ -180,15 +180,15 @@ impl AddonActor {
         };
         Ok(Ok(LoadedArchive {
             archive,
-            _slot: slot,
+            _permit: permit,
         }))
     }
 }
 
-/// An archive in memory, and the slot that it occupies.
+/// An archive in memory, and the permit that it occupies.
 pub(super) struct LoadedArchive {
     pub archive: Archive,
-    _slot: DownloadPermit,
+    _permit: DownloadPermit,
 }
 
 /// Renders the chart, and packs the result into envelopes.

@@ -57,7 +57,7 @@ pub(super) struct PrometheusClients {
     secrets: EndpointSecrets,
     providers: Providers,
     anonymous: Arc<EndpointClient>,
-    slots: ServerSemaphores,
+    semaphores: ServerSemaphores,
 }
 
 /// The limit of each server that a measurement is using, by its origin.
@@ -68,7 +68,7 @@ struct ServerSemaphores(Arc<DashMap<String, Weak<Semaphore>>>);
 struct Measurement<'a> {
     check: &'a Check,
     login: CheckAuth,
-    slots: &'a ServerSemaphores,
+    semaphores: &'a ServerSemaphores,
     series: &'a CheckSeries,
 }
 
@@ -78,7 +78,7 @@ impl PrometheusClients {
             secrets,
             providers,
             anonymous: Arc::default(),
-            slots: ServerSemaphores::default(),
+            semaphores: ServerSemaphores::default(),
         }
     }
 
@@ -98,7 +98,7 @@ impl PrometheusClients {
         let measurement = Measurement {
             check,
             login: login.await?,
-            slots: &self.slots,
+            semaphores: &self.semaphores,
             series,
         };
         Ok(measurement.query_all_servers(questions).await)
@@ -109,16 +109,18 @@ impl ServerSemaphores {
     fn for_origin(&self, origin: String) -> Arc<Semaphore> {
         let mut known = self.0.entry(origin).or_default();
         known.upgrade().unwrap_or_else(|| {
-            let slots = Arc::new(Semaphore::new(PER_SERVER));
-            *known = Arc::downgrade(&slots);
-            slots
+            let semaphores = Arc::new(Semaphore::new(PER_SERVER));
+            *known = Arc::downgrade(&semaphores);
+            semaphores
         })
     }
 }
 
 impl Measurement<'_> {
     async fn query_all_servers(&self, questions: Vec<ClusterQuery>) -> Vec<QueryReply> {
-        self.slots.0.retain(|_, slots| slots.strong_count() > 0);
+        self.semaphores
+            .0
+            .retain(|_, semaphores| semaphores.strong_count() > 0);
         let mut by_server: BTreeMap<String, Vec<(usize, ClusterQuery)>> = BTreeMap::new();
         for (at, asking) in questions.into_iter().enumerate() {
             let origin = asking.question.url.origin().ascii_serialization();
@@ -136,10 +138,10 @@ impl Measurement<'_> {
         origin: String,
         questions: Vec<(usize, ClusterQuery)>,
     ) -> Vec<(usize, QueryReply)> {
-        let slots = &self.slots.for_origin(origin);
+        let semaphores = &self.semaphores.for_origin(origin);
         let asked = stream::iter(questions).map(|(at, asking)| async move {
             // Nothing closes the semaphore, so this always holds a permit.
-            let _slot = slots.acquire().await;
+            let _permit = semaphores.acquire().await;
             (at, self.fetch_reply(asking).await)
         });
         let mut asked = asked.buffer_unordered(PER_MEASUREMENT);

@@ -261,7 +261,7 @@ fn check_applies_to_stage(
                 .is_some_and(|it| members.is_cluster_unreachable(it));
             CopyHealth::of(member.as_deref(), is_unreachable)
         },
-        // Only the planner can compare contents. This answer admits every stand-in that it may have asked for.
+        // Only the planner can compare contents. This answer admits every substitute stage that it may have asked for.
         is_unchanged: &|_| true,
     };
     let mut all = status.stages_status.iter().flatten();

@@ -33,7 +33,7 @@ use super::{Resources, crd_kind};
 /// The state for holding each placement's missing objects. It is safe to lose, because the latest snapshot records it.
 #[derive(Default)]
 pub(super) struct HeldObjectTracker {
-    slots: Mutex<HashMap<ObjectKey, HeldObjectsEntry>>,
+    entries: Mutex<HashMap<ObjectKey, HeldObjectsEntry>>,
     /// The missing objects of the placements that have any.
     missing: Mutex<HashMap<ObjectKey, HashSet<ManifestId>>>,
 }
@@ -71,15 +71,15 @@ impl HeldObjectTracker {
         placement: &ObjectKey,
         use_it: impl FnOnce(&mut HeldObjectsEntry) -> T,
     ) -> T {
-        use_it(self.slots.lock().entry(placement.clone()).or_default())
+        use_it(self.entries.lock().entry(placement.clone()).or_default())
     }
 
     pub(super) fn record_vanished_uids(&self, placement: &ObjectKey, uids: HashSet<String>) {
-        self.with_entry(placement, |slot| slot.vanished = uids);
+        self.with_entry(placement, |entry| entry.vanished = uids);
     }
 
     pub(super) fn vanished_uids(&self, placement: &ObjectKey) -> HashSet<String> {
-        self.with_entry(placement, |slot| slot.vanished.clone())
+        self.with_entry(placement, |entry| entry.vanished.clone())
     }
 
     pub(super) fn record_unserved_kind(
@@ -87,7 +87,7 @@ impl HeldObjectTracker {
         placement: &ObjectKey,
         kind: Option<GroupVersionKind>,
     ) {
-        self.with_entry(placement, |slot| slot.unserved = kind);
+        self.with_entry(placement, |entry| entry.unserved = kind);
     }
 
     /// The placements whose selection lacks this object. Its changes matter to them even if the rules skip it.
@@ -122,7 +122,7 @@ impl HeldObjectTracker {
     }
 
     pub(super) fn forget(&self, placement: &ObjectKey) {
-        self.slots.lock().remove(placement);
+        self.entries.lock().remove(placement);
         self.missing.lock().remove(placement);
     }
 }
@@ -211,15 +211,15 @@ impl Resources {
             is_protected: is_protected(placement),
             confirmation: placement.annotations().get(held::DELETE_HELD).cloned(),
         };
-        let known = holds.with_entry(&key, |slot| {
-            let (then, last) = slot.last.as_ref()?;
+        let known = holds.with_entry(&key, |entry| {
+            let (then, last) = entry.last.as_ref()?;
             (*then == basis && Arc::ptr_eq(&last.found, &found)).then(|| last.clone())
         });
         if let Some(known) = known {
             return Ok(known);
         }
         let watched = PlacementWatches::all(self.inner.watches.used_by(&key));
-        holds.with_entry(&key, |slot| slot.record_crds(&found, &watched));
+        holds.with_entry(&key, |entry| entry.record_crds(&found, &watched));
         let stored = match latest {
             Some(group) => self.stored_objects(&key, group, &found).await?,
             None => Arc::default(),
@@ -231,17 +231,17 @@ impl Resources {
             }
             _ => Protected::of(found, &stored),
         };
-        holds.with_entry(&key, |slot| {
-            slot.retain_latest_and_next(latest.and_then(Group::hash), &result.selection);
-            slot.last = Some((basis, result.clone()));
+        holds.with_entry(&key, |entry| {
+            entry.retain_latest_and_next(latest.and_then(Group::hash), &result.selection);
+            entry.last = Some((basis, result.clone()));
         });
         Ok(result)
     }
 
     /// Records the CRDs of custom objects on new snapshots, for later decisions about holding those objects.
     pub(crate) fn record_crds_on_snapshots(&self, placement: &ObjectKey, parts: &mut [Snapshot]) {
-        self.inner.holds.with_entry(placement, |slot| {
-            let known = &slot.definitions;
+        self.inner.holds.with_entry(placement, |entry| {
+            let known = &entry.definitions;
             for part in parts.iter_mut().filter(|_| !known.is_empty()) {
                 held::record_definitions(part, |id| Some(known.get(id)?.definition.as_str()));
             }
@@ -254,7 +254,7 @@ impl Resources {
         let unserved = self
             .inner
             .holds
-            .with_entry(&key, |slot| slot.unserved.clone());
+            .with_entry(&key, |entry| entry.unserved.clone());
         let placed = selected_before(placement);
         held::message_while_stuck(&key, placed, &self.inner.filter, unserved.as_ref())
     }
@@ -267,7 +267,8 @@ impl Resources {
         found: &Selection,
     ) -> Result<Arc<[Arc<Manifest>]>, ApiError> {
         let (holds, hash) = (&self.inner.holds, group.hash().unwrap_or_default());
-        if let Some(known) = holds.with_entry(placement, |slot| slot.contents.get(hash).cloned()) {
+        if let Some(known) = holds.with_entry(placement, |entry| entry.contents.get(hash).cloned())
+        {
             return Ok(known);
         }
         let objects: Arc<[_]> = if hash.parse().is_ok_and(|hash| is_hash_of(hash, found)) {
@@ -276,13 +277,13 @@ impl Resources {
             let parts = self.fetch_and_cache_parts(placement, group).await?;
             let edition = Edition::of(group.master.as_deref());
             holds
-                .with_entry(placement, |slot| {
-                    slot.unpack_snapshot(parts, edition, found)
+                .with_entry(placement, |entry| {
+                    entry.unpack_snapshot(parts, edition, found)
                 })
                 .into()
         };
-        holds.with_entry(placement, |slot| {
-            slot.contents.insert(hash.to_owned(), Arc::clone(&objects));
+        holds.with_entry(placement, |entry| {
+            entry.contents.insert(hash.to_owned(), Arc::clone(&objects));
         });
         Ok(objects)
     }
@@ -319,7 +320,7 @@ impl Resources {
             };
             let Some(why) = why else { continue };
             if why == Why::Definition {
-                holds.with_entry(&key, |slot| slot.record_lost_crd(&object.id));
+                holds.with_entry(&key, |entry| entry.record_lost_crd(&object.id));
             }
             reasons.push((object.id.clone(), why));
             kept.push(object);
@@ -340,8 +341,8 @@ impl Resources {
         watched: &PlacementWatches,
         asked: &mut HashMap<String, CrdState>,
     ) -> Result<bool, ApiError> {
-        let recorded = self.inner.holds.with_entry(placement, |slot| {
-            let known = slot.definitions.get(&id.any_version());
+        let recorded = self.inner.holds.with_entry(placement, |entry| {
+            let known = entry.definitions.get(&id.any_version());
             known.map(|known| known.definition.clone())
         });
         let master = group.master.as_ref();

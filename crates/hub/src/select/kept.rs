@@ -55,7 +55,7 @@ pub(super) struct SelectionCacheInputs {
 
 #[derive(Default)]
 pub(super) struct SelectionCache {
-    slots: Mutex<HashMap<ObjectKey, SelectionCacheEntry>>,
+    entries: Mutex<HashMap<ObjectKey, SelectionCacheEntry>>,
 }
 
 #[derive(Default)]
@@ -81,17 +81,17 @@ impl SelectionCache {
         basis: &SelectionCacheInputs,
         now: Instant,
     ) -> Option<Known> {
-        let slots = self.slots.lock();
-        let slot = slots.get(placement).filter(|slot| !slot.outdated)?;
-        let last = slot.last.as_ref()?;
+        let entries = self.entries.lock();
+        let entry = entries.get(placement).filter(|entry| !entry.outdated)?;
+        let last = entry.last.as_ref()?;
         let counts = last.basis == *basis && last.until.is_none_or(|until| now < until);
         counts.then(|| last.known.clone())
     }
 
     /// Whether the last selection is still valid: no change was reported that can affect it.
     pub(super) fn is_valid(&self, placement: &ObjectKey) -> bool {
-        let slots = self.slots.lock();
-        slots.get(placement).is_some_and(|slot| !slot.outdated)
+        let entries = self.entries.lock();
+        entries.get(placement).is_some_and(|entry| !entry.outdated)
     }
 
     /// Whether the last attempt could determine what a placement selects, with the kinds that are currently known.
@@ -100,8 +100,8 @@ impl SelectionCache {
         placement: &ObjectKey,
         discovery_generation: u64,
     ) -> bool {
-        let slots = self.slots.lock();
-        let last = slots.get(placement).and_then(|slot| slot.last.as_ref());
+        let entries = self.entries.lock();
+        let last = entries.get(placement).and_then(|entry| entry.last.as_ref());
         last.is_some_and(|last| {
             last.known.outcome.is_ok() && last.basis.discovery_generation == discovery_generation
         })
@@ -109,10 +109,10 @@ impl SelectionCache {
 
     /// Records that a selection starts. It may or may not see changes from now on.
     pub(super) fn begin_selection(&self, placement: &ObjectKey) {
-        let mut slots = self.slots.lock();
-        let slot = slots.entry(placement.clone()).or_default();
-        slot.outdated = false;
-        slot.last = None;
+        let mut entries = self.entries.lock();
+        let entry = entries.entry(placement.clone()).or_default();
+        entry.outdated = false;
+        entry.last = None;
     }
 
     /// Stores the result of a selection.
@@ -123,8 +123,8 @@ impl SelectionCache {
         outcome: Result<Arc<Selection>, SelectError>,
         now: Instant,
     ) -> Known {
-        let mut slots = self.slots.lock();
-        let slot = slots.entry(placement.clone()).or_default();
+        let mut entries = self.entries.lock();
+        let entry = entries.entry(placement.clone()).or_default();
         let (again, until) = match &outcome {
             Ok(selection) => {
                 let again = selection.again.map(|pause| now + pause);
@@ -135,16 +135,16 @@ impl SelectionCache {
             // Don't cache these errors. A completed list wakes the placement without invalidating its selection.
             Err(SelectError::Pending(_) | SelectError::Unwritten(_)) => (None, Some(now)),
             Err(SelectError::Api { retry, .. }) => {
-                let again = now + retry_delay(slot.failures, *retry);
+                let again = now + retry_delay(entry.failures, *retry);
                 (Some(again), Some(again))
             }
         };
-        slot.failures = match &outcome {
-            Err(SelectError::Api { .. }) => slot.failures.saturating_add(1),
+        entry.failures = match &outcome {
+            Err(SelectError::Api { .. }) => entry.failures.saturating_add(1),
             _ => 0,
         };
         let known = Known { outcome, again };
-        slot.last = Some(CachedSelection {
+        entry.last = Some(CachedSelection {
             basis,
             known: known.clone(),
             until,
@@ -154,18 +154,18 @@ impl SelectionCache {
 
     /// Invalidates the last selection of these placements, because a change can affect it.
     pub(super) fn invalidate(&self, placements: &BTreeSet<ObjectKey>) {
-        let mut slots = self.slots.lock();
+        let mut entries = self.entries.lock();
         for placement in placements {
-            if let Some(slot) = slots.get_mut(placement) {
-                slot.outdated = true;
+            if let Some(entry) = entries.get_mut(placement) {
+                entry.outdated = true;
                 // Free the outdated result.
-                slot.last = None;
+                entry.last = None;
             }
         }
     }
 
     pub(super) fn forget(&self, placement: &ObjectKey) {
-        self.slots.lock().remove(placement);
+        self.entries.lock().remove(placement);
     }
 }
 

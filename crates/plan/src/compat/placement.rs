@@ -62,7 +62,7 @@ pub mod history {
     pub use crate::planner::history::{History, OVERRIDES_BEFORE, Ran, overrides_for};
 }
 
-/// Failover, the way back, and rebalancing.
+/// Failover, failback, and rebalancing.
 pub mod moves {
     pub use crate::planner::moves::rebalance;
 }

@@ -49,11 +49,11 @@ pub(super) enum RoleInPlacement {
     /// and then deletes the binding or gives it back. No rollout or move may do so first.
     Evicting,
     Selected,
-    /// A further copy of a slot. A rolling update counts it in addition to those that the policy asks for.
+    /// A further binding of a scheduled copy. A rolling update counts it in addition to those that the policy asks for.
     Extra,
     /// It is unhealthy, and another copy does its work. A rolling update neither changes nor counts it.
     SetAside,
-    /// As `SetAside`, but other slots run its replicas, so that its whole slot doesn't count.
+    /// As `SetAside`, but other scheduled copies run its replicas, so that its whole scheduled copy doesn't count.
     Absent,
     /// It is no longer selected, but stays until other clusters have its replicas.
     Draining,
@@ -88,7 +88,7 @@ pub(super) struct VersionUpdate {
 pub(super) enum VersionOrigin {
     RollingUpdate(RolloutChange),
     Run(RunOrigin),
-    /// From another copy of its slot, or from the last run that succeeded.
+    /// From another binding of its scheduled copy, or from the last run that succeeded.
     Inherited,
 }
 

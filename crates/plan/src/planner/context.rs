@@ -24,7 +24,7 @@ use super::gates::windows::WindowStates;
 use super::observed_state::ObservedState;
 use super::other_clusters::OtherClusters;
 use super::replicas;
-use super::slots::{self, CopyHealth};
+use super::scheduled_copies::{self, CopyHealth};
 use super::stored::StoredBinding;
 use super::version::{ResolvedVersion, VersionResolver};
 use crate::record::Labels;
@@ -160,7 +160,9 @@ impl<'a> PlanContext<'a> {
 
     /// Whether a binding's cluster is unhealthy, and other clusters run its replicas. Update runs skip it.
     pub(super) fn is_down_with_replicas_moved(&self, stored: &StoredBinding<'_>) -> bool {
-        slots::is_down_with_replicas_moved(&stored.record, || self.health(stored.cluster))
+        scheduled_copies::is_down_with_replicas_moved(&stored.record, || {
+            self.health(stored.cluster)
+        })
     }
 
     pub(super) fn health(&self, cluster: &str) -> CopyHealth {
@@ -170,10 +172,10 @@ impl<'a> PlanContext<'a> {
         )
     }
 
-    /// See [`slots::replacements_by_cluster`].
+    /// See [`scheduled_copies::replacements_by_cluster`].
     pub(super) fn replacements_by_cluster(&self) -> BTreeMap<&'a str, &'a Arc<Binding>> {
         let observed = self.observed;
-        slots::replacements_by_cluster(&observed.placement, &observed.bindings, &|it| {
+        scheduled_copies::replacements_by_cluster(&observed.placement, &observed.bindings, &|it| {
             self.health(it)
         })
     }

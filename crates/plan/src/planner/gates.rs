@@ -33,7 +33,7 @@ use self::report::Report;
 pub use self::runs::{check_name, has_verdict, is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
 use super::observed_state::ObservedState;
-use super::slots;
+use super::scheduled_copies;
 use crate::binding_status::extensions::BindingExtensions;
 use crate::brake::Brake;
 use crate::move_plan::MovePlan;
@@ -273,7 +273,7 @@ pub(super) fn failover_fallback_snapshots(
         .status
         .iter()
         .flat_map(|it| it.conditions.iter().flatten());
-    let fails_over = slots::is_pick_n(observed)
+    let fails_over = scheduled_copies::is_pick_n(observed)
         && conditions.any(|it| it.type_ == MoveCondition::Failover.as_str());
     let bindings = selected(&observed.bindings).filter(move |_| fails_over);
     bindings.filter_map(|it| LAST_AVAILABLE.get(it)?.resource_snapshot_name)

@@ -14,7 +14,7 @@ use super::draft::PlanDraft;
 use super::gates::Due;
 use super::gates::hold::{BlockingGates, RolloutHold};
 use super::output::{Missing, sooner};
-use super::slots;
+use super::scheduled_copies;
 use super::stored::StoredBinding;
 use crate::overrides::resolved::Lists;
 
@@ -138,8 +138,9 @@ fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut Cluste
     };
     let mut lost = Vec::from_iter(stored.filter(is_lost));
     for cluster in new {
-        let fits =
-            |old: &&StoredBinding<'_>| slots::is_pick_n(observed) || old.cluster == cluster.name;
+        let fits = |old: &&StoredBinding<'_>| {
+            scheduled_copies::is_pick_n(observed) || old.cluster == cluster.name
+        };
         if let Some(old) = lost.iter().position(fits).map(|at| lost.swap_remove(at)) {
             cluster.record.lost_snapshot = old.version.as_ref().map(|it| it.snapshot.clone());
             cluster.record.lost_uid = Some(old.binding.metadata.uid.clone().unwrap_or_default());

@@ -1,30 +1,30 @@
-//! Failover, the way back, and rebalancing (docs/reference/failover.md).
+//! Failover, failback, and rebalancing (docs/reference/failover.md).
 //!
-//! A move adds a copy to a slot, and removes another one later. The records of the bindings are its only state,
-//! and each plan decides again from them, so any subset of its writes is a valid state.
+//! A move adds a binding to a scheduled copy, and removes another one later. The records of the bindings are its only
+//! state, and each plan decides again from them, so any subset of its writes is a valid state.
 //!
 //! | step | module |
 //! |---|---|
-//! | an unhealthy copy is lost, and gets a replacement | `timers`, `failover`, `additions`, `working` |
+//! | an unhealthy binding is lost, and gets a replacement | `timers`, `failover`, `additions`, `working` |
 //! | a replacement does not work, and the next cluster is tried | `attempts` |
 //! | other clusters take over its replicas instead, and give them back | `sharing` |
 //! | a user requests other clusters | `rebalance` |
-//! | one copy stays, and the others are marked | `way_back`, `catch_up` |
-//! | a marked copy is deleted | `removal` |
+//! | one binding stays, and the others are marked | `failback`, `catch_up` |
+//! | a marked binding is deleted | `removal` |
 //! | the status says whether anything serves | `result` |
 
 mod additions;
 mod attempts;
 mod catch_up;
+mod failback;
 mod failover;
 mod rebalance;
 mod removal;
 mod result;
+mod scheduled_copy;
 mod sharing;
-mod slot;
 mod timers;
 mod volumes;
-mod way_back;
 mod working;
 
 use std::cell::OnceCell;
@@ -42,7 +42,7 @@ use windlass_status::ready::Readiness;
 use windlass_status::runs::index_used;
 
 pub(super) use self::result::verify_failovers;
-use self::slot::{ClusterCopy, ScheduledCopy, saturating_add_duration};
+use self::scheduled_copy::{ClusterCopy, ScheduledCopy, saturating_add_duration};
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
 use super::context::{PlanContext, PlannerInput};
 use super::draft::PlanDraft;
@@ -51,7 +51,7 @@ use super::gates::hold::RolloutHold;
 use super::gates::move_report::MoveReport;
 use super::observed_state::ObservedState;
 use super::output::sooner;
-use super::slots;
+use super::scheduled_copies;
 use crate::move_plan::{MovePlan, Step};
 
 /// How long a rollout lets a new copy try the version that it started with, without failover settings.
@@ -103,7 +103,7 @@ pub fn rebalance(
     let input = PlannerInput::new(observed, gates);
     let latest = observed.groups.newest().unwrap_or_default();
     let context = &PlanContext::new(&input, &latest, "");
-    if !slots::is_pick_n(observed) {
+    if !scheduled_copies::is_pick_n(observed) {
         return Err(rebalance::ONLY_PICK_N.to_owned());
     } else if let Some(obstacle) = find_move_blocker(context) {
         return Err(obstacle.why);
@@ -125,8 +125,13 @@ pub(super) fn plan_moves<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft
         MoveDecisions::default(),
         context.observed.unselected.is_none(),
     );
-    let mut slots = ScheduledCopy::all(context, &mut draft.clusters);
-    slots.retain(|slot| slot.copies.iter().any(|it| needs_decision(context, it)));
+    let mut scheduled_copies = ScheduledCopy::all(context, &mut draft.clusters);
+    scheduled_copies.retain(|scheduled_copy| {
+        scheduled_copy
+            .copies
+            .iter()
+            .any(|it| needs_decision(context, it))
+    });
     if is_decided && context.rebalance.is_none() && has_rebalance_request(context) {
         let example = r#"{"moves": [{"from": "CLUSTER", "to": "CLUSTER"}]}"#;
         let why = format!(
@@ -135,13 +140,20 @@ pub(super) fn plan_moves<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft
         rebalance::report_blocked(&mut moves, MoveState::Blocked, &why);
     }
     match find_move_blocker(context) {
-        Some(obstacle) => report_move_blocker(context, &mut slots, &obstacle, &mut moves),
-        None => advance_moves(context, &mut slots, &mut draft.schedule, &mut moves),
+        Some(obstacle) => {
+            report_move_blocker(context, &mut scheduled_copies, &obstacle, &mut moves)
+        }
+        None => advance_moves(
+            context,
+            &mut scheduled_copies,
+            &mut draft.schedule,
+            &mut moves,
+        ),
     }
     if is_decided {
-        let added = slots
-            .into_iter()
-            .filter_map(|slot| finalize_scheduled_copy(context, slot, &mut moves));
+        let added = scheduled_copies.into_iter().filter_map(|scheduled_copy| {
+            finalize_scheduled_copy(context, scheduled_copy, &mut moves)
+        });
         for cluster in Vec::from_iter(added) {
             // A copy without a version gets one from the rollout.
             draft.continues |= cluster.version_after_plan().is_none();
@@ -164,33 +176,40 @@ pub(super) fn plan_moves<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft
 
 fn advance_moves(
     context: &PlanContext<'_>,
-    slots: &mut [ScheduledCopy<'_, '_>],
+    scheduled_copies: &mut [ScheduledCopy<'_, '_>],
     schedule: &mut Schedule,
     moves: &mut MoveDecisions,
 ) {
     let mut needs = Vec::new();
-    sharing::finish_replica_moves(context, slots, moves);
-    for (at, slot) in slots.iter_mut().enumerate() {
-        volumes::record_reported_volumes(slot);
-        way_back::record_available_replacements(context, slot, moves);
-        needs.extend(failover::handle_lost_copies(context, at, slot, moves));
+    sharing::finish_replica_moves(context, scheduled_copies, moves);
+    for (at, scheduled_copy) in scheduled_copies.iter_mut().enumerate() {
+        volumes::record_reported_volumes(scheduled_copy);
+        failback::record_available_replacements(context, scheduled_copy, moves);
+        needs.extend(failover::handle_lost_copies(
+            context,
+            at,
+            scheduled_copy,
+            moves,
+        ));
     }
-    failover::add_replacements(context, slots, needs, schedule, moves);
-    rebalance::start_requested_moves(context, slots, schedule, moves);
-    way_back::promote_extra_copy(context, slots, schedule, moves);
+    failover::add_replacements(context, scheduled_copies, needs, schedule, moves);
+    rebalance::start_requested_moves(context, scheduled_copies, schedule, moves);
+    failback::promote_extra_copy(context, scheduled_copies, schedule, moves);
     let is_serving = |name: &str| {
-        let mut copies = slots.iter().filter_map(|slot| slot.find(name));
+        let mut copies = scheduled_copies
+            .iter()
+            .filter_map(|scheduled_copy| scheduled_copy.find(name));
         context.is_healthy(name) && copies.all(|it| it.record.is_in_service())
     };
     let has_others = schedule
         .selected
         .iter()
         .any(|it| is_serving(&it.cluster_name));
-    for slot in slots.iter_mut() {
-        way_back::reconcile_copies(context, slot, has_others, moves);
-        set_aside_replaced_copies(slot);
+    for scheduled_copy in scheduled_copies.iter_mut() {
+        failback::reconcile_copies(context, scheduled_copy, has_others, moves);
+        set_aside_replaced_copies(scheduled_copy);
     }
-    removal::remove_marked_copies(context, slots, schedule, moves);
+    removal::remove_marked_copies(context, scheduled_copies, schedule, moves);
 }
 
 /// Whether the placement neither has moves nor can get any. Most placements end here.
@@ -217,7 +236,7 @@ fn has_lost_failover_settings(context: &PlanContext<'_>) -> bool {
         && conditions.any(|it| it.type_ == MoveCondition::Failover.as_str())
 }
 
-/// Whether anything about the slot of a copy may change.
+/// Whether anything about the scheduled copy of a binding may change.
 fn needs_decision(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool {
     let mut routes = context.rebalance.iter().flat_map(|it| &it.moves);
     copy.record.is_moving() || !copy.is_healthy() || routes.any(|route| route.from == copy.name)
@@ -248,29 +267,39 @@ fn find_move_blocker(context: &PlanContext<'_>) -> Option<MoveBlocker> {
 
 fn report_move_blocker(
     context: &PlanContext<'_>,
-    slots: &mut [ScheduledCopy<'_, '_>],
+    scheduled_copies: &mut [ScheduledCopy<'_, '_>],
     obstacle: &MoveBlocker,
     moves: &mut MoveDecisions,
 ) {
     if context.rebalance.is_some() {
         rebalance::report_blocked(moves, obstacle.state, &obstacle.why);
     }
-    let is_needed = |slot: &ScheduledCopy<'_, '_>| {
-        slot.copies.len() > 1
+    let is_needed = |scheduled_copy: &ScheduledCopy<'_, '_>| {
+        scheduled_copy.copies.len() > 1
             || context.failover_settings().is_some()
-                && slot.copies.iter().any(|it| !it.is_healthy())
+                && scheduled_copy.copies.iter().any(|it| !it.is_healthy())
     };
-    if has_lost_failover_settings(context) || slots.iter().any(is_needed) {
+    if has_lost_failover_settings(context) || scheduled_copies.iter().any(is_needed) {
         moves.report_failover(obstacle.state, format!("Nothing moves: {}", obstacle.why));
     }
-    slots.iter_mut().for_each(set_aside_replaced_copies);
+    scheduled_copies
+        .iter_mut()
+        .for_each(set_aside_replaced_copies);
 }
 
-/// Sets aside the unhealthy or given-up copies of a slot whose work another copy does, or whose replicas other clusters
-/// run.
-fn set_aside_replaced_copies(slot: &mut ScheduledCopy<'_, '_>) {
-    let is_covered = slot.added.is_some() || slot.copies.iter().any(|it| it.record.is_in_service());
-    for copy in slot.copies.iter_mut().filter(|it| it.role.is_selected()) {
+/// Sets aside the unhealthy or given-up bindings of a scheduled copy whose work another binding does, or whose replicas
+/// other clusters run.
+fn set_aside_replaced_copies(scheduled_copy: &mut ScheduledCopy<'_, '_>) {
+    let is_covered = scheduled_copy.added.is_some()
+        || scheduled_copy
+            .copies
+            .iter()
+            .any(|it| it.record.is_in_service());
+    for copy in scheduled_copy
+        .copies
+        .iter_mut()
+        .filter(|it| it.role.is_selected())
+    {
         let is_out = !copy.is_healthy() || copy.is_abandoned_replacement();
         let is_away = is_out && !copy.record.is_in_service() && !copy.is_evicting();
         if is_away && (is_covered || copy.is_divided()) {
@@ -279,14 +308,15 @@ fn set_aside_replaced_copies(slot: &mut ScheduledCopy<'_, '_>) {
     }
 }
 
-/// Lets a slot count once in the rollout, and makes its last copy its home. Returns the copy that it gets.
+/// Lets a scheduled copy count once in the rollout, and makes its last binding its original. Returns the binding that
+/// it gets.
 fn finalize_scheduled_copy(
     context: &PlanContext<'_>,
-    mut slot: ScheduledCopy<'_, '_>,
+    mut scheduled_copy: ScheduledCopy<'_, '_>,
     moves: &mut MoveDecisions,
 ) -> Option<ClusterPlan<'static>> {
-    let is_alone = slot.copies.len() == 1 && slot.added.is_none();
-    for copy in &mut slot.copies {
+    let is_alone = scheduled_copy.copies.len() == 1 && scheduled_copy.added.is_none();
+    for copy in &mut scheduled_copy.copies {
         if let Some(until) = first_attempt_deadline(context, copy) {
             moves.requeue_at(until);
             copy.holds.push(RolloutHold::FirstTry);
@@ -298,8 +328,8 @@ fn finalize_scheduled_copy(
             copy.record.promote_to_original();
         }
     }
-    let roles = slot.copies.iter_mut().map(|it| &mut it.role);
-    let roles = roles.chain(slot.added.iter_mut().map(|it| &mut it.role));
+    let roles = scheduled_copy.copies.iter_mut().map(|it| &mut it.role);
+    let roles = roles.chain(scheduled_copy.added.iter_mut().map(|it| &mut it.role));
     let (counted, mut others): (Vec<_>, Vec<_>) =
         roles.partition(|it| **it == RoleInPlacement::Selected);
     if let Some(first) = others
@@ -311,7 +341,7 @@ fn finalize_scheduled_copy(
     for role in counted.into_iter().skip(1) {
         *role = RoleInPlacement::Extra;
     }
-    slot.added
+    scheduled_copy.added
 }
 
 /// Until when rollouts leave a new copy alone. Otherwise it would get the latest version before anything serves there.

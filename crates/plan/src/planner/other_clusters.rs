@@ -20,7 +20,7 @@ use windlass_status::runs::stages;
 
 use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
-use super::slots;
+use super::scheduled_copies;
 use crate::record::{STAGE_OF, replacement_of};
 use crate::removal::is_selected;
 
@@ -82,9 +82,9 @@ impl OtherClusters {
                 && stages.all(|stage| stage.clusters.iter().all(|one| is_bound(&one.cluster_name)))
         });
         // A run needs the labels of a cluster that another one has replaced for good.
-        let needs_home =
+        let needs_original =
             !observed.runs.is_empty() && observed.active_bindings().any(|it| STAGE_OF.is_set(it));
-        (has_runs_clusters && !needs_home).then_some(bound)
+        (has_runs_clusters && !needs_original).then_some(bound)
     }
 
     /// The clusters that the placement may select later.
@@ -105,7 +105,7 @@ impl OtherClusters {
 fn may_need_cluster(observed: &ObservedState) -> bool {
     if observed.placement.annotations().contains_key(REBALANCE) {
         return true;
-    } else if class_of(&*observed.placement).is_none() || !slots::is_pick_n(observed) {
+    } else if class_of(&*observed.placement).is_none() || !scheduled_copies::is_pick_n(observed) {
         return false;
     }
     let unhealthy = observed
@@ -117,7 +117,7 @@ fn may_need_cluster(observed: &ObservedState) -> bool {
         unhealthy.contains(&copy.spec.target_cluster)
             || replacement_of(copy).is_some_and(|it| !it.was_available)
     };
-    slots::scheduled_copies(observed)
+    scheduled_copies::scheduled_copies(observed)
         .values()
         .any(|copies| copies.iter().all(|it| may_fail(it)))
 }

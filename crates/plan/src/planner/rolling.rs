@@ -221,7 +221,7 @@ fn is_revert(
     else {
         return false;
     };
-    match cluster.record.way_back {
+    match cluster.record.last_good_version {
         Some(LastGoodVersion::To(content)) => latest.content == Some(content),
         Some(LastGoodVersion::Closed) => false,
         // The binding got its version before the class had windows.

@@ -1,4 +1,5 @@
-//! The step that selects clusters. The scheduler sees one copy of each slot, and the others share its fate.
+//! The step that selects clusters. The scheduler sees one binding of each scheduled copy, and the others follow its
+//! result.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::observed_state::ObservedState;
-use super::{homecoming, slots};
+use super::{data_affinity, scheduled_copies};
 use crate::record::{FAILED_OVER, replacement_of};
 
 /// If it is unknown what the placement selects, its clusters keep what they run. Only the bindings of leaving clusters
@@ -108,7 +109,7 @@ pub(crate) fn set_roles_from_schedule(
 #[must_use]
 pub fn ineligible(observed: &ObservedState) -> BTreeSet<String> {
     let is_passed_over = |it: &ClusterView<'_>| {
-        slots::is_pick_n(observed)
+        scheduled_copies::is_pick_n(observed)
             && !it.deleting
             && it.membership.health.is_some_and(|it| !it.healthy)
     };
@@ -203,7 +204,7 @@ fn schedule_with_retained_data(
         .iter_mut()
         .filter(is_hidden)
         .for_each(mark_unschedulable);
-    let mut schedule = homecoming::schedule_with_data_affinity(whole, &existing, |existing| {
+    let mut schedule = data_affinity::schedule_with_data_affinity(whole, &existing, |existing| {
         schedule_with_policy(observed, observed.policy(), &clusters, existing)
     });
     if !followers.is_empty() {
@@ -218,12 +219,12 @@ fn schedule_with_retained_data(
 fn state_for_scheduler(binding: &Binding) -> BindingState {
     match &binding.spec.state {
         BindingState::Bound if FAILED_OVER.is_set(binding) => BindingState::Scheduled,
-        BindingState::Unscheduled if slots::is_copy(binding) => BindingState::Bound,
+        BindingState::Unscheduled if scheduled_copies::is_copy(binding) => BindingState::Bound,
         other => other.clone(),
     }
 }
 
-/// A copy that is selected as long as another copy of its slot is.
+/// A binding that is selected as long as another binding of its scheduled copy is.
 struct FollowerCopy<'a> {
     binding: &'a Binding,
     leader: &'a str,
@@ -236,18 +237,18 @@ impl<'a> FollowerCopy<'a> {
     }
 }
 
-/// All copies but one of each slot. A copy that leaves, or that a changed policy rejects, is not among them, so the
-/// scheduler drops it.
+/// All bindings but one of each scheduled copy. A binding that leaves, or that a changed policy rejects, is not among
+/// them, so the scheduler drops it.
 fn follower_copies<'a>(
     observed: &'a ObservedState,
     clusters: &[ClusterView<'_>],
     is_current: &dyn Fn(&Binding) -> bool,
 ) -> Vec<FollowerCopy<'a>> {
-    let slots = slots::multi_copy_groups(observed);
-    if slots.is_empty() {
+    let scheduled_copies = scheduled_copies::multi_copy_groups(observed);
+    if scheduled_copies.is_empty() {
         return Vec::new();
     }
-    let copies = slots.values().flatten();
+    let copies = scheduled_copies.values().flatten();
     let copies: Vec<_> = copies
         .map(|it| existing_binding_for(&it.spec.target_cluster, is_current(it)))
         .collect();
@@ -263,20 +264,20 @@ fn follower_copies<'a>(
         false => schedule_with_policy(observed, observed.policy(), clusters, &copies).selected,
     };
     let mut found = Vec::new();
-    for mut copies in slots.into_values() {
+    for mut copies in scheduled_copies.into_values() {
         let has_volumes = copies
             .iter()
             .filter_map(|it| replacement_of(it))
             .any(|it| it.has_volumes);
         copies.retain(|it| fitting.contains(&*it.spec.target_cluster));
-        // Under a changed policy, a slot competes with its best copy.
+        // Under a changed policy, a scheduled copy competes with its best binding.
         let is_best = |copy: &Binding| {
             best.iter()
                 .any(|it| it.cluster_name == copy.spec.target_cluster)
         };
         if let Some(leader) = copies
             .iter()
-            .min_by_key(|it| (!is_best(it), !slots::is_in_service(it)))
+            .min_by_key(|it| (!is_best(it), !scheduled_copies::is_in_service(it)))
         {
             let leader = leader.spec.target_cluster.as_str();
             let others = copies.iter().filter(|it| it.spec.target_cluster != leader);

@@ -33,7 +33,7 @@ use super::observed_state::{ObservedState, Writes};
 use super::output::PlacementPlan;
 use super::policy::{decided_generation, verdict};
 use super::protection::{held_clusters_message, is_protected};
-use super::{readiness, replicas, retention, slots};
+use super::{readiness, replicas, retention, scheduled_copies};
 use crate::binding_status::running;
 use crate::cluster::is_push;
 use crate::identifier::identifier;
@@ -110,7 +110,7 @@ pub(super) fn status_after_decision(
         .iter()
         .map(|one| decision_for_display(observed, one));
     let mut decisions: Vec<_> = selected.chain(schedule.shown().iter().cloned()).collect();
-    slots::append_move_roles_to_reasons(&observed.bindings, &mut decisions);
+    scheduled_copies::append_move_roles_to_reasons(&observed.bindings, &mut decisions);
     replicas::append_counts_to_reasons(&observed.bindings, &mut decisions);
     let mut message = vec![schedule.message.clone()];
     message.extend(scheduling_notes(observed));

@@ -96,7 +96,7 @@ impl<'a> LastSucceededVersion<'a> {
     /// them, because it must not go back unless somebody asks for that.
     fn outdated_bindings(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
         let observed = self.context.observed;
-        // Runs skip a cluster that has failed over. It catches up on its way back.
+        // Runs skip a cluster that has failed over. It catches up during the failback.
         let (replaced, name) = (
             self.context.replacements_by_cluster(),
             observed.placement.name_any(),

@@ -126,7 +126,7 @@ impl<'a> NextBinding<'a> {
         self.record.cluster_labels = None;
         match &update.origin {
             VersionOrigin::RollingUpdate(_) if self.context.gates.is_empty() => {
-                self.record.way_back = None;
+                self.record.last_good_version = None;
             }
             // If only the names of the snapshots change, the cluster keeps the version that it can return to.
             VersionOrigin::RollingUpdate(_) if !is_new => {}
@@ -186,7 +186,7 @@ impl<'a> NextBinding<'a> {
                 Readiness::Ready | Readiness::ReadyAt(_)
             )
         };
-        let way_back = match self.cluster.version_before_plan() {
+        let last_good_version = match self.cluster.version_before_plan() {
             Some(had) if !matches!(change, RolloutChange::Revert | RolloutChange::Rollback) => {
                 let available = self.cluster.stored.filter(is_available);
                 available.and(had.content).map(LastGoodVersion::To)
@@ -194,7 +194,7 @@ impl<'a> NextBinding<'a> {
             // Without a record, the snapshot before a first version would count as a return.
             _ => Some(LastGoodVersion::Closed),
         };
-        self.record.way_back = way_back.or(self.record.way_back);
+        self.record.last_good_version = last_good_version.or(self.record.last_good_version);
     }
 
     /// Records a run, and what its rollback needs.

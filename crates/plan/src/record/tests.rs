@@ -98,7 +98,7 @@ fn an_unreadable_value_has_its_safest_meaning() {
     assert!(record.failed_over.is_some());
     assert!(record.replacement.unwrap().was_available);
     assert!(record.replicas.unwrap().is_err());
-    assert_eq!(record.way_back, Some(LastGoodVersion::Closed));
+    assert_eq!(record.last_good_version, Some(LastGoodVersion::Closed));
     assert_eq!(record.evicted, Some(EvictionTaintState::Tainted));
     assert_eq!(record.delete_strategy, None);
 }

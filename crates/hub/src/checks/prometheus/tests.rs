@@ -46,13 +46,13 @@ fn serve(origins: impl IntoIterator<Item = String>, nth: usize) -> Arc<AtomicUsi
     sent
 }
 
-async fn measure(slots: &ServerSemaphores, questions: Vec<ClusterQuery>) -> Vec<QueryReply> {
+async fn measure(semaphores: &ServerSemaphores, questions: Vec<ClusterQuery>) -> Vec<QueryReply> {
     let spec = json!({"name": "a", "prometheus": {"url": "http://a"}, "query": "a", "max": "1"});
     let metrics = CheckMetrics::new(&prometheus::Registry::new()).unwrap();
     let measurement = Measurement {
         check: &Check::new(&serde_json::from_value(spec).unwrap()).unwrap(),
         login: CheckAuth::default(),
-        slots,
+        semaphores,
         series: &metrics.series_for("class", "check"),
     };
     measurement.query_all_servers(questions).await
@@ -104,13 +104,13 @@ async fn checks_share_the_limit_of_their_server_and_of_no_other() {
         ),
     ];
     for (urls, expected) in rows {
-        let (sent, slots) = (
+        let (sent, semaphores) = (
             serve(["http://a", "http://b"].map(String::from), 1),
             ServerSemaphores::default(),
         );
         let all = urls
             .iter()
-            .map(|url| measure(&slots, (0..100).map(|at| asking(url, at)).collect()));
+            .map(|url| measure(&semaphores, (0..100).map(|at| asking(url, at)).collect()));
         assert!(
             tokio::time::timeout(TIMEOUT / 2, futures::future::join_all(all))
                 .await

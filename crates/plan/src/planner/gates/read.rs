@@ -24,7 +24,7 @@ use super::source::{GateSource, PreviousPlan};
 use super::{Dependency, Gates};
 use crate::overrides::version::Version;
 use crate::planner::observed_state::ObservedState;
-use crate::planner::slots;
+use crate::planner::scheduled_copies;
 use crate::record::{LAST_AVAILABLE, MOVES_TO, PREVIOUS_VERSION, REPLACES};
 use crate::removal::selected;
 
@@ -151,7 +151,7 @@ fn rollback_override_keys(
 /// The override snapshots of the earlier versions that a replacement may get.
 fn failover_override_keys(observed: &ObservedState) -> BTreeSet<ObjectKey> {
     let mut keys = BTreeSet::new();
-    if slots::is_pick_n(observed) {
+    if scheduled_copies::is_pick_n(observed) {
         let versions = |it: &Arc<Binding>| [LAST_AVAILABLE.get(it), PREVIOUS_VERSION.get(it)];
         for version in observed.bindings.iter().flat_map(versions).flatten() {
             keys.extend(OverrideSnapshots::from(&version).keys());
@@ -197,7 +197,7 @@ fn dependents_by_cluster(
     // This reads all placements, so it waits for the end of an outage. No move removes an unreachable copy.
     let answers = |it: &&&Arc<Binding>| !observed.unreachable.contains(&it.spec.target_cluster);
     let may_remove = observed.placement.annotations().contains_key(REBALANCE)
-        || slots::multi_copy_groups(observed)
+        || scheduled_copies::multi_copy_groups(observed)
             .values()
             .any(|it| it.iter().filter(answers).count() > 1);
     if !may_remove {

@@ -11,7 +11,7 @@ use windlass_scheduler::division::{Quota, Rules};
 use windlass_scheduler::{ClusterView, Schedule, tolerates};
 
 use super::MoveDecisions;
-use super::slot::{ClusterCopy, ScheduledCopy};
+use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
 use super::working::version_for_new_copy;
 use crate::move_plan::{Phase, Step};
 use crate::planner::cluster::{ClusterPlan, VersionOrigin};
@@ -170,7 +170,7 @@ fn candidates_with_capacity(
     }
 }
 
-/// A new copy for a slot.
+/// A new binding for a scheduled copy.
 pub(super) struct NewCopy {
     /// The position of the copy whose version it gets.
     pub source: usize,
@@ -183,13 +183,13 @@ pub(super) struct NewCopy {
 /// Selects the cluster of a new copy. It gets its version at once, so neither `maxSurge` nor a gate limits it.
 pub(super) fn add_new_copy(
     context: &PlanContext<'_>,
-    slot: &mut ScheduledCopy<'_, '_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
     addition: NewCopy,
     schedule: &mut Schedule,
     moves: &mut MoveDecisions,
 ) {
     let new = ClusterPlan::new(context, addition.decision.clone());
-    let Some((mut new, source)) = new.zip(slot.copies.get(addition.source)) else {
+    let Some((mut new, source)) = new.zip(scheduled_copy.copies.get(addition.source)) else {
         return;
     };
     let message = format!(
@@ -205,17 +205,20 @@ pub(super) fn add_new_copy(
             message,
         )
     });
-    new.record.replaces = Some(slot.home.clone());
+    new.record.replaces = Some(scheduled_copy.original.clone());
     let reason = addition.record.reason;
     if reason == MoveReason::Failover {
-        let (cluster, labels) = (slot.home.clone(), context.labels(&slot.home).clone());
-        let home = source
+        let (cluster, labels) = (
+            scheduled_copy.original.clone(),
+            context.labels(&scheduled_copy.original).clone(),
+        );
+        let original = source
             .record
             .stage_of
             .clone()
             .unwrap_or(InheritedStage { cluster, labels });
         new.record.stage_of =
-            Some(home).filter(|it| it.cluster != new.name && context.observed.is_external());
+            Some(original).filter(|it| it.cluster != new.name && context.observed.is_external());
     }
     new.record.replacement = Some(addition.record);
     new.record.tried_since = Some(context.observed.now);
@@ -227,5 +230,5 @@ pub(super) fn add_new_copy(
     schedule.selected.push(addition.decision);
     let selected = &mut schedule.selected;
     selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
-    slot.added = Some(new);
+    scheduled_copy.added = Some(new);
 }

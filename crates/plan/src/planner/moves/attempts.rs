@@ -10,12 +10,12 @@ use windlass_api::moves::{MoveReason, Replacement};
 use windlass_status::duration;
 
 use super::MoveDecisions;
-use super::slot::{ClusterCopy, saturating_add_duration};
+use super::scheduled_copy::{ClusterCopy, saturating_add_duration};
 use crate::binding_status::replicas::is_unschedulable;
 use crate::planner::context::PlanContext;
 
-/// The most copies of a slot. An app that can run nowhere must not spread over the fleet, and no move removes a copy
-/// with volumes.
+/// The most bindings of a scheduled copy. An app that can run nowhere must not spread over the fleet, and no move
+/// removes a binding with volumes.
 pub(super) const fn max_copies(record: &Replacement) -> usize {
     if record.has_volumes { 3 } else { 10 }
 }
@@ -31,8 +31,8 @@ pub(super) fn availability_deadline(
     ))
 }
 
-/// Why a replacement on a cluster that answers does not work, as the end of a sentence about that cluster. The copy
-/// of a rebalance or an eviction may take its time, unless another one of its slot is lost.
+/// Why a replacement on a cluster that answers does not work, as the end of a sentence about that cluster. The binding
+/// of a rebalance or an eviction may take its time, unless another one of its scheduled copy is lost.
 pub(super) fn replacement_failure_message(
     context: &PlanContext<'_>,
     lost: &BTreeSet<&str>,

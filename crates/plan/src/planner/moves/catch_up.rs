@@ -1,11 +1,13 @@
 //! Keeps a copy that has failed over at the version of the one that does its work.
 
-use super::slot::{ClusterCopy, active_run_name};
+use super::scheduled_copy::{ClusterCopy, active_run_name};
 use super::working::has_failed;
 use crate::planner::cluster::VersionOrigin;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::hold::RolloutChange;
-use crate::planner::stand_in::{has_latest_version, has_version_of_source, inherited_version};
+use crate::planner::inherited_version::{
+    has_latest_version, has_version_of_source, inherited_version,
+};
 
 /// Returns whether `copy` asks for the version of `keeper`. A rolling update brings it there. Update runs skip it, so
 /// it takes that version here, also while its cluster is unhealthy: it may have to serve as soon as it is back.

@@ -12,18 +12,18 @@ use windlass_status::duration;
 
 use super::additions::{NAMED, NewCopy, add_new_copy, find_candidate_clusters};
 use super::attempts::{max_copies, replacement_failure_message};
-use super::slot::{ClusterCopy, ScheduledCopy};
+use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
 use super::timers::{FailoverTiming, failover_limit_message, failover_timing};
 use super::volumes::{UNREAD, detect_volumes};
 use super::{MoveDecisions, sharing};
 use crate::move_plan::Phase;
 use crate::planner::context::PlanContext;
 use crate::planner::replicas;
-use crate::planner::slots::is_pick_n;
+use crate::planner::scheduled_copies::is_pick_n;
 
-/// A slot in which no copy can do the work.
+/// A scheduled copy in which no binding can do the work.
 pub(super) struct ReplacementRequest {
-    slot: usize,
+    scheduled_copy: usize,
     /// The copy that did it last.
     source: usize,
     record: Replacement,
@@ -31,34 +31,39 @@ pub(super) struct ReplacementRequest {
     failed: BTreeMap<String, String>,
 }
 
-/// Marks the lost copies of a slot whose work another copy can do. Otherwise returns what the slot needs.
+/// Marks the lost bindings of a scheduled copy whose work another binding can do. Otherwise returns what the scheduled
+/// copy needs.
 pub(super) fn handle_lost_copies(
     context: &PlanContext<'_>,
     at: usize,
-    slot: &mut ScheduledCopy<'_, '_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
     moves: &mut MoveDecisions,
 ) -> Option<ReplacementRequest> {
     let mut lost = BTreeSet::new();
     if let Some(settings) = context.failover_settings() {
-        for copy in slot.copies.iter().filter(|copy| !copy.can_be_tried()) {
+        for copy in scheduled_copy
+            .copies
+            .iter()
+            .filter(|copy| !copy.can_be_tried())
+        {
             if is_lost(context, settings, copy, moves) {
                 lost.insert(copy.name);
             }
         }
     }
-    let failed = slot.copies.iter().filter_map(|it| {
+    let failed = scheduled_copy.copies.iter().filter_map(|it| {
         Some((
             it.name.to_owned(),
             replacement_failure_message(context, &lost, it, moves)?,
         ))
     });
     let failed = BTreeMap::from_iter(failed);
-    if fail_over_to_existing_copy(context, slot, &lost, &failed, moves) {
+    if fail_over_to_existing_copy(context, scheduled_copy, &lost, &failed, moves) {
         return None;
     }
-    let copies = slot.copies.iter().enumerate();
+    let copies = scheduled_copy.copies.iter().enumerate();
     // The lost cluster may have left the fleet since.
-    let have_all_failed = failed.len() == slot.copies.len();
+    let have_all_failed = failed.len() == scheduled_copy.copies.len();
     let wanted =
         copies.filter(|(_, it)| have_all_failed || it.is_evicting() || lost.contains(it.name));
     let (source, copy) = wanted.max_by_key(|(_, it)| {
@@ -71,7 +76,7 @@ pub(super) fn handle_lost_copies(
     let mut record = Replacement::new(MoveReason::Eviction);
     if !copy.is_evicting() {
         record.reason = MoveReason::Failover;
-        let known: Option<Vec<bool>> = slot
+        let known: Option<Vec<bool>> = scheduled_copy
             .copies
             .iter()
             .map(|it| detect_volumes(context, it, moves))
@@ -99,18 +104,18 @@ pub(super) fn handle_lost_copies(
         return None;
     }
     Some(ReplacementRequest {
-        slot: at,
+        scheduled_copy: at,
         source,
         record,
         failed,
     })
 }
 
-/// Marks the copies that are lost or have failed, if another copy of their slot can do the work. Returns whether one
-/// can.
+/// Marks the bindings that are lost or have failed, if another binding of their scheduled copy can do the work. Returns
+/// whether one can.
 fn fail_over_to_existing_copy(
     context: &PlanContext<'_>,
-    slot: &mut ScheduledCopy<'_, '_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
     lost: &BTreeSet<&str>,
     failed: &BTreeMap<String, String>,
     moves: &mut MoveDecisions,
@@ -120,16 +125,20 @@ fn fail_over_to_existing_copy(
         let is_away = copy.is_failed_over() || copy.record.moves_to.is_some();
         !copy.is_evicting() && !is_out(copy.name) && (copy.is_healthy() || !is_away)
     };
-    let serving = slot.copies.iter().filter(can_serve);
+    let serving = scheduled_copy.copies.iter().filter(can_serve);
     let Some(other) = serving.min_by_key(|copy| (!copy.is_healthy(), !copy.record.is_in_service()))
     else {
         return false;
     };
     // The addition of a new copy has already been reported.
     let (other, is_arriving) = (other.name, other.is_pending_replacement());
-    // The way back cancels a replacement whose home has recovered.
+    // Failback cancels a replacement whose original has recovered.
     let is_marked = |name: &str| lost.contains(name) || is_arriving && failed.contains_key(name);
-    for copy in slot.copies.iter_mut().filter(|it| is_marked(it.name)) {
+    for copy in scheduled_copy
+        .copies
+        .iter_mut()
+        .filter(|it| is_marked(it.name))
+    {
         let is_news = copy.record.is_in_service() && !is_arriving;
         copy.record.failed_over.get_or_insert(context.observed.now);
         if is_news {
@@ -232,10 +241,11 @@ fn failover_cause_message(copy: &ClusterCopy<'_, '_>) -> String {
     }
 }
 
-/// Adds a replacement to each slot that needs one. Without a replacement, other clusters take over divided replicas.
+/// Adds a replacement to each scheduled copy that needs one. Without a replacement, other clusters take over divided
+/// replicas.
 pub(super) fn add_replacements(
     context: &PlanContext<'_>,
-    slots: &mut [ScheduledCopy<'_, '_>],
+    scheduled_copies: &mut [ScheduledCopy<'_, '_>],
     needs: Vec<ReplacementRequest>,
     schedule: &mut Schedule,
     moves: &mut MoveDecisions,
@@ -243,11 +253,11 @@ pub(super) fn add_replacements(
     if needs.is_empty() {
         return;
     }
-    let staying = remaining_active_clusters(schedule, slots, &needs);
+    let staying = remaining_active_clusters(schedule, scheduled_copies, &needs);
     let has_others = staying.iter().any(|name| context.is_healthy(name));
     let share = |need: &ReplacementRequest| {
-        let shares = slots
-            .get(need.slot)?
+        let shares = scheduled_copies
+            .get(need.scheduled_copy)?
             .copies
             .get(need.source)?
             .record
@@ -260,13 +270,15 @@ pub(super) fn add_replacements(
     let (found, why_not) = candidates.map(|it| (it.found, it.why_not)).unzip();
     let mut found = found.into_iter().flatten();
     for need in needs {
-        let Some(slot) = slots.get_mut(need.slot) else {
+        let Some(scheduled_copy) = scheduled_copies.get_mut(need.scheduled_copy) else {
             continue;
         };
         let most = max_copies(&need.record);
-        let is_spent = slot.copies.len() >= most && !need.failed.is_empty();
+        let is_spent = scheduled_copy.copies.len() >= most && !need.failed.is_empty();
         match (!is_spent).then(|| found.next()).flatten() {
-            Some(decision) => add_replacement(context, slot, need, decision, schedule, moves),
+            Some(decision) => {
+                add_replacement(context, scheduled_copy, need, decision, schedule, moves)
+            }
             None if need.record.reason == MoveReason::Failover => {
                 let spent = format!(
                     "the hub stops at {most} copies; fix the app, or one of these clusters"
@@ -274,7 +286,14 @@ pub(super) fn add_replacements(
                 let why_not = why_not
                     .as_deref()
                     .map(|it| if is_spent { &spent } else { it });
-                fail_over_without_replacement(context, slot, &need, has_others, why_not, moves);
+                fail_over_without_replacement(
+                    context,
+                    scheduled_copy,
+                    &need,
+                    has_others,
+                    why_not,
+                    moves,
+                );
             }
             None => {}
         }
@@ -283,18 +302,22 @@ pub(super) fn add_replacements(
 
 fn add_replacement(
     context: &PlanContext<'_>,
-    slot: &mut ScheduledCopy<'_, '_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
     need: ReplacementRequest,
     decision: ClusterDecision,
     schedule: &mut Schedule,
     moves: &mut MoveDecisions,
 ) {
-    let Some(source) = slot.copies.get(need.source) else {
+    let Some(source) = scheduled_copy.copies.get(need.source) else {
         return;
     };
     let (is_failover, lost) = (need.record.reason == MoveReason::Failover, source.name);
     let mut cause = failover_cause_message(source);
-    for copy in slot.copies.iter().filter(|it| !it.is_failed_over()) {
+    for copy in scheduled_copy
+        .copies
+        .iter()
+        .filter(|it| !it.is_failed_over())
+    {
         cause.extend(
             need.failed
                 .get(copy.name)
@@ -313,29 +336,37 @@ fn add_replacement(
         record: need.record,
         cause,
     };
-    add_new_copy(context, slot, addition, schedule, moves);
+    add_new_copy(context, scheduled_copy, addition, schedule, moves);
     let is_out = |name: &str| is_failover && (name == lost || need.failed.contains_key(name));
-    for copy in slot.copies.iter_mut().filter(|it| is_out(it.name)) {
+    for copy in scheduled_copy
+        .copies
+        .iter_mut()
+        .filter(|it| is_out(it.name))
+    {
         copy.record.failed_over.get_or_insert(context.observed.now);
     }
 }
 
-/// The selected clusters that go on doing the work, one for each slot.
+/// The selected clusters that go on doing the work, one for each scheduled copy.
 fn remaining_active_clusters<'a>(
     schedule: &'a Schedule,
-    slots: &[ScheduledCopy<'_, '_>],
+    scheduled_copies: &[ScheduledCopy<'_, '_>],
     needs: &[ReplacementRequest],
 ) -> BTreeSet<&'a str> {
     let selected = schedule.selected.iter();
     let mut staying: BTreeSet<&str> = selected.map(|it| &*it.cluster_name).collect();
-    let needy: BTreeSet<usize> = needs.iter().map(|need| need.slot).collect();
-    for (at, slot) in slots.iter().enumerate() {
-        let first = slot
+    let needy: BTreeSet<usize> = needs.iter().map(|need| need.scheduled_copy).collect();
+    for (at, scheduled_copy) in scheduled_copies.iter().enumerate() {
+        let first = scheduled_copy
             .copies
             .iter()
             .min_by_key(|it| !it.record.is_in_service());
         let first = first.filter(|_| !needy.contains(&at)).map(|it| it.name);
-        for copy in slot.copies.iter().filter(|it| Some(it.name) != first) {
+        for copy in scheduled_copy
+            .copies
+            .iter()
+            .filter(|it| Some(it.name) != first)
+        {
             staying.remove(copy.name);
         }
     }
@@ -345,13 +376,13 @@ fn remaining_active_clusters<'a>(
 /// Reports a lost copy without a replacement that works. The other clusters take over its replicas, if there are any.
 fn fail_over_without_replacement(
     context: &PlanContext<'_>,
-    slot: &mut ScheduledCopy<'_, '_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
     need: &ReplacementRequest,
     has_others: bool,
     why_not: Option<&str>,
     moves: &mut MoveDecisions,
 ) {
-    let Some(copy) = slot.copies.get_mut(need.source) else {
+    let Some(copy) = scheduled_copy.copies.get_mut(need.source) else {
         return;
     };
     let is_shared = has_others && copy.is_divided() && !need.failed.contains_key(copy.name);

@@ -10,28 +10,32 @@ use windlass_scheduler::{ClusterView, Schedule};
 
 use super::MoveDecisions;
 use super::additions::{NewCopy, NewCopyRequirements, add_new_copy};
-use super::slot::{ScheduledCopy, active_run_name};
+use super::scheduled_copy::{ScheduledCopy, active_run_name};
 use super::volumes::{UNREAD, detect_volumes, may_have_volumes};
 use crate::planner::context::PlanContext;
 use crate::planner::protection::is_kept_if_deselected;
+use crate::planner::scheduled_copies::is_pick_n;
 use crate::planner::scheduling::{
     cluster_views, existing_binding_for, mark_unschedulable, schedule_with_policy,
 };
-use crate::planner::slots::is_pick_n;
 
 pub(super) const ONLY_PICK_N: &str = "only a PickN placement can be rebalanced, because the others already have all clusters that their policy chooses";
 const VOLUMES: &str = "the app has persistent volumes, and their data can't move. To add copies without the data, \
     add the flag --allow-volumes; the old copies then stay until you remove them";
 
-/// Pairs the slots that the policy would not choose now with the clusters that it would choose instead. On a tie, the
-/// placement stays where it is.
+/// Pairs the scheduled copies that the policy would not choose now with the clusters that it would choose instead. On a
+/// tie, the placement stays where it is.
 pub(super) fn propose_moves(
     context: &PlanContext<'_>,
-    slots: &[ScheduledCopy<'_, '_>],
+    scheduled_copies: &[ScheduledCopy<'_, '_>],
     allow_volumes: bool,
 ) -> Result<Vec<Route>, String> {
     let observed = context.observed;
-    let copies = || slots.iter().flat_map(|slot| &slot.copies);
+    let copies = || {
+        scheduled_copies
+            .iter()
+            .flat_map(|scheduled_copy| &scheduled_copy.copies)
+    };
     let bound: BTreeSet<&str> = copies().map(|copy| copy.name).collect();
     let mut views: Vec<ClusterView<'_>> = cluster_views(observed).collect();
     let needs = NewCopyRequirements::of(context);
@@ -49,11 +53,15 @@ pub(super) fn propose_moves(
         .collect();
     let chosen = schedule_with_policy(observed, observed.policy(), &views, &existing).selected;
     let chosen: BTreeSet<&str> = chosen.iter().map(|it| &*it.cluster_name).collect();
-    let misplaced = slots
-        .iter()
-        .filter(|slot| slot.copies.iter().all(|it| !chosen.contains(it.name)));
-    let from = misplaced.filter_map(|slot| {
-        slot.copies
+    let misplaced = scheduled_copies.iter().filter(|scheduled_copy| {
+        scheduled_copy
+            .copies
+            .iter()
+            .all(|it| !chosen.contains(it.name))
+    });
+    let from = misplaced.filter_map(|scheduled_copy| {
+        scheduled_copy
+            .copies
             .iter()
             .min_by_key(|it| !it.record.is_in_service())
     });
@@ -76,7 +84,7 @@ pub(super) fn propose_moves(
 /// are over.
 pub(super) fn start_requested_moves(
     context: &PlanContext<'_>,
-    slots: &mut [ScheduledCopy<'_, '_>],
+    scheduled_copies: &mut [ScheduledCopy<'_, '_>],
     schedule: &mut Schedule,
     moves: &mut MoveDecisions,
 ) {
@@ -88,12 +96,12 @@ pub(super) fn start_requested_moves(
     }
     let (mut under_way, mut is_waiting, mut open) = (0, false, Vec::new());
     for route in &request.moves {
-        let mut all = slots.iter().enumerate();
+        let mut all = scheduled_copies.iter().enumerate();
         let found = all.find_map(|(at, it)| Some((at, it, it.find(&route.from)?)));
-        let Some((at, slot, from)) = found else {
+        let Some((at, scheduled_copy, from)) = found else {
             continue;
         };
-        match slot.find(&route.to) {
+        match scheduled_copy.find(&route.to) {
             // An unhealthy cluster may never return, so the request does not wait for its removal.
             Some(to)
                 if to.is_failed_over() || !from.is_healthy() && !to.is_pending_replacement() => {}
@@ -125,14 +133,14 @@ pub(super) fn start_requested_moves(
     )
     .max(1);
     for (route, at) in open {
-        let slot = &mut slots[at];
+        let scheduled_copy = &mut scheduled_copies[at];
         // The new copy would be outside the run, and its rollback.
         if let Some(run) = active_run_name(context) {
             let sentence = format!("The rebalance waits until update run {run} ends");
             moves
                 .report
                 .add_message(MoveCondition::Rebalance, MoveState::Waiting, sentence);
-        } else if under_way >= limit || slot.added.is_some() {
+        } else if under_way >= limit || scheduled_copy.added.is_some() {
             let sentence = format!(
                 "The move from cluster {} to {} waits for its turn",
                 route.from, route.to
@@ -140,7 +148,7 @@ pub(super) fn start_requested_moves(
             moves
                 .report
                 .add_message(MoveCondition::Rebalance, MoveState::Waiting, sentence);
-        } else if try_start_move(context, route, slot, schedule, moves) {
+        } else if try_start_move(context, route, scheduled_copy, schedule, moves) {
             under_way += 1;
         }
     }
@@ -158,11 +166,11 @@ fn desired_cluster_count(context: &PlanContext<'_>) -> usize {
 fn try_start_move(
     context: &PlanContext<'_>,
     route: &Route,
-    slot: &mut ScheduledCopy<'_, '_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
     schedule: &mut Schedule,
     moves: &mut MoveDecisions,
 ) -> bool {
-    let (to, mut copies) = (&route.to, slot.copies.iter().enumerate());
+    let (to, mut copies) = (&route.to, scheduled_copy.copies.iter().enumerate());
     let Some((source, from)) = copies.find(|(_, it)| it.name == route.from) else {
         return false;
     };
@@ -204,7 +212,7 @@ fn try_start_move(
         record,
         cause: format!("a rebalance moves the placement there from {}", from.name),
     };
-    add_new_copy(context, slot, addition, schedule, moves);
+    add_new_copy(context, scheduled_copy, addition, schedule, moves);
     true
 }
 

@@ -13,14 +13,14 @@ use windlass_rollout::{
 use windlass_scheduler::Schedule;
 
 use super::MoveDecisions;
-use super::slot::{ClusterCopy, ScheduledCopy, active_run_name, saturating_add_duration};
+use super::scheduled_copy::{ClusterCopy, ScheduledCopy, active_run_name, saturating_add_duration};
 use super::timers::{ClusterRecoveryState, cluster_recovery_state, failover_limit_message};
 use super::working::has_failed;
 use crate::move_plan::{Phase, Step};
 use crate::planner::cluster::RoleInPlacement;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::hold::{RolloutChange, RolloutHold};
-use crate::planner::stand_in::{has_latest_version, has_version_of_source};
+use crate::planner::inherited_version::{has_latest_version, has_version_of_source};
 
 /// The cluster that stays must have answered within this time. Its health alone may be minutes old.
 const RECENT: SignedDuration = SignedDuration::from_secs(10);
@@ -28,22 +28,30 @@ const RECENT: SignedDuration = SignedDuration::from_secs(10);
 /// Deletes the marked copies, or reports what they wait for.
 pub(super) fn remove_marked_copies(
     context: &PlanContext<'_>,
-    slots: &mut [ScheduledCopy<'_, '_>],
+    scheduled_copies: &mut [ScheduledCopy<'_, '_>],
     schedule: &mut Schedule,
     moves: &mut MoveDecisions,
 ) {
-    let copies = slots.iter().flat_map(|slot| &slot.copies);
+    let copies = scheduled_copies
+        .iter()
+        .flat_map(|scheduled_copy| &scheduled_copy.copies);
     let mut uncounted: HashSet<&str> = copies
         .filter(|it| it.role.is_set_aside())
         .map(|it| it.name)
         .collect();
     let mut is_blocked = false;
-    for slot in slots {
-        for at in 0..slot.copies.len() {
-            let (to, condition) = (slot.copies[at].record.moves_to.as_deref(), slot.condition());
-            let kept = slot.copies.iter().position(|it| Some(it.name) == to);
+    for scheduled_copy in scheduled_copies {
+        for at in 0..scheduled_copy.copies.len() {
+            let (to, condition) = (
+                scheduled_copy.copies[at].record.moves_to.as_deref(),
+                scheduled_copy.condition(),
+            );
+            let kept = scheduled_copy
+                .copies
+                .iter()
+                .position(|it| Some(it.name) == to);
             let Some(Ok([copy, keeper])) =
-                kept.map(|kept| slot.copies.get_disjoint_mut([at, kept]))
+                kept.map(|kept| scheduled_copy.copies.get_disjoint_mut([at, kept]))
             else {
                 continue;
             };

@@ -8,11 +8,11 @@ use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, index_used};
 
 use super::MoveDecisions;
-use super::slot::{ClusterCopy, ScheduledCopy};
+use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
 use super::timers::{ClusterRecoveryState, cluster_recovery_state, failover_limit_message};
 use crate::move_plan::Phase;
 use crate::planner::context::PlanContext;
-use crate::planner::stand_in::{has_latest_version, has_version_of_source};
+use crate::planner::inherited_version::{has_latest_version, has_version_of_source};
 use crate::planner::stored::StoredBinding;
 
 /// Starts to move the replicas of a copy to the other clusters, or back to it.
@@ -38,7 +38,7 @@ pub(super) fn start_replica_move(
 /// Ends the moves of replicas once no cluster waits for additional ones, and those of a failover are available.
 pub(super) fn finish_replica_moves(
     context: &PlanContext<'_>,
-    slots: &mut [ScheduledCopy<'_, '_>],
+    scheduled_copies: &mut [ScheduledCopy<'_, '_>],
     moves: &mut MoveDecisions,
 ) {
     let is_growing = |stored: &StoredBinding<'_>| {
@@ -49,7 +49,10 @@ pub(super) fn finish_replica_moves(
         shares.is_some_and(|it| it.workloads.values().any(|share| share.from.is_some()))
     };
     let is_pending = std::cell::LazyCell::new(|| context.selected_bindings().any(is_growing));
-    for copy in slots.iter_mut().flat_map(|slot| &mut slot.copies) {
+    for copy in scheduled_copies
+        .iter_mut()
+        .flat_map(|scheduled_copy| &mut scheduled_copy.copies)
+    {
         let (Some(reason), name) = (copy.record.moving_replicas, copy.name) else {
             continue;
         };

@@ -8,7 +8,7 @@ use windlass_api::registry::reasons;
 use windlass_gates::Failover;
 use windlass_status::conditions::{find, status};
 
-use super::slot::{ClusterCopy, saturating_add_duration};
+use super::scheduled_copy::{ClusterCopy, saturating_add_duration};
 use crate::planner::context::PlanContext;
 
 /// Whether an unhealthy cluster fails over.

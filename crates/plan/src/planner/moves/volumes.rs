@@ -8,7 +8,7 @@ use windlass_render::data::DataRecord;
 use windlass_render::manifest::Manifest;
 
 use super::MoveDecisions;
-use super::slot::{ClusterCopy, ScheduledCopy};
+use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
 use crate::planner::context::PlanContext;
 
 /// Fields that claim or mount a persistent volume, in workloads of any kind.
@@ -27,13 +27,13 @@ pub(super) fn has_reported_volumes(copy: &ClusterCopy<'_, '_>) -> bool {
     DataRecord::of(copy.stored.binding).has_volumes
 }
 
-/// Records on the replacements of a slot that any of its copies has reported volumes. From then on the move is like one
-/// that began with volumes. An eviction is a person's decision, so its replacement needs no record.
-pub(super) fn record_reported_volumes(slot: &mut ScheduledCopy<'_, '_>) {
-    if !slot.copies.iter().any(has_reported_volumes) {
+/// Records on the replacements of a scheduled copy that any of its bindings has reported volumes. From then on the move
+/// is like one that began with volumes. An eviction is a person's decision, so its replacement needs no record.
+pub(super) fn record_reported_volumes(scheduled_copy: &mut ScheduledCopy<'_, '_>) {
+    if !scheduled_copy.copies.iter().any(has_reported_volumes) {
         return;
     }
-    for copy in &mut slot.copies {
+    for copy in &mut scheduled_copy.copies {
         if let Some(record) = &mut copy.record.replacement {
             record.has_volumes |= record.reason != MoveReason::Eviction;
         }

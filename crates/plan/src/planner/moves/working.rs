@@ -16,7 +16,7 @@ use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, find, has_started_rollback, has_succeeded, index_used, is};
 
 use crate::planner::context::PlanContext;
-use crate::planner::stand_in::{has_version_of_source, translate_version};
+use crate::planner::inherited_version::{has_version_of_source, translate_version};
 use crate::planner::stored::StoredBinding;
 use crate::planner::succeeded::LastSucceededVersion;
 use crate::planner::version::ResolvedVersion;

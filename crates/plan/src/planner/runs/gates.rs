@@ -183,12 +183,12 @@ impl<'a> GatedRun<'a> {
                 .checks_for_stage(&stages, at)
                 .filter(|it| !it.is_dry_run())
             {
-                let has_stand_in = stages.has_substitute_stage(check, at);
+                let has_substitute = stages.has_substitute_stage(check, at);
                 // A version that has changed a cluster must not succeed unmeasured because that cluster has left.
                 let is_needed = !check.stages().is_empty()
                     || stage.clusters.iter().any(runs::is_changed_by_run);
-                *gates.checked.entry(name.clone()).or_default() |= is_needed && !has_stand_in;
-                if effect == StageEffect::Gone && has_stand_in {
+                *gates.checked.entry(name.clone()).or_default() |= is_needed && !has_substitute;
+                if effect == StageEffect::Gone && has_substitute {
                     continue;
                 }
                 let available = available_since(stage);

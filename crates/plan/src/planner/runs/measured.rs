@@ -2,7 +2,8 @@
 //! it also measures the first stage that does. That covers a stage that is empty, unchanged or failed over, and one
 //! that has ended without a verdict while its clusters were away.
 //!
-//! The planner and the actor that measures both ask [`MeasuredStages::is_measured_by`]. If they disagreed, a run would wait forever.
+//! The planner and the actor that measures both ask [`MeasuredStages::is_measured_by`]. If they disagreed, a run would
+//! wait forever.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,8 +18,8 @@ use windlass_status::runs::{find, index_used, is, is_changed_by_run};
 
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::runs::{has_verdict, metric_check_name};
-use crate::planner::slots;
-pub use crate::planner::slots::CopyHealth;
+use crate::planner::scheduled_copies;
+pub use crate::planner::scheduled_copies::CopyHealth;
 use crate::record::{BindingRecord, FAILED_OVER};
 use crate::removal::selected;
 
@@ -39,7 +40,10 @@ impl MeasuredPlacement<'_, '_> {
         FAILED_OVER.get(binding).is_some() && {
             let health = (self.health)(&binding.spec.target_cluster);
             matches!(health, CopyHealth::Unhealthy | CopyHealth::Missing)
-                || slots::is_down_with_replicas_moved(&BindingRecord::of(binding), || health)
+                || scheduled_copies::is_down_with_replicas_moved(
+                    &BindingRecord::of(binding),
+                    || health,
+                )
         }
     }
 }
@@ -71,8 +75,11 @@ impl<'a> MeasuredStages<'a> {
         run: &'a UpdateRun,
         status: &'a UpdateRunStatus,
     ) -> Self {
-        let replaced =
-            slots::replacements_by_cluster(placed.placement, placed.bindings, placed.health);
+        let replaced = scheduled_copies::replacements_by_cluster(
+            placed.placement,
+            placed.bindings,
+            placed.health,
+        );
         let serving: HashMap<&str, _> = selected(placed.bindings)
             .filter(|it| {
                 !placed.is_failed_over_and_down(it)
@@ -206,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stage_stands_in_only_until_an_earlier_one_shows_the_version() {
+    fn a_stage_is_a_substitute_only_until_an_earlier_one_shows_the_version() {
         let names = ["a", "b", "c"];
         let run = json!({"metadata": {"name": "r", "uid": "u"},
             "spec": {"placementName": "p", "stagedRolloutStrategyName": "s"},

@@ -13,13 +13,13 @@ use windlass_status::runs::{clusters, index_used};
 
 use crate::overrides::resolved::Lists;
 use crate::planner::context::PlanContext;
-use crate::planner::slots;
-use crate::planner::stand_in::OverrideTranslator;
+use crate::planner::inherited_version::OverrideTranslator;
+use crate::planner::scheduled_copies;
 use crate::record::replacement_of;
 
-/// Gives a replacement the labels of its home, so that it is in the same stage. That lasts after the home's copy is
-/// removed, because the stage would lose its checks and approvals. It keeps its own labels after a rebalance, or if
-/// both copies are in service.
+/// Gives a replacement the labels of its original cluster, so that it is in the same stage. That lasts after the
+/// original copy is removed, because the stage would lose its checks and approvals. It keeps its own labels after a
+/// rebalance, or if both copies are in service.
 pub(super) fn inherit_original_labels<'a>(
     context: &'a PlanContext<'a>,
     members: &mut [Member<'a>],
@@ -31,29 +31,33 @@ pub(super) fn inherit_original_labels<'a>(
             .any(|it| it.cluster == cluster && it.record.stage_of.is_none())
     };
     for stored in &context.stored {
-        let Some(home) = &stored.record.stage_of else {
+        let Some(original) = &stored.record.stage_of else {
             continue;
         };
-        let labels = match context.member(&home.cluster) {
-            None => &home.labels,
-            Some(_) if stored.record.replaces.is_some() || has_own_copy(&home.cluster) => continue,
+        let labels = match context.member(&original.cluster) {
+            None => &original.labels,
+            Some(_) if stored.record.replaces.is_some() || has_own_copy(&original.cluster) => {
+                continue;
+            }
             Some(cluster) => cluster.labels(),
         };
         if let Some(member) = members.iter_mut().find(|it| it.name == stored.cluster) {
             member.labels = labels;
         }
     }
-    for (home, copies) in slots::multi_copy_groups(observed) {
-        let found = members.iter().find(|it| it.name == home);
+    for (original, copies) in scheduled_copies::multi_copy_groups(observed) {
+        let found = members.iter().find(|it| it.name == original);
         let Some(labels) = found.map(|it| it.labels) else {
             continue;
         };
-        let mut serving = copies.iter().filter(|it| slots::is_in_service(it));
-        let is_home_serving = serving.any(|it| it.spec.target_cluster == home);
+        let mut serving = copies
+            .iter()
+            .filter(|it| scheduled_copies::is_in_service(it));
+        let is_original_serving = serving.any(|it| it.spec.target_cluster == original);
         for copy in copies {
             let reason = replacement_of(copy).map(|it| it.reason);
             let keeps_own = reason == Some(MoveReason::Rebalance)
-                || is_home_serving && slots::is_in_service(copy);
+                || is_original_serving && scheduled_copies::is_in_service(copy);
             let member = members
                 .iter_mut()
                 .find(|it| it.name == copy.spec.target_cluster);
@@ -87,7 +91,7 @@ pub(super) fn add_replacements_to_input<'a>(
             let (lost, by) = replaced.get_key_value(&*old.cluster_name)?;
             (by.spec.target_cluster == name).then_some((*lost, old))
         });
-        // After several failovers, the cluster that the run has updated knows the way back.
+        // After several failovers, the cluster that the run has updated knows the last good version.
         let lost = lost.max_by_key(|(_, old)| old.previous.is_some());
         if let Some((lost, old)) = lost.filter(|_| clusters(run).all(|it| it.cluster_name != name))
         {

@@ -1,10 +1,11 @@
-//! Failover, the way back and rebalancing. Numbers name the bug reports of Karmada that a test is about.
+//! Failover, failback and rebalancing. Numbers name the bug reports of Karmada that a test is about.
 #![allow(
     clippy::needless_pass_by_value,
     reason = "the helpers take JSON literals"
 )]
 
 mod attempts;
+mod failback;
 mod failover;
 mod holds;
 mod properties;
@@ -15,5 +16,4 @@ mod retention;
 mod runs;
 mod serving;
 mod versions;
-mod way_back;
 mod world;

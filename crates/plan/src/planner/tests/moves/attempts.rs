@@ -101,7 +101,7 @@ fn app_with_volumes_gets_only_one_more_attempt_because_its_copies_stay() {
 }
 
 #[test]
-fn replacement_keeps_the_stage_of_its_home_even_after_that_has_left() {
+fn replacement_keeps_the_stage_of_its_original_cluster_even_after_that_has_left() {
     for has_left in [false, true] {
         let spec = json!({"policy": pick(2), "strategy": {"type": "External"}});
         let mut world = World::new(spec, json!({"failover": {"onReturn": "Stay"}}));
@@ -132,7 +132,7 @@ fn replacement_keeps_the_stage_of_its_home_even_after_that_has_left() {
 }
 
 #[test]
-fn recovery_of_the_home_removes_all_replacements_that_have_not_worked() {
+fn recovery_of_the_original_cluster_removes_all_replacements_that_have_not_worked() {
     let mut world = World::running(1, json!({"onReturn": "Stay"}));
     world.lose("e");
     world.report_unavailable("d", FULL);

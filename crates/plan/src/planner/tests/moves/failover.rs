@@ -336,7 +336,7 @@ fn broken_class_or_report_diff_moves_nothing_and_says_why() {
 }
 
 #[test]
-fn changed_policy_counts_the_copies_of_a_slot_as_one() {
+fn changed_policy_counts_the_bindings_of_a_scheduled_copy_as_one() {
     for (policy, expected) in [
         (pick(3), "b0 c0 d0 e0"),
         (pick_among(2, &["a", "c", "d", "e"]), "c0 d0 e0"),
@@ -361,7 +361,7 @@ fn replacement_stays_for_good_when_the_lost_cluster_leaves() {
 }
 
 #[test]
-fn hub_reads_the_whole_fleet_only_while_a_slot_has_no_working_copy() {
+fn hub_reads_the_whole_fleet_only_while_a_scheduled_copy_has_no_working_binding() {
     let needs_fleet = |world: &mut World| {
         let (plan, _) = world.plan();
         OtherClusters::of(&world.observed, &plan, &[].into()).is_none()
@@ -377,7 +377,8 @@ fn hub_reads_the_whole_fleet_only_while_a_slot_has_no_working_copy() {
 }
 
 #[test]
-fn better_cluster_displaces_a_slot_only_if_it_beats_all_copies_and_they_have_no_volumes() {
+fn better_cluster_displaces_a_scheduled_copy_only_if_it_beats_all_copies_and_they_have_no_volumes()
+{
     for (best, has_volumes, expected) in [
         (&["a", "e"][..], false, "d e"),
         (&["a"], true, "d e"),

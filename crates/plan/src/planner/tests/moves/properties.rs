@@ -11,7 +11,7 @@ use windlass_status::ready::Readiness;
 
 use super::world::World;
 use crate::planner::bindings::digest_of;
-use crate::planner::slots;
+use crate::planner::scheduled_copies;
 
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 
@@ -55,7 +55,7 @@ fn checked_step(world: &mut World, mut written: u8) {
         .iter()
         .map(|it| &*it.spec.target_cluster);
     let deleted: BTreeSet<&str> = deleted.collect();
-    for copies in slots::scheduled_copies(&world.observed).values() {
+    for copies in scheduled_copies::scheduled_copies(&world.observed).values() {
         let names = copies.iter().map(|it| &*it.spec.target_cluster);
         let (gone, left): (Vec<_>, Vec<_>) = names.partition(|it| deleted.contains(it));
         assert!(
@@ -92,7 +92,7 @@ proptest! {
                 }
                 Event::Plan(written) => checked_step(&mut world, written),
             }
-            prop_assert_eq!(slots::scheduled_copies(&world.observed).len(), number as usize);
+            prop_assert_eq!(scheduled_copies::scheduled_copies(&world.observed).len(), number as usize);
         }
         world.annotate(REBALANCE, r#"{"moves": []}"#);
         for name in NAMES {
@@ -103,7 +103,7 @@ proptest! {
         let latest = world.observed.groups.newest().unwrap().name;
         prop_assert!(mode == "Both" || bindings.len() == number as usize, "{:?}", world.condition("Failover"));
         for binding in bindings {
-            prop_assert!(slots::is_in_service(binding), "{:?}", binding.annotations());
+            prop_assert!(scheduled_copies::is_in_service(binding), "{:?}", binding.annotations());
             prop_assert_eq!(&binding.spec.resource_snapshot_name, &latest);
         }
     }

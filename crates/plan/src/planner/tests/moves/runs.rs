@@ -171,7 +171,7 @@ fn rollback_reaches_a_replacement_that_took_the_bad_version_from_a_finished_stag
 }
 
 #[test]
-fn home_that_takes_over_again_has_the_version_of_the_last_run() {
+fn original_cluster_that_takes_over_again_has_the_version_of_the_last_run() {
     let mut world = waiting();
     world.lose("e");
     run(&mut world, json!({}));
@@ -183,7 +183,7 @@ fn home_that_takes_over_again_has_the_version_of_the_last_run() {
 }
 
 #[test]
-fn home_does_not_take_a_version_that_is_not_available_on_its_replacement() {
+fn original_cluster_does_not_take_a_version_that_is_not_available_on_its_replacement() {
     let mut world = waiting();
     world.lose("e");
     world.converge();
@@ -194,7 +194,7 @@ fn home_does_not_take_a_version_that_is_not_available_on_its_replacement() {
 }
 
 #[test]
-fn cancelled_move_gives_the_home_its_place_in_the_run_back() {
+fn cancelled_move_gives_the_original_cluster_its_place_in_the_run_back() {
     let mut world = waiting();
     world.lose("e");
     world.start_run(STAGES, json!({}));
@@ -229,7 +229,7 @@ fn second_replacement_knows_the_version_before_the_run() {
 }
 
 #[test]
-fn replacement_that_stays_beside_its_home_is_in_its_own_stage() {
+fn replacement_that_stays_beside_its_original_cluster_is_in_its_own_stage() {
     let mut world = waiting();
     world.set_class(json!({"failover": {"onReturn": "Both"}}));
     world.lose("e");

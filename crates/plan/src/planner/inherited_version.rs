@@ -1,5 +1,5 @@
-//! The version that one copy of a slot takes from another: the same resource snapshot, with the overrides for its own
-//! cluster in the versions that were last rolled out.
+//! The version that one binding of a scheduled copy takes from another: the same resource snapshot, with the overrides
+//! for its own cluster in the versions that were last rolled out.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,14 +1,14 @@
-//! Decides which copy of a slot stays. The first matching row applies:
+//! Decides which binding of a scheduled copy stays. The first matching row applies:
 //!
-//! | the slot has | the copy that stays |
+//! | the scheduled copy has | the binding that stays |
 //! |---|---|
-//! | a copy that a rebalance has added, and that has been available | that one |
+//! | a binding that a rebalance has added, and that has been available | that one |
 //! | a replacement that has never been available, and is no longer needed | the other one |
 //! | `onReturn: Both`, or no failover settings | all |
-//! | `onReturn: Return`, and a home that has recovered | the home |
+//! | `onReturn: Return`, and an original that has recovered | the original |
 //! | otherwise | the oldest replacement that does the work |
 //!
-//! This only marks the other copies. `removal` deletes them in a later plan, when that is safe.
+//! This only marks the other bindings. `removal` deletes them in a later plan, when that is safe.
 
 use windlass_api::class::OnReturn;
 use windlass_api::labels::DELETION_PROTECTION;
@@ -20,7 +20,7 @@ use windlass_status::ready::Readiness;
 use super::additions::is_tainted;
 use super::catch_up::catch_up_with_active_copy;
 use super::failover::replacement_pending_message;
-use super::slot::{ClusterCopy, ScheduledCopy, active_run_name, copy_removal_advice};
+use super::scheduled_copy::{ClusterCopy, ScheduledCopy, active_run_name, copy_removal_advice};
 use super::timers::{ClusterRecoveryState, cluster_recovery_state, failover_limit_message};
 use super::volumes::may_have_volumes;
 use super::{MoveDecisions, sharing};
@@ -32,16 +32,16 @@ use crate::planner::protection::is_kept_if_deselected;
 /// Records which replacements have become available.
 pub(super) fn record_available_replacements(
     context: &PlanContext<'_>,
-    slot: &mut ScheduledCopy<'_, '_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
     moves: &mut MoveDecisions,
 ) {
-    let lost = slot
+    let lost = scheduled_copy
         .copies
         .iter()
         .filter(|it| it.is_failed_over() && !it.is_pending_replacement());
     let lost = lost.max_by_key(|it| it.record.failed_over);
-    let from = lost.map_or(&*slot.home, |copy| copy.name);
-    for copy in &mut slot.copies {
+    let from = lost.map_or(&*scheduled_copy.original, |copy| copy.name);
+    for copy in &mut scheduled_copy.copies {
         if let Readiness::ReadyAt(at) = copy.readiness {
             moves.requeue_at(at);
         }
@@ -75,7 +75,7 @@ pub(super) fn record_available_replacements(
 /// Only the scheduler can judge a topology spread.
 pub(super) fn promote_extra_copy(
     context: &PlanContext<'_>,
-    slots: &mut [ScheduledCopy<'_, '_>],
+    scheduled_copies: &mut [ScheduledCopy<'_, '_>],
     schedule: &Schedule,
     moves: &mut MoveDecisions,
 ) {
@@ -89,10 +89,12 @@ pub(super) fn promote_extra_copy(
     let works = |it: &ClusterCopy<'_, '_>| {
         it.record.is_in_service() && it.is_healthy() && !it.is_pending_replacement()
     };
-    let is_spare = |slot: &&mut ScheduledCopy<'_, '_>| {
-        slot.added.is_none() && slot.copies.len() > 1 && slot.copies.iter().all(works)
+    let is_spare = |scheduled_copy: &&mut ScheduledCopy<'_, '_>| {
+        scheduled_copy.added.is_none()
+            && scheduled_copy.copies.len() > 1
+            && scheduled_copy.copies.iter().all(works)
     };
-    if let Some(mut copy) = slots
+    if let Some(mut copy) = scheduled_copies
         .iter_mut()
         .find(is_spare)
         .and_then(|it| it.copies.pop())
@@ -102,32 +104,38 @@ pub(super) fn promote_extra_copy(
     }
 }
 
-/// Decides the marks of a slot's copies. `has_others`: a healthy cluster outside the slot can run its replicas.
+/// Decides the marks of a scheduled copy's bindings. `has_others`: a healthy cluster outside the scheduled copy can run
+/// its replicas.
 pub(super) fn reconcile_copies(
     context: &PlanContext<'_>,
-    slot: &mut ScheduledCopy<'_, '_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
     has_others: bool,
     moves: &mut MoveDecisions,
 ) {
-    clear_stale_move_targets(slot);
-    if slot.added.is_none() && slot.copies.iter().all(|it| !it.record.is_in_service()) {
-        reactivate_recovered_copy(context, slot, has_others, moves);
+    clear_stale_move_targets(scheduled_copy);
+    if scheduled_copy.added.is_none()
+        && scheduled_copy
+            .copies
+            .iter()
+            .all(|it| !it.record.is_in_service())
+    {
+        reactivate_recovered_copy(context, scheduled_copy, has_others, moves);
     }
-    let Some(at) = copy_to_keep(context, slot) else {
+    let Some(at) = copy_to_keep(context, scheduled_copy) else {
         return;
     };
-    let condition = slot.condition();
-    if let [copy] = &slot.copies[..]
+    let condition = scheduled_copy.condition();
+    if let [copy] = &scheduled_copy.copies[..]
         && copy.is_pending_failover_replacement()
         && context.failover_settings().is_some()
     {
         moves.report_failover(
             MoveState::Moving,
-            replacement_pending_message(copy.name, &slot.home),
+            replacement_pending_message(copy.name, &scheduled_copy.original),
         );
     }
-    for other_at in (0..slot.copies.len()).filter(|other| *other != at) {
-        let Ok([keeper, other]) = slot.copies.get_disjoint_mut([at, other_at]) else {
+    for other_at in (0..scheduled_copy.copies.len()).filter(|other| *other != at) {
+        let Ok([keeper, other]) = scheduled_copy.copies.get_disjoint_mut([at, other_at]) else {
             continue;
         };
         let mut pair = CopyPair {
@@ -139,7 +147,7 @@ pub(super) fn reconcile_copies(
         if let Some((state, sentence)) = pair.reconcile_other_copy() {
             // A cluster may be lost during a rebalance.
             if condition != MoveCondition::Failover
-                && slot
+                && scheduled_copy
                     .copies
                     .get(other_at)
                     .is_some_and(ClusterCopy::is_failed_over)
@@ -152,25 +160,31 @@ pub(super) fn reconcile_copies(
 }
 
 /// A copy no longer moves to one that is gone, or that no longer does the work.
-fn clear_stale_move_targets(slot: &mut ScheduledCopy<'_, '_>) {
-    let serving = slot.copies.iter().filter(|it| it.record.is_in_service());
+fn clear_stale_move_targets(scheduled_copy: &mut ScheduledCopy<'_, '_>) {
+    let serving = scheduled_copy
+        .copies
+        .iter()
+        .filter(|it| it.record.is_in_service());
     let serving: Vec<&str> = serving.map(|it| it.name).collect();
-    for copy in &mut slot.copies {
+    for copy in &mut scheduled_copy.copies {
         copy.record
             .moves_to
             .take_if(|to| !serving.contains(&to.as_str()));
     }
 }
 
-/// Puts a recovered copy back into service, in a slot where none is. It waits for `returnAfter` only if other clusters
-/// run its replicas.
+/// Puts a recovered binding back into service, in a scheduled copy where none is. It waits for `returnAfter` only if
+/// other clusters run its replicas.
 fn reactivate_recovered_copy(
     context: &PlanContext<'_>,
-    slot: &mut ScheduledCopy<'_, '_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
     has_others: bool,
     moves: &mut MoveDecisions,
 ) {
-    let copies = slot.copies.iter_mut().filter(|it| !it.is_evicting());
+    let copies = scheduled_copy
+        .copies
+        .iter_mut()
+        .filter(|it| !it.is_evicting());
     let Some(copy) = copies.min_by_key(|it| !it.is_healthy()) else {
         return;
     };
@@ -189,8 +203,11 @@ fn failback_policy(context: &PlanContext<'_>) -> OnReturn {
 }
 
 /// The copy that stays, among those in service.
-fn copy_to_keep(context: &PlanContext<'_>, slot: &ScheduledCopy<'_, '_>) -> Option<usize> {
-    let serving = slot
+fn copy_to_keep(
+    context: &PlanContext<'_>,
+    scheduled_copy: &ScheduledCopy<'_, '_>,
+) -> Option<usize> {
+    let serving = scheduled_copy
         .copies
         .iter()
         .enumerate()
@@ -212,7 +229,7 @@ fn copy_to_keep(context: &PlanContext<'_>, slot: &ScheduledCopy<'_, '_>) -> Opti
 /// A state for the status, with its sentence.
 type MoveNote = Option<(MoveState, String)>;
 
-/// The copy that does the work of a slot, and one other copy.
+/// The binding that does the work of a scheduled copy, and one other binding.
 struct CopyPair<'a, 'b, 'c> {
     context: &'c PlanContext<'c>,
     keeper: &'c mut ClusterCopy<'a, 'b>,
@@ -298,9 +315,9 @@ impl CopyPair<'_, '_, '_> {
         if let Some(run) = active_run_name(self.context) {
             return waits(&format!("until update run {run} ends"));
         }
-        let is_home = self.other.move_reason().is_none()
+        let is_original = self.other.move_reason().is_none()
             && self.keeper.move_reason() != Some(MoveReason::Rebalance);
-        let returns = is_home && failback_policy(self.context) == OnReturn::Return;
+        let returns = is_original && failback_policy(self.context) == OnReturn::Return;
         let stays = returns
             || failback_policy(self.context) == OnReturn::Both
                 && self.keeper.move_reason() != Some(MoveReason::Rebalance);

@@ -148,7 +148,7 @@ fn removal_waits_for_an_interrupted_eviction_of_the_copy() {
 }
 
 #[test]
-fn replacement_serves_again_if_the_home_fails_while_the_removal_waits() {
+fn replacement_serves_again_if_the_original_cluster_fails_while_the_removal_waits() {
     let mut world = World::failed_over(1, json!({}));
     world.set_budget(Some(json!({"minAvailable": 2})));
     world.recover("e");
@@ -165,7 +165,7 @@ fn replacement_serves_again_if_the_home_fails_while_the_removal_waits() {
 
 /// #4990
 #[test]
-fn recovered_home_takes_over_at_once_when_its_replacement_is_lost() {
+fn recovered_original_cluster_takes_over_at_once_when_its_replacement_is_lost() {
     for mode in ["Return", "Stay"] {
         let mut world = World::failed_over(1, json!({"onReturn": mode}));
         world.set_health("e", true);

@@ -32,24 +32,25 @@ const OBJECT_BYTES: usize = 8 << 10;
 const SPARED: usize = 7;
 
 static RECENT: Mutex<DecodedEntryQueue> = Mutex::new(DecodedEntryQueue {
-    slots: VecDeque::new(),
+    entries: VecDeque::new(),
     weight: 0,
 });
 
 /// The decoded objects that can be delta-encoded, oldest first, each with its weight.
 struct DecodedEntryQueue {
-    slots: VecDeque<(Weak<CacheEntry>, usize)>,
+    entries: VecDeque<(Weak<CacheEntry>, usize)>,
     weight: usize,
 }
 
 impl DecodedEntryQueue {
-    fn push(&mut self, slot: &Arc<CacheEntry>) {
-        self.slots.push_back((Arc::downgrade(slot), slot.weight));
-        self.weight += slot.weight;
+    fn push(&mut self, entry: &Arc<CacheEntry>) {
+        self.entries
+            .push_back((Arc::downgrade(entry), entry.weight));
+        self.weight += entry.weight;
     }
 
     fn pop_if_over_limit(&mut self) -> Option<Weak<CacheEntry>> {
-        let (oldest, weight) = self.slots.pop_front_if(|_| self.weight > *DECODED)?;
+        let (oldest, weight) = self.entries.pop_front_if(|_| self.weight > *DECODED)?;
         self.weight -= weight;
         Some(oldest)
     }
@@ -173,7 +174,7 @@ impl CacheEntry {
         codec: Option<Arc<Codec>>,
     ) -> Arc<Self> {
         let state = ObjectRevision::of(object.metadata());
-        let slot = Arc::new(Self {
+        let entry = Arc::new(Self {
             uid: state.uid.map(Box::from),
             resource_version: state.resource_version.map(Box::from),
             indexed: indexed.into(),
@@ -185,10 +186,10 @@ impl CacheEntry {
                 is_used: false,
             }),
         });
-        if slot.codec.is_some() {
-            slot.track_decoded_and_evict();
+        if entry.codec.is_some() {
+            entry.track_decoded_and_evict();
         }
-        slot
+        entry
     }
 
     pub(super) fn revision(&self) -> ObjectRevision<'_> {
@@ -258,21 +259,21 @@ mod tests {
             serde_json::from_value(object).unwrap()
         };
         let codec = Arc::new(Codec::new::<DynamicObject>(Similar::ByKey));
-        let slot = |number| {
+        let entry = |number| {
             CacheEntry::new(
                 Arc::new(object(number)),
                 Vec::new(),
                 Some(Arc::clone(&codec)),
             )
         };
-        let slots: Vec<_> = (0..*DECODED + 100).map(slot).collect();
-        let decoded = slots
+        let entries: Vec<_> = (0..*DECODED + 100).map(entry).collect();
+        let decoded = entries
             .iter()
-            .filter(|slot| slot.forms.lock().decoded.is_some());
+            .filter(|entry| entry.forms.lock().decoded.is_some());
         assert_eq!(decoded.count(), *DECODED);
-        for (number, slot) in slots.iter().enumerate().take(100) {
+        for (number, entry) in entries.iter().enumerate().take(100) {
             assert_eq!(
-                *downcast_object::<DynamicObject>(slot.object()).unwrap(),
+                *downcast_object::<DynamicObject>(entry.object()).unwrap(),
                 object(number)
             );
         }
@@ -282,8 +283,10 @@ mod tests {
             let object = object(0).data(json!({ "text": "x".repeat(*DECODED * OBJECT_BYTES / 4) }));
             CacheEntry::new(Arc::new(object), Vec::new(), Some(Arc::clone(&codec)))
         };
-        let slots = [(); 6].map(|()| large());
-        let decoded = slots.iter().filter(|it| it.forms.lock().decoded.is_some());
+        let entries = [(); 6].map(|()| large());
+        let decoded = entries
+            .iter()
+            .filter(|it| it.forms.lock().decoded.is_some());
         assert_eq!(decoded.count(), 3, "each counts as over a quarter");
     }
 }

@@ -1,4 +1,4 @@
-//! The clusters of a plan as the copies of slots.
+//! The clusters of a plan as the bindings of scheduled copies.
 
 use std::collections::HashMap;
 use std::ops::{Deref, DerefMut};
@@ -16,7 +16,7 @@ use windlass_status::ready::Readiness;
 use crate::move_plan::{Phase, Step};
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
-use crate::planner::slots;
+use crate::planner::scheduled_copies;
 use crate::planner::stored::StoredBinding;
 
 /// How a user removes one copy. A ResourcePlacement can't be evicted.
@@ -113,7 +113,7 @@ impl<'a, 'b> ClusterCopy<'a, 'b> {
         self.stored.version.is_some()
     }
 
-    /// Why the copy was added; none for a home.
+    /// Why the copy was added; none for an original.
     pub fn move_reason(&self) -> Option<MoveReason> {
         self.record.replacement.as_ref().map(|it| it.reason)
     }
@@ -161,38 +161,39 @@ impl<'a, 'b> ClusterCopy<'a, 'b> {
 /// The copies that count as one cluster of the placement.
 pub(super) struct ScheduledCopy<'a, 'b> {
     /// The cluster that the replacements name.
-    pub home: String,
-    /// The home first, if it exists, and then the oldest replacement.
+    pub original: String,
+    /// The original first, if it exists, and then the oldest replacement.
     pub copies: Vec<ClusterCopy<'a, 'b>>,
     /// The copy that this plan adds.
     pub added: Option<ClusterPlan<'static>>,
 }
 
 impl<'a, 'b> ScheduledCopy<'a, 'b> {
-    /// All slots, without the copies that are no longer selected.
+    /// All scheduled copies, without the bindings that are no longer selected.
     pub fn all(context: &PlanContext<'a>, clusters: &'b mut ClusterPlans<'a>) -> Vec<Self> {
         let own = clusters.partition_duplicates().0.into_iter();
         let own = own.filter(|it| it.role.is_selected() || !it.role.is_decided());
         let own = own.filter_map(|it| ClusterCopy::of(context, it));
         let mut own: HashMap<&str, _> = own.map(|it| (it.name, it)).collect();
-        let all = slots::scheduled_copies(context.observed)
+        let all = scheduled_copies::scheduled_copies(context.observed)
             .into_iter()
-            .map(|(home, bindings)| Self {
-                home,
+            .map(|(original, bindings)| Self {
+                original,
                 copies: bindings
                     .iter()
                     .filter_map(|it| own.remove(&*it.spec.target_cluster))
                     .collect(),
                 added: None,
             });
-        all.filter(|slot| !slot.copies.is_empty()).collect()
+        all.filter(|scheduled_copy| !scheduled_copy.copies.is_empty())
+            .collect()
     }
 
     pub fn find(&self, cluster: &str) -> Option<&ClusterCopy<'a, 'b>> {
         self.copies.iter().find(|copy| copy.name == cluster)
     }
 
-    /// The condition that reports the slot's moves.
+    /// The condition that reports the scheduled copy's moves.
     pub fn condition(&self) -> MoveCondition {
         let mut copies = self.copies.iter();
         match copies.any(|it| it.move_reason() == Some(MoveReason::Rebalance)) {

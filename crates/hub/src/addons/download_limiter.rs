@@ -1,5 +1,5 @@
 //! Limits which Addons can download a chart's archive and keep it in memory. A waiting Addon does not occupy a
-//! worker: it is reconciled again when a slot is free.
+//! worker: it is reconciled again when a permit is free.
 //!
 //! | rule | reason |
 //! |---|---|
@@ -27,12 +27,12 @@ pub(super) const ARCHIVES: usize = 16;
 const SLOW_ARCHIVES: usize = ARCHIVES / 2;
 /// A repository is slow if a download takes this long.
 const SLOW: Duration = Duration::from_secs(10);
-/// A wait for a slot is reported only after this long.
+/// A wait for a permit is reported only after this long.
 const SHORT: Duration = Duration::from_secs(3);
 /// Maximum number of remembered slow repositories.
 const REMEMBERED: usize = 1000;
 
-/// Grants download slots to Addons, within the limits per repository and on memory. Clones share their state.
+/// Grants download permits to Addons, within the limits per repository and on memory. Clones share their state.
 #[derive(Clone)]
 pub(super) struct DownloadLimiter {
     state: Arc<Mutex<DownloadLimiterState>>,
@@ -40,10 +40,10 @@ pub(super) struct DownloadLimiter {
     queue: Queue<String>,
 }
 
-/// The Addons that have a slot, and those that wait.
+/// The Addons that have a permit, and those that wait.
 #[derive(Clone, Default)]
 struct DownloadLimiterState {
-    /// The Addons that wait for a slot, in order of arrival.
+    /// The Addons that wait for a permit, in order of arrival.
     waiting: Vec<WaitingAddon>,
     busy: PermitsInUse,
     /// Repositories whose last download took long.
@@ -55,11 +55,11 @@ struct WaitingAddon {
     addon: String,
     repository: String,
     since: Instant,
-    /// When the Addon last asked for a slot.
+    /// When the Addon last asked for a permit.
     asked: Instant,
 }
 
-/// The slots in use.
+/// The permits in use.
 #[derive(Clone, Default)]
 struct PermitsInUse {
     /// Number of current downloads per repository.
@@ -119,7 +119,7 @@ impl DownloadLimiterState {
         free
     }
 
-    /// Takes a slot for an Addon if one is free. Otherwise, puts the Addon on the waiting list and returns false.
+    /// Takes a permit for an Addon if one is free. Otherwise, puts the Addon on the waiting list and returns false.
     fn try_acquire(&mut self, repository: &str, addon: &str, now: Instant) -> bool {
         match self.waiting.iter_mut().find(|known| known.addon == addon) {
             Some(known) => known.asked = now,
@@ -168,7 +168,7 @@ impl DownloadLimiter {
         }
     }
 
-    /// Takes a slot to download from a repository and to keep the archive. If none is free, returns `None`, and the
+    /// Takes a permit to download from a repository and to keep the archive. If none is free, returns `None`, and the
     /// Addon is reconciled again when one is.
     pub(super) fn try_acquire(
         &self,
@@ -187,14 +187,14 @@ impl DownloadLimiter {
         state
             .try_acquire(repository, addon, now)
             .then(|| DownloadPermit {
-                slots: self.clone(),
+                limiter: self.clone(),
                 repository: repository.to_owned(),
                 is_slow,
                 fetches_since: Some(now),
             })
     }
 
-    /// Removes an Addon from the waiting list, unless it has asked for a slot since `then`.
+    /// Removes an Addon from the waiting list, unless it has asked for a permit since `then`.
     pub(super) fn remove_stale_waiter(&self, addon: &str, then: Instant) {
         let mut state = self.state.lock();
         if state
@@ -206,7 +206,7 @@ impl DownloadLimiter {
         }
     }
 
-    /// If the Addon has asked for a slot since `then`, returns how much longer its wait can stay unreported.
+    /// If the Addon has asked for a permit since `then`, returns how much longer its wait can stay unreported.
     pub(super) fn remaining_grace_period(
         &self,
         addon: &str,
@@ -230,33 +230,33 @@ impl DownloadLimiter {
     }
 }
 
-/// A slot to download an archive and to keep it. It is released when this is dropped.
+/// A permit to download an archive and to keep it. It is released when this is dropped.
 pub(super) struct DownloadPermit {
-    slots: DownloadLimiter,
+    limiter: DownloadLimiter,
     repository: String,
     is_slow: bool,
     fetches_since: Option<Instant>,
 }
 
 impl DownloadPermit {
-    /// Records that the download has finished or failed. From now on, the slot counts only for memory.
+    /// Records that the download has finished or failed. From now on, the permit counts only for memory.
     pub(super) fn finish_download(&mut self, now: Instant) {
         if let Some(since) = self.fetches_since.take() {
-            let mut state = self.slots.state.lock();
+            let mut state = self.limiter.state.lock();
             state.finish_download(&self.repository, now.saturating_duration_since(since));
-            self.slots.wake_waiters(state);
+            self.limiter.wake_waiters(state);
         }
     }
 }
 
 impl Drop for DownloadPermit {
     fn drop(&mut self) {
-        let mut state = self.slots.state.lock();
+        let mut state = self.limiter.state.lock();
         if self.fetches_since.is_some() {
             state.busy.finish_download(&self.repository);
         }
         state.busy.release_memory(self.is_slow);
-        self.slots.wake_waiters(state);
+        self.limiter.wake_waiters(state);
     }
 }
 
@@ -267,7 +267,7 @@ mod tests {
 
     use super::*;
 
-    fn slots() -> (DownloadLimiter, Queue<String>) {
+    fn limiter() -> (DownloadLimiter, Queue<String>) {
         let queue = Queue::new();
         (DownloadLimiter::new(queue.clone()), queue)
     }
@@ -284,90 +284,92 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn hanging_repository_blocks_only_its_own_addons() {
-        let (slots, queue) = slots();
+        let (limiter, queue) = limiter();
         let now = clock::monotonic();
         let mut hanging: Vec<DownloadPermit> = Vec::new();
         for addon in 0..256 {
-            hanging.extend(slots.try_acquire("hangs", &format!("hangs-{addon}"), now));
+            hanging.extend(limiter.try_acquire("hangs", &format!("hangs-{addon}"), now));
         }
         assert_eq!(hanging.len(), FETCHES, "the others' workers are free");
-        let other = slots.try_acquire("works", "works-0", now);
+        let other = limiter.try_acquire("works", "works-0", now);
         assert!(other.is_some());
         drop(other);
         assert_eq!(woken(&queue).await, Vec::<String>::new());
         hanging.pop();
         assert_eq!(woken(&queue).await, ["hangs-2"], "the next in its turn");
-        assert!(slots.try_acquire("hangs", "hangs-3", now).is_none());
-        assert!(slots.try_acquire("hangs", "hangs-2", now).is_some());
+        assert!(limiter.try_acquire("hangs", "hangs-3", now).is_none());
+        assert!(limiter.try_acquire("hangs", "hangs-2", now).is_some());
     }
 
     #[tokio::test(start_paused = true)]
     async fn slow_repositories_leave_slots_for_fast_ones() {
-        let (slots, _queue) = slots();
+        let (limiter, _queue) = limiter();
         let begin = clock::monotonic();
-        let ask = |slots: &DownloadLimiter, now| -> Vec<DownloadPermit> {
+        let ask = |limiter: &DownloadLimiter, now| -> Vec<DownloadPermit> {
             let all = (0..20).flat_map(|repository| {
                 let name = format!("hangs-{repository}");
-                let asked = |addon| slots.try_acquire(&name, &format!("{name}-{addon}"), now);
+                let asked = |addon| limiter.try_acquire(&name, &format!("{name}-{addon}"), now);
                 (0..8).filter_map(asked).collect::<Vec<_>>()
             });
             all.collect()
         };
-        let mut held = ask(&slots, begin);
+        let mut held = ask(&limiter, begin);
         assert_eq!(held.len(), ARCHIVES);
-        assert!(slots.try_acquire("works", "a", begin).is_none(), "once");
+        assert!(limiter.try_acquire("works", "a", begin).is_none(), "once");
         let mut now = begin;
         for _ in 0..20 {
             now += Duration::from_secs(60);
-            held.iter_mut().for_each(|slot| slot.finish_download(now));
-            held = ask(&slots, now);
+            held.iter_mut()
+                .for_each(|permit| permit.finish_download(now));
+            held = ask(&limiter, now);
         }
-        let [a, b] = ["a", "b"].map(|addon| slots.try_acquire("works", addon, now));
+        let [a, b] = ["a", "b"].map(|addon| limiter.try_acquire("works", addon, now));
         assert!(a.is_some() && b.is_some());
         assert_eq!(held.len(), SLOW_ARCHIVES);
         // A repository that is fast again is no longer marked as slow.
-        held.iter_mut().for_each(|slot| slot.finish_download(now));
+        held.iter_mut()
+            .for_each(|permit| permit.finish_download(now));
         drop(held);
-        let mut again = slots.try_acquire("hangs-0", "hangs-0-7", now);
-        if let Some(slot) = &mut again {
-            slot.finish_download(now + Duration::from_secs(1));
+        let mut again = limiter.try_acquire("hangs-0", "hangs-0-7", now);
+        if let Some(permit) = &mut again {
+            permit.finish_download(now + Duration::from_secs(1));
         }
-        assert!(!slots.state.lock().is_slow("hangs-0") || again.is_none());
+        assert!(!limiter.state.lock().is_slow("hangs-0") || again.is_none());
     }
 
     #[tokio::test(start_paused = true)]
     async fn addon_that_stops_asking_leaves_the_waiting_list() {
-        let (slots, queue) = slots();
+        let (limiter, queue) = limiter();
         let now = clock::monotonic();
         let later = now + Duration::from_nanos(1);
         let held: Vec<_> = ["a", "b"]
-            .map(|addon| slots.try_acquire("r", addon, now))
+            .map(|addon| limiter.try_acquire("r", addon, now))
             .into();
         assert!(
-            slots.try_acquire("r", "c", now).is_none()
-                && slots.try_acquire("r", "d", now).is_none()
+            limiter.try_acquire("r", "c", now).is_none()
+                && limiter.try_acquire("r", "d", now).is_none()
         );
         assert_eq!(
-            slots.remaining_grace_period("c", now, now + SHORT / 3),
+            limiter.remaining_grace_period("c", now, now + SHORT / 3),
             Some(SHORT / 3 * 2)
         );
         assert_eq!(
-            slots.remaining_grace_period("c", now, now + SHORT),
+            limiter.remaining_grace_period("c", now, now + SHORT),
             None,
             "that is told"
         );
         assert_eq!(
-            slots.remaining_grace_period("c", later, now),
+            limiter.remaining_grace_period("c", later, now),
             None,
             "it has not asked again"
         );
-        slots.remove_stale_waiter("d", now);
-        slots.remove_stale_waiter("c", later);
+        limiter.remove_stale_waiter("d", now);
+        limiter.remove_stale_waiter("c", later);
         drop(held);
         assert_eq!(woken(&queue).await, ["d"]);
-        assert_eq!(slots.remaining_grace_period("d", now, now), Some(SHORT));
-        slots.remove_stale_waiter("d", later);
-        assert_eq!(slots.remaining_grace_period("d", now, now), None);
+        assert_eq!(limiter.remaining_grace_period("d", now, now), Some(SHORT));
+        limiter.remove_stale_waiter("d", later);
+        assert_eq!(limiter.remaining_grace_period("d", now, now), None);
     }
 
     proptest! {
@@ -376,7 +378,7 @@ mod tests {
         fn limits_hold_and_every_unblocked_addon_is_woken(steps in prop::collection::vec((0..4u8, 0..40usize, 0..12usize), 1..200)) {
             let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
             runtime.block_on(async {
-                let (slots, queue) = slots();
+                let (limiter, queue) = limiter();
                 let mut now = clock::monotonic();
                 let mut held: Vec<DownloadPermit> = Vec::new();
                 let mut reported = std::collections::BTreeSet::new();
@@ -385,30 +387,30 @@ mod tests {
                     match step {
                         0 => {
                             reported.remove(&addon);
-                            held.extend(slots.try_acquire(&repository, &addon, now));
+                            held.extend(limiter.try_acquire(&repository, &addon, now));
                         }
                         1 => drop((!held.is_empty()).then(|| held.swap_remove(0))),
                         2 => {
                             now += Duration::from_secs(4);
-                            if let Some(slot) = held.last_mut() {
-                                slot.finish_download(now);
+                            if let Some(permit) = held.last_mut() {
+                                permit.finish_download(now);
                             }
                         }
                         _ => {
                             reported.remove(&addon);
-                            slots.remove_stale_waiter(&addon, now + Duration::from_secs(1));
+                            limiter.remove_stale_waiter(&addon, now + Duration::from_secs(1));
                         }
                     }
                     reported.extend(woken(&queue).await);
                     assert!(held.len() <= ARCHIVES);
-                    for free in slots.state.lock().admissible_addons() {
+                    for free in limiter.state.lock().admissible_addons() {
                         assert!(reported.contains(&free), "{free} could go, and does not know");
                     }
                 }
-                let fetches = slots.state.lock().busy.fetches.values().max().copied();
+                let fetches = limiter.state.lock().busy.fetches.values().max().copied();
                 assert!(fetches.unwrap_or_default() <= FETCHES);
                 drop(held);
-                let busy = slots.state.lock().busy.clone();
+                let busy = limiter.state.lock().busy.clone();
                 assert_eq!((busy.archives, busy.slow_archives), (0, 0));
             });
         }

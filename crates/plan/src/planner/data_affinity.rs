@@ -11,25 +11,25 @@ use windlass_render::data::DataRecord;
 use windlass_scheduler::{ExistingBinding, Schedule};
 
 use super::observed_state::ObservedState;
-use super::slots;
+use super::scheduled_copies;
 use crate::record::{EVICTED, MOVES_TO};
 
 /// The bindings of clusters that a policy has given up, and that still have data of the placement.
 fn deselected_bindings_with_data(observed: &ObservedState) -> Vec<&Binding> {
-    let is_pick_n = slots::is_pick_n(observed);
+    let is_pick_n = scheduled_copies::is_pick_n(observed);
     let has_data = |binding: &Binding| {
         let record = DataRecord::of(binding);
         record.has_volumes || !record.retained.is_empty()
     };
-    let is_home = |binding: &&Binding| {
+    let is_preferred = |binding: &&Binding| {
         binding.spec.state == BindingState::Unscheduled
             && !EVICTED.is_set(binding)
             && !MOVES_TO.is_set(binding)
-            && !slots::is_copy(binding)
+            && !scheduled_copies::is_copy(binding)
             && has_data(binding)
     };
     let all = observed.bindings.iter().filter(|_| is_pick_n);
-    all.map(|binding| &**binding).filter(is_home).collect()
+    all.map(|binding| &**binding).filter(is_preferred).collect()
 }
 
 /// Schedules so that a cluster with the placement's data wins ties against clusters that the placement got later. It
@@ -39,8 +39,12 @@ pub(super) fn schedule_with_data_affinity<'a>(
     existing: &[ExistingBinding<'a>],
     schedule: impl Fn(&[ExistingBinding<'_>]) -> Schedule,
 ) -> Schedule {
-    let (plain, homes) = (schedule(existing), deselected_bindings_with_data(observed));
-    let Some(oldest) = homes.iter().map(|home| creation_time(home)).min() else {
+    let (plain, with_data) = (schedule(existing), deselected_bindings_with_data(observed));
+    let Some(oldest) = with_data
+        .iter()
+        .map(|original| creation_time(original))
+        .min()
+    else {
         return plain;
     };
     let is_established = |binding: &&ExistingBinding<'_>| {
@@ -72,7 +76,10 @@ pub(super) fn schedule_with_data_affinity<'a>(
     if trial.len() == plain.selected.len() {
         return plain;
     }
-    let mut names: BTreeSet<&str> = homes.iter().map(|it| &*it.spec.target_cluster).collect();
+    let mut names: BTreeSet<&str> = with_data
+        .iter()
+        .map(|it| &*it.spec.target_cluster)
+        .collect();
     names.retain(|name| trial.iter().all(|it| it.cluster != *name));
     trial.extend(names.iter().map(|name| entry(name, false, None)));
     let winners = schedule(&trial).selected;

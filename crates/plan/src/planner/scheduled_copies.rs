@@ -1,7 +1,8 @@
-//! The copies of a placement that count as one of its N clusters.
+//! The bindings of a placement that count as one of its N clusters.
 //!
-//! A *slot* has the binding that the scheduler chose, its *home*, and the bindings that replace it. All replacements
-//! name the home's cluster, also after the home is gone. So one write adds a copy, and no write can split a slot.
+//! A *scheduled copy* has the binding that the scheduler chose, its *original*, and the bindings that replace it. All
+//! replacements name the original cluster, also after the original is gone. So one write adds a binding, and no write
+//! can split a scheduled copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,7 +18,8 @@ use windlass_api::snapshot::ClusterDecision;
 use super::observed_state::ObservedState;
 use crate::record::{BindingRecord, EVICTING, FAILED_OVER, MOVES_TO, REPLACES, replacement_of};
 
-/// The copies of each slot, by the name of the home's cluster. The home is first, then the oldest replacement.
+/// The bindings of each scheduled copy, by the name of the original cluster. The original is first, then the oldest
+/// replacement.
 pub(super) type ScheduledCopies<'a> = BTreeMap<String, Vec<&'a Arc<Binding>>>;
 
 /// Whether a cluster can run its copy.
@@ -67,19 +69,19 @@ fn has_pick_n_policy(placement: &Placement) -> bool {
     policy.and_then(|it| it.placement_type) == Some(PlacementType::PickN)
 }
 
-/// Whether a binding is a copy of a slot. A move marks a binding as Unscheduled and then deletes it. If the hub stops
-/// in between, the move decides again.
+/// Whether a binding belongs to a scheduled copy. A move marks a binding as Unscheduled and then deletes it. If the hub
+/// stops in between, the move decides again.
 pub(super) fn is_copy(binding: &Binding) -> bool {
     binding.metadata.deletion_timestamp.is_none()
         && (binding.spec.state != BindingState::Unscheduled || MOVES_TO.is_set(binding))
 }
 
-/// Whether a copy does the work of its slot, and no move or eviction is about to end that.
+/// Whether a binding does the work of its scheduled copy, and no move or eviction is about to end that.
 pub(super) fn is_in_service(binding: &Binding) -> bool {
     !(FAILED_OVER.is_set(binding) || MOVES_TO.is_set(binding) || EVICTING.is_set(binding))
 }
 
-/// All slots of a placement. Only PickN has slots with more than one copy.
+/// All scheduled copies of a placement. Only PickN has scheduled copies with more than one binding.
 pub(super) fn scheduled_copies(observed: &ObservedState) -> ScheduledCopies<'_> {
     group_by_original_cluster(&observed.placement, &observed.bindings)
 }
@@ -88,26 +90,29 @@ fn group_by_original_cluster<'a>(
     placement: &Placement,
     bindings: &'a [Arc<Binding>],
 ) -> ScheduledCopies<'a> {
-    let (mut slots, is_pick_n) = (ScheduledCopies::new(), has_pick_n_policy(placement));
+    let (mut scheduled_copies, is_pick_n) = (ScheduledCopies::new(), has_pick_n_policy(placement));
     let mut seen = BTreeSet::new();
     for binding in bindings.iter().filter(|it| is_copy(it)) {
         let cluster = binding.spec.target_cluster.as_str();
         if seen.insert(cluster) {
-            let home = REPLACES.get(binding).filter(|_| is_pick_n);
-            let home = home.unwrap_or_else(|| cluster.to_owned());
-            slots.entry(home).or_default().push(binding);
+            let original = REPLACES.get(binding).filter(|_| is_pick_n);
+            let original = original.unwrap_or_else(|| cluster.to_owned());
+            scheduled_copies.entry(original).or_default().push(binding);
         }
     }
-    for copies in slots.values_mut().filter(|copies| copies.len() > 1) {
+    for copies in scheduled_copies
+        .values_mut()
+        .filter(|copies| copies.len() > 1)
+    {
         copies.sort_unstable_by_key(|it| {
             let cluster = it.spec.target_cluster.clone();
             (REPLACES.is_set(it), it.creation_timestamp(), cluster)
         });
     }
-    slots
+    scheduled_copies
 }
 
-/// The slots that have more than one copy.
+/// The scheduled copies that have more than one binding.
 pub(super) fn multi_copy_groups(observed: &ObservedState) -> ScheduledCopies<'_> {
     multi_copy_groups_among(&observed.placement, &observed.bindings)
 }
@@ -119,9 +124,9 @@ fn multi_copy_groups_among<'a>(
     if bindings.iter().all(|it| !REPLACES.is_set(it)) {
         return ScheduledCopies::new();
     }
-    let mut slots = group_by_original_cluster(placement, bindings);
-    slots.retain(|_, copies| copies.len() > 1);
-    slots
+    let mut scheduled_copies = group_by_original_cluster(placement, bindings);
+    scheduled_copies.retain(|_, copies| copies.len() > 1);
+    scheduled_copies
 }
 
 /// For each cluster whose work another copy has taken over, that copy. Update runs update it instead.
@@ -156,7 +161,9 @@ pub(super) fn append_move_roles_to_reasons(
     for binding in bindings.iter().filter(|it| is_copy(it)) {
         let replaces = REPLACES.get(binding).zip(replacement_of(binding));
         let roles = [
-            replaces.map(|(home, it)| format!("; replaces cluster {home} (reason {})", it.reason)),
+            replaces.map(|(original, it)| {
+                format!("; replaces cluster {original} (reason {})", it.reason)
+            }),
             FAILED_OVER
                 .raw_value(binding)
                 .map(|at| format!("; failed over at {at}")),
