@@ -1,4 +1,4 @@
-//! The brake on failovers, the line of clusters that wait for permission to fail over, and the placements that wait
+//! The failover rate limit, the line of clusters that wait for permission to fail over, and the placements that wait
 //! for either. All of it is in memory: after a restart, plans ask again. The timers are in the clusters' conditions.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -24,13 +24,13 @@ pub(crate) enum FailoverAdmission {
     After(Duration),
     /// Other clusters are ahead.
     Behind,
-    /// The brake is engaged. The cluster keeps its place.
-    Braked,
+    /// The failover rate limit is engaged. The cluster keeps its place.
+    RateLimited,
 }
 
 #[derive(Default)]
 struct FailoverCoordinatorState {
-    brake: Brake,
+    failover_limit: Brake,
     /// The unhealthy clusters that plans have named.
     requested: BTreeSet<String>,
     /// Those with a permission from an earlier leader, whose failure this process has seen, too.
@@ -51,13 +51,13 @@ pub(crate) struct FailoverCoordinator(Arc<Mutex<FailoverCoordinatorState>>);
 
 impl FailoverCoordinator {
     pub fn failover_limit(&self) -> Brake {
-        self.0.lock().brake
+        self.0.lock().failover_limit
     }
 
     /// Records that this process has begun to lead. Earlier permissions wait until it confirms them.
     pub fn on_started_leading(&self, now: Timestamp) {
         let mut state = self.0.lock();
-        state.brake.since = Some(now);
+        state.failover_limit.since = Some(now);
         state.confirmed.clear();
     }
 
@@ -83,23 +83,24 @@ impl FailoverCoordinator {
         self.0.lock().without_nodes.contains(cluster)
     }
 
-    /// Counts a change of a cluster. Returns the brake if that engages or releases it while this process leads.
+    /// Counts a change of a cluster. Returns the failover rate limit if that engages or releases it while this process
+    /// leads.
     pub fn record_cluster_change(
         &self,
         old: Option<&MemberCluster>,
         new: Option<&MemberCluster>,
         now: Timestamp,
     ) -> Option<Brake> {
-        let brake = &mut self.0.lock().brake;
-        let was_engaged = brake.is_engaged();
-        brake.count(old, new);
-        if brake.since.is_none() || was_engaged == brake.is_engaged() {
+        let failover_limit = &mut self.0.lock().failover_limit;
+        let was_engaged = failover_limit.is_engaged();
+        failover_limit.count(old, new);
+        if failover_limit.since.is_none() || was_engaged == failover_limit.is_engaged() {
             return None;
         }
         if was_engaged {
-            (brake.since, brake.released) = (Some(now), Some(now));
+            (failover_limit.since, failover_limit.released) = (Some(now), Some(now));
         }
-        Some(*brake)
+        Some(*failover_limit)
     }
 
     /// Records that a plan needs permission for a cluster. Returns whether that is new.
@@ -121,8 +122,8 @@ impl FailoverCoordinator {
         if !state.line.iter().any(|waiting| waiting == cluster) {
             state.line.push_back(cluster.to_owned());
         }
-        if state.brake.is_engaged() {
-            return FailoverAdmission::Braked;
+        if state.failover_limit.is_engaged() {
+            return FailoverAdmission::RateLimited;
         }
         if state.line.front().is_some_and(|first| first != cluster) {
             return FailoverAdmission::Behind;
@@ -156,7 +157,7 @@ impl FailoverCoordinator {
         }
     }
 
-    /// Subscribes a placement to the brake, to the health of all clusters, and to its disruption budget.
+    /// Subscribes a placement to the failover rate limit, to the health of all clusters, and to its disruption budget.
     pub fn subscribe(&self, placement: &ObjectKey) {
         self.0.lock().followers.insert(placement.clone());
     }
@@ -239,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn timers_restart_when_the_hub_leads_and_when_the_brake_is_released() {
+    fn timers_restart_when_the_hub_leads_and_when_the_failover_limit_is_released() {
         let (all, now) = (FailoverCoordinator::default(), clock::monotonic());
         let (up, down) = (cluster("True"), cluster("False"));
         assert_eq!(
@@ -260,7 +261,7 @@ mod tests {
         );
         assert_eq!(
             all.try_acquire_permission("a", now),
-            FailoverAdmission::Braked
+            FailoverAdmission::RateLimited
         );
 
         let released = all

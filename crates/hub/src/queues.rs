@@ -39,7 +39,7 @@ pub struct Queues {
     pub(crate) dependents: Dependents,
     /// Bindings that another binding may have to wake.
     pub(crate) retainers: BindingsWithLeftovers,
-    /// The brake on failovers, and what waits for it.
+    /// The failover rate limit, and what waits for it.
     pub(crate) failovers: FailoverCoordinator,
     /// Statuses that this process is writing.
     pub(crate) own: OwnStatusWrites,

@@ -6,7 +6,7 @@
 //! | its policy or resource snapshots, or the copy of its status | the one that owns it | | |
 //! | binding | the one that owns it | itself | its overrides, if it no longer uses them; its cluster, if the binding was deleted, or if it has no ready node |
 //! | member cluster | those that it can affect ([`ClusterChange`]); its own, if it becomes unreachable or comes back | those for it, if delivery depends on the change | itself |
-//! | the brake on failovers, or the health of any cluster; a cluster's permission to fail over; a contact with it | those that can move; those of them that are on it; those whose move waits for it | | the clusters that wait for the brake |
+//! | the failover rate limit, or the health of any cluster; a cluster's permission to fail over; a contact with it | those that can move; those of them that are on it; those whose move waits for it | | the clusters that wait for the failover rate limit |
 //! | credentials of a cluster; objects of the hub in its namespace; its agent's report; its Nodes, ownership lock and ClusterProfile | | | the cluster |
 //! | Work | | those of its placement and cluster | the cluster, if the Work was deleted |
 //! | update run, approval request, eviction, disruption budget | the one that it refers to | | overrides that a run no longer needs |

@@ -1,4 +1,4 @@
-//! The fleet-wide brake on failovers.
+//! The fleet-wide failover rate limit.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::registry::condition_types;
 use windlass_status::conditions::find;
 
-/// The state of the brake.
+/// The state of the failover rate limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Brake {
@@ -16,10 +16,10 @@ pub struct Brake {
     pub unhealthy: usize,
     /// Number of clusters, without those that are leaving or have never reported.
     pub all: usize,
-    /// When the hub began to lead, or the brake was last released. An earlier permission to fail over does not count
-    /// by itself.
+    /// When the hub began to lead, or the failover rate limit was last released. An earlier permission to fail over
+    /// does not count by itself.
     pub since: Option<Timestamp>,
-    /// When the brake was last released. No timer of a move starts earlier.
+    /// When the failover rate limit was last released. No timer of a move starts earlier.
     #[doc(hidden)]
     pub released: Option<Timestamp>,
 }
@@ -28,11 +28,11 @@ impl Brake {
     /// Counts the clusters of a fleet.
     #[must_use]
     pub fn of(fleet: &[Arc<MemberCluster>]) -> Self {
-        let mut brake = Self::default();
+        let mut failover_limit = Self::default();
         for cluster in fleet {
-            brake.count(None, Some(cluster));
+            failover_limit.count(None, Some(cluster));
         }
-        brake
+        failover_limit
     }
 
     /// Updates the counts after a cluster has changed. `None` means that it did not exist, or no longer exists.
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn the_brake_engages_if_all_or_most_clusters_are_unhealthy() {
+    fn the_failover_limit_engages_if_all_or_most_clusters_are_unhealthy() {
         let rows = [
             ("", false),
             ("-", true),

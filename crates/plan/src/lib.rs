@@ -14,7 +14,7 @@
 //!   the first placement that names one.
 //! - **Moves and replicas** are steps of the same plan. Moves (`planner/moves.rs`) run between the scheduler and the
 //!   rollout, and add or remove copies. Division (`planner/division.rs`) runs last, and gives each cluster a count per
-//!   workload. The fleet's brake is the only state outside the objects; a plan gets it as an input.
+//!   workload. The fleet's failover rate limit is the only state outside the objects; a plan gets it as an input.
 //! - **No work for the rest of the fleet.** Once a placement has its bindings, its observed state has only their
 //!   clusters. The hub reads the whole fleet again when the placement, its set of bindings or a cluster changes
 //!   (`planner/other_clusters.rs`).
@@ -48,7 +48,7 @@
 //!   and `failback.rs`; `removal.rs` in that folder.
 //! - **The version of a replacement; its place in a run:** `planner/inherited_version.rs`;
 //!   `planner/runs/replacements.rs`.
-//! - **The brake on failovers:** `brake.rs`; its turns: `crates/hub/src/failovers.rs`; the condition: the table in
+//! - **The failover rate limit:** `brake.rs`; its turns: `crates/hub/src/failovers.rs`; the condition: the table in
 //!   `crates/hub/src/members/failover.rs`.
 //! - **Which workloads are divided; their shares; when a count changes:** `workloads.rs`;
 //!   `crates/scheduler/src/division.rs`; the table in `planner/division.rs`.

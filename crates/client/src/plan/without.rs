@@ -55,7 +55,7 @@ pub enum Subject {
 pub struct WhatIf {
     /// The clusters that are assumed to fail.
     pub without: Vec<String>,
-    /// The brake on failovers during the outage.
+    /// The failover rate limit during the outage.
     pub brake: Brake,
     /// The placements that are on these clusters.
     pub placements: Vec<Effect>,
@@ -65,7 +65,7 @@ pub struct WhatIf {
     pub warnings: Vec<String>,
 }
 
-/// The brake on failovers.
+/// The failover rate limit.
 #[derive(Serialize)]
 #[non_exhaustive]
 pub struct Brake {

@@ -5,8 +5,8 @@
 //! | the cluster is healthy | removed | |
 //! | an administrator has declared it lost | True | DeclaredLost |
 //! | its credentials are invalid, and nobody has deleted them | False | CredentialsInvalid |
-//! | the brake is engaged | False | FleetUnhealthy |
-//! | it has a permission from this outage, and from since the brake was released | True, unchanged | FailoverAllowed |
+//! | the failover rate limit is engaged | False | FleetUnhealthy |
+//! | it has a permission from this outage, and from since the failover rate limit was released | True, unchanged | FailoverAllowed |
 //! | only an earlier process has seen that it is unhealthy | False | HealthNotConfirmed |
 //! | it is not its turn | False | RateLimited |
 //! | it is its turn | True, with a new time | FailoverAllowed |
@@ -40,7 +40,7 @@ enum FailoverPermission {
     Unchanged,
     Lost,
     LockedOut,
-    Braked,
+    RateLimited,
     Unconfirmed,
     Limited,
     /// A new permission, from this time.
@@ -114,7 +114,7 @@ impl Members {
         since: Timestamp,
     ) -> (FailoverPermission, Option<Duration>) {
         let failovers = &self.world.queues.failovers;
-        let brake = failovers.failover_limit();
+        let failover_limit = failovers.failover_limit();
         let Some((cluster, failed)) = cluster.zip(cluster.and_then(unhealthy_state)) else {
             failovers.withdraw_request(name);
             return (FailoverPermission::Absent, None);
@@ -126,14 +126,18 @@ impl Members {
             failovers.request_permission(name);
         }
         let earliest = since.max(failed.since);
-        let begun = brake.released.unwrap_or(failed.since).max(failed.since);
+        let begun = failover_limit
+            .released
+            .unwrap_or(failed.since)
+            .max(failed.since);
         let verdict = if !failovers.is_requested(name) {
             return (FailoverPermission::Unchanged, None);
         } else if is_declared_lost(cluster) {
             FailoverPermission::Lost
         } else if has_only_credential_failure(cluster) && !self.is_cut_off_on_purpose(cluster) {
             FailoverPermission::LockedOut
-        } else if !brake.is_engaged() && condition.is_some_and(|it| is_valid_permission(it, begun))
+        } else if !failover_limit.is_engaged()
+            && condition.is_some_and(|it| is_valid_permission(it, begun))
         {
             let is_inherited = !condition.is_some_and(|it| is_valid_permission(it, earliest));
             if is_inherited && self.has_seen_failure(cluster) && failovers.confirm_permission(name)
@@ -141,7 +145,7 @@ impl Members {
                 self.world.triggers.wake_movable_placements();
             }
             FailoverPermission::Unchanged
-        } else if !brake.is_engaged() && !self.has_seen_failure(cluster) {
+        } else if !failover_limit.is_engaged() && !self.has_seen_failure(cluster) {
             FailoverPermission::Unconfirmed
         } else {
             return match failovers.try_acquire_permission(name, clock::monotonic()) {
@@ -151,7 +155,7 @@ impl Members {
                 ),
                 FailoverAdmission::After(wait) => (FailoverPermission::Limited, Some(wait)),
                 FailoverAdmission::Behind => (FailoverPermission::Limited, None),
-                FailoverAdmission::Braked => (FailoverPermission::Braked, None),
+                FailoverAdmission::RateLimited => (FailoverPermission::RateLimited, None),
             };
         };
         failovers.remove_from_queue(name);
@@ -252,7 +256,7 @@ fn condition_fields(
             reasons::CREDENTIALS_INVALID,
             "The credentials are invalid, so the cluster may be working; see the condition CredentialsValid",
         ),
-        FailoverPermission::Braked => waits(
+        FailoverPermission::RateLimited => waits(
             reasons::FLEET_UNHEALTHY,
             "Most clusters are unhealthy, so the hub moves nothing; check the hub's network",
         ),
@@ -310,7 +314,7 @@ mod tests {
                 Some((condition_types::FAILOVER_ALLOWED, 5, true)),
             ),
             (
-                FailoverPermission::Braked,
+                FailoverPermission::RateLimited,
                 true,
                 Some(("FleetUnhealthy", 7, false)),
             ),

@@ -1,4 +1,4 @@
-//! The metrics, events and log lines about moves and about the brake on failovers.
+//! The metrics, events and log lines about moves and about the failover rate limit.
 
 use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
 use windlass_api::moves::MoveReason;
@@ -13,7 +13,7 @@ use super::Observer;
 #[derive(Clone)]
 pub(super) struct MoveMetrics {
     moves: IntCounterVec,
-    brake: IntGauge,
+    failover_limit: IntGauge,
 }
 
 impl MoveMetrics {
@@ -30,13 +30,16 @@ impl MoveMetrics {
                 moves.with_label_values(&[reason.as_str(), phase.as_str()]);
             }
         }
-        let brake = IntGauge::new(
+        let failover_limit = IntGauge::new(
             "windlass_failover_brake_engaged",
             "1 while so many clusters are unhealthy that the leader fails nothing over, else 0.",
         )?;
         registry.register(Box::new(moves.clone()))?;
-        registry.register(Box::new(brake.clone()))?;
-        Ok(Self { moves, brake })
+        registry.register(Box::new(failover_limit.clone()))?;
+        Ok(Self {
+            moves,
+            failover_limit,
+        })
     }
 }
 
@@ -53,15 +56,18 @@ impl Observer {
         self.record_event(placement, transition);
     }
 
-    /// Reports the state of the brake if it has changed.
-    pub(crate) fn report_failover_limit(&self, brake: Brake) {
-        let (gauge, engaged) = (&self.moves.brake, i64::from(brake.is_engaged()));
+    /// Reports the state of the failover rate limit if it has changed.
+    pub(crate) fn report_failover_limit(&self, failover_limit: Brake) {
+        let (gauge, engaged) = (
+            &self.moves.failover_limit,
+            i64::from(failover_limit.is_engaged()),
+        );
         if gauge.get() == engaged {
             return;
         }
         gauge.set(engaged);
-        let (unhealthy, clusters) = (brake.unhealthy, brake.all);
-        if brake.is_engaged() {
+        let (unhealthy, clusters) = (failover_limit.unhealthy, failover_limit.all);
+        if failover_limit.is_engaged() {
             tracing::warn!(
                 unhealthy,
                 clusters,

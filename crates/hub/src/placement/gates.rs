@@ -106,7 +106,7 @@ impl GateSource for CachedGates<'_> {
         self.state.workloads.clone()
     }
 
-    fn brake(&self, _: &ObservedState) -> Brake {
+    fn failover_limit(&self, _: &ObservedState) -> Brake {
         self.world.queues.failovers.failover_limit()
     }
 

@@ -35,7 +35,7 @@ pub struct Outage {
     failing: BTreeSet<String>,
     /// These clusters, and those that are already unhealthy.
     unhealthy: BTreeSet<String>,
-    brake: Brake,
+    failover_limit: Brake,
 }
 
 /// What an outage does to a placement that is on one of its clusters.
@@ -104,14 +104,14 @@ impl Outage {
                 .filter(|it| unhealthy_state(it).is_some())
                 .map(|it| it.name_any())
                 .collect(),
-            brake: Brake::of(&fleet),
+            failover_limit: Brake::of(&fleet),
         }
     }
 
-    /// The brake during the outage.
+    /// The failover rate limit during the outage.
     #[must_use]
     pub const fn brake(&self) -> Brake {
-        self.brake
+        self.failover_limit
     }
 
     /// Whether one of these bindings runs something on a failing cluster.

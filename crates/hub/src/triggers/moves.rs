@@ -15,19 +15,19 @@ use crate::caches::scoped::ScopedCache;
 use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
 
 impl Triggers {
-    /// Counts a change of a cluster for the brake, and enqueues what may move now.
+    /// Counts a change of a cluster for the failover rate limit, and enqueues what may move now.
     pub(super) fn trigger_moves(
         &self,
         change: &Change<MemberCluster>,
         bindings: &ScopedCache<Binding>,
     ) {
         let (old, new) = (change.old.as_deref(), change.new.as_deref());
-        if let Some(brake) = self
-            .queues
-            .failovers
-            .record_cluster_change(old, new, clock::now())
+        if let Some(failover_limit) =
+            self.queues
+                .failovers
+                .record_cluster_change(old, new, clock::now())
         {
-            self.observer.report_failover_limit(brake);
+            self.observer.report_failover_limit(failover_limit);
             self.on_failover_limit_change();
         }
         if change.initial {

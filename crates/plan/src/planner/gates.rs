@@ -78,7 +78,7 @@ pub struct Gates {
     pub write_error: Option<String>,
     /// The workloads that ask for division; none if that is unknown, so that all counts stay.
     pub workloads: Option<Arc<Workloads>>,
-    /// The fleet's brake on failovers.
+    /// The fleet's failover rate limit.
     pub brake: Brake,
     /// The clusters whose permission to fail over counts although it is from before [`Brake::since`].
     #[doc(hidden)]

@@ -92,11 +92,11 @@ impl GateSource for GateState {
         self.is_dependency
     }
 
-    fn brake(&self, observed: &ObservedState) -> Brake {
+    fn failover_limit(&self, observed: &ObservedState) -> Brake {
         Brake::of(&observed.clusters)
     }
 
-    /// The brake of a preview has no start, so every permission counts without a confirmation.
+    /// The failover rate limit of a preview has no start, so every permission counts without a confirmation.
     fn confirmed_failovers(&self) -> BTreeSet<String> {
         BTreeSet::new()
     }

@@ -167,7 +167,7 @@ impl GateSource for GateSourceAdapter<'_> {
         false
     }
 
-    fn brake(&self, observed: &ObservedState) -> Brake {
+    fn failover_limit(&self, observed: &ObservedState) -> Brake {
         Brake::of(&observed.clusters)
     }
 

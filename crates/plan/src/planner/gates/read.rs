@@ -82,7 +82,7 @@ impl Gates {
             is_edit_held: source.is_edit_held(),
             skips_delay: source.skips_delay(),
             workloads: source.workloads(),
-            brake: source.brake(observed),
+            brake: source.failover_limit(observed),
             confirmed: source.confirmed_failovers(),
             omits_evictions: observed.evictions.all.is_empty() && !evictions.is_empty(),
             evicting: evicting.collect(),

@@ -46,8 +46,8 @@ pub trait GateSource: Placements {
     fn dependents(&self) -> Vec<ObjectKey>;
     /// Whether another placement needs the [`RolloutLag`] of this one.
     fn has_dependents(&self) -> bool;
-    /// The fleet's brake on failovers.
-    fn brake(&self, observed: &ObservedState) -> Brake;
+    /// The fleet's failover rate limit.
+    fn failover_limit(&self, observed: &ObservedState) -> Brake;
     /// The value of [`super::Gates::confirmed`].
     fn confirmed_failovers(&self) -> BTreeSet<String>;
     /// The unfinished evictions, including those that the observed state leaves out.

@@ -327,7 +327,7 @@ impl CopyPair<'_, '_, '_> {
                 self.moves.requeue_at(at);
                 return waits(&format!("at least until {at:.0}"));
             }
-            ClusterRecoveryState::Braked => {
+            ClusterRecoveryState::RateLimited => {
                 return Some((
                     MoveState::FleetUnhealthy,
                     failover_limit_message(self.context),

@@ -184,7 +184,7 @@ fn is_lost(
     }
     let (state, sentence) = match failover_timing(context, settings, copy) {
         FailoverTiming::Now => return true,
-        FailoverTiming::Braked => (MoveState::FleetUnhealthy, failover_limit_message(context)),
+        FailoverTiming::RateLimited => (MoveState::FleetUnhealthy, failover_limit_message(context)),
         FailoverTiming::At(at) => {
             moves.requeue_at(at);
             (

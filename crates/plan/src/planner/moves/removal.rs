@@ -154,7 +154,7 @@ fn why_removal_waits(
         }
         match cluster_recovery_state(context, keeper) {
             _ if move_reason(keeper) != MoveReason::Return => {}
-            ClusterRecoveryState::Braked => {
+            ClusterRecoveryState::RateLimited => {
                 return Some(format!(
                     "when the brake is released. {}",
                     failover_limit_message(context)

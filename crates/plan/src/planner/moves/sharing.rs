@@ -97,7 +97,7 @@ pub(super) fn fail_back_replicas(
     };
     let until = match recovery {
         ClusterRecoveryState::Unhealthy => "it is healthy again".to_owned(),
-        ClusterRecoveryState::Braked => {
+        ClusterRecoveryState::RateLimited => {
             return moves
                 .report_failover(MoveState::FleetUnhealthy, failover_limit_message(context));
         }

@@ -21,7 +21,7 @@ pub(super) enum FailoverTiming {
     Unconfirmed,
     /// Only credentials have failed.
     LockedOut,
-    Braked,
+    RateLimited,
 }
 
 /// The first matching row applies:
@@ -32,7 +32,7 @@ pub(super) enum FailoverTiming {
 /// | is one of too many | braked |
 /// | has already failed over | now |
 /// | has no permission because of its credentials | locked out |
-/// | has no permission from the current outage, and from since the brake was released | queued |
+/// | has no permission from the current outage, and from since the failover rate limit was released | queued |
 /// | has one from an earlier leader, and this one has not seen the failure yet | unconfirmed |
 /// | otherwise | `after` from the permission |
 pub(super) fn failover_timing(
@@ -40,11 +40,11 @@ pub(super) fn failover_timing(
     settings: &Failover,
     copy: &ClusterCopy<'_, '_>,
 ) -> FailoverTiming {
-    let brake = &context.gates.brake;
+    let failover_limit = &context.gates.brake;
     if is_declared_lost(copy.member) {
         return FailoverTiming::Now;
-    } else if brake.is_engaged() {
-        return FailoverTiming::Braked;
+    } else if failover_limit.is_engaged() {
+        return FailoverTiming::RateLimited;
     } else if copy.is_failed_over() {
         return FailoverTiming::Now;
     }
@@ -60,10 +60,15 @@ pub(super) fn failover_timing(
     let is_before = |at: Timestamp, other: Option<Timestamp>| {
         Some(at.as_second()) < other.map(Timestamp::as_second)
     };
-    let earliest = brake.released.max(copy.unhealthy.map(|it| it.since));
+    let earliest = failover_limit
+        .released
+        .max(copy.unhealthy.map(|it| it.since));
     match allowed.filter(|at| !is_before(*at, earliest)) {
         None => FailoverTiming::Queued,
-        Some(at) if is_before(at, brake.since) && !context.gates.confirmed.contains(copy.name) => {
+        Some(at)
+            if is_before(at, failover_limit.since)
+                && !context.gates.confirmed.contains(copy.name) =>
+        {
             FailoverTiming::Unconfirmed
         }
         Some(since) => match saturating_add_duration(since, settings.after()) {
@@ -78,7 +83,7 @@ pub(super) enum ClusterRecoveryState {
     Done,
     At(Timestamp),
     Unhealthy,
-    Braked,
+    RateLimited,
 }
 
 /// Without failover settings, a healthy cluster has recovered at once.
@@ -86,27 +91,29 @@ pub(super) fn cluster_recovery_state(
     context: &PlanContext<'_>,
     copy: &ClusterCopy<'_, '_>,
 ) -> ClusterRecoveryState {
-    let brake = &context.gates.brake;
+    let failover_limit = &context.gates.brake;
     let Some(since) = healthy_since(copy.member) else {
         return ClusterRecoveryState::Unhealthy;
     };
     let Some(settings) = context.failover_settings() else {
         return ClusterRecoveryState::Done;
     };
-    let since = brake.released.map_or(since, |released| released.max(since));
+    let since = failover_limit
+        .released
+        .map_or(since, |released| released.max(since));
     match saturating_add_duration(since, settings.return_after()) {
-        _ if brake.is_engaged() => ClusterRecoveryState::Braked,
+        _ if failover_limit.is_engaged() => ClusterRecoveryState::RateLimited,
         at if at <= context.observed.now => ClusterRecoveryState::Done,
         at => ClusterRecoveryState::At(at),
     }
 }
 
-/// The sentence about an engaged brake.
+/// The sentence about an engaged failover rate limit.
 pub(super) fn failover_limit_message(context: &PlanContext<'_>) -> String {
-    let brake = &context.gates.brake;
+    let failover_limit = &context.gates.brake;
     format!(
         "{} unhealthy, so the hub may be the one that is cut off, and moves nothing. If a cluster is really lost, set \
          the annotation {LOST} of its MemberCluster to true",
-        windlass_api::text::part_are(brake.unhealthy, brake.all, "cluster"),
+        windlass_api::text::part_are(failover_limit.unhealthy, failover_limit.all, "cluster"),
     )
 }

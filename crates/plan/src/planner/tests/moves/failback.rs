@@ -192,7 +192,7 @@ fn protection_or_a_class_without_failover_keeps_both_copies() {
 }
 
 #[test]
-fn brake_delays_the_return_and_a_new_hub_does_not() {
+fn failover_limit_delays_the_return_and_a_new_hub_does_not() {
     let mut world = World::failed_over(1, json!({}));
     for name in ["a", "b", "c"] {
         world.set_health(name, false);

@@ -164,7 +164,7 @@ fn replacement_that_fails_is_replaced_too() {
 }
 
 #[test]
-fn brake_stops_failovers_unless_a_cluster_is_declared_lost() {
+fn failover_limit_stops_failovers_unless_a_cluster_is_declared_lost() {
     let mut world = World::running(1, json!({}));
     world.set_health("a", false);
     world.set_health("b", false);
@@ -180,7 +180,7 @@ fn brake_stops_failovers_unless_a_cluster_is_declared_lost() {
 }
 
 #[test]
-fn only_a_permission_from_this_outage_and_since_the_brake_starts_the_delay() {
+fn only_a_permission_from_this_outage_and_since_the_failover_limit_starts_the_delay() {
     type Change = fn(&mut World);
     fn condition<'a>(world: &'a mut World, type_: &str) -> &'a mut Condition {
         let status = world.cluster("e").status.as_mut().unwrap();
