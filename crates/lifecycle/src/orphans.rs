@@ -4,7 +4,7 @@ pub mod adopt;
 mod agent;
 pub mod delete;
 mod find;
-mod heirs;
+mod new_owners;
 mod ownership;
 
 use std::sync::Arc;

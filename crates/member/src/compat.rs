@@ -63,8 +63,8 @@ impl Member {
             RemovalMode::Purge => Cause::Purged,
             _ => Cause::PlacementDeleted,
         };
-        let demand = SinglePlacementReferences::new_shared(placement, cause, false);
-        self.remove_among(work, uid, mode, &*demand).await
+        let references = SinglePlacementReferences::new_shared(placement, cause, false);
+        self.remove_among(work, uid, mode, &*references).await
     }
 }
 

@@ -219,9 +219,9 @@ impl Member {
         &self,
         desired: &Desired,
         known: &Known,
-        demand: &Arc<dyn Demand>,
+        references: &Arc<dyn Demand>,
     ) -> Result<Outcome, Kept> {
-        self.new_sync(desired, Some(known), Some(demand))
+        self.new_sync(desired, Some(known), Some(references))
             .run()
             .await
     }
@@ -261,7 +261,7 @@ impl Member {
         work: &str,
         uid: Option<&str>,
         mode: RemovalMode,
-        demand: &dyn Demand,
+        references: &dyn Demand,
     ) -> RemovalStep {
         let remover = WorkRemover {
             connection: &self.connection,
@@ -276,7 +276,7 @@ impl Member {
                 watchers: &self.watchers,
             },
         };
-        remover.step(work, uid, mode, demand).await
+        remover.step(work, uid, mode, references).await
     }
 
     /// What [`Self::remove_among`] would do with each object of a deleted placement. This only reads.
@@ -287,9 +287,9 @@ impl Member {
     pub async fn preview_removal(
         &self,
         work: &str,
-        demand: &dyn Demand,
+        references: &dyn Demand,
     ) -> Result<Vec<RemovalPreview>, ApiError> {
-        Box::pin(preview_removal(&self.remover(), work, demand)).await
+        Box::pin(preview_removal(&self.remover(), work, references)).await
     }
 
     /// Checks the objects that this engine has orphaned because the cluster leaves.
@@ -336,7 +336,7 @@ impl Member {
         &'a self,
         desired: &'a Desired,
         known: Option<&'a Known>,
-        demand: Option<&'a Arc<dyn Demand>>,
+        references: Option<&'a Arc<dyn Demand>>,
     ) -> WorkSync<'a> {
         WorkSync {
             connection: &self.connection,
@@ -346,7 +346,7 @@ impl Member {
             remover: self.remover(),
             desired,
             known,
-            demand,
+            references,
         }
     }
 

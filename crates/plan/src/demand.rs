@@ -264,26 +264,26 @@ mod tests {
             (LeftOut, true, Behind, Some(true)),
         ];
         for (bound, is_in_latest, picked, expected) in rows {
-            let stake = Stake {
+            let reference = Stake {
                 is_in_latest,
                 bound,
                 picked,
                 ..Stake::default()
             };
-            assert_eq!(stake.wants(), expected, "{stake:?}");
+            assert_eq!(reference.wants(), expected, "{reference:?}");
         }
     }
 
     #[test]
     fn new_placement_is_undecided_right_after_a_failed_selection() {
-        let stake = Stake {
+        let reference = Stake {
             reach: Reach::Indirect,
             selected: Selected::Failing,
             is_new: true,
             has_just_failed: true,
             ..Stake::default()
         };
-        assert_eq!(stake.wants(), None);
+        assert_eq!(reference.wants(), None);
     }
 
     #[test]
@@ -297,14 +297,14 @@ mod tests {
             (Invalid, Reach::No, true, None),
         ];
         for (selected, reach, must_confirm, expected) in rows {
-            let stake = Stake {
+            let reference = Stake {
                 reach,
                 selected,
                 is_new: true,
                 must_confirm,
                 ..Stake::default()
             };
-            assert_eq!(stake.wants(), expected, "{stake:?}");
+            assert_eq!(reference.wants(), expected, "{reference:?}");
         }
     }
 }

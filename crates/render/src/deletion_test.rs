@@ -81,7 +81,7 @@ fn object_wanted_by_any_placement_is_never_deleted() {
 }
 
 #[test]
-fn handover_is_not_blocked_by_rollout_or_protection() {
+fn ownership_transfer_is_not_blocked_by_rollout_or_protection() {
     let namespace = manifest("v1", "Namespace");
     let found = verdict(
         &namespace,

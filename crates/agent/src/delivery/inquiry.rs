@@ -58,7 +58,7 @@ pub(super) struct RemovalInquiry {
 pub(super) struct AnsweredHubFacts {
     facts: BTreeMap<ManifestId, Facts>,
     replaced: BTreeMap<(ManifestId, String), bool>,
-    heirs: Vec<Parent>,
+    new_owners: Vec<Parent>,
     /// For a new answer: when its question was asked, and until when it is current.
     current: Option<(Instant, Instant)>,
 }
@@ -113,7 +113,7 @@ impl RemovalInquiry {
                 .cloned()
                 .zip(answer.replaced)
                 .collect(),
-            heirs: answer.heirs,
+            new_owners: answer.heirs,
             current: is_new.then_some((*at, until)),
         }
     }
@@ -253,9 +253,11 @@ impl Demand for HubAnswerReferences {
         let (asked, _) = self.knowledge.current?;
         // A removal that has run since the question would miss the objects.
         let removed = self.removals.lock().get(placement).copied();
-        let mut heirs = self.knowledge.heirs.iter();
-        let heir = heirs.find(|heir| heir.placement == *placement)?;
-        removed.is_none_or(|at| at < asked).then(|| heir.clone())
+        let mut new_owners = self.knowledge.new_owners.iter();
+        let new_owner = new_owners.find(|new_owner| new_owner.placement == *placement)?;
+        removed
+            .is_none_or(|at| at < asked)
+            .then(|| new_owner.clone())
     }
 
     fn deleted(&self, permit: &Permit) {

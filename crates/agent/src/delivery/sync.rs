@@ -177,7 +177,7 @@ impl AgentSyncEngine {
             .newly_recreatable()
             .for_each(|id| self.member.retry(id));
         let removals = Arc::clone(&self.removals);
-        let demand = Arc::new(HubAnswerReferences::new(
+        let references = Arc::new(HubAnswerReferences::new(
             &loaded.desired_state,
             knowledge,
             removals,
@@ -187,13 +187,13 @@ impl AgentSyncEngine {
             &progress.work,
             &loaded,
             others,
-            Arc::clone(&demand) as _,
+            Arc::clone(&references) as _,
             reports_back,
         );
         let attempt = attempt
             .await
             .unwrap_or_else(|error| SyncAttempt::failed(&error));
-        let needs = demand.take_inquiry_log();
+        let needs = references.take_inquiry_log();
         progress
             .inquiry
             .finish_sync(&needs, attempt.has_nothing_pending(), clock::monotonic());
@@ -237,7 +237,7 @@ impl AgentSyncEngine {
         name: &str,
         loaded: &LoadedDesiredState,
         others: &[String],
-        demand: Arc<dyn Demand>,
+        references: Arc<dyn Demand>,
         reports_back: bool,
     ) -> Result<SyncAttempt, ApiError> {
         // KubeFleet's agent has one AppliedWork per Work.
@@ -253,7 +253,7 @@ impl AgentSyncEngine {
             .await?;
         match &loaded.desired_state.task {
             Task::Deliver(version) => {
-                self.deliver(name, loaded, version, &demand, reports_back)
+                self.deliver(name, loaded, version, &references, reports_back)
                     .await
             }
             Task::Remove {
@@ -261,7 +261,7 @@ impl AgentSyncEngine {
                 placement_uid,
                 ..
             } => {
-                self.remove(name, *mode, placement_uid.as_deref(), &*demand)
+                self.remove(name, *mode, placement_uid.as_deref(), &*references)
                     .await
             }
             _ => Ok(unsupported_attempt(
@@ -275,7 +275,7 @@ impl AgentSyncEngine {
         name: &str,
         loaded: &LoadedDesiredState,
         version: &Version,
-        demand: &Arc<dyn Demand>,
+        references: &Arc<dyn Demand>,
         reports_back: bool,
     ) -> Result<SyncAttempt, ApiError> {
         let rules = match &loaded.rules {
@@ -300,7 +300,7 @@ impl AgentSyncEngine {
         };
         let mut outcome = match self
             .member
-            .deliver_among(&desired, &version.known, demand)
+            .deliver_among(&desired, &version.known, references)
             .await
         {
             Ok(outcome) => outcome,
@@ -333,14 +333,14 @@ impl AgentSyncEngine {
         name: &str,
         mode: RemovalMode,
         uid: Option<&str>,
-        demand: &dyn Demand,
+        references: &dyn Demand,
     ) -> Result<SyncAttempt, ApiError> {
         {
             let (now, mut removals) = (clock::monotonic(), self.removals.lock());
             removals.retain(|_, at| now.saturating_duration_since(*at) <= MAX_PATIENCE);
-            removals.insert(demand.placement().clone(), now);
+            removals.insert(references.placement().clone(), now);
         }
-        let step = self.member.remove_among(name, uid, mode, demand).await;
+        let step = self.member.remove_among(name, uid, mode, references).await;
         Ok(match step.removal {
             Removal::Done => SyncAttempt::new(State::Removed, Next::Event),
             Removal::OtherPlacement => SyncAttempt::new(State::OtherPlacement, Next::Event),

@@ -33,10 +33,10 @@ use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::conditions::{find, status};
 
-use super::demand::DropTrigger;
 use super::hooks::rollout_direction;
 use super::pull::desired_works;
 use super::push::SyncObservations;
+use super::references::DropTrigger;
 use super::remove::unreachable_wait_message;
 use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
@@ -100,9 +100,9 @@ impl Delivery {
             Err(error) => return self.handle_work_write_error(binding, digest, error).await,
         }
         let head = self.first_work(&desired, &plan);
-        let demand = self.reference_lookup_for_version(sending);
+        let references = self.reference_lookup_for_version(sending);
         match self
-            .process_agent_report(binding, head.as_deref(), &*demand)
+            .process_agent_report(binding, head.as_deref(), &*references)
             .await?
         {
             AgentResponse::Waits(left) => Ok(Next::After(left)),
@@ -262,9 +262,9 @@ impl Delivery {
                 .await;
         };
         let occasion = DropTrigger::Removal(removal::cause(mode, live, binding));
-        let demand = self.reference_lookup(Arc::new(binding.clone()), occasion);
+        let references = self.reference_lookup(Arc::new(binding.clone()), occasion);
         let heard = self
-            .process_agent_report(binding, Some(&head), &*demand)
+            .process_agent_report(binding, Some(&head), &*references)
             .await?;
         let is_done = |it: &AgentReport| matches!(it.state, State::Removed | State::OtherPlacement);
         let (report, again) = match (heard, self.outage_wait_reason(cluster, mode)) {
@@ -365,7 +365,7 @@ impl Delivery {
         &self,
         binding: &Binding,
         head: Option<&WorkMeta>,
-        demand: &dyn Demand,
+        references: &dyn Demand,
     ) -> Result<AgentResponse, ApiError> {
         let key = ObjectKey::of(binding);
         let report = head.and_then(|head| current_report(head, &binding.spec.target_cluster));
@@ -377,8 +377,8 @@ impl Delivery {
         };
         let mut again = Next::Event;
         if let Some(question) = &report.question {
-            let answer = answer_agent_question(question, demand).await;
-            again = next_check(&answer, demand.placement());
+            let answer = answer_agent_question(question, references).await;
+            again = next_check(&answer, references.placement());
             if self
                 .desired_state_writer()
                 .write_answer(head, &answer)
@@ -397,7 +397,7 @@ impl Delivery {
             }
         }
         if self.pull.end_report_wait(&key) {
-            let placement = self.world.placements.get(demand.placement());
+            let placement = self.world.placements.get(references.placement());
             for it in &report.deleted_claims {
                 self.world.observer.report_pvc_deleted(
                     placement.as_deref(),
@@ -461,15 +461,15 @@ fn unreadable_report_message(cluster: &str) -> String {
 }
 
 /// Asks the placements what the apply engine would ask them in push mode.
-async fn answer_agent_question(question: &Question, demand: &dyn Demand) -> Answer {
+async fn answer_agent_question(question: &Question, references: &dyn Demand) -> Answer {
     let ids = question.objects();
     let assessments = match ids.is_empty() {
         true => Vec::new(),
-        false => demand.assess(&ids).await,
+        false => references.assess(&ids).await,
     };
     let mut replaced = Vec::new();
     for (id, source_uid) in &question.replaced {
-        replaced.push(demand.is_replaced(id, source_uid).await);
+        replaced.push(references.is_replaced(id, source_uid).await);
     }
     let wants = assessments.iter().flat_map(|it| &it.wants);
     let wanting = wants.filter_map(|want| match want {
@@ -477,16 +477,16 @@ async fn answer_agent_question(question: &Question, demand: &dyn Demand) -> Answ
         _ => None,
     });
     let wanting: BTreeSet<&ObjectKey> = wanting.collect();
-    let heirs = wanting
+    let new_owners = wanting
         .into_iter()
-        .filter_map(|it| demand.heir(it))
+        .filter_map(|it| references.heir(it))
         .collect();
     let facts = |it: Assessment| Facts::from(HubFacts::from(it));
     Answer::new(
         question,
         assessments.into_iter().map(facts).collect(),
         replaced,
-        heirs,
+        new_owners,
     )
 }
 

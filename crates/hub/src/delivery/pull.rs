@@ -25,7 +25,7 @@ use windlass_render::report::ManifestOutcome;
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 
-use super::demand::DropTrigger;
+use super::references::DropTrigger;
 use super::retain::{DeletionVerdicts, is_retention, report_deletions};
 use super::{Delivery, PreparedDelivery, placement_key_of};
 use crate::members::DeliveryKind;
@@ -63,16 +63,16 @@ impl Delivery {
             return Ok(Next::Event);
         }
         let key = ObjectKey::of(&**binding);
-        let demand = self.reference_lookup(
+        let references = self.reference_lookup(
             Arc::clone(binding),
             DropTrigger::Version(Arc::clone(content)),
         );
         let (vetted, verdicts) = self
-            .add_undeletable_objects(cluster, desired, &*demand)
+            .add_undeletable_objects(cluster, desired, &*references)
             .await?;
         let delivered = self.pull.deliver_vetted(&key, cluster, &vetted).await;
         if let Ok(Delivered::Waits(_) | Delivered::Reported(_)) = delivered {
-            report_deletions(&*demand, &vetted.permits);
+            report_deletions(&*references, &vetted.permits);
         }
         match delivered {
             Ok(Delivered::NotPrepared) => Ok(Next::Event),
@@ -182,13 +182,13 @@ impl Delivery {
         } else if mode == RemovalMode::Purge || !self.members.is_agent_silent(cluster) {
             let cause = removal::cause(mode, live, binding);
             let occasion = DropTrigger::Removal(cause);
-            let demand = self.reference_lookup(Arc::new(binding.clone()), occasion);
+            let references = self.reference_lookup(Arc::new(binding.clone()), occasion);
             let verdicts = self
                 .remove_works(
                     cluster,
                     cause,
                     &self.pull.read_work_manifests(&works).await?,
-                    &*demand,
+                    &*references,
                 )
                 .await?;
             if !verdicts.holds.is_empty() {

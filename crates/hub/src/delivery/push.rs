@@ -62,9 +62,9 @@ impl Delivery {
             manifests: Arc::clone(&sending.manifests),
         };
         let known = self.known_versions(sending);
-        let demand = self.reference_lookup_for_version(sending);
+        let references = self.reference_lookup_for_version(sending);
         let outcome = match member
-            .deliver_among(&desired, &known, &(Arc::clone(&demand) as _))
+            .deliver_among(&desired, &known, &(Arc::clone(&references) as _))
             .await
         {
             Ok(outcome) => outcome,
@@ -76,12 +76,12 @@ impl Delivery {
         };
         let observed = SyncObservations {
             diagnoses: member.diagnoses(&desired.work_name),
-            replicas: demand.take_replica_report(),
-            hooks: demand.take_hook_report(),
-            missing: demand.take_missing_objects(),
+            replicas: references.take_replica_report(),
+            hooks: references.take_hook_report(),
+            missing: references.take_missing_objects(),
         };
         let binding = self
-            .record_data(binding, demand.take_data_report().as_ref())
+            .record_data(binding, references.take_data_report().as_ref())
             .await?;
         self.report_outcome(&binding, sending, outcome, &observed)
             .await

@@ -18,7 +18,7 @@ use windlass_plan::planner::protection::{holds, is_protected};
 use windlass_plan::removal;
 use windlass_plan::removal::{Fate, Unproven};
 
-use super::demand::DropTrigger;
+use super::references::DropTrigger;
 use super::{Delivery, placement_key_of};
 use crate::members::DeliveryKind;
 use crate::worker::Next;
@@ -163,11 +163,11 @@ impl Delivery {
                 .await;
         };
         let occasion = DropTrigger::Removal(removal::cause(mode, live, binding));
-        let demand = self.reference_lookup(Arc::new(binding.clone()), occasion);
+        let references = self.reference_lookup(Arc::new(binding.clone()), occasion);
         let step = self
-            .remove_from_member(&member, binding, &*demand, live, mode)
+            .remove_from_member(&member, binding, &*references, live, mode)
             .await?;
-        let data = demand.take_data_report();
+        let data = references.take_data_report();
         let binding = &*self.record_data(binding, data.as_ref()).await?;
         // If a migration is reversed, a desired state that is left would bring the objects back.
         if matches!(step.removal, Removal::Done) {
@@ -216,7 +216,7 @@ impl Delivery {
         self: &Arc<Self>,
         member: &Arc<Member>,
         binding: &Binding,
-        demand: &dyn Demand,
+        references: &dyn Demand,
         live: Option<&Placement>,
         mode: RemovalMode,
     ) -> Result<RemovalStep, ApiError> {
@@ -228,7 +228,7 @@ impl Delivery {
         };
         let uid = live.and_then(ResourceExt::uid);
         Ok(member
-            .remove_among(&work, uid.as_deref(), mode, demand)
+            .remove_among(&work, uid.as_deref(), mode, references)
             .await)
     }
 

@@ -59,7 +59,7 @@ impl Delivery {
     async fn decide_deletions(
         &self,
         cluster: &str,
-        demand: &dyn Demand,
+        references: &dyn Demand,
         dropped: &[Arc<Manifest>],
         desired: &[Arc<Manifest>],
         rollout: Rollout,
@@ -69,21 +69,21 @@ impl Delivery {
             return verdicts;
         }
         let ids: Vec<ManifestId> = dropped.iter().map(|manifest| manifest.id.clone()).collect();
-        let assessed = dropped.iter().zip(demand.assess(&ids).await);
+        let assessed = dropped.iter().zip(references.assess(&ids).await);
         let (containers, others): (Vec<_>, Vec<_>) =
             assessed.partition(|(manifest, _)| is_container(&manifest.id));
         for (manifest, assessment) in others.into_iter().chain(containers) {
             let id = &manifest.id;
             let mut contents = verdicts.contents_of(manifest, dropped, desired);
             if id.kind == "Namespace" && contents == Contents::Nothing {
-                contents = self.other_placements_objects(&id.name, cluster, demand.placement());
+                contents = self.other_placements_objects(&id.name, cluster, references.placement());
             }
             let has_staying = contents == Contents::Staying;
             let (mut holds, mut retained) = (verdicts.holds.iter(), verdicts.retained.iter());
             let verdict = decide_deletion(&DeletionFacts {
                 object: ObjectFacts::of(id, &manifest.object),
-                placement: demand.placement(),
-                protection: demand.protection(),
+                placement: references.placement(),
+                protection: references.protection(),
                 hub: assessment.into(),
                 // This agent reports no owners, claims or Pods. Waiting for them would block every deletion.
                 owners: OwnerFacts::ASSUMED,
@@ -191,9 +191,9 @@ impl DeletionVerdicts {
                 );
                 return self.add(marked, Verdict::Hold(Hold::Retained { since, until }));
             }
-            Verdict::HandOver(heir) => {
+            Verdict::HandOver(new_owner) => {
                 let why = format!(
-                    "{id}, which placement {heir} wants; the agent hands it over only when this placement is deleted or \
+                    "{id}, which placement {new_owner} wants; the agent hands it over only when this placement is deleted or \
                      leaves the cluster"
                 );
                 (Some(why), Some(AGAIN))
@@ -240,7 +240,7 @@ impl Delivery {
         &self,
         cluster: &str,
         mut desired: DesiredWorks,
-        demand: &dyn Demand,
+        references: &dyn Demand,
     ) -> Result<(VettedWorks, DeletionVerdicts), ApiError> {
         let caches = self.pull.caches();
         let own = caches.works_of(cluster, &desired.placement);
@@ -287,7 +287,7 @@ impl Delivery {
                 .flat_map(|group| group.manifests.clone())
                 .collect();
             verdicts = self
-                .decide_deletions(cluster, demand, &dropped, &placed, rollout)
+                .decide_deletions(cluster, references, &dropped, &placed, rollout)
                 .await;
             desired = retain::with(&desired, &plan, &carried, &verdicts.staying);
         }
@@ -304,7 +304,7 @@ impl Delivery {
         cluster: &str,
         cause: Cause,
         carried: &[Carried],
-        demand: &dyn Demand,
+        references: &dyn Demand,
     ) -> Result<DeletionVerdicts, ApiError> {
         let manifests = carried.iter().flat_map(|work| &work.manifests);
         let all: Vec<_> = manifests
@@ -312,7 +312,7 @@ impl Delivery {
             .cloned()
             .collect();
         let verdicts = self
-            .decide_deletions(cluster, demand, &all, &[], Rollout::Available)
+            .decide_deletions(cluster, references, &all, &[], Rollout::Available)
             .await;
         // Delete the objects even while their Namespace must wait. Otherwise two placements could deadlock.
         let waits_for_others =
@@ -331,7 +331,7 @@ impl Delivery {
                 held: verdicts.holds.iter().map(|(id, _)| id).collect(),
             };
             ending.run_next_step(&self.pull, carried).await?;
-            report_deletions(demand, &verdicts.permits);
+            report_deletions(references, &verdicts.permits);
         }
         Ok(verdicts)
     }
@@ -349,10 +349,10 @@ impl Delivery {
 }
 
 /// Logs the objects that the agent is about to delete.
-pub(super) fn report_deletions(demand: &dyn Demand, permits: &[Permit]) {
+pub(super) fn report_deletions(references: &dyn Demand, permits: &[Permit]) {
     for permit in permits {
         let (id, cause) = (permit.id(), permit.cause());
         tracing::info!(object = %id, ?cause, "asked the agent to delete {id}: {cause}");
-        demand.deleted(permit);
+        references.deleted(permit);
     }
 }

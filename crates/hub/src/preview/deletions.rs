@@ -295,9 +295,10 @@ fn deletion_effect(
         (Verdict::Hold(Hold::Retained { .. }), _) => {
             (Action::Retain, Some("it is retained".to_owned()))
         }
-        (Verdict::HandOver(heir), _) => {
-            (Action::HandOver, Some(format!("placement {heir} wants it")))
-        }
+        (Verdict::HandOver(new_owner), _) => (
+            Action::HandOver,
+            Some(format!("placement {new_owner} wants it")),
+        ),
         (Verdict::Release, _) => (Action::Keep, Some(facts.why_orphaned().to_owned())),
         (Verdict::Hold(hold), _) => (Action::Hold, Some(hold_message(hold, facts))),
         _ => (Action::Delete, None),
@@ -309,7 +310,7 @@ fn deletion_effect(
         cause,
         holds_data: facts.has_data(),
         handed_over_to: match verdict {
-            Verdict::HandOver(heir) => Some(heir.to_string()),
+            Verdict::HandOver(new_owner) => Some(new_owner.to_string()),
             _ => None,
         },
         message: match detail {

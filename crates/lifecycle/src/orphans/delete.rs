@@ -19,7 +19,7 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_member::{Member, MemberOptions, Removal, RemovalAction, RemovalPreview};
 
 use super::find::{Orphan, find};
-use super::heirs::NewOwnerCandidates;
+use super::new_owners::NewOwnerCandidates;
 use super::{OrphanOptions, agent};
 
 /// The maximum number of concurrent requests.
@@ -42,8 +42,8 @@ pub async fn run(
     let found = find(hub, Arc::clone(&members), Some(&which.cluster)).await?;
     let orphan = which.find_orphan(&found)?;
     let client = members.connect(&orphan.cluster, Use::Write).await?;
-    let heirs = NewOwnerCandidates::read(hub.client(), orphan).await?;
-    print_line(&deletion_preview(client.clone(), orphan, &heirs).await?);
+    let new_owners = NewOwnerCandidates::read(hub.client(), orphan).await?;
+    print_line(&deletion_preview(client.clone(), orphan, &new_owners).await?);
     if let Some(confirm) = confirm
         && !confirm()?
     {
@@ -56,7 +56,7 @@ pub async fn run(
     }
     let changed = Arc::new(Notify::new());
     let member = start_engine(client, orphan, Arc::clone(&changed));
-    let result = remove(&member, orphan, &heirs, &changed, until).await;
+    let result = remove(&member, orphan, &new_owners, &changed, until).await;
     member.stop();
     result?;
     delete_bindings(hub, orphan).await?;
@@ -100,10 +100,10 @@ fn start_engine(client: Client, orphan: &Orphan, changed: Arc<Notify>) -> Arc<Me
 async fn deletion_preview(
     client: Client,
     orphan: &Orphan,
-    heirs: &NewOwnerCandidates,
+    new_owners: &NewOwnerCandidates,
 ) -> Result<String, Failure> {
     let member = start_engine(client, orphan, Arc::default());
-    let objects = member.preview_removal(&orphan.name, heirs).await;
+    let objects = member.preview_removal(&orphan.name, new_owners).await;
     member.stop();
     let objects = objects.map_err(|error| unanswered(&orphan.cluster, &error))?;
     let mut lines = vec![format!("On cluster {}:", orphan.cluster)];
@@ -123,7 +123,9 @@ fn describe(object: &RemovalPreview) -> String {
             let data = if *holds_data { ", with any data" } else { "" };
             format!("wait     {what}; once nothing holds it, it is deleted{data}")
         }
-        RemovalAction::HandOver(heir) => format!("keep     {id}: placement {heir} gets it"),
+        RemovalAction::HandOver(new_owner) => {
+            format!("keep     {id}: placement {new_owner} gets it")
+        }
         RemovalAction::Release(why) => format!("release  {id}: {why}"),
         RemovalAction::Skip(why) => format!("keep     {id}: {why}"),
         RemovalAction::Gone => format!("gone     {id}"),
@@ -133,13 +135,13 @@ fn describe(object: &RemovalPreview) -> String {
 async fn remove(
     member: &Member,
     orphan: &Orphan,
-    heirs: &NewOwnerCandidates,
+    new_owners: &NewOwnerCandidates,
     changed: &Notify,
     until: Instant,
 ) -> Result<(), Failure> {
     let mut reported = Vec::new();
     loop {
-        let step = member.remove_among(&orphan.name, None, RemovalMode::Placement, heirs);
+        let step = member.remove_among(&orphan.name, None, RemovalMode::Placement, new_owners);
         let wait = match step.await.removal {
             Removal::Done | Removal::OtherPlacement => return Ok(()),
             Removal::Failed(error) if error.is_transient() && clock::monotonic() < until => {

@@ -174,7 +174,7 @@ pub trait Demand: Send + Sync {
     fn report_missing(&self, _missing: Vec<ManifestId>) {}
 }
 
-/// The demand for a caller that knows only one placement.
+/// The references for a caller that knows only one placement.
 pub(crate) struct SinglePlacementReferences {
     placement: ObjectKey,
     cause: Cause,

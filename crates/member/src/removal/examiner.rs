@@ -16,7 +16,7 @@ use windlass_render::revision::Record;
 
 use crate::client::survey::DeletionSurvey;
 use crate::removal::demand::{Assessment, Demand};
-use crate::removal::hand_over::InventoryObject;
+use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::task::{RemovalIntent, RemovalTask};
 use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::{as_json, co_owner};
@@ -90,7 +90,7 @@ impl DeletionExaminer<'_> {
     pub fn deletion_facts<'f>(
         &self,
         found: &'f RemovalCandidate<'_>,
-        demand: &'f dyn Demand,
+        references: &'f dyn Demand,
         assessment: &Assessment,
         survey: &SurveyFacts,
     ) -> DeletionFacts<'f> {
@@ -101,8 +101,8 @@ impl DeletionExaminer<'_> {
         };
         DeletionFacts {
             object: ObjectFacts::of(&found.id, &as_json(live)),
-            placement: demand.placement(),
-            protection: demand.protection(),
+            placement: references.placement(),
+            protection: references.protection(),
             hub: assessment.clone().into(),
             owners: owner_facts(entry, live, self.task.work_uid()),
             survey: survey.clone(),
@@ -122,8 +122,8 @@ impl DeletionExaminer<'_> {
         survey: &SurveyFacts,
     ) -> Verdict {
         match self.task.fate.references().zip(assessment) {
-            Some((demand, assessment)) => {
-                decide_deletion(&self.deletion_facts(found, demand, assessment, survey))
+            Some((references, assessment)) => {
+                decide_deletion(&self.deletion_facts(found, references, assessment, survey))
             }
             None => Verdict::Release,
         }

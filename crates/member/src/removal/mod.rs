@@ -3,9 +3,9 @@
 pub mod contents;
 pub mod demand;
 pub(crate) mod examiner;
-mod hand_over;
 mod order;
 pub(crate) mod outlook;
+mod ownership_transfer;
 pub(crate) mod preview;
 pub mod regroup;
 pub mod release;

@@ -12,7 +12,7 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;
 use crate::removal::demand::{Demand, Freshness};
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
-use crate::removal::hand_over::InventoryObject;
+use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::task::{RemovalIntent, RemovalTask};
 use crate::rules::inventory::{id_of, inventory_of};
 use crate::rules::marks::{as_json, is_owned_by};
@@ -33,7 +33,7 @@ pub(crate) enum WorkloadRemovalForecast {
 pub(crate) async fn forecast_workload_removal(
     connection: &MemberApiConnection,
     work: &ExtendedAppliedWork,
-    demand: &dyn Demand,
+    references: &dyn Demand,
 ) -> Result<WorkloadRemovalForecast, ApiError> {
     let (inventory, uid) = (inventory_of(work), work.uid().unwrap_or_default());
     let has_workloads = inventory
@@ -44,7 +44,7 @@ pub(crate) async fn forecast_workload_removal(
     let (survey, mut found) = (DeletionSurvey::new(connection), Vec::new());
     let examiner = DeletionExaminer {
         survey: &survey,
-        task: RemovalTask::for_all_objects(work, RemovalIntent::Removed(demand)),
+        task: RemovalTask::for_all_objects(work, RemovalIntent::Removed(references)),
     };
     for entry in inventory.entries().iter().filter(|it| counts(&id_of(it))) {
         let live = connection.read_entry_object(entry).await?;
@@ -59,16 +59,16 @@ pub(crate) async fn forecast_workload_removal(
             found.push((object, surveyed));
         }
     }
-    if found.is_empty() && demand.protection() != Protection::Off {
+    if found.is_empty() && references.protection() != Protection::Off {
         return Ok(WorkloadRemovalForecast::Held);
     }
     let ids = Vec::from_iter(found.iter().map(|(object, _)| object.id.clone()));
-    let assessments = demand.assess(&ids).await;
+    let assessments = references.assess(&ids).await;
     if assessments
         .iter()
         .any(|it| it.freshness != Freshness::Current)
     {
-        demand.ask_again();
+        references.ask_again();
         return Ok(WorkloadRemovalForecast::Unknown);
     }
     let mut outlook = WorkloadRemovalForecast::Deleted;

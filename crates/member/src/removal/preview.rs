@@ -20,7 +20,7 @@ use crate::client::works::other_cluster_conflict;
 use crate::removal::contents::{DeletingWork, DryRunChanges, contents_of};
 use crate::removal::demand::{Assessment, Demand};
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
-use crate::removal::hand_over::InventoryObject;
+use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::remover::Remover;
 use crate::removal::task::{RemovalIntent, RemovalTask};
 use crate::rules::inventory::{id_of, inventory_of, is_creation_intent};
@@ -59,7 +59,7 @@ pub enum RemovalAction {
 pub(crate) async fn preview_removal(
     remover: &Remover<'_>,
     name: &str,
-    demand: &dyn Demand,
+    references: &dyn Demand,
 ) -> Result<Vec<RemovalPreview>, ApiError> {
     let Some(work) = remover.works.find(name).await? else {
         return Ok(Vec::new());
@@ -74,14 +74,17 @@ pub(crate) async fn preview_removal(
         remover,
         examiner: DeletionExaminer {
             survey: &survey,
-            task: RemovalTask::for_all_objects(&work, RemovalIntent::Removed(demand)),
+            task: RemovalTask::for_all_objects(&work, RemovalIntent::Removed(references)),
         },
-        demand,
+        references,
         is_taking,
         changes: DryRunChanges::default(),
     };
     let ids = Vec::from_iter(inventory.entries().iter().map(id_of));
-    let assessed = inventory.entries().iter().zip(demand.assess(&ids).await);
+    let assessed = inventory
+        .entries()
+        .iter()
+        .zip(references.assess(&ids).await);
     let mut assessed = Vec::from_iter(assessed.enumerate());
     // CRDs and then Namespaces come after what may be in them.
     assessed.stable_sort_by_key(|(at, _)| (is_container(&ids[*at]), !is_crd(&ids[*at])));
@@ -99,7 +102,7 @@ pub(crate) async fn preview_removal(
 struct RemovalPreviewer<'a> {
     remover: &'a Remover<'a>,
     examiner: DeletionExaminer<'a>,
-    demand: &'a dyn Demand,
+    references: &'a dyn Demand,
     /// A take-over is not complete, so the inventory contains objects that existed before.
     is_taking: bool,
     changes: DryRunChanges,
@@ -127,9 +130,12 @@ impl RemovalPreviewer<'_> {
             return Ok(RemovalAction::Release("its take-over is not complete"));
         }
         let found = RemovalCandidate::after_earlier_stages(InventoryObject { entry, kind, live });
-        let mut facts =
-            self.examiner
-                .deletion_facts(&found, self.demand, assessment, &SurveyFacts::UNKNOWN);
+        let mut facts = self.examiner.deletion_facts(
+            &found,
+            self.references,
+            assessment,
+            &SurveyFacts::UNKNOWN,
+        );
         let action = match self.gather_facts(&found, &mut facts).await {
             Ok(()) => self.action_for(&facts),
             Err(error) if error.is_outage() => return Err(error),
@@ -174,7 +180,7 @@ impl RemovalPreviewer<'_> {
             Verdict::Delete(_) | Verdict::Hold(Hold::Terminating) => {
                 RemovalAction::Delete { holds_data }
             }
-            Verdict::HandOver(heir) => RemovalAction::HandOver(heir),
+            Verdict::HandOver(new_owner) => RemovalAction::HandOver(new_owner),
             Verdict::Release if has_traces => {
                 RemovalAction::Release("it contains other objects, and stays")
             }

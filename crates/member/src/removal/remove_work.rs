@@ -31,7 +31,7 @@ pub(crate) trait PreRemovalStep: Sync {
     fn prepare<'a>(
         &'a self,
         work: ExtendedAppliedWork,
-        demand: &'a dyn Demand,
+        references: &'a dyn Demand,
     ) -> BoxFuture<'a, PreRemovalResult>;
 }
 
@@ -53,11 +53,11 @@ impl WorkRemover<'_> {
         work: &str,
         uid: Option<&str>,
         mode: RemovalMode,
-        demand: &dyn Demand,
+        references: &dyn Demand,
     ) -> RemovalStep {
         let work_lock = self.works.lock(work);
         let held = work_lock.lock().await;
-        let result = self.remove_all(work, demand, uid, mode).await;
+        let result = self.remove_all(work, references, uid, mode).await;
         if result.is_ok() {
             self.connection.record_contact();
         }
@@ -74,7 +74,7 @@ impl WorkRemover<'_> {
     async fn remove_all(
         &self,
         name: &str,
-        demand: &dyn Demand,
+        references: &dyn Demand,
         uid: Option<&str>,
         mode: RemovalMode,
     ) -> Result<RemovalStep, ApiError> {
@@ -82,7 +82,7 @@ impl WorkRemover<'_> {
         let Some(work) = self.works.read(name).await? else {
             return Ok(Removal::Done.into());
         };
-        if whose(&work).is_some_and(|owner| owner != *demand.placement()) {
+        if whose(&work).is_some_and(|owner| owner != *references.placement()) {
             return Ok(Removal::Done.into());
         }
         let record = Record::read(&work);
@@ -124,8 +124,8 @@ impl WorkRemover<'_> {
             }
             return Ok(step);
         }
-        match self.preparation.prepare(work, demand).await? {
-            ControlFlow::Continue(work) => self.delete_all(work, demand).await,
+        match self.preparation.prepare(work, references).await? {
+            ControlFlow::Continue(work) => self.delete_all(work, references).await,
             ControlFlow::Break(step) => Ok(step),
         }
     }
@@ -134,20 +134,20 @@ impl WorkRemover<'_> {
     async fn delete_all(
         &self,
         work: ExtendedAppliedWork,
-        demand: &dyn Demand,
+        references: &dyn Demand,
     ) -> Result<RemovalStep, ApiError> {
         let name = &work.name_any();
         let is_held = has_orphan_finalizer(&work);
         let inventory = inventory_of(&work);
         self.watch_inventory_kinds(name, &inventory).await?;
-        let task = RemovalTask::for_all_objects(&work, RemovalIntent::Removed(demand));
+        let task = RemovalTask::for_all_objects(&work, RemovalIntent::Removed(references));
         let removed = self
             .remover
             .remove_entries(inventory.entries(), task)
             .await?;
         let left = inventory.without(&removed.gone);
         if !removed.waits.is_empty() {
-            demand.report_data(DataReport {
+            references.report_data(DataReport {
                 holdings: None,
                 dropped: removed.retention_report(true),
             });

@@ -17,10 +17,10 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;
 use crate::client::works::AppliedWorkStore;
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
-use crate::removal::hand_over::{InventoryObject, OwnershipTransferrer};
 use crate::removal::order::{
     ObjectsWithFinalizers, RemovalBarrier, RemovalStage, has_controller_finalizer,
 };
+use crate::removal::ownership_transfer::{InventoryObject, OwnershipTransferrer};
 use crate::removal::settle::StageRemover;
 pub(crate) use crate::removal::task::{NewVersionState, RemovalIntent, RemovalTask};
 use crate::removal::task::{ObjectRemovalState, ObjectRemovalStates, SOON, WAIT};
@@ -503,7 +503,7 @@ async fn entries_to_read<'a>(
     has_dependents: impl Fn(&ManifestId) -> bool,
     fate: RemovalIntent<'_>,
 ) -> Vec<&'a AppliedResourceMeta> {
-    let RemovalIntent::Removed(demand) = fate else {
+    let RemovalIntent::Removed(references) = fate else {
         return batch;
     };
     let (waiting, mut free): (Vec<_>, Vec<_>) = batch
@@ -511,7 +511,7 @@ async fn entries_to_read<'a>(
         .partition(|entry| has_dependents(&id_of(entry)));
     if !waiting.is_empty() {
         let ids: Vec<ManifestId> = waiting.iter().map(|entry| id_of(entry)).collect();
-        let assessed = waiting.into_iter().zip(demand.assess(&ids).await);
+        let assessed = waiting.into_iter().zip(references.assess(&ids).await);
         free.extend(
             assessed.filter_map(|(entry, assessment)| assessment.is_wanted().then_some(entry)),
         );

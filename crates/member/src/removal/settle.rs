@@ -17,8 +17,8 @@ use windlass_render::manifest::ManifestId;
 use crate::removal::contents::{ContainedObjects, DeletingWork, DryRunChanges, contents_of};
 use crate::removal::demand::{Assessment, Freshness};
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
-use crate::removal::hand_over::{InventoryObject, OwnershipTransferrer};
 use crate::removal::order::{RemovalBarrier, RemovalStage, has_controller_finalizer};
+use crate::removal::ownership_transfer::{InventoryObject, OwnershipTransferrer};
 use crate::removal::task::{ObjectRemovalState, ObjectRemovalStates};
 use crate::rules::inventory::id_of;
 use crate::rules::marks::{finalizers, release, retention_patch};
@@ -37,7 +37,7 @@ pub(super) struct StageRemover<'a> {
 enum RemovalFollowUp {
     Done(ObjectRemovalState),
     /// The placement with this key must get the object.
-    Bequeathed(ObjectKey),
+    Transferred(ObjectKey),
     /// A CRD without resources may go, unless its controller must stay: that may not start without it. There is no
     /// permit if the hub must confirm it first.
     Unused(Option<Permit>),
@@ -68,11 +68,11 @@ impl StageRemover<'_> {
         });
         let steps = connection.send_concurrently(steps.collect()).await;
         let mut unused = Vec::new();
-        let mut bequests: BTreeMap<ObjectKey, Vec<InventoryObject<'_>>> = BTreeMap::new();
+        let mut transfers: BTreeMap<ObjectKey, Vec<InventoryObject<'_>>> = BTreeMap::new();
         for (found, step) in found.into_iter().zip(steps) {
             match step {
-                Ok(RemovalFollowUp::Bequeathed(heir)) => {
-                    bequests.entry(heir).or_default().push(found.object);
+                Ok(RemovalFollowUp::Transferred(new_owner)) => {
+                    transfers.entry(new_owner).or_default().push(found.object);
                 }
                 Ok(RemovalFollowUp::Unused(permit)) => unused.push((found, permit)),
                 Ok(RemovalFollowUp::Done(state)) => states.push((found.id, Ok(state))),
@@ -80,7 +80,7 @@ impl StageRemover<'_> {
             }
         }
         self.process_unused_crds(&unused, &mut states).await;
-        self.transfer_ownership(&bequests, &mut states).await;
+        self.transfer_ownership(&transfers, &mut states).await;
         states
     }
 
@@ -123,25 +123,25 @@ impl StageRemover<'_> {
             .task
             .fate
             .references()
-            .inspect(|demand| demand.ask_again());
+            .inspect(|references| references.ask_again());
         ObjectRemovalState::Unassessed
     }
 
     async fn transfer_ownership(
         &self,
-        bequests: &BTreeMap<ObjectKey, Vec<InventoryObject<'_>>>,
+        transfers: &BTreeMap<ObjectKey, Vec<InventoryObject<'_>>>,
         states: &mut ObjectRemovalStates,
     ) {
-        let demand = self.examiner.task.fate.references();
-        for ((heir, objects), demand) in bequests.iter().zip(demand.iter().cycle()) {
-            let handed = self
-                .hand_over
-                .run(self.examiner.task.work, heir, *demand, objects);
+        let references = self.examiner.task.fate.references();
+        for ((new_owner, objects), references) in transfers.iter().zip(references.iter().cycle()) {
+            let handed =
+                self.hand_over
+                    .run(self.examiner.task.work, new_owner, *references, objects);
             let results = Box::pin(handed).await;
             let results = results.unwrap_or_else(|error| vec![Err(error); objects.len()]);
             for (object, result) in objects.iter().zip(results) {
                 let id = id_of(object.entry);
-                let what = format!("{id} to be handed over to placement {heir}");
+                let what = format!("{id} to be handed over to placement {new_owner}");
                 let state = result.map(|is_done| match is_done {
                     true => ObjectRemovalState::Gone,
                     false => ObjectRemovalState::Busy(what),
@@ -153,7 +153,7 @@ impl StageRemover<'_> {
 
     async fn assess_references(&self, ids: &[ManifestId]) -> Vec<Assessment> {
         match self.examiner.task.fate.references() {
-            Some(demand) if !ids.is_empty() => demand.assess(ids).await,
+            Some(references) if !ids.is_empty() => references.assess(ids).await,
             _ => Vec::new(),
         }
     }
@@ -219,7 +219,7 @@ impl StageRemover<'_> {
             }
             Verdict::Hold(hold) => self.hold_deletion(found, hold, &inside).await?,
             _ if !is_current => self.schedule_reassessment(),
-            Verdict::HandOver(heir) => return Ok(RemovalFollowUp::Bequeathed(heir)),
+            Verdict::HandOver(new_owner) => return Ok(RemovalFollowUp::Transferred(new_owner)),
             Verdict::Delete(permit) => self.delete(&found.object, &permit).await?,
             Verdict::Release => {
                 let marks = self.examiner.orphan_annotations(found, assessment);

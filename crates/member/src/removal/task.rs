@@ -43,10 +43,10 @@ pub(crate) enum RemovalIntent<'a> {
 }
 
 impl<'a> RemovalIntent<'a> {
-    /// The placements' demand; none if the objects are only orphaned.
+    /// The placements' references; none if the objects are only orphaned.
     pub(super) const fn references(self) -> Option<&'a dyn Demand> {
         match self {
-            Self::Removed(demand) | Self::Pruned(demand, _) => Some(demand),
+            Self::Removed(references) | Self::Pruned(references, _) => Some(references),
             Self::Released | Self::Left => None,
         }
     }

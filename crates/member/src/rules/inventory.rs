@@ -288,7 +288,7 @@ mod tests {
             uid: uid.map(str::to_owned),
             ..AppliedResourceMeta::default()
         };
-        // Columns: the heir's entry, the origin in the giver's entry, and the result.
+        // Columns: the new owner's entry, the origin in the previous owner's entry, and the result.
         for (own, given, expected) in [
             (None, Created, Created),
             (None, Adopted, Adopted),
@@ -297,8 +297,8 @@ mod tests {
             (Some(entry(Created, None)), Adopted, Adopted),
             (Some(entry(Adopted, Some("live"))), Created, Created),
         ] {
-            let heir = Inventory::of(Some(own.as_slice()));
-            let found = heir.transferred_entry(&entry(given, None), Some("live".to_owned()));
+            let new_owner = Inventory::of(Some(own.as_slice()));
+            let found = new_owner.transferred_entry(&entry(given, None), Some("live".to_owned()));
             assert_eq!(found.origin, Some(expected), "{own:?} {given:?}");
         }
     }

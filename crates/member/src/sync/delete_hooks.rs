@@ -40,25 +40,31 @@ impl PreRemovalStep for DeleteHooks<'_> {
     fn prepare<'a>(
         &'a self,
         work: ExtendedAppliedWork,
-        demand: &'a dyn Demand,
+        references: &'a dyn Demand,
     ) -> BoxFuture<'a, PreRemovalResult> {
-        self.step(work, demand).boxed()
+        self.step(work, references).boxed()
     }
 }
 
 impl DeleteHooks<'_> {
-    async fn step(&self, mut work: ExtendedAppliedWork, demand: &dyn Demand) -> PreRemovalResult {
+    async fn step(
+        &self,
+        mut work: ExtendedAppliedWork,
+        references: &dyn Demand,
+    ) -> PreRemovalResult {
         let Some(mut record) = HookRecord::of(&work) else {
             return Ok(Continue(work));
         };
-        let has_hooks = !record.on_delete.is_empty() && !demand.skips_delete_hooks();
+        let has_hooks = !record.on_delete.is_empty() && !references.skips_delete_hooks();
         match (record.event, has_hooks) {
-            (HookEvent::Delete, true) => return self.run(work, record, demand).await,
+            (HookEvent::Delete, true) => return self.run(work, record, references).await,
             (HookEvent::Delete, false) => return Ok(Continue(work)),
             _ => {}
         }
-        match forecast_workload_removal(self.connection, &work, demand).await? {
-            WorkloadRemovalForecast::Deleted if has_hooks => self.run(work, record, demand).await,
+        match forecast_workload_removal(self.connection, &work, references).await? {
+            WorkloadRemovalForecast::Deleted if has_hooks => {
+                self.run(work, record, references).await
+            }
             // The AppliedWork may stay for retained data. If the placement returns, its hooks must run again.
             WorkloadRemovalForecast::Deleted => {
                 let mut record =
@@ -93,7 +99,7 @@ impl DeleteHooks<'_> {
         &self,
         work: ExtendedAppliedWork,
         last: HookRecord,
-        demand: &dyn Demand,
+        references: &dyn Demand,
     ) -> PreRemovalResult {
         let Self {
             connection,
@@ -107,7 +113,7 @@ impl DeleteHooks<'_> {
                 watchers,
             },
         };
-        let desired = stored_hooks_as_desired(&work, &last, demand);
+        let desired = stored_hooks_as_desired(&work, &last, references);
         let mut facts = SyncContext::new(&desired, None, work);
         let mut items = build_sync_items(&desired, &desired.manifests);
         resolve_kinds(&connection.discovery, &watchers.memory, &mut items, &facts).await?;
@@ -158,12 +164,12 @@ impl DeleteHooks<'_> {
 fn stored_hooks_as_desired(
     work: &ExtendedAppliedWork,
     record: &HookRecord,
-    demand: &dyn Demand,
+    references: &dyn Demand,
 ) -> Desired {
     let manifest = |object: &serde_json::Value| Arc::new(Manifest::of_snapshot(object.clone()));
     Desired {
         parent: Parent {
-            placement: demand.placement().clone(),
+            placement: references.placement().clone(),
             rival: None,
         },
         work_name: work.name_any(),

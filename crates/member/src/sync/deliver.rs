@@ -57,7 +57,7 @@ pub(crate) struct WorkSync<'a> {
     pub remover: Remover<'a>,
     pub desired: &'a Desired,
     pub known: Option<&'a Known>,
-    pub demand: Option<&'a Arc<dyn Demand>>,
+    pub references: Option<&'a Arc<dyn Demand>>,
 }
 
 impl WorkSync<'_> {
@@ -147,7 +147,7 @@ impl WorkSync<'_> {
                 .forget_work(&self.desired.work_name);
             // Nothing is deleted in this mode, so no deadline applies.
             let (holdings, dropped) = (None, Some(DroppedObjects::default()));
-            self.demand
+            self.references
                 .inspect(|it| it.report_data(DataReport { holdings, dropped }));
             return Ok(self.report_only().await?);
         }
@@ -187,8 +187,8 @@ impl WorkSync<'_> {
         let revision = self.known.map(|known| known.wanted.clone());
         let mut facts = SyncContext::new(self.desired, revision, work);
         facts.is_taken = standing == Standing::Taken;
-        if let Some(demand) = self.demand {
-            facts.demand = Arc::clone(demand);
+        if let Some(references) = self.references {
+            facts.references = Arc::clone(references);
         }
         self.converge(items, facts).await.map(Ok)
     }
@@ -269,7 +269,7 @@ impl WorkSync<'_> {
     ) -> Result<Outcome, ApiError> {
         let (connection, watchers) = (self.connection, self.watchers);
         let name = &self.desired.work_name;
-        facts.demand.report_data(DataReport {
+        facts.references.report_data(DataReport {
             holdings: find_data_holdings(connection, &watchers.claims, &items, facts).await,
             dropped: pruned.retention_report(false),
         });
@@ -286,10 +286,10 @@ impl WorkSync<'_> {
         for (id, running) in &mut replicas.divided {
             running.is_between_crashes = watchers.causes.is_between_crashes(name, id);
         }
-        facts.demand.report_replicas(replicas);
+        facts.references.report_replicas(replicas);
         if let Some(hooks) = hooks {
             if let Some(report) = hooks.report(facts, &watchers.causes.diagnoses(name)) {
-                facts.demand.report_hooks(report);
+                facts.references.report_hooks(report);
             }
             hooks.return_to_items(&mut items);
         }
@@ -360,7 +360,7 @@ impl WorkSync<'_> {
     }
 
     fn judge_applied_version(&self, work: &ExtendedAppliedWork) -> Standing {
-        let counts = self.demand.and_then(|it| it.counts());
+        let counts = self.references.and_then(|it| it.counts());
         let judged = |known| assess_version_with_counts(work, self.desired.digest, known, counts);
         self.known.map_or(Standing::Ours, judged)
     }

@@ -29,7 +29,7 @@ pub(crate) struct SyncContext {
     /// How many of those objects are retained, and so stay in the inventory although they are not desired.
     pub inherited: usize,
     /// What all placements want on the cluster.
-    pub demand: Arc<dyn Demand>,
+    pub references: Arc<dyn Demand>,
     /// The hooks of the version. They are desired, although most steps of a sync don't see them.
     pub hooks: Vec<ManifestId>,
 }
@@ -46,7 +46,7 @@ impl SyncContext {
             is_taken: false,
             inherited: 0,
             hooks: Vec::new(),
-            demand: SinglePlacementReferences::new_shared(
+            references: SinglePlacementReferences::new_shared(
                 &desired.parent.placement,
                 Cause::Removed,
                 desired.is_protected,
@@ -56,7 +56,7 @@ impl SyncContext {
 
     /// Identifies what a sync tries. A failure delays the next attempt only while this stays the same.
     pub fn attempt_digest(&self) -> Digest {
-        match self.demand.allows_recreation() {
+        match self.references.allows_recreation() {
             true => Digest::of_bytes(self.digest.to_string().as_bytes()),
             false => self.digest,
         }
@@ -84,7 +84,7 @@ impl SyncContext {
             },
             Some(_) if !self.is_taken && is_recorded => known,
             Some(revision) => {
-                Record::new(Some(self.digest), revision).into_version(self.demand.counts())
+                Record::new(Some(self.digest), revision).into_version(self.references.counts())
             }
         }
     }
@@ -97,7 +97,7 @@ impl SyncContext {
         };
         let mut record = Record::new(None, revision);
         record.is_taking = self.is_taken;
-        Some(record.into_version(self.demand.counts()))
+        Some(record.into_version(self.references.counts()))
     }
 
     /// Whether the AppliedWork names neither the desired state nor the attempt to reach it.

@@ -59,7 +59,7 @@ impl HookRunner<'_> {
                     false => PriorInstallState::Version,
                 };
                 let versions = applied.revision.as_ref().zip(facts.revision.as_ref());
-                let direction = facts.demand.direction().for_revisions(versions);
+                let direction = facts.references.direction().for_revisions(versions);
                 let event = HookRecord::next_event(last.as_ref(), before, direction);
                 let mut record = HookRecord::start_event(last.clone(), content, event);
                 // An earlier release has applied this very version, or a restored hub has forgotten the next one.

@@ -80,7 +80,7 @@ pub(crate) async fn prune(
         // Orphan objects that another placement placed: their absence from this one is no reason to delete them.
         fate: match facts.is_taken {
             true => RemovalIntent::Released,
-            false => RemovalIntent::Pruned(&*facts.demand, &successor),
+            false => RemovalIntent::Pruned(&*facts.references, &successor),
         },
         about: facts.digest,
     };

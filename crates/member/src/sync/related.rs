@@ -32,7 +32,7 @@ pub(crate) async fn read_related_objects(
     facts: &SyncContext,
 ) -> Vec<LiveRelatedObject> {
     let mut all = Vec::new();
-    for id in facts.demand.related() {
+    for id in facts.references.related() {
         let Ok(Some(kind)) = connection.discovery.kind(&id.gvk()).await else {
             continue;
         };
@@ -52,7 +52,7 @@ pub(crate) async fn read_related_objects(
     }
     let missing = all.iter().filter(|it| it.live.is_none());
     facts
-        .demand
+        .references
         .report_missing(missing.map(|it| it.id.clone()).collect());
     all
 }

@@ -137,7 +137,7 @@ impl JobReplacer<'_> {
             return Ok(JobAction::Wait);
         };
         self.connection.writer.delete(kind, &permit).await?;
-        self.facts.demand.deleted(&permit);
+        self.facts.references.deleted(&permit);
         Ok(JobAction::Deleted)
     }
 

@@ -30,7 +30,7 @@ fn compare_undivided_replicas(item: &SyncItem<'_>) -> Option<(u32, Ordering)> {
 /// Leaves the workloads alone that their first share would shrink. The hub then raises the share, and lowers it when
 /// the other clusters are available.
 pub(crate) fn keep_undivided_replicas(items: &mut [SyncItem<'_>], facts: &SyncContext) {
-    if facts.demand.counts().is_none() {
+    if facts.references.counts().is_none() {
         return;
     }
     for item in items

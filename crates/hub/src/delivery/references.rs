@@ -8,8 +8,8 @@
 //!
 //! Whatever fails on the way counts as "undecided", and the object stays for now.
 
+mod placements;
 mod retention;
-mod stakes;
 mod watched;
 
 use std::sync::Arc;
@@ -162,7 +162,8 @@ impl HubReferenceLookup {
         }
     }
 
-    /// What is known without a request. [`Self::complete_assessments`] adds the rest; if that fails, the object counts as undecided.
+    /// What is known without a request. [`Self::complete_assessments`] adds the rest; if that fails, the object counts
+    /// as undecided.
     fn cached_assessment(&self, id: &ManifestId) -> Assessment {
         let cause = self.deletion_cause(id);
         Assessment::from(HubFacts {

@@ -1,8 +1,8 @@
 //! Hands objects over to another placement, in place: only their owner reference changes.
 //!
-//! The heir's AppliedWork lists an object first, then the owner reference moves, and then the giver stops listing it.
-//! So some AppliedWork lists and owns the object wherever the process dies. The giver does all of this, so it never
-//! waits for the heir's rollout.
+//! The new owner's AppliedWork lists an object first, then the owner reference moves, and then the previous owner stops
+//! listing it. So some AppliedWork lists and owns the object wherever the process dies. The previous owner does all of
+//! this, so it never waits for the new owner's rollout.
 
 use std::time::Duration;
 
@@ -47,12 +47,12 @@ impl OwnershipTransferrer<'_> {
     pub async fn run(
         &self,
         from: &ExtendedAppliedWork,
-        heir: &ObjectKey,
-        demand: &dyn Demand,
+        new_owner: &ObjectKey,
+        references: &dyn Demand,
         objects: &[InventoryObject<'_>],
     ) -> Result<Vec<Result<bool, ApiError>>, ApiError> {
         let not_now = || Ok(objects.iter().map(|_| Ok(false)).collect());
-        let Some(parent) = demand.heir(heir) else {
+        let Some(parent) = references.heir(new_owner) else {
             return not_now();
         };
         let name = self.works.name_for(&parent).await?;
@@ -61,7 +61,7 @@ impl OwnershipTransferrer<'_> {
             return not_now();
         };
         // Removing the receiving placement takes the same lock, so a removal that starts later finds the objects.
-        if demand.heir(heir).is_none() {
+        if references.heir(new_owner).is_none() {
             return not_now();
         }
         let namespace = &from.spec.work_namespace;
@@ -71,7 +71,7 @@ impl OwnershipTransferrer<'_> {
                 .works
                 .label_or_create(known, &parent, &name, namespace)
                 .await?;
-            self.add_to_new_owner_inventory(work, heir, namespace, objects)
+            self.add_to_new_owner_inventory(work, new_owner, namespace, objects)
                 .await
         };
         let to = match listed.await {
@@ -95,13 +95,13 @@ impl OwnershipTransferrer<'_> {
     async fn add_to_new_owner_inventory(
         &self,
         work: ExtendedAppliedWork,
-        heir: &ObjectKey,
+        new_owner: &ObjectKey,
         namespace: &str,
         objects: &[InventoryObject<'_>],
     ) -> Result<Option<ExtendedAppliedWork>, ApiError> {
         if work.metadata.deletion_timestamp.is_some()
             || other_cluster_conflict(&work, namespace).is_some()
-            || whose(&work).is_some_and(|placement| placement != *heir)
+            || whose(&work).is_some_and(|placement| placement != *new_owner)
         {
             return Ok(None);
         }
@@ -128,7 +128,7 @@ impl OwnershipTransferrer<'_> {
         to: &ExtendedAppliedWork,
     ) -> Result<bool, ApiError> {
         let id = id_of(object.entry);
-        // During a migration, the heir may already belong to KubeFleet's agent.
+        // During a migration, the new owner may already belong to KubeFleet's agent.
         let Some(patch) = replace_owner_patch(&object.live, from, to, OwnerVersion::KubeFleet)
         else {
             return Ok(false);

@@ -66,14 +66,14 @@ impl NewOwnerCandidates {
         let mut bound: BTreeMap<ObjectKey, Binding> = bound.collect_map();
         let existing: BTreeSet<ObjectKey> = placements.iter().map(ObjectKey::of).collect();
         let ids: Vec<ManifestId> = orphan.entries().iter().map(id_of).collect();
-        let (mut heirs, filter) = (Self::none(orphan), ApiFilter::default());
+        let (mut new_owners, filter) = (Self::none(orphan), ApiFilter::default());
         for placement in placements
             .iter()
             .filter(|p| p.metadata.deletion_timestamp.is_none())
         {
             let key = ObjectKey::of(placement);
             let reaches =
-                key != heirs.former && ids.iter().any(|id| reach(placement, id) != Reach::No);
+                key != new_owners.former && ids.iter().any(|id| reach(placement, id) != Reach::No);
             let Some(mut binding) = bound.remove(&key).filter(|_| reaches) else {
                 continue;
             };
@@ -85,9 +85,9 @@ impl NewOwnerCandidates {
             let content = read_content(hub, &binding, &filter).await?;
             let parent = names::parent(key.clone(), |other| existing.contains(other));
             let catalog = Catalog::of(&key, &content.manifests, &filter);
-            heirs.all.insert(key, (parent, catalog));
+            new_owners.all.insert(key, (parent, catalog));
         }
-        Ok(heirs)
+        Ok(new_owners)
     }
 
     fn references_to(&self, id: &ManifestId) -> Vec<Want> {

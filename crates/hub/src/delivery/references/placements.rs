@@ -129,33 +129,33 @@ impl HubReferenceLookup {
         let bound = self.bound_versions(&key, binding.as_deref(), ids).await?;
         let mut may_pick = false;
         for ((id, assessment), bound) in ids.iter().zip(all).zip(bound) {
-            let mut stake = Stake::default();
-            stake.reach = reach(placement, id);
-            (stake.selected, stake.is_new) = (decision.selected, decision.is_new);
-            stake.has_just_failed = clock::monotonic() < decision.since + FIRST_RETRIES;
-            stake.is_in_latest = latest.places(id);
-            stake.must_confirm = is_own && assessment.cause != Cause::Evicted;
-            (stake.bound, stake.picked) =
+            let mut reference = Stake::default();
+            reference.reach = reach(placement, id);
+            (reference.selected, reference.is_new) = (decision.selected, decision.is_new);
+            reference.has_just_failed = clock::monotonic() < decision.since + FIRST_RETRIES;
+            reference.is_in_latest = latest.places(id);
+            reference.must_confirm = is_own && assessment.cause != Cause::Evicted;
+            (reference.bound, reference.picked) =
                 (bound, self.cluster_pick_state(binding.as_deref(), decision));
-            if is_own && stake.is_in_latest && bound == Bound::Without {
+            if is_own && reference.is_in_latest && bound == Bound::Without {
                 assessment.keeps_inherited = self.is_rolled_back(placement, id, &latest).await?;
-                stake.is_in_latest = !assessment.keeps_inherited;
+                reference.is_in_latest = !assessment.keeps_inherited;
                 if assessment.keeps_inherited {
                     assessment.retention = DataRetention::Unlimited;
                 }
             }
             // If only a hub flag excludes the object, the placement still wants it, so a rename must not delete it.
-            if stake.reach == Reach::Direct
-                && stake.selected == Selected::Known
+            if reference.reach == Reach::Direct
+                && reference.selected == Selected::Known
                 && contents
                     .is_excluded_by_flags(id, &key, &self.placement)
                     .await?
             {
                 assessment.keeps_inherited |= is_own;
-                stake.is_in_latest |= matches!(self.occasion, DropTrigger::Removal(_));
+                reference.is_in_latest |= matches!(self.occasion, DropTrigger::Removal(_));
             }
-            may_pick |= stake.wants().is_none() && stake.picked == Picked::Later;
-            assessment.wants.extend(match stake.wants() {
+            may_pick |= reference.wants().is_none() && reference.picked == Picked::Later;
+            assessment.wants.extend(match reference.wants() {
                 Some(true) => Some(Want::Wanted(key.clone())),
                 Some(false) => None,
                 None => Some(Want::Undecided(key.clone())),
