@@ -374,8 +374,8 @@ impl Delivery {
 /// Wakes the placement of an AppliedWork. Only a name with a dot may differ from that of the placement's first Work.
 fn on_object_change(queue: Queue<String>) -> Wake {
     Arc::new(move |work, delay| {
-        let rivals = work.contains('.').then(|| placements_of(work));
-        let others = rivals
+        let conflicts = work.contains('.').then(|| placements_of(work));
+        let others = conflicts
             .into_iter()
             .flatten()
             .flat_map(work::first_work_names);

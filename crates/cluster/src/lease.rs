@@ -12,8 +12,8 @@
 //! caches have missed nothing, because no other process was the leader. A process that has lost the lease to another
 //! one ends, because a new process starts from the current state.
 
+pub(crate) mod conflict;
 pub mod lead;
-pub(crate) mod rival;
 pub mod step;
 pub mod unused;
 

@@ -18,8 +18,8 @@ use windlass_metrics::Readiness;
 use crate::cache::CacheSet;
 use crate::client::{ConnectError, ConnectOptions, connect};
 use crate::events::{Events, instance};
+use crate::lease::conflict::ConflictingLease;
 use crate::lease::lead::Lead;
-use crate::lease::rival::ConflictingLease;
 use crate::lease::step::Timing;
 use crate::requests::RequestCounter;
 use crate::writer::Writer;
@@ -103,7 +103,7 @@ pub struct Setup {
     kubeconfig: Kubeconfig,
     connection: ConnectOptions,
     background: Tasks,
-    rival: Option<ConflictingLease>,
+    conflicting_lease: Option<ConflictingLease>,
 }
 
 impl Setup {
@@ -134,14 +134,14 @@ impl Setup {
             kubeconfig,
             connection,
             background: Tasks(vec![sender]),
-            rival: None,
+            conflicting_lease: None,
         })
     }
 
     /// Names the Lease of another program that does the same work. While that is held, this process is not ready and
     /// does not lead; if it becomes held, the process ends. `advice` says what a user must do then.
     pub fn yield_to(&mut self, lease: ObjectKey, advice: &'static str) {
-        self.rival = Some(ConflictingLease::watch(self.client.clone(), lease, advice));
+        self.conflicting_lease = Some(ConflictingLease::watch(self.client.clone(), lease, advice));
     }
 
     /// Serves metrics and probes on the addresses, and joins the election for the lease in a namespace. Without
@@ -156,10 +156,14 @@ impl Setup {
         timing: Option<Timing>,
     ) -> Result<Process, ProcessError> {
         for &address in addresses {
-            let (caches, rival) = (self.caches.clone(), self.rival.clone());
+            let (caches, conflicting_lease) = (self.caches.clone(), self.conflicting_lease.clone());
             let readiness = Readiness::new(move || {
                 let mut waits_for = caches.unsynced();
-                waits_for.extend(rival.as_ref().and_then(ConflictingLease::blocking_reason));
+                waits_for.extend(
+                    conflicting_lease
+                        .as_ref()
+                        .and_then(ConflictingLease::blocking_reason),
+                );
                 waits_for
             });
             let server = windlass_metrics::serve(address, self.registry.clone(), readiness).await;
@@ -169,11 +173,11 @@ impl Setup {
         // A separate connection, so that a renewal does not wait behind other requests.
         self.connection.rate = None;
         let client = connect(&self.kubeconfig, &self.connection, &self.requests).await?;
-        let (caches, rival) = (self.caches.clone(), self.rival.clone());
+        let (caches, conflicting_lease) = (self.caches.clone(), self.conflicting_lease.clone());
         let ready = async move {
             caches.wait_synced().await;
-            if let Some(rival) = rival {
-                rival.wait_until_free().await;
+            if let Some(conflicting_lease) = conflicting_lease {
+                conflicting_lease.wait_until_free().await;
             }
         };
         let name = self.identity.field_manager;
@@ -231,14 +235,14 @@ impl Process {
             Ok(())
         };
         let work = async {
-            let Some(rival) = &self.setup.rival else {
+            let Some(conflicting_lease) = &self.setup.conflicting_lease else {
                 return work.await;
             };
-            rival.log_state().await;
-            rival.wait_until_free().await;
+            conflicting_lease.log_state().await;
+            conflicting_lease.wait_until_free().await;
             tokio::select! {
                 biased;
-                why = rival.wait_until_held() => {
+                why = conflicting_lease.wait_until_held() => {
                     self.lead.drain().await;
                     Err(ProcessError::LeadershipLost(why).into())
                 }
@@ -265,7 +269,10 @@ impl Process {
         self.lead.release().await;
         self.setup.events.drain(EVENTS_TIMEOUT).await;
         self.setup.caches.stop();
-        self.setup.rival.iter().for_each(ConflictingLease::stop);
+        self.setup
+            .conflicting_lease
+            .iter()
+            .for_each(ConflictingLease::stop);
         result
     }
 }

@@ -380,12 +380,15 @@ impl AgentSyncEngine {
 
 /// A placement whose AppliedWork has this name.
 fn parent_with_work_name(parent: &Parent, work: &str) -> Parent {
-    let rival = parent.rival.map(|_| match work == parent.usual_name() {
+    let conflict = parent.rival.map(|_| match work == parent.usual_name() {
         true => Rival::Loses,
         false => Rival::Wins,
     });
     let placement = parent.placement.clone();
-    Parent { placement, rival }
+    Parent {
+        placement,
+        rival: conflict,
+    }
 }
 
 fn unsupported_attempt(why: &str) -> SyncAttempt {

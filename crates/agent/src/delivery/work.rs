@@ -155,8 +155,11 @@ impl HubWork {
 
 /// The names that the first Work of a placement may have.
 pub(super) fn first_work_names(placement: ObjectKey) -> [String; 2] {
-    let rival = None;
-    let parent = Parent { placement, rival };
+    let conflict = None;
+    let parent = Parent {
+        placement,
+        rival: conflict,
+    };
     [parent.usual_name(), parent.hashed_name()]
 }
 

@@ -545,9 +545,9 @@ mod tests {
 
     #[test]
     fn name_collision_gives_two_possible_applied_work_names() {
-        let named = |rival| {
+        let named = |conflict| {
             let placement = ObjectKey::namespaced("web", "x");
-            possible_applied_work_names(&works::parent(placement, |_| rival)).join("")
+            possible_applied_work_names(&works::parent(placement, |_| conflict)).join("")
         };
         assert_eq!(named(false), "web.x-work");
         let both = named(true);

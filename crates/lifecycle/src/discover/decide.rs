@@ -85,7 +85,7 @@ pub struct SourceDecisionInput<'a> {
     /// `None` only if a complete list lacks the source.
     pub source: Option<&'a ClusterSource>,
     /// Another source that wants the same name.
-    pub rival: Option<&'a ObjectKey>,
+    pub conflicting_source: Option<&'a ObjectKey>,
     pub identity: SourceIdentity,
     pub address: AddressComparison,
     /// The MemberCluster that names this source.
@@ -292,7 +292,7 @@ fn require_unused_name<'a>(
     let refuse = |reason, why: &str| {
         Err(SourceState::Refused.to_outcome(reason, format!("{why}; {rename}")))
     };
-    match (&source.name, &facts.namesake, facts.rival) {
+    match (&source.name, &facts.namesake, facts.conflicting_source) {
         (Err(why), ..) => refuse(reasons::INVALID_NAME, why),
         (Ok(name), ..)
             if facts.settings.has_agents
@@ -317,11 +317,11 @@ fn require_unused_name<'a>(
                 &format!("the name {name} belongs to a cluster {whose}"),
             )
         }
-        (Ok(name), None, Some(rival)) => {
-            let rival = facts.settings.describe(rival);
+        (Ok(name), None, Some(conflicting_source)) => {
+            let conflicting_source = facts.settings.describe(conflicting_source);
             refuse(
                 reasons::NAME_TAKEN,
-                &format!("{rival} also wants the name {name}"),
+                &format!("{conflicting_source} also wants the name {name}"),
             )
         }
         (Ok(name), None, None) => Ok(name),

@@ -160,7 +160,7 @@ fn step(words: &str) -> NextAction {
         hub_uid: "hub",
         key: &source.key,
         source: (!has("gone")).then_some(&source),
-        rival: has("rival").then_some(&source.key),
+        conflicting_source: has("rival").then_some(&source.key),
         identity,
         address: match (has("followed"), has("outdated")) {
             (true, _) => AddressComparison::Current,

@@ -50,7 +50,7 @@ struct InventoryState {
 /// What the inventory has under a key.
 pub struct InventoryEntry {
     pub source: Option<ClusterSource>,
-    pub rival: Option<ObjectKey>,
+    pub conflicting_source: Option<ObjectKey>,
 }
 
 impl Inventory {
@@ -77,7 +77,7 @@ impl Inventory {
             source.version = source.version.or_else(version);
             source
         });
-        let rival = source.as_ref().and_then(|source| {
+        let conflicting_source = source.as_ref().and_then(|source| {
             let mut others = content.sources.values();
             Some(
                 others
@@ -86,7 +86,10 @@ impl Inventory {
                     .clone(),
             )
         });
-        Some(InventoryEntry { source, rival })
+        Some(InventoryEntry {
+            source,
+            conflicting_source,
+        })
     }
 
     /// Drops a Cluster that has vanished, now that a worker has acted on its deletion.

@@ -154,13 +154,13 @@ async fn import<'a>(discoverer: &Discoverer, sources: &'a [ClusterSource]) -> Ve
             uid.is_none() || uid != own && uid.as_ref() != Some(&discoverer.hub.uid)
         };
         let mut others = sources.iter().zip(&uids);
-        let rival =
+        let conflicting_source =
             others.find(|(other, uid)| other.has_name_conflict_with(source) && competes(uid));
         let cluster = own.clone().unwrap_or_else(|| source.key.to_string());
         let entry = SourceEntry {
             source,
             memory,
-            rival: rival.map(|(other, _)| &other.key),
+            conflicting_source: conflicting_source.map(|(other, _)| &other.key),
         };
         clusters.entry(cluster).or_default().push(entry);
     }
@@ -174,7 +174,7 @@ async fn import<'a>(discoverer: &Discoverer, sources: &'a [ClusterSource]) -> Ve
 struct SourceEntry<'a> {
     source: &'a ClusterSource,
     memory: SourceProgress,
-    rival: Option<&'a ObjectKey>,
+    conflicting_source: Option<&'a ObjectKey>,
 }
 
 /// Tries the sources of one cluster until one succeeds. The others may be contexts of users with fewer rights.
@@ -188,7 +188,7 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<SourceEntry<'_>>) 
     for SourceEntry {
         source,
         mut memory,
-        rival,
+        conflicting_source,
     } in entries
     {
         let mut settled = SourceReconcileResult::default();
@@ -196,7 +196,7 @@ async fn import_cluster(discoverer: &Discoverer, entries: Vec<SourceEntry<'_>>) 
             let subject = ObservedSource {
                 key: &source.key,
                 source: Some(source),
-                rival,
+                conflicting_source,
             };
             if let Err(error) = discoverer
                 .reconcile_source(subject, &mut memory, &mut settled)

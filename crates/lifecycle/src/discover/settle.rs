@@ -86,7 +86,7 @@ impl SourceProgress {
 pub struct ObservedSource<'a> {
     pub key: &'a ObjectKey,
     pub source: Option<&'a ClusterSource>,
-    pub rival: Option<&'a ObjectKey>,
+    pub conflicting_source: Option<&'a ObjectKey>,
 }
 
 /// What has happened to a source.
@@ -220,7 +220,7 @@ impl Discoverer {
             hub_uid: &self.hub.uid,
             key: subject.key,
             source: subject.source,
-            rival: subject.rival,
+            conflicting_source: subject.conflicting_source,
             identity: memory.identity(),
             address: memory.address.clone(),
             member: cluster.map(hub::summarize_member),

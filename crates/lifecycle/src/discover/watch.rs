@@ -199,7 +199,7 @@ impl Controller {
         let subject = ObservedSource {
             key: &key,
             source,
-            rival: entry.rival.as_ref(),
+            conflicting_source: entry.conflicting_source.as_ref(),
         };
         let result = self
             .discoverer

@@ -106,12 +106,12 @@ impl SyncPlanner<'_> {
             return false;
         };
         let dead = self.dead_owners(live);
-        let is_rivals = !is_going(live)
+        let has_conflict = !is_going(live)
             && !is_owned_by(live, &self.facts.work_uid)
             && takeover::ownership(live, &dead) == Ownership::Rivals;
         item.is_shared =
-            is_rivals && (item.is_namespace() || self.crd_covers_manifest(item.manifest, live));
-        if is_rivals {
+            has_conflict && (item.is_namespace() || self.crd_covers_manifest(item.manifest, live));
+        if has_conflict {
             self.memory
                 .record_sharing_work(item.id(), self.facts.work_name());
         }

@@ -15,7 +15,7 @@ use windlass_status::digest::Digest;
 const LONGEST: usize = 1024;
 const UNSCHEDULABLE: &str = "Unschedulable";
 const STEADY: &str = "Steady";
-const RIVALS: [(ReplicaConflict, &str); 3] = [
+const CONFLICTS: [(ReplicaConflict, &str); 3] = [
     (ReplicaConflict::Earlier, "Earlier"),
     (ReplicaConflict::Autoscaler, "Autoscaler"),
     (ReplicaConflict::Override, "Override"),
@@ -52,8 +52,8 @@ fn format_workload(workload: &ObservedWorkload) -> String {
             .map_or("_".to_owned(), |it| it.to_string()),
     ];
     words.extend(workload.unschedulable.then(|| UNSCHEDULABLE.to_owned()));
-    let rival = RIVALS.iter().find(|it| Some(it.0) == workload.conflict);
-    words.extend(rival.map(|it| it.1.to_owned()));
+    let conflict = CONFLICTS.iter().find(|it| Some(it.0) == workload.conflict);
+    words.extend(conflict.map(|it| it.1.to_owned()));
     words.extend(workload.steady.map(|it| format!("{STEADY}{it}")));
     format!(",{}", words.join(":"))
 }
@@ -82,8 +82,8 @@ fn parse_workload(part: &str) -> Option<ObservedWorkload> {
         workload.unschedulable |= word == UNSCHEDULABLE;
         let steady = word.strip_prefix(STEADY).and_then(|it| it.parse().ok());
         workload.steady = steady.or(workload.steady);
-        let rival = RIVALS.iter().find(|it| it.1 == word);
-        workload.conflict = rival.map(|it| it.0).or(workload.conflict);
+        let conflict = CONFLICTS.iter().find(|it| it.1 == word);
+        workload.conflict = conflict.map(|it| it.0).or(workload.conflict);
     }
     Some(workload)
 }

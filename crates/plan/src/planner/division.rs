@@ -280,8 +280,10 @@ impl<'a> ReplicaDivision<'a> {
                 facts
                     .available
                     .push(party.available_replicas(self.context, key));
-                let rival = party.reported_replicas(key).and_then(|it| it.running.rival);
-                facts.rivals.extend(rival.map(|it| (it, party.cluster())));
+                let conflict = party.reported_replicas(key).and_then(|it| it.running.rival);
+                facts
+                    .conflicts
+                    .extend(conflict.map(|it| (it, party.cluster())));
             }
             positions.push(at);
         }

@@ -12,11 +12,14 @@ pub fn name_of(placement: &ObjectKey) -> String {
 /// What determines the name of a placement's Works. `exists` reports whether a placement exists.
 #[must_use]
 pub fn parent(placement: ObjectKey, exists: impl Fn(&ObjectKey) -> bool) -> Parent {
-    let rival = conflicting_placement(&placement).map(|rival| match exists(&rival) {
+    let conflict = conflicting_placement(&placement).map(|conflict| match exists(&conflict) {
         true => Rival::Present,
         false => Rival::Possible,
     });
-    Parent { placement, rival }
+    Parent {
+        placement,
+        rival: conflict,
+    }
 }
 
 /// The placement of the other scope whose Works would have the same names.
@@ -75,7 +78,7 @@ mod tests {
     #[test]
     fn placement_of_the_other_scope_can_have_the_same_work_name() {
         let (cluster, namespaced) = (ObjectKey::cluster, ObjectKey::namespaced);
-        for (placement, rival) in [
+        for (placement, conflict) in [
             (cluster("web"), None),
             (cluster("a.web"), Some(namespaced("a", "web"))),
             (cluster("a.b.web"), Some(namespaced("a", "b.web"))),
@@ -83,13 +86,13 @@ mod tests {
         ] {
             assert_eq!(
                 crate::works::names::conflicting_placement(&placement),
-                rival,
+                conflict,
                 "{placement}"
             );
-            let there = parent(placement.clone(), |key| Some(key) == rival.as_ref());
-            assert_eq!(there.rival, rival.as_ref().map(|_| Rival::Present));
+            let there = parent(placement.clone(), |key| Some(key) == conflict.as_ref());
+            assert_eq!(there.rival, conflict.as_ref().map(|_| Rival::Present));
             let alone = parent(placement, |_| false);
-            assert_eq!(alone.rival, rival.map(|_| Rival::Possible));
+            assert_eq!(alone.rival, conflict.map(|_| Rival::Possible));
         }
     }
 }

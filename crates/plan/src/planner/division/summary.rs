@@ -30,7 +30,7 @@ pub struct Facts<'a> {
     pub newcomers: Vec<&'a str>,
     /// The available replicas of each seat; empty if nothing runs by design.
     pub available: Vec<Option<u32>>,
-    pub rivals: Vec<(ReplicaConflict, &'a str)>,
+    pub conflicts: Vec<(ReplicaConflict, &'a str)>,
 }
 
 impl WorkloadDivisionStatus {
@@ -200,11 +200,11 @@ impl WorkloadDivisionStatus {
         seats: &[ClusterAllocation<'_>],
         facts: &Facts<'_>,
     ) {
-        let with = |rival| {
+        let with = |conflict| {
             let mut names = facts
-                .rivals
+                .conflicts
                 .iter()
-                .filter(|it| it.0 == rival)
+                .filter(|it| it.0 == conflict)
                 .map(|it| it.1)
                 .peekable();
             names.peek().is_some().then(|| text::some_of(names, NAMED))

@@ -44,10 +44,17 @@ fn order(manifests: &[Arc<Manifest>], known: Known) -> (Order, Vec<Vec<Value>>) 
     let objects = groups
         .iter()
         .map(|group| group.manifests.iter().map(|it| it.object.clone()).collect());
-    let (placement, rival) = (ObjectKey::cluster("web"), None);
+    let (placement, conflict) = (ObjectKey::cluster("web"), None);
     let task = Task::Deliver(Box::new(version));
     (
-        Order::new(Parent { placement, rival }, Protection::Off, task),
+        Order::new(
+            Parent {
+                placement,
+                rival: conflict,
+            },
+            Protection::Off,
+            task,
+        ),
         objects.collect(),
     )
 }

@@ -155,7 +155,7 @@ fn others_have_not_taken_over_until_the_replicas_are_available() {
 }
 
 #[test]
-fn rival_for_the_count_is_reported_while_the_counts_are_still_equal() {
+fn conflict_over_the_count_is_reported_while_the_counts_are_still_equal() {
     for (rival, words) in [
         ("Autoscaler", "HorizontalPodAutoscaler sets the count on e"),
         ("Override", "override changes"),
