@@ -4,7 +4,7 @@ mod answer;
 mod measure;
 mod question;
 mod server;
-mod standing;
+mod stage_verdict;
 #[cfg(test)]
 mod tests;
 
@@ -19,7 +19,7 @@ pub use self::measure::{Answer, Reading, skipped};
 pub use self::question::MetricQueryRequest;
 use self::server::MetricsEndpoint;
 pub use self::server::is_reserved_header;
-pub use self::standing::{STUCK_AFTER, Standing};
+pub use self::stage_verdict::{STUCK_AFTER, Standing};
 use crate::query::Query;
 pub use crate::variables::CheckVariableValues;
 

@@ -237,7 +237,7 @@ impl Notifier {
         &self,
         receiver: &str,
         pending: &PendingNotification,
-        fate: NotificationOutcome,
+        outcome: NotificationOutcome,
         why: &str,
     ) {
         let PendingNotification { event, title, .. } = pending;
@@ -245,6 +245,6 @@ impl Notifier {
             "The webhook in Secret {receiver} did not get the event {event} ({title}): {why}"
         );
         let (observer, class) = (&self.world.observer, pending.class.object());
-        observer.report_lost_notification(class, receiver, fate, note);
+        observer.report_lost_notification(class, receiver, outcome, note);
     }
 }

@@ -40,7 +40,7 @@
 //! - **When an automatic run starts:** the table in `planner/auto_run.rs`; its record:
 //!   `planner/gates/auto_run_record.rs`.
 //! - **Whether a run's version is still wanted, and still works; where its rollback goes:** the tables in
-//!   `planner/wanted.rs` and `crates/rollout/src/run/relapse.rs`; `planner/runs/fallback.rs`.
+//!   `planner/wanted.rs` and `crates/rollout/src/run/regression.rs`; `planner/runs/fallback.rs`.
 //! - **Which stages a check measures:** `planner/runs/measured.rs`; which clusters: `crates/hub/src/checks/subject.rs`.
 //! - **Which clusters lack a dependency's latest version:** `planner/lag.rs`; `crates/hub/src/dependents.rs` passes
 //!   that to the dependent placements; in previews: `crates/hub/src/preview/gates/lag.rs`.

@@ -95,10 +95,10 @@ impl View {
         if !self.deletions.is_empty() {
             parts[1] += &format!("{}\n\n", deletions::summary(&self.deletions));
         }
-        let course = self.rollout_forecast_text() + &left_out::text(left_out, false);
+        let forecast = self.rollout_forecast_text() + &left_out::text(left_out, false);
         parts.extend(
-            (!course.trim().is_empty())
-                .then(|| format!("**Rollout**\n\n{}", code_block("text", &course))),
+            (!forecast.trim().is_empty())
+                .then(|| format!("**Rollout**\n\n{}", code_block("text", &forecast))),
         );
         parts.extend(self.changes.iter().flat_map(format_change_group));
         let mut out = String::new();

@@ -55,13 +55,17 @@ fn life() -> impl Strategy<Value = Life> {
 struct Weather {
     there: u64,
     back: u64,
-    fate: u8,
+    outcome: u8,
 }
 
 fn weather() -> impl Strategy<Value = Weather> {
     // Usually fast. Sometimes so slow that a renewal times out, but is still executed later.
     let delay = || prop_oneof![8 => 1..50u64, 2 => 50..3_000u64, 1 => 3_000..20_000u64];
-    (delay(), delay(), 0..10u8).prop_map(|(there, back, fate)| Weather { there, back, fate })
+    (delay(), delay(), 0..10u8).prop_map(|(there, back, outcome)| Weather {
+        there,
+        back,
+        outcome,
+    })
 }
 
 #[derive(Clone, Debug)]
@@ -204,7 +208,7 @@ impl Sim {
                     weather,
                 } => {
                     let (write, answer) = self.serve(request);
-                    let lost = weather.fate == 1 && time < CALM;
+                    let lost = weather.outcome == 1 && time < CALM;
                     if !lost {
                         let answers = Event::Answers {
                             who: *who,
@@ -298,13 +302,13 @@ impl Sim {
             Weather {
                 there: 5,
                 back: 5,
-                fate: 9,
+                outcome: 9,
             }
         } else {
             self.weather[self.requests % self.weather.len()]
         };
         self.requests += 1;
-        if weather.fate != 0 {
+        if weather.outcome != 0 {
             self.at(
                 self.now + weather.there,
                 Event::Arrives {
@@ -381,7 +385,7 @@ fn second_contender_takes_over_when_the_leader_dies() {
     let fair = vec![Weather {
         there: 5,
         back: 5,
-        fate: 9,
+        outcome: 9,
     }];
     let mut sim = Sim::new(&[life(Some(20_000)), life(None)], fair);
     sim.run();

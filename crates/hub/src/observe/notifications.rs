@@ -44,8 +44,8 @@ impl NotificationCounts {
         Ok(Self(counters))
     }
 
-    pub fn increment(&self, class: &str, receiver: &str, fate: NotificationOutcome) {
-        let labels = [class, receiver, fate.as_str()];
+    pub fn increment(&self, class: &str, receiver: &str, outcome: NotificationOutcome) {
+        let labels = [class, receiver, outcome.as_str()];
         self.0.with_label_values(&labels).inc();
     }
 
@@ -57,8 +57,8 @@ impl NotificationCounts {
         new: Option<&PlacementClass>,
     ) {
         let (old, new) = (receivers(old), receivers(new));
-        for fate in NotificationOutcome::ALL {
-            let labels = |receiver| [name, receiver, fate.as_str()];
+        for outcome in NotificationOutcome::ALL {
+            let labels = |receiver| [name, receiver, outcome.as_str()];
             for receiver in old.iter().filter(|receiver| !new.contains(receiver)) {
                 drop(self.0.remove_label_values(&labels(receiver)));
             }
@@ -80,12 +80,12 @@ impl Observer {
         &self,
         class: &PlacementClass,
         receiver: &str,
-        fate: NotificationOutcome,
+        outcome: NotificationOutcome,
         note: String,
     ) {
         let name = class.metadata.name.as_deref().unwrap_or_default();
-        self.notifications.increment(name, receiver, fate);
-        let reason = match fate {
+        self.notifications.increment(name, receiver, outcome);
+        let reason = match outcome {
             NotificationOutcome::Dropped => reasons::NOTIFICATION_DROPPED,
             _ => reasons::NOTIFICATION_FAILED,
         };

@@ -4,7 +4,7 @@
 //! ([`windlass_plan::planner::plan`]) and simulates the whole rollout ([`simulate`]). So the result differs from
 //! reality only if something changes in the meantime.
 
-mod course;
+mod change_forecast;
 mod deleting;
 pub mod deletions;
 #[doc(hidden)]
@@ -59,7 +59,7 @@ use windlass_render::{ObjectId, Placed};
 use windlass_scheduler::Schedule;
 use windlass_status::freshness::lag;
 
-use self::course::ChangeForecast;
+use self::change_forecast::ChangeForecast;
 pub use self::deleting::{Deleting, Leaving, Outcome};
 use self::division::ReplicaCountsByCluster;
 pub use self::division::ignore_scaling;
@@ -364,7 +364,7 @@ fn fill_preview(
         message: &messages.join("; "),
     };
     preview.scheduled = scheduled_condition(live, scheduling, now);
-    let (course, schedule, variants) = simulate_change(live, gates, &goal.schedule, &content);
+    let (simulated, schedule, variants) = simulate_change(live, gates, &goal.schedule, &content);
     let manifests = selection.manifests.iter();
     preview.decided = Some(Decided {
         snapshot: Version {
@@ -377,14 +377,14 @@ fn fill_preview(
         clusters: cluster_previews(&schedule, &live.picture.bindings),
         variants,
         pending: live.pending.clone(),
-        update_runs: course.update_runs,
-        conditions: course.conditions,
-        rollout: course.rollout,
+        update_runs: simulated.update_runs,
+        conditions: simulated.conditions,
+        rollout: simulated.rollout,
     });
-    (course.forecast, course.moves)
+    (simulated.forecast, simulated.moves)
 }
 
-/// Simulates the change. Returns its course, and the selected clusters and their manifests at the end.
+/// Simulates the change. Returns its forecast, and the selected clusters and their manifests at the end.
 fn simulate_change(
     live: &HubState,
     gates: &GateState,
@@ -394,17 +394,17 @@ fn simulate_change(
     let first =
         variants::group_into_variants(live, selected, content, &ReplicaCountsByCluster::new());
     let known = refusals_by_cluster(&first);
-    let mut course = ChangeForecast::of(live, &known, gates);
-    let Some((schedule, records)) = course.end.take() else {
-        return (course, selected.clone(), first);
+    let mut simulated = ChangeForecast::of(live, &known, gates);
+    let Some((schedule, records)) = simulated.end.take() else {
+        return (simulated, selected.clone(), first);
     };
     // The manifests for a replacement, or with a share of replicas, may have faults of their own.
     let last = variants::group_into_variants(live, &schedule, content, &records);
     let all = refusals_by_cluster(&last);
     if all != known {
-        course = ChangeForecast::of(live, &all, gates);
+        simulated = ChangeForecast::of(live, &all, gates);
     }
-    (course, schedule, last)
+    (simulated, schedule, last)
 }
 
 fn refusals_by_cluster(variants: &[Variant]) -> Broken {

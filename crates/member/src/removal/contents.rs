@@ -33,7 +33,8 @@ pub(super) struct DeletingWork<'a> {
     pub goes_on: bool,
     /// The objects that it owns only until the end of a retention.
     pub lingering: &'a [ManifestId],
-    /// The placement's programs may have created the objects of others ([`super::task::RemovalTask::may_leave_unowned_objects`]).
+    /// The placement's programs may have created the objects of others
+    /// ([`super::task::RemovalTask::may_leave_unowned_objects`]).
     pub leaves_traces: bool,
 }
 
@@ -41,7 +42,7 @@ impl<'a> DeletingWork<'a> {
     pub fn new(task: RemovalTask<'a>, lingering: &'a [ManifestId]) -> Self {
         Self {
             work_uid: task.work_uid(),
-            goes_on: matches!(task.fate, RemovalIntent::Pruned(..)),
+            goes_on: matches!(task.intent, RemovalIntent::Pruned(..)),
             lingering,
             leaves_traces: task.may_leave_unowned_objects(),
         }

@@ -74,7 +74,7 @@ impl DeletionExaminer<'_> {
             .volumes_deleted_with(&found.id, &found.object.live)
             .await?;
         // Only configuration waits for Pods, and only while its placement stays on the cluster.
-        let is_pruned = matches!(self.task.fate, RemovalIntent::Pruned(..));
+        let is_pruned = matches!(self.task.intent, RemovalIntent::Pruned(..));
         let used_by = SurveyedFact::Known(match is_pruned && is_pod_dependency(&found.id) {
             true => self.survey.find_pod_using(&found.id).await?,
             false => None,
@@ -95,7 +95,7 @@ impl DeletionExaminer<'_> {
         survey: &SurveyFacts,
     ) -> DeletionFacts<'f> {
         let InventoryObject { entry, live, .. } = &found.object;
-        let successor = match self.task.fate {
+        let successor = match self.task.intent {
             RemovalIntent::Pruned(_, successor) => Some(successor),
             RemovalIntent::Removed(_) | RemovalIntent::Released | RemovalIntent::Left => None,
         };
@@ -121,7 +121,7 @@ impl DeletionExaminer<'_> {
         assessment: Option<&Assessment>,
         survey: &SurveyFacts,
     ) -> Verdict {
-        match self.task.fate.references().zip(assessment) {
+        match self.task.intent.references().zip(assessment) {
             Some((references, assessment)) => {
                 decide_deletion(&self.deletion_facts(found, references, assessment, survey))
             }
@@ -139,7 +139,7 @@ impl DeletionExaminer<'_> {
         let is_marked = is_kept(&as_json(&found.object.live));
         let must_be_marked = !is_marked && assessment.is_some_and(|assessment| assessment.is_kept);
         let is_moved = assessment.is_some_and(|it| it.retention == DataRetention::Unlimited);
-        let may_return = match self.task.fate {
+        let may_return = match self.task.intent {
             RemovalIntent::Left => true,
             RemovalIntent::Released => false,
             RemovalIntent::Removed(_) | RemovalIntent::Pruned(..) => {

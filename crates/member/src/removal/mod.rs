@@ -3,8 +3,8 @@
 pub mod contents;
 pub mod demand;
 pub(crate) mod examiner;
+pub(crate) mod forecast;
 mod order;
-pub(crate) mod outlook;
 mod ownership_transfer;
 pub(crate) mod preview;
 pub mod regroup;

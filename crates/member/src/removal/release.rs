@@ -116,7 +116,7 @@ pub(crate) async fn ensure_work(
 pub(super) async fn orphan_all(
     remover: &Remover<'_>,
     work: ExtendedAppliedWork,
-    fate: RemovalIntent<'_>,
+    intent: RemovalIntent<'_>,
 ) -> Result<(RemovalStep, Vec<AppliedResourceMeta>), ApiError> {
     let (writer, works) = (&remover.connection.writer, remover.works);
     let name = work.name_any();
@@ -128,7 +128,7 @@ pub(super) async fn orphan_all(
         if sync > 0 {
             clock::sleep(PAUSE).await;
         }
-        let task = RemovalTask::for_all_objects(&work, fate);
+        let task = RemovalTask::for_all_objects(&work, intent);
         let removed = remover.remove_entries(inventory.entries(), task).await?;
         if removed.waits.is_empty() && removed.released == 0 {
             remove_finalizer(writer, works, &name).await?;

@@ -114,11 +114,11 @@ impl WorkRemover<'_> {
             return Ok(Removal::OtherPlacement.into());
         }
         if keep {
-            let fate = match mode {
+            let intent = match mode {
                 RemovalMode::Leave => RemovalIntent::Left,
                 _ => RemovalIntent::Released,
             };
-            let (step, kept) = orphan_all(&self.remover, work, fate).await?;
+            let (step, kept) = orphan_all(&self.remover, work, intent).await?;
             if mode == RemovalMode::Leave {
                 self.promised.add(kept);
             }

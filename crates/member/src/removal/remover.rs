@@ -188,7 +188,7 @@ impl Remover<'_> {
         let mut step = StepInProgress {
             task,
             survey: DeletionSurvey::new(self.connection),
-            barrier: RemovalBarrier::new(&ids, task.fate.max_need()),
+            barrier: RemovalBarrier::new(&ids, task.intent.max_need()),
             removed: RemovalProgress::default(),
             read: HashMap::new(),
         };
@@ -243,7 +243,7 @@ impl Remover<'_> {
         let has_dependents = |id: &ManifestId| {
             barrier.blocks_removal(id) || removed.has_non_retention_waits() && is_container(id)
         };
-        let batch = entries_to_read(batch, has_dependents, step.task.fate).await;
+        let batch = entries_to_read(batch, has_dependents, step.task.intent).await;
         let is_read = |entry: &&_| step.read.contains_key(&id_of(entry));
         let (known, unread): (Vec<_>, Vec<_>) = batch.into_iter().partition(is_read);
         let mut reads = self.read_all(&unread, step.task).await;
@@ -501,9 +501,9 @@ impl Remover<'_> {
 async fn entries_to_read<'a>(
     batch: Vec<&'a AppliedResourceMeta>,
     has_dependents: impl Fn(&ManifestId) -> bool,
-    fate: RemovalIntent<'_>,
+    intent: RemovalIntent<'_>,
 ) -> Vec<&'a AppliedResourceMeta> {
-    let RemovalIntent::Removed(references) = fate else {
+    let RemovalIntent::Removed(references) = intent else {
         return batch;
     };
     let (waiting, mut free): (Vec<_>, Vec<_>) = batch

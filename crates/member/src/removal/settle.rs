@@ -121,7 +121,7 @@ impl StageRemover<'_> {
     fn schedule_reassessment(&self) -> ObjectRemovalState {
         self.examiner
             .task
-            .fate
+            .intent
             .references()
             .inspect(|references| references.ask_again());
         ObjectRemovalState::Unassessed
@@ -132,7 +132,7 @@ impl StageRemover<'_> {
         transfers: &BTreeMap<ObjectKey, Vec<InventoryObject<'_>>>,
         states: &mut ObjectRemovalStates,
     ) {
-        let references = self.examiner.task.fate.references();
+        let references = self.examiner.task.intent.references();
         for ((new_owner, objects), references) in transfers.iter().zip(references.iter().cycle()) {
             let handed =
                 self.hand_over
@@ -152,7 +152,7 @@ impl StageRemover<'_> {
     }
 
     async fn assess_references(&self, ids: &[ManifestId]) -> Vec<Assessment> {
-        match self.examiner.task.fate.references() {
+        match self.examiner.task.intent.references() {
             Some(references) if !ids.is_empty() => references.assess(ids).await,
             _ => Vec::new(),
         }
@@ -298,7 +298,7 @@ impl StageRemover<'_> {
         writer.delete(kind, permit).await?;
         self.examiner
             .task
-            .fate
+            .intent
             .references()
             .inspect(|it| it.deleted(permit));
         // An object without finalizers or content is deleted when the server answers.

@@ -66,22 +66,26 @@ impl<'a> RemovalIntent<'a> {
 #[derive(Clone, Copy)]
 pub(crate) struct RemovalTask<'a> {
     pub work: &'a ExtendedAppliedWork,
-    pub fate: RemovalIntent<'a>,
+    pub intent: RemovalIntent<'a>,
     /// The digest under which failures are stored.
     pub about: Digest,
 }
 
 impl<'a> RemovalTask<'a> {
     /// The task for all objects of an AppliedWork.
-    pub fn for_all_objects(work: &'a ExtendedAppliedWork, fate: RemovalIntent<'a>) -> Self {
+    pub fn for_all_objects(work: &'a ExtendedAppliedWork, intent: RemovalIntent<'a>) -> Self {
         let about = Digest::of_bytes(b"removal");
-        Self { work, fate, about }
+        Self {
+            work,
+            intent,
+            about,
+        }
     }
 
     /// Hooks and the programs of charts create objects that nobody owns, such as a webhook's Secret. Their Namespace
     /// then stays, as under Helm, and doesn't hold the removal.
     pub(super) fn may_leave_unowned_objects(&self) -> bool {
-        let placement = self.fate.references().map(Demand::placement);
+        let placement = self.intent.references().map(Demand::placement);
         let is_addon = placement.is_some_and(|it| it.name.starts_with(ADDON_PLACEMENT_PREFIX));
         is_addon || HookRecord::of(self.work).is_some()
     }

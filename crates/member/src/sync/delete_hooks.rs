@@ -18,7 +18,7 @@ use windlass_status::digest::Digest;
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
 use crate::removal::demand::Demand;
-use crate::removal::outlook::{WorkloadRemovalForecast, forecast_workload_removal};
+use crate::removal::forecast::{WorkloadRemovalForecast, forecast_workload_removal};
 use crate::removal::remove_work::{PreRemovalResult, PreRemovalStep};
 use crate::removal::remover::{Progress, Removal, RemovalStep};
 use crate::sync::facts::SyncContext;

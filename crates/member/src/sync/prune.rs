@@ -78,7 +78,7 @@ pub(crate) async fn prune(
     let task = RemovalTask {
         work: &facts.work,
         // Orphan objects that another placement placed: their absence from this one is no reason to delete them.
-        fate: match facts.is_taken {
+        intent: match facts.is_taken {
             true => RemovalIntent::Released,
             false => RemovalIntent::Pruned(&*facts.references, &successor),
         },

@@ -104,7 +104,7 @@ pub(super) enum RunDirection {
 
 pub(super) struct RunOrigin {
     pub uid: String,
-    pub course: RunDirection,
+    pub direction: RunDirection,
     /// The cluster's labels when the run started.
     pub labels: Labels,
 }
@@ -235,7 +235,7 @@ impl<'a> ClusterPlan<'a> {
     /// The labels that a run gives it. A rollback restores those from before the run.
     pub fn labels_for_run<'b>(&'b self, run: &'b RunOrigin) -> &'b Labels {
         let pinned = self.stored.and_then(StoredBinding::pinned_labels);
-        let Some(pinned) = pinned.filter(|_| run.course == RunDirection::Undoing) else {
+        let Some(pinned) = pinned.filter(|_| run.direction == RunDirection::Undoing) else {
             return &run.labels;
         };
         let is_moved = self.record.update_run.as_ref() == Some(&run.uid);

@@ -136,7 +136,7 @@ fn apply_step_to_clusters(
         }
     }
     let mut recorded = pinned::run_pinned_labels(&step.run);
-    let course = match step.plan.status.rollback_status {
+    let direction = match step.plan.status.rollback_status {
         Some(_) => RunDirection::Undoing,
         None if is_rollback(&step.run, &context.observed.bindings) => RunDirection::Back,
         None => RunDirection::Forward,
@@ -148,7 +148,7 @@ fn apply_step_to_clusters(
         let labels = recorded.remove(&cluster.name);
         let run = RunOrigin {
             uid: step.run.uid().unwrap_or_default(),
-            course,
+            direction,
             labels: labels.unwrap_or_else(|| context.labels_and_values(&cluster.name).into_owned()),
         };
         let to = &change.target;

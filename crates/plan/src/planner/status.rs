@@ -165,7 +165,7 @@ pub(super) fn status_without_decision(
     let generation = decided_generation(&observed.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
         let mut status =
-            extended_standing(placement, scheduling, observed.status_form, observed.now);
+            status_with_scheduling(placement, scheduling, observed.status_form, observed.now);
         set_retained(observed, gates, &mut status.released);
         readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
         return StatusDraft {
@@ -486,10 +486,10 @@ pub fn standing(
     status_form: StatusForm,
     now: Timestamp,
 ) -> PlacementStatus {
-    extended_standing(placement, scheduling, status_form, now).released
+    status_with_scheduling(placement, scheduling, status_form, now).released
 }
 
-fn extended_standing(
+fn status_with_scheduling(
     placement: &Arc<Placement>,
     scheduling: Scheduling<'_>,
     status_form: StatusForm,

@@ -156,7 +156,7 @@ impl<'a> NextBinding<'a> {
         match (&update.origin, self.cluster.version_before_plan()) {
             (_, None) => false,
             (VersionOrigin::RollingUpdate(change), _) => *change == RolloutChange::Rollback,
-            (VersionOrigin::Run(run), _) => run.course != RunDirection::Forward,
+            (VersionOrigin::Run(run), _) => run.direction != RunDirection::Forward,
             (VersionOrigin::Inherited, Some(had)) => {
                 index(&update.version.snapshot).is_some_and(|it| Some(it) < index(&had.snapshot))
             }
@@ -204,7 +204,7 @@ impl<'a> NextBinding<'a> {
         };
         let pinned = stored.pinned_labels();
         let old = pinned.map(|it| &it.labels);
-        let before = if run.course == RunDirection::Undoing {
+        let before = if run.direction == RunDirection::Undoing {
             None
         } else if stored.still_runs_previous() {
             pinned.and_then(|it| it.before.as_ref()).or(old)

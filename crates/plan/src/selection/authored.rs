@@ -49,9 +49,9 @@ pub fn restore(written: &Written, live: &Value, placed: &mut Value) -> Vec<(Stri
         ObjectPathSegment::Field("clusterIPs"),
     ];
     let mut left_out = Vec::new();
-    for (field, fate) in removed_fields(live, placed) {
+    for (field, action) in removed_fields(live, placed) {
         let evidence = written.authorship_evidence(live, &field.path);
-        match fate {
+        match action {
             _ if evidence == AuthorshipEvidence::None => {}
             // Nobody applies an empty list of addresses.
             RemovedFieldAction::Address
@@ -82,8 +82,8 @@ pub fn enveloped(object: &mut Value) {
     let written = may_have_restorable_fields(object).then(|| object.clone());
     sanitise(object);
     let Some(written) = written else { return };
-    for (field, fate) in removed_fields(&written, object) {
-        if !matches!(fate, RemovedFieldAction::Reported(_)) {
+    for (field, action) in removed_fields(&written, object) {
+        if !matches!(action, RemovedFieldAction::Reported(_)) {
             field.restore_into(object);
         }
     }
@@ -96,8 +96,8 @@ pub fn left_out_of_envelope(envelope: &Manifest) -> Vec<LeftOut> {
     for written in envelope_manifests(envelope) {
         let mut placed = written.clone();
         enveloped(&mut placed);
-        for (field, fate) in removed_fields(written, &placed) {
-            if let RemovedFieldAction::Reported(reason) = fate {
+        for (field, action) in removed_fields(written, &placed) {
+            if let RemovedFieldAction::Reported(reason) = action {
                 left_out.push(LeftOut {
                     reason,
                     id: id_of(written),
@@ -196,8 +196,8 @@ fn removed_fields<'a>(
 ) -> Vec<(RemovedField<'a>, RemovedFieldAction)> {
     let mut found = Vec::new();
     collect_removed_fields(written, placed, &mut Vec::new(), &mut found);
-    let with_fate = |field: RemovedField<'a>| field.action(written).map(|fate| (field, fate));
-    found.into_iter().filter_map(with_fate).collect()
+    let with_action = |field: RemovedField<'a>| field.action(written).map(|action| (field, action));
+    found.into_iter().filter_map(with_action).collect()
 }
 
 fn collect_removed_fields<'a>(

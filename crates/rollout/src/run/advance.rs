@@ -18,7 +18,7 @@ use super::stage::fail_stage;
 use super::stamp::{self, ConditionStamp};
 use super::view::{RunInput, RunPlan, RunView};
 use super::walk::{self, RunClusters, StageReconcileResult, is_skipped};
-use super::{back, init, relapse, removal, stage, tasks};
+use super::{back, init, regression, removal, stage, tasks};
 
 /// Maximum length of the list of clusters that have joined.
 const JOINED: usize = 1000;
@@ -478,7 +478,7 @@ fn advance_stages(
         return verdict;
     }
     let stages = status.stages_status.get_or_insert_default();
-    let relapses = relapse::check_regressions(reconcile, stages, plan);
+    let regressions = regression::check_regressions(reconcile, stages, plan);
     if reconcile.clusters.has_unavailable()
         && let Some((why, then)) = stage::find_exceeded_threshold(reconcile, stages.iter())
     {
@@ -496,7 +496,7 @@ fn advance_stages(
         }
         verdict = match reconcile.stages.get(at) {
             Some(config) => {
-                stage::advance_stage(reconcile, config, earlier, current, &relapses, plan)
+                stage::advance_stage(reconcile, config, earlier, current, &regressions, plan)
             }
             None => RunVerdict::Failed("status.stagedUpdateStrategySnapshot lacks a stage".into()),
         };
@@ -505,13 +505,13 @@ fn advance_stages(
         }
     }
     if let (RunVerdict::Done, Some(last)) = (&verdict, stages.last())
-        && !relapses.is_empty()
+        && !regressions.is_empty()
     {
         let stage = last.stage_name.clone();
         return match reconcile.may_begin {
             true => RunVerdict::Waiting {
                 stage,
-                waits: relapses,
+                waits: regressions,
             },
             false => RunVerdict::Stopped(stage),
         };

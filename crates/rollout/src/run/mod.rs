@@ -17,7 +17,7 @@ mod gates;
 mod holder;
 mod init;
 mod reconcile;
-mod relapse;
+mod regression;
 mod removal;
 mod replacements;
 mod room;

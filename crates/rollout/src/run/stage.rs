@@ -113,18 +113,19 @@ pub(super) fn skip_needless_tasks(reconcile: &RunReconcile<'_>, stages: &mut [St
     }
 }
 
-/// Advances one stage, including the tasks before and after it. `relapses` are the waits for clusters that have become
-/// unavailable after their update.
+/// Advances one stage, including the tasks before and after it. `regressions` are the waits for clusters that have
+/// become unavailable after their update.
 pub(super) fn advance_stage(
     reconcile: &RunReconcile<'_>,
     config: &StageConfig,
     earlier: &[StageStatus],
     stage: &mut StageStatus,
-    relapses: &[Wait],
+    regressions: &[Wait],
     plan: &mut RunPlan,
 ) -> RunVerdict {
     let gates = &reconcile.clusters.input.gates;
-    let holds = |stage: &StageStatus| [relapses, &gates.blocking_checks(earlier, stage)].concat();
+    let holds =
+        |stage: &StageStatus| [regressions, &gates.blocking_checks(earlier, stage)].concat();
     if stage.clusters.is_empty() {
         return finish_empty_stage(reconcile, stage);
     }

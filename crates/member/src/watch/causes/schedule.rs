@@ -23,7 +23,7 @@ const SHARED_PAUSE: Duration = Duration::from_secs(10);
 /// How long a diagnosis is kept while only its details change, such as the exit code.
 const HOLD: Duration = Duration::from_secs(300);
 /// How long a crash loop is remembered while its workload looks healthy.
-const RELAPSE: Duration = Duration::from_secs(300);
+const REGRESSION_WINDOW: Duration = Duration::from_secs(300);
 /// How long Pods must run after a crash until a Job counts as healthy, or their replicas as steady.
 const CALM: Duration = Duration::from_secs(60);
 /// After this time without a delivery, a Work is woken. If it still gets none, the hub has stopped delivering it.
@@ -223,7 +223,8 @@ impl ScheduledWorkload {
     }
 
     fn continues_with(&self, workload: &Workload, now: Instant) -> bool {
-        self.workload.has_spec_of(workload) && self.recovered.is_none_or(|at| now < at + RELAPSE)
+        self.workload.has_spec_of(workload)
+            && self.recovered.is_none_or(|at| now < at + REGRESSION_WINDOW)
     }
 
     fn with_new_state(mut self, workload: Workload, now: Instant) -> Option<Self> {

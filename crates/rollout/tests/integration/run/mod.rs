@@ -12,7 +12,7 @@ mod init;
 mod laws;
 mod membership;
 mod model;
-mod relapse;
+mod regression;
 mod rollback;
 mod stages;
 mod stop;

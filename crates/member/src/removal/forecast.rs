@@ -71,9 +71,9 @@ pub(crate) async fn forecast_workload_removal(
         references.ask_again();
         return Ok(WorkloadRemovalForecast::Unknown);
     }
-    let mut outlook = WorkloadRemovalForecast::Deleted;
+    let mut forecast = WorkloadRemovalForecast::Deleted;
     for ((object, surveyed), assessment) in found.iter().zip(&assessments) {
-        outlook = outlook.max(match examiner.verdict(object, Some(assessment), surveyed) {
+        forecast = forecast.max(match examiner.verdict(object, Some(assessment), surveyed) {
             Verdict::Delete(_) | Verdict::Hold(Hold::Terminating) => {
                 WorkloadRemovalForecast::Deleted
             }
@@ -82,7 +82,7 @@ pub(crate) async fn forecast_workload_removal(
             _ => WorkloadRemovalForecast::Stays,
         });
     }
-    Ok(outlook)
+    Ok(forecast)
 }
 
 /// Whether an entry is about an object that a sync has applied. Jobs and Pods that run as hooks have no digest.
