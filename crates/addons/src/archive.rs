@@ -17,7 +17,7 @@ use windlass_status::Digest;
 use crate::failure::{Failure, Fault};
 use crate::http::{self, Ask, Http, same_origin};
 use crate::oci::registry::{Registry, Repository, sha256};
-use crate::oci::{challenge, check_rate_limit, repositories, resolve_chart_manifest, tags};
+use crate::oci::{challenge, check_not_blocked, repositories, resolve_chart_manifest, tags};
 use crate::source::{Protocol, Source, is_repository_name};
 
 /// Limits for one download.
@@ -138,7 +138,7 @@ async fn download_from_registry(
         .credentials
         .as_ref()
         .filter(|_| same_origin(url, &source.url));
-    check_rate_limit(url)?;
+    check_not_blocked(url)?;
     let registry = Registry::open(http, url, credentials).await?;
     let repository = registry.repository(name);
     let body = http

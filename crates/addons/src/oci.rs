@@ -51,7 +51,7 @@ use windlass_cluster::clock::{self, Instant};
 
 use self::chart::Found;
 pub(crate) use self::chart::resolve_chart_manifest;
-pub(crate) use self::held::check_not_blocked as check_rate_limit;
+pub(crate) use self::held::check_not_blocked;
 use self::registry::{AT_ONCE, Registry};
 use crate::catalogue::{Catalogue, Collector, InUse, Skipped, is_chart_name};
 use crate::failure::{Failure, Fault};

@@ -48,7 +48,7 @@ pub async fn plan(
     if let Some(first) = first {
         check_retryable(first, &key)?;
     }
-    let of_class = rollback::strategy_of_class(hub.client(), placement)
+    let of_class = rollback::read_class_strategy(hub.client(), placement)
         .await
         .filter(|_| first.is_none());
     let forward = || {

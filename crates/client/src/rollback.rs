@@ -29,7 +29,7 @@ use windlass_views::placement::is_external;
 use windlass_views::run::state::AutoRun;
 use windlass_views::run::{has_ended, is_under_way};
 
-pub(crate) use self::gated::read_class_strategy as strategy_of_class;
+pub(crate) use self::gated::read_class_strategy;
 use crate::{Failure, api_failure, decisions, objects};
 
 /// Longest name of a run that the CRD allows.
