@@ -7,8 +7,8 @@
 //! grant rights (Role, RoleBinding), objects that set limits (ResourceQuota, LimitRange), and pod security settings
 //! that the hub's admission has not checked.
 //!
-//! Selectors, envelopes and overrides share one list of such kinds (`privilege_of`) and one list of such settings
-//! (`settings`), so that users can't bypass the limits on one by using another.
+//! Selectors, envelopes and overrides share one list of such kinds (`required_privilege`) and one list of such settings
+//! (`pod_security_settings`), so that users can't bypass the limits on one by using another.
 
 mod baseline;
 

@@ -32,7 +32,7 @@ impl fmt::Display for ClusterVariable {
 }
 
 impl ClusterVariable {
-    /// The variable's text for a cluster, whose labels include its values ([`values::with_labels`]).
+    /// The variable's text for a cluster, whose labels include its values ([`values::labels_and_values`]).
     ///
     /// # Errors
     /// The cluster has no such label or value.

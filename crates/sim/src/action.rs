@@ -16,7 +16,7 @@ pub(crate) struct RequestAttributes {
 }
 
 impl RequestAttributes {
-    /// Builds the attributes of a request. `verb` is a letter from [`crate::call::verb`].
+    /// Builds the attributes of a request. `verb` is a letter from [`crate::call::verb_letter`].
     pub(crate) fn of(verb: char, path: &Path) -> Self {
         let verb = match verb {
             'g' => "get",

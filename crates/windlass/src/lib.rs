@@ -13,8 +13,8 @@
 //!
 //! # Add a command
 //!
-//! 1. Create `commands/NAME.rs` with a `clap::Args` struct `Args` and a function `run`. To choose the hub, flatten
-//!    `Connection` or `HubConnection` from `flags/connection.rs`.
+//! 1. Create `commands/NAME.rs` with a `clap::Args` struct `NameArgs` and a function `run`. To choose the hub, flatten
+//!    `ConnectionFlags` or `HubConnectionFlags` from `flags/connection.rs`.
 //! 2. In `commands.rs`, add the module, a variant of `Command` and an arm in `Command::run`. The variant's doc comment
 //!    is the help text.
 //! 3. Print results with `terminal::output::Output`. End a suggested command with `windlass_client::suggest::flags()`,

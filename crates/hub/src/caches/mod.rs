@@ -22,7 +22,8 @@ pub const BY_NAME: &str = "name";
 /// Index of bindings: their cluster.
 pub const BY_CLUSTER: &str = "cluster";
 
-/// Index of bindings: their placement and cluster, as formatted by `target`. Each value has only a few bindings.
+/// Index of bindings: their placement and cluster, as formatted by `target_index_key`. Each value has only a few
+/// bindings.
 pub(crate) const BY_TARGET: &str = "target";
 
 /// Index of bindings: the override snapshots that they refer to.

@@ -43,7 +43,7 @@ async fn field_without_a_reason_triggers_a_plan_and_reaches_its_input() {
 
     world.bindings.observe_extended(binding(2, 20));
     assert!(queue.is_due(&key));
-    assert_eq!(replicas_in(&state), Some(10), "as old as the picture");
+    assert_eq!(replicas_in(&state), Some(10), "as old as the state");
     actor.refresh_observed_state(&mut state);
     assert_eq!(replicas_in(&state), Some(20));
 

@@ -1,7 +1,7 @@
 //! One placement: from its selectors to its status.
 //!
-//! `reconcile` takes a placement's name from the queue. `picture` reads everything that decides about it, the pure
-//! function [`plan`](windlass_plan::planner::plan) returns everything to do, and the other modules write it in
+//! `reconcile` takes a placement's name from the queue. `observed_state` reads everything that decides about it, the
+//! pure function [`plan`](windlass_plan::planner::plan) returns everything to do, and the other modules write it in
 //! its order, so that the state is valid after each write.
 
 pub mod actor;

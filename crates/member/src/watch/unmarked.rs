@@ -143,7 +143,7 @@ impl UnlabelledWatches {
         let used = self.register_reads(work, desired, reads);
         let starting = used.iter().filter(|kind| kind.cache.failure().is_none());
         let first_lists = join_all(starting.map(|kind| kind.cache.wait_synced()));
-        // If a list takes too long, the result is `Coverage::Unwatched`.
+        // If a list takes too long, the result is `WatchCoverage::Unwatched`.
         drop(tokio::time::timeout(SYNC_TIMEOUT, first_lists).await);
         let unwatchable = reads.iter().any(|read| !read.kind.watchable);
         let each = used.iter().map(|kind| kind.coverage(work));

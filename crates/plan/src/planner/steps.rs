@@ -1,6 +1,7 @@
 //! The steps of a plan. A new rule about rollouts is one more entry in [`STEPS`].
 //!
-//! A step reads the [`PlanContext`], and refines the values of the clusters in the [`PlanDraft`]. It never builds a binding.
+//! A step reads the [`PlanContext`], and refines the values of the clusters in the [`PlanDraft`]. It never builds a
+//! binding.
 
 use super::context::PlanContext;
 use super::draft::PlanDraft;
@@ -15,7 +16,7 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
     &[
         // Selects and deselects clusters.
         scheduling::assign_roles,
-        // Notes what would hold a change back. Later steps ask `ClusterPlan::may`.
+        // Notes what would hold a change back. Later steps ask `ClusterPlan::request_change`.
         holds::add_cluster_holds,
         // Fails over, returns and rebalances: adds copies, sets them aside, and removes them.
         moves::plan_moves,

@@ -1,4 +1,4 @@
-//! The input of [`verdict`](super::verdict), grouped by where each fact comes from.
+//! The input of [`decide_deletion`](super::decide_deletion), grouped by where each fact comes from.
 //!
 //! These structs have no defaults. Build them with literals that name every field, so that the compiler demands a new
 //! fact from every path that deletes, or that previews a deletion.

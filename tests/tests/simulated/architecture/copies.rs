@@ -28,7 +28,7 @@ const CONCEPTS: [Concept; 8] = [
         allowed: &["scheduler/src/selector/syntax.rs"],
     },
     Concept {
-        helper: "if_readable or if_permitted",
+        helper: "none_if_refused_or_missing or none_if_refused",
         signs: &[
             "Err(ApiError::Rejected(_) | ApiError::NotFound(_)) =>",
             "Err(ApiError::NotFound(_) | ApiError::Rejected(_)) =>",

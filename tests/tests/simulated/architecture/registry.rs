@@ -66,13 +66,21 @@ const BEFORE: &[&str] = &[
     "Status :: False ,",
     "Status :: Unknown ,",
     "Why :: new (",
-    "because (",
+    "ReasonAndMessage :: new (",
+    "to_outcome (",
     "warning (",
     "normal (",
 ];
 
 /// Functions that take a condition type.
-const FUNCTIONS: &[&str] = &["condition", "find", "is_true", "put", "remove"];
+const FUNCTIONS: &[&str] = &[
+    "condition",
+    "find",
+    "find_condition",
+    "is_true",
+    "put",
+    "remove",
+];
 
 /// The function whose next argument follows these tokens.
 fn callee<'a>(before: &[&'a str]) -> Option<&'a str> {

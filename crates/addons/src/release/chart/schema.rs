@@ -25,7 +25,7 @@ pub(super) fn remove_external_refs(schema: &mut Value) -> Vec<String> {
         root.retain(|key, _| !BASES.contains(&key.as_str()));
     }
     let mut removed = Vec::new();
-    // Try it on a copy first, because `loosen` must still see the references.
+    // Try it on a copy first, because `remove_ref_sensitive_keywords` must still see the references.
     remove_refs_recursively(&mut schema.clone(), SchemaBaseUri::Root, &mut removed);
     if !removed.is_empty() {
         remove_ref_sensitive_keywords(schema);

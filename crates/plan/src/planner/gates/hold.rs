@@ -14,7 +14,7 @@ use super::Gates;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RolloutChange {
     /// The version on the hub becomes its target, as for all other clusters: an automatic run is created for that
-    /// version, or the rolling update heads for it. See [`Gates::may`].
+    /// version, or the rolling update heads for it. See [`Gates::allows_change`].
     NewTarget,
     /// It gets a new version.
     Update,
