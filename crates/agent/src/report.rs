@@ -178,7 +178,8 @@ pub(crate) fn wrong_cluster_status(
     status
 }
 
-/// Whether the agent's report is missing, as after a restore of the hub, or was overwritten with [`wrong_cluster_status`].
+/// Whether the agent's report is missing, as after a restore of the hub, or was overwritten with
+/// [`wrong_cluster_status`].
 pub(crate) fn is_report_missing(object: &InternalMemberCluster) -> bool {
     let Some(status) = &object.status else {
         return true;

@@ -46,7 +46,8 @@ impl SkippableGate {
         }
     }
 
-    /// On a placement: the user who has set [`Self::skip_annotation`]. On an update run: the user who lets it pass the gate.
+    /// On a placement: the user who has set [`Self::skip_annotation`]. On an update run: the user who lets it pass the
+    /// gate.
     #[must_use]
     pub const fn skipped_by_annotation(self) -> &'static str {
         match self {

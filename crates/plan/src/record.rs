@@ -31,7 +31,9 @@ use crate::effect::Effect;
 /// Declares a [`RecordField`] for each row, and [`BindingRecord`] with a field for each.
 macro_rules! schema {
     ($($(#[$doc:meta])* $key:ident, $field:ident: $type:ty = $annotation:expr;)*) => {
-        $($(#[$doc])* pub const $key: RecordField<$type> = RecordField { annotation: $annotation, value: PhantomData };)*
+        $($(#[$doc])* pub const $key: RecordField<$type> = RecordField {
+            annotation: $annotation, value: PhantomData
+        };)*
 
         /// The annotations of all keys.
         #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Keeps the values that a chart has generated, such as a password, as Helm's `lookup` would on each cluster.
 //!
-//! The hub marks the fields ([`GeneratedFields`]). Before an apply, [`preserve_live_values`] gives them the cluster's values:
+//! The hub marks the fields ([`GeneratedFields`]). Before an apply, [`preserve_live_values`] gives them the cluster's
+//! values:
 //!
 //! | field | on a cluster whose kept values are the hub's, or missing | on a cluster that has its own |
 //! |---|---|---|

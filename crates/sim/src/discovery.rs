@@ -164,7 +164,9 @@ fn aggregated_document(kinds: &KindRegistry, core: bool) -> Value {
         .filter(|name| name.is_empty() == core);
     let items = groups.map(|name| {
         let versions = versions(kinds, name).into_iter().map(|version| {
-            let resources = kinds_in_group_version(kinds, name, version).into_iter().map(|(kind, version)| aggregated_resource(kind, version));
+            let resources = kinds_in_group_version(kinds, name, version).into_iter().map(
+                |(kind, version)| aggregated_resource(kind, version)
+            );
             json!({ "version": version, "resources": resources.collect::<Vec<_>>(), "freshness": "Current" })
         });
         let metadata = if core { json!({}) } else { json!({ "name": name }) };
@@ -188,7 +190,11 @@ fn response_kind(kind: &Kind, version: &ServedVersion, sub: Option<&Subresource>
 
 fn aggregated_resource(kind: &Kind, version: &ServedVersion) -> Value {
     let subresources = version.subresources.iter().map(|sub| {
-        json!({ "subresource": sub.name, "responseKind": response_kind(kind, version, Some(sub)), "verbs": verbs_from_letters(&sub.verbs) })
+        json!({
+            "subresource": sub.name,
+            "responseKind": response_kind(kind, version, Some(sub)),
+            "verbs": verbs_from_letters(&sub.verbs)
+        })
     });
     let mut resource = json!({
         "resource": kind.plural, "responseKind": response_kind(kind, version, None), "verbs": verbs_of(version),

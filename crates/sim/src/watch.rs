@@ -132,7 +132,9 @@ impl ServerWatch {
         if is_initial {
             metadata["annotations"] = json!({ "k8s.io/initial-events-end": "true" });
         }
-        let object = json!({ "kind": self.kind.kind, "apiVersion": self.request_target().api_version(), "metadata": metadata });
+        let object = json!({
+            "kind": self.kind.kind, "apiVersion": self.request_target().api_version(), "metadata": metadata
+        });
         event_line("BOOKMARK", &object.to_string())
     }
 

@@ -99,7 +99,8 @@ struct RandomField {
 }
 
 impl RandomField {
-    /// See [`GeneratedFields::settings`]. None for a certificate or a time, whose words are equal in two runs by chance.
+    /// See [`GeneratedFields::settings`]. None for a certificate or a time, whose words are equal in two runs by
+    /// chance.
     fn settings(&self) -> Option<String> {
         let words = |text| {
             let words = str::split(text, |it: char| {

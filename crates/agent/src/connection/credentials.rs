@@ -283,7 +283,9 @@ impl HubCredentialManager {
             .await
             .map_err(ApiError::Rejected)?;
         let bytes = |text: &str| ByteString(text.as_bytes().to_vec());
-        let data = json!({ TOKEN: bytes(&new.secret), ORIGIN: bytes(&mounted.token_fingerprint().unwrap_or_default()) });
+        let data = json!({
+            TOKEN: bytes(&new.secret), ORIGIN: bytes(&mounted.token_fingerprint().unwrap_or_default())
+        });
         let kind = ApiResource::erase::<Secret>(&());
         let secret = DynamicObject::new(SECRET, &kind)
             .within(HUB_NAMESPACE)

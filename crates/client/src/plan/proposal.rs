@@ -464,7 +464,8 @@ mod tests {
             }
         }
         assert!(matches!(parse_path("a[\"b.c/d\"].e").unwrap().as_slice(),
-            [SetPathSegment::Field(a), SetPathSegment::Field(b), SetPathSegment::Field(e)] if a == "a" && b == "b.c/d" && e == "e"));
+            [SetPathSegment::Field(a), SetPathSegment::Field(b), SetPathSegment::Field(e)]
+                if a == "a" && b == "b.c/d" && e == "e"));
     }
 
     /// Deletion protection is an annotation, so annotations affect the plan.

@@ -21,9 +21,27 @@ pub fn page(route: &PageRoute, all: &Addons<'_>) -> PageContent {
     let body = html! {
         h1 { "Add-ons" }
         (filter_form(route, &html! {}))
-        (list_section(route, "Addons", &["Addon", "State", "Chart", "Version", "Placement", "Details"], all.installed.as_deref(), addon_row))
-        (list_section(route, "Repositories", &["Repository", "State", "URL", "Charts", "Last sync", "Details"], all.repositories.as_deref(), repository_row))
-        (list_section(route, "Charts", &["Chart", "State", "Repository", "Latest", "Versions", "Description"], all.charts.as_deref(), chart_row))
+        (list_section(
+            route,
+            "Addons",
+            &["Addon", "State", "Chart", "Version", "Placement", "Details"],
+            all.installed.as_deref(),
+            addon_row
+        ))
+        (list_section(
+            route,
+            "Repositories",
+            &["Repository", "State", "URL", "Charts", "Last sync", "Details"],
+            all.repositories.as_deref(),
+            repository_row
+        ))
+        (list_section(
+            route,
+            "Charts",
+            &["Chart", "State", "Repository", "Latest", "Versions", "Description"],
+            all.charts.as_deref(),
+            chart_row
+        ))
         @if lengths.into_iter().flatten().any(|length| length > route.rows) { (more_link(route, "Some rows are not shown.")) }
     };
     PageContent::new("Add-ons", body)
@@ -61,7 +79,10 @@ fn addon_row(one: &AddonRow<'_>) -> Markup {
             td {
                 (truncate_long(one.message))
                 @if let Some(clock) = &one.clock {
-                    small { "Started " (relative_time(Some(clock.since))) @if let Some(at) = clock.ends.deadline() { ", timeout " (relative_time(Some(at))) } }
+                    small {
+                        "Started " (relative_time(Some(clock.since)))
+                        @if let Some(at) = clock.ends.deadline() { ", timeout " (relative_time(Some(at))) }
+                    }
                 }
             }
         }

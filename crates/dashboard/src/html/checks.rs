@@ -31,7 +31,11 @@ fn element_id(stage: &str, check: &Check) -> String {
 
 /// A check in the card of its stage.
 pub fn chip(stage: &str, check: &Check) -> Markup {
-    html! { p.task { (run::check_badge(check.state)) " " a href={ "#" (element_id(stage, check)) } { "check " (check.name) } } }
+    html! {
+        p.task {
+            (run::check_badge(check.state)) " " a href={ "#" (element_id(stage, check)) } { "check " (check.name) }
+        }
+    }
 }
 
 /// A card for each check. `hidden` is why the checks are unknown.
@@ -59,7 +63,11 @@ fn card(view: &View, stage: &str, check: &Check) -> Markup {
     let all = &check.measurements;
     html! {
         article.card id=(element_id(stage, check)) {
-            h3 { span { (check.name) " " span.muted { "in " (stage) @if check.dry_run { ", dry run" } } } " " (run::check_badge(check.state)) }
+            h3 {
+                span {
+                    (check.name) " " span.muted { "in " (stage) @if check.dry_run { ", dry run" } }
+                } " " (run::check_badge(check.state))
+            }
             p { (truncate_brief(&check.message)) }
             @if let Some(query) = &check.query { p.muted { code { (truncate_brief(query)) } } }
             @if !all.is_empty() {
@@ -72,7 +80,9 @@ fn card(view: &View, stage: &str, check: &Check) -> Markup {
                     div { dt { "Limits" } dd { (check.bounds_text()) } }
                     div { dt { "Passes" } dd { (passes) } }
                     div { dt { "Failures" } dd { (failures) } }
-                    @if let Some(next) = &check.next_measurement_time { div { dt { "Next" } dd { (relative_time(Some(next.0))) } } }
+                    @if let Some(next) = &check.next_measurement_time {
+                        div { dt { "Next" } dd { (relative_time(Some(next.0))) } }
+                    }
                 }
             }
             @if view.is_stuck_on(stage, check) {
@@ -94,8 +104,12 @@ fn chart_svg(check: &Check) -> Markup {
                 line.limit x1=(LEFT) x2=(WIDTH) y1=(limit.y) y2=(limit.y) { title { (limit.name) } }
             }
             @for (y, label) in &chart.ticks { text.tick x=(LEFT - 6.0) y=(y) { (label) } }
-            @if chart.points.iter().any(|point| point.place == PointKind::Gap) { text.tick x=(LEFT - 6.0) y=(STRIP) { "no value" } }
-            @for point in infinite_points(&chart.points) { text.tick x=(LEFT - 6.0) y=(point.y) { (or_dash(point.measurement.value.as_ref())) } }
+            @if chart.points.iter().any(|point| point.place == PointKind::Gap) {
+                text.tick x=(LEFT - 6.0) y=(STRIP) { "no value" }
+            }
+            @for point in infinite_points(&chart.points) {
+                text.tick x=(LEFT - 6.0) y=(point.y) { (or_dash(point.measurement.value.as_ref())) }
+            }
             @if !chart.path.is_empty() { path.values d=(chart.path) {} }
             @for point in &chart.points { (point_marker(point)) }
         }
@@ -137,7 +151,9 @@ fn legend(all: &[Measurement]) -> Markup {
     html! {
         div.legend aria-hidden="true" {
             @for (outcome, class, shape, name) in MARKS {
-                @if count_with_outcome(all, outcome) > 0 { span { svg.key viewBox="-6 -6 12 12" { path class=(class) d=(shape) {} } (name) } }
+                @if count_with_outcome(all, outcome) > 0 {
+                    span { svg.key viewBox="-6 -6 12 12" { path class=(class) d=(shape) {} } (name) }
+                }
             }
             span { svg.key viewBox="-6 -6 12 12" { line.limit x1="-6" x2="6" {} } "limit" }
         }
@@ -169,7 +185,10 @@ fn measurements_table(all: &[Measurement]) -> Markup {
                 thead { tr { @for heading in ["Time", "Value", "Cluster"] { th scope="col" { (heading) } } } }
                 tbody {
                     @for one in all.iter().rev() {
-                        tr { td { (relative_time(Some(one.time.0))) } td { (describe(one)) } td { (or_dash(one.cluster.as_ref())) } }
+                        tr {
+                            td { (relative_time(Some(one.time.0))) }
+                            td { (describe(one)) } td { (or_dash(one.cluster.as_ref())) }
+                        }
                     }
                 }
             }

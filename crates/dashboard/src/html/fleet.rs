@@ -30,7 +30,9 @@ pub fn fleet_page(route: &PageRoute, fleet: &Fleet) -> PageContent {
     let body = html! {
         h1 { "Fleet" }
         p.legend.large {
-            @for (badge, count) in fleet.health.iter().rev() { (status_text(badge.0, format!("{count} {}", badge.1.to_lowercase()))) " " }
+            @for (badge, count) in fleet.health.iter().rev() {
+                (status_text(badge.0, format!("{count} {}", badge.1.to_lowercase()))) " "
+            }
         }
         (filter_form(route, &fields))
         @if let Some(error) = &fleet.error { p.notice.warning { (error) } }
@@ -68,7 +70,9 @@ fn row(cluster: &Cluster) -> Markup {
             td {
                 (cluster.health)
                 @if !cluster.taints.is_empty() { " tainted" }
-                @if let Some(problem) = &cluster.problem { " " (relative_time(cluster.since)) small { (truncate_brief(problem)) } }
+                @if let Some(problem) = &cluster.problem {
+                    " " (relative_time(cluster.since)) small { (truncate_brief(problem)) }
+                }
             }
             td { (or_dash(cluster.version.as_deref().map(truncate_brief))) }
             td { (or_dash(cluster.nodes)) }
@@ -114,7 +118,9 @@ fn labels(all: &[String], most: usize) -> Markup {
 pub fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
     let body = html! {
         h1 { (cluster.name) " " span role="status" { (cluster.health) } }
-        @if let Some(problem) = &cluster.problem { p.notice.warning { (truncate_long(problem)) " (" (relative_time(cluster.since)) ")" } }
+        @if let Some(problem) = &cluster.problem {
+            p.notice.warning { (truncate_long(problem)) " (" (relative_time(cluster.since)) ")" }
+        }
         dl.facts {
             div { dt { "Kubernetes" } dd { (or_dash(cluster.version.as_deref().map(truncate_brief))) } }
             div { dt { "Nodes" } dd { (or_dash(cluster.nodes)) } }
@@ -132,7 +138,11 @@ pub fn cluster_page(route: &PageRoute, cluster: &Cluster) -> PageContent {
                         td { (here.state.badge()) }
                         td { (version(here.version)) }
                         td { (version(here.target)) }
-                        td { a href=(PageRoute::placement(&here.placement, Tab::Objects(cluster.name.clone()))) { "Objects" } }
+                        td {
+                            a href=(PageRoute::placement(&here.placement, Tab::Objects(cluster.name.clone()))) {
+                                "Objects"
+                            }
+                        }
                     }
                 }
             }))

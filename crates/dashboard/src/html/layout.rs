@@ -95,7 +95,8 @@ impl PageLayout<'_> {
                 b { "Windlass" }
                 nav aria-label="Main" {
                     @for (page, name, namespace) in sections {
-                        a aria-current=[(current.as_ref() == Some(&page)).then_some("page")] href=(PageRoute::to(page).with_namespace(namespace)) { (name) }
+                        a aria-current=[(current.as_ref() == Some(&page)).then_some("page")]
+                            href=(PageRoute::to(page).with_namespace(namespace)) { (name) }
                     }
                 }
                 span #connection role="status" {}

@@ -25,7 +25,9 @@ pub fn list_page(
             tr {
                 th scope="row" {
                     @if object.state == LEFT_OVER { (object.id) } @else {
-                        a href=(PageRoute::placement(key, Tab::Object(cluster.to_owned(), object.id.any_version()))) { (object.id) }
+                        a href=(PageRoute::placement(key, Tab::Object(cluster.to_owned(), object.id.any_version()))) {
+                            (object.id)
+                        }
                     }
                 }
                 td { (object.state) }
@@ -76,8 +78,12 @@ pub fn object_page(place: &DeployedVersion, object: &ObjectDetailView) -> PageCo
 fn difference_section(actual: &LiveObjectView) -> Markup {
     html! {
         @match actual {
-            LiveObjectView::Read { diff, .. } if diff.is_empty() => p { "The object on the cluster matches the desired one." },
-            LiveObjectView::Read { diff: text, .. } => { p.muted { "Lines with - are on the cluster. Lines with + are desired." } (diff(text)) },
+            LiveObjectView::Read { diff, .. } if diff.is_empty() => p {
+                "The object on the cluster matches the desired one."
+            },
+            LiveObjectView::Read { diff: text, .. } => {
+                p.muted { "Lines with - are on the cluster. Lines with + are desired." } (diff(text))
+            },
             LiveObjectView::Missing => p { "The whole object is missing." },
             LiveObjectView::Reported(fields) if fields.is_empty() => p { "The cluster's status lists no difference." },
             LiveObjectView::Reported(fields) => (table("Reported differences", &["Field", "Desired", "Actual"], &html! {

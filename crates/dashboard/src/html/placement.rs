@@ -42,32 +42,51 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
         p.muted {
             (overview.kind) " · " (overview.policy) " · " (overview.strategy) " · "
             @if let Some(class) = overview.gates.class { "class " (truncate_brief(class)) " · " }
-            @if !overview.gates.depends_on.is_empty() { "depends on " (truncate_brief(&overview.gates.depends_on.join(", "))) " · " }
-            a href=(PageRoute::to(DashboardPage::Preview(Some(key.name.clone()))).with_namespace(&key.namespace)) { "Preview a change" }
+            @if !overview.gates.depends_on.is_empty() {
+                "depends on " (truncate_brief(&overview.gates.depends_on.join(", "))) " · "
+            }
+            a href=(PageRoute::to(DashboardPage::Preview(Some(key.name.clone()))).with_namespace(&key.namespace)) {
+                "Preview a change"
+            }
         }
         (retained_objects_section(overview))
         section.card #summary {
             div.columns {
-                div { h2 { (text::count(overview.cluster_count(), "cluster")) " by state" } (state_bar(&overview.states)) }
+                div {
+                    h2 { (text::count(overview.cluster_count(), "cluster")) " by state" } (state_bar(&overview.states))
+                }
                 div { h2 { "By version" } (version_bar(&overview.versions)) }
             }
             @if let Some(why) = &overview.waits_for {
-                p #waits { (truncate_long(why)) " " span.muted { (relative_time(overview.summary.as_ref().map(|of| of.since.0))) } }
+                p #waits {
+                    (truncate_long(why)) " " span.muted {
+                        (relative_time(overview.summary.as_ref().map(|of| of.since.0)))
+                    }
+                }
             }
             @if let Some(on) = overview.blocking_cluster() {
-                div #blocker { (on.state.badge()) " " a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) { (on.name) } (wait_details(on)) }
+                div #blocker {
+                    (on.state.badge()) " " a href=(PageRoute::placement(key, Tab::Objects(on.name.to_owned()))) {
+                        (on.name)
+                    } (wait_details(on))
+                }
             }
             @for gate in overview.gates.decisions.iter().chain(&overview.gates.closed) {
                 p id={ "gate-" (gate.type_) } {
                     (status_text(Tone::Waiting, &gate.reason)) " "
-                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&gate.message)) { (truncate_long(&gate.message)) " " }
+                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&gate.message)) {
+                        (truncate_long(&gate.message)) " "
+                    }
                     span.muted { (relative_time(Some(gate.last_transition_time.0))) }
                 }
             }
             @for found in &overview.gates.moves {
                 p id={ "move-" (found.type_) } {
-                    (found.type_) " " (status_text(if found.status == "True" { Tone::Good } else { Tone::Waiting }, &found.reason)) " "
-                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&found.message)) { (truncate_long(&found.message)) " " }
+                    (found.type_) " "
+                    (status_text(if found.status == "True" { Tone::Good } else { Tone::Waiting }, &found.reason)) " "
+                    @if !overview.waits_for.as_ref().is_some_and(|why| why.contains(&found.message)) {
+                        (truncate_long(&found.message)) " "
+                    }
                     @if found.status != "True" { span.muted { (relative_time(Some(found.last_transition_time.0))) } }
                 }
             }
@@ -76,7 +95,10 @@ pub fn page(overview: &Overview<'_>, runs: &[View], current: &Tab, tab: &Markup)
             }
             @for note in &overview.notes { p { (truncate_long(note)) } }
             @for view in runs.iter().take(RUNS) {
-                p { "Update run " a href=(PageRoute::run(&view.key())) { (view.run) } " " (run::phase_badge(view.state)) @if !view.ended { " " (truncate_brief(&view.message)) } }
+                p {
+                    "Update run " a href=(PageRoute::run(&view.key())) { (view.run) } " " (run::phase_badge(view.state))
+                    @if !view.ended { " " (truncate_brief(&view.message)) }
+                }
             }
         }
         nav.tabs #tabs aria-label="Placement" {
@@ -178,7 +200,9 @@ fn wait_details(on: &ClusterCopyView<'_>) -> Markup {
         small {
             @if on.state == CopyState::Unreachable { "Last report " } @else if open.is_some() { "Started " }
             (relative_time(since.map(|since| since.0)))
-            @if let Some(ends) = clock.and_then(|clock| clock.ends) { ", " (ends.label()) (relative_time(ends.deadline())) }
+            @if let Some(ends) = clock.and_then(|clock| clock.ends) {
+                ", " (ends.label()) (relative_time(ends.deadline()))
+            }
         }
     }
 }
@@ -263,7 +287,8 @@ pub fn versions_tab(route: &PageRoute, key: &ObjectKey, history: &[VersionRow]) 
     };
     html! {
         @if history.len() > 1 {
-            form.filter #compare action=(DashboardPage::Placement(key.name.clone(), Tab::Diff { from: 0, to: 0 }).path()) {
+            form.filter #compare
+                action=(DashboardPage::Placement(key.name.clone(), Tab::Diff { from: 0, to: 0 }).path()) {
                 (hidden_namespace_field(route))
                 label { "From" (choice("from", 1)) }
                 label { "To" (choice("to", 0)) }

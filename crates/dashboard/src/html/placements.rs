@@ -18,7 +18,9 @@ pub fn list_page(route: &PageRoute, lines: &[PlacementRow]) -> PageContent {
                 td { (line.state) }
                 td { (state_bar(&line.states)) }
                 td { (version_bar(&line.versions)) }
-                td { (relative_time(line.since)) @if let Some(why) = &line.waits_for { small { (truncate_long(why)) } } }
+                td {
+                    (relative_time(line.since)) @if let Some(why) = &line.waits_for { small { (truncate_long(why)) } }
+                }
             }
         }
     };

@@ -60,7 +60,9 @@ fn plan_section(view: &View) -> Markup {
         @if !view.deletions.is_empty() { (deletions_section(&view.deletions)) }
         @if let Some(deleting) = &preview.deleting { (code_block(ending::of(deleting))) }
         @if !moves.is_empty() { (code_block(moves.trim())) }
-        @if let Some(found) = &preview.decided { (decision_section(found, view.gates.as_ref())) } @else if let Some(found) = &view.gates { (gates_section(found)) }
+        @if let Some(found) = &preview.decided {
+            (decision_section(found, view.gates.as_ref()))
+        } @else if let Some(found) = &view.gates { (gates_section(found)) }
         @if !switches.is_empty() { (code_block(switches.trim())) }
     }
 }
@@ -140,7 +142,10 @@ fn decision_section(decided: &Decided, gates: Option<&gates::Gates>) -> Markup {
         @if !rollout.steps.is_empty() { ol { @for step in &rollout.steps { li { (text::of_step(step)) } } } }
         @for line in text::gated_end(rollout, gates).lines() { p { (line) } }
         @for run in &decided.update_runs {
-            p { "Update run " (run.name) ": " (truncate_long(&run.message)) @if !run.clusters.is_empty() { "; next: " (truncate_long(&list(&run.clusters))) } }
+            p {
+                "Update run " (run.name) ": " (truncate_long(&run.message))
+                @if !run.clusters.is_empty() { "; next: " (truncate_long(&list(&run.clusters))) }
+            }
         }
         @if let Some(gates) = gates { (gates_section(gates)) }
         @if !decided.variants.is_empty() {

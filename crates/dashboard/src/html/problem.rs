@@ -72,8 +72,12 @@ pub fn with_notices(notices: &[Notice], content: PageContent) -> PageContent {
                         (truncate_long(&problem.to_string()))
                     },
                     Notice::Stale(why) => p.muted { (truncate_long(why)) },
-                    Notice::NoHub(since) => p.muted { "The hub last renewed its lease " (relative_time(Some(*since))) "." },
-                    Notice::Unreadable(why) => p.notice { "An object can't be read, so it is missing or outdated here: " (truncate_long(why)) },
+                    Notice::NoHub(since) => p.muted {
+                        "The hub last renewed its lease " (relative_time(Some(*since))) "."
+                    },
+                    Notice::Unreadable(why) => p.notice {
+                        "An object can't be read, so it is missing or outdated here: " (truncate_long(why))
+                    },
                 }
             }
         }

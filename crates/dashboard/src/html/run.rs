@@ -38,7 +38,12 @@ pub fn list_page(route: &PageRoute, runs: &[View]) -> PageContent {
             @let key = view.key();
             tr id={ "r-" (key) } {
                 th scope="row" { a href=(PageRoute::run(&key)) { (key) } (origin(view)) }
-                td { (run::phase_badge(view.state)) @if !run::grantable_approvals(view).is_empty() { @if view.state == Phase::Stuck { ", and waits" } " for approval" } }
+                td {
+                    (run::phase_badge(view.state))
+                    @if !run::grantable_approvals(view).is_empty() {
+                        @if view.state == Phase::Stuck { ", and waits" } " for approval"
+                    }
+                }
                 td { (placement_link(&placement_key(view))) }
                 td { (version_label(view)) }
                 td { (view.stage) " of " (view.stages_total) }
@@ -67,7 +72,8 @@ pub fn page(
     let body = html! {
         h1 { (key) " " span role="status" { (run::phase_badge(view.state)) } }
         p.muted {
-            "Brings " (version_label(view)) " of " (placement_link(&placement)) " · strategy " (view.strategy) " · " (reported(view.counts))
+            "Brings " (version_label(view)) " of " (placement_link(&placement))
+            " · strategy " (view.strategy) " · " (reported(view.counts))
             (origin(view))
         }
         p #message { (truncate_long(&view.message)) " " span.muted { (time_since(view.since.as_ref())) } }
@@ -75,14 +81,19 @@ pub fn page(
         p.actions #actions {
             @for (action, label) in &shown.actions {
                 // Give the link an id, so that a live update never turns the focused link into another action.
-                @let target = PageRoute::to(DashboardPage::Confirm(key.name.clone(), action.clone())).with_namespace(&key.namespace);
-                a.button.primary[matches!(action, RunControlAction::Approve(_))] id=(target.page.path()) href=(target) { (label) }
+                @let target = PageRoute::to(DashboardPage::Confirm(key.name.clone(), action.clone()))
+                    .with_namespace(&key.namespace);
+                a.button.primary[matches!(action, RunControlAction::Approve(_))]
+                    id=(target.page.path()) href=(target) { (label) }
             }
         }
         (stages("Stages", &view.stages, &placement))
         (checks::section(view, hidden_checks))
         @if !view.joined_clusters.is_empty() {
-            p { "These clusters joined later, and wait for the next run: " (truncate_long(&text::list(&view.joined_clusters))) }
+            p {
+                "These clusters joined later, and wait for the next run: "
+                (truncate_long(&text::list(&view.joined_clusters)))
+            }
         }
         (stages("Rollback", &view.rollback, &placement))
         @if shown.is_truncated { (more_link(route, "Some clusters are not shown.")) }
@@ -113,7 +124,9 @@ fn stage(stage: &Stage, placement: &ObjectKey) -> Markup {
             @for cluster in &stage.clusters {
                 @let badge = run::cluster_badge(cluster.state);
                 li {
-                    a href=(PageRoute::placement(placement, Tab::Objects(cluster.name.clone()))) { (cluster.name) } " " (badge)
+                    a href=(PageRoute::placement(placement, Tab::Objects(cluster.name.clone()))) {
+                        (cluster.name)
+                    } " " (badge)
                     @if !matches!(badge.0, Tone::Good | Tone::Waiting) { small { (truncate_brief(&cluster.message)) } }
                 }
             }

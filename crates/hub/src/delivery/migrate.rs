@@ -85,7 +85,8 @@ impl Delivery {
         Ok(true)
     }
 
-    /// As [`Self::split_applied_work`], for the Windlass agent. It has one AppliedWork per placement, too, so only the name matters.
+    /// As [`Self::split_applied_work`], for the Windlass agent. It has one AppliedWork per placement, too, so only the
+    /// name matters.
     pub(super) async fn keep_applied_work_name(
         &self,
         binding: &Binding,

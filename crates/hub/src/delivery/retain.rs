@@ -193,8 +193,8 @@ impl DeletionVerdicts {
             }
             Verdict::HandOver(new_owner) => {
                 let why = format!(
-                    "{id}, which placement {new_owner} wants; the agent hands it over only when this placement is deleted or \
-                     leaves the cluster"
+                    "{id}, which placement {new_owner} wants; the agent hands it over only when this placement is \
+                     deleted or leaves the cluster"
                 );
                 (Some(why), Some(AGAIN))
             }

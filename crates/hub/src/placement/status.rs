@@ -41,8 +41,8 @@ impl Actor {
             .any(|it| status.is_stored_as(it, &extension))
     }
 
-    /// Writes a status that does not have to wait ([`Self::status_write_delay`]), if it differs. Returns when to continue if
-    /// the report is incomplete.
+    /// Writes a status that does not have to wait ([`Self::status_write_delay`]), if it differs. Returns when to
+    /// continue if the report is incomplete.
     pub(super) async fn write_status(
         &self,
         placement: &Placement,

@@ -249,7 +249,11 @@ impl Resources {
             stored.is_edited(placement, &uid, waiting.collect())
         };
         if is_hash_of(reported, selection) {
-            let is_noted = |held| matches!(held, StoredSnapshotContent::Selection { hash, .. } if hash == selection.hash);
+            let is_noted = |held| {
+                matches!(
+                    held, StoredSnapshotContent::Selection { hash, .. } if hash == selection.hash
+                )
+            };
             if !stored.get(placement, &uid).is_some_and(is_noted) {
                 let held = StoredSnapshotContent::Selection {
                     hash: selection.hash,

@@ -43,7 +43,8 @@ pub fn redact_credentials(secret: &mut DynamicObject) {
         .remove(labels::KUBECTL_LAST_APPLIED);
 }
 
-/// Reads a Secret after [`redact_credentials`]. One that is being deleted counts as gone: that says nothing about the cluster.
+/// Reads a Secret after [`redact_credentials`]. One that is being deleted counts as gone: that says nothing about the
+/// cluster.
 pub fn parse_source(secret: &DynamicObject) -> Option<ClusterSource> {
     if secret.metadata.deletion_timestamp.is_some() {
         return None;

@@ -274,7 +274,11 @@ mod tests {
             leaves: true,
             ..ownership_lock(hub)
         };
-        let refused = |choice: &OwnershipLockAction| matches!(choice, OwnershipLockAction::Refuse(why) if why.contains("--take-over"));
+        let refused = |choice: &OwnershipLockAction| {
+            matches!(
+                choice, OwnershipLockAction::Refuse(why) if why.contains("--take-over")
+            )
+        };
         for (about, ownership_lock, expected) in [
             ("nobody's", None, OwnershipLockAction::Ours),
             (

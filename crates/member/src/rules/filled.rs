@@ -69,8 +69,8 @@ pub(crate) fn has_webhooks(id: &ManifestId) -> bool {
     id.group == ADMISSION && id.kind.ends_with("WebhookConfiguration")
 }
 
-/// The manifest without the values that the cluster fills in. With [`FieldSelection::All`], it has the live values of the
-/// fields that are not sent. Its digest stays that of the original manifest.
+/// The manifest without the values that the cluster fills in. With [`FieldSelection::All`], it has the live values of
+/// the fields that are not sent. Its digest stays that of the original manifest.
 pub(crate) fn omit_cluster_filled_fields<'a>(
     manifest: &'a Manifest,
     live: Option<&DynamicObject>,

@@ -92,8 +92,8 @@ pub(crate) fn copy_into_manifest(
     annotate(object, keys::KEPT_KEYS, &text::list(kept));
 }
 
-/// Whether the object has another record than its manifest has got from [`copy_into_manifest`]. The apply that removes a record also
-/// takes the map back from its controller.
+/// Whether the object has another record than its manifest has got from [`copy_into_manifest`]. The apply that removes
+/// a record also takes the map back from its controller.
 pub(crate) fn is_record_outdated(sent: &Manifest, live: &DynamicObject) -> bool {
     windlass_render::fields::annotation(&sent.object, keys::KEPT_KEYS)
         != annotation(live, keys::KEPT_KEYS)

@@ -1,7 +1,7 @@
 //! Webhooks that fail open until their Pods run, so that a new configuration blocks nothing. Pure.
 //!
-//! This applies to a webhook that fails closed, and whose Service and workload are in the same version ([`WebhookBackend`]).
-//! The first matching row applies:
+//! This applies to a webhook that fails closed, and whose Service and workload are in the same version
+//! ([`WebhookBackend`]). The first matching row applies:
 //!
 //! | on the cluster | the webhook |
 //! |---|---|
@@ -237,8 +237,8 @@ fn live_fail_open_names(live: &DynamicObject) -> BTreeSet<&str> {
         .collect()
 }
 
-/// Makes sure that `sent` ends the wait of the webhooks that fail closed in `wanted`. If the policy is an ignored field,
-/// `sent` has the cluster's value, which is the hub's own `Ignore`.
+/// Makes sure that `sent` ends the wait of the webhooks that fail closed in `wanted`. If the policy is an ignored
+/// field, `sent` has the cluster's value, which is the hub's own `Ignore`.
 pub(crate) fn enforce_fail_closed(
     sent: &mut Cow<'_, Manifest>,
     wanted: &Manifest,
@@ -283,8 +283,8 @@ fn fails_closed(webhook: &Value) -> bool {
     webhook[POLICY].is_null() || webhook[POLICY] == "Fail"
 }
 
-/// Whether an EndpointSlice has an endpoint that can answer. With `publishNotReadyAddresses`, only `serving` shows that.
-/// A slice has no ports if its Pods lack the named port, as those of an earlier version may.
+/// Whether an EndpointSlice has an endpoint that can answer. With `publishNotReadyAddresses`, only `serving` shows
+/// that. A slice has no ports if its Pods lack the named port, as those of an earlier version may.
 pub(crate) fn has_ready_endpoint(slice: &DynamicObject) -> bool {
     let list = |field: &str| slice.data[field].as_array().into_iter().flatten();
     let is_ready = |endpoint: &Value| {

@@ -186,7 +186,11 @@ impl SharedNamespaceUpdater<'_> {
         if next != now {
             self.lock_client.check_write_allowed().await?;
             // The cache omits some annotations, so the patch names only the keys that change.
-            let document = |of: &NamespaceMetadata| json!({"metadata": {"labels": of.labels, "annotations": of.annotations}});
+            let document = |of: &NamespaceMetadata| {
+                json!({
+                    "metadata": {"labels": of.labels, "annotations": of.annotations}
+                })
+            };
             let mut patch = json_patch::diff(&document(&now), &document(&next));
             let version = precondition_op(&live);
             patch.0.splice(0..0, serde_json::from_value(version).ok());

@@ -277,8 +277,8 @@ pub fn check_started_clusters(
     found
 }
 
-/// Starts as many other clusters as may be in progress, in order. Call it after [`check_started_clusters`]: every started cluster uses
-/// a place, wherever it is in the order, and its result may end the run.
+/// Starts as many other clusters as may be in progress, in order. Call it after [`check_started_clusters`]: every
+/// started cluster uses a place, wherever it is in the order, and its result may end the run.
 pub fn start_next_clusters(
     walk: &StageReconcile<'_>,
     way: &dyn UpdateDirection,

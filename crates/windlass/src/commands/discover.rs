@@ -46,7 +46,9 @@ pub struct DiscoverArgs {
     copied: Vec<String>,
     /// Keep a value of a MemberCluster equal to an annotation of its source: KEY=ANNOTATION, or KEY if both have the
     /// same name. Repeat the flag, or separate entries with commas.
-    #[arg(long = "copy-value", value_name = "KEY[=ANNOTATION]", value_delimiter = ',', value_parser = parse_copied_value)]
+    #[arg(
+        long = "copy-value", value_name = "KEY[=ANNOTATION]", value_delimiter = ',', value_parser = parse_copied_value
+    )]
     copied_values: Vec<CopiedValue>,
     /// Kubeconfig of the cluster that has the sources, or the one to import. Default: the hub's.
     #[arg(long, value_name = "FILE")]

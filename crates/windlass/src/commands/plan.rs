@@ -159,7 +159,8 @@ impl PlanArgs {
         Ok(review.map_err(|why| format!("{}: {why}", names.join(", ")))?)
     }
 
-    /// Reads the files, and connects. If they are those of an app from `windlass place`, this packs them as that command does.
+    /// Reads the files, and connects. If they are those of an app from `windlass place`, this packs them as that
+    /// command does.
     async fn read_files_and_connect(
         &self,
         filter: &ApiFilter,
@@ -195,7 +196,9 @@ impl PlanArgs {
                 continue;
             };
             if keys.len() > 1 {
-                review.record_ignored(format!("the files have objects of several apps; preview each alone: windlass plan {key} -f FILES"));
+                review.record_ignored(
+                    format!("the files have objects of several apps; preview each alone: windlass plan {key} -f FILES")
+                );
                 continue;
             }
             let (plain, others): (Vec<_>, Vec<_>) = sources

@@ -15,13 +15,25 @@ pub struct LeaderElectionFlags {
         num_args = 0..=1, require_equals = true, default_missing_value = "true", value_parser = values::parse_bool)]
     leader_elect: bool,
     /// How long a leader can be silent before another process takes over. Must be a whole number of seconds.
-    #[arg(long, env = "WINDLASS_LEADER_LEASE_DURATION", default_value = "10s", value_parser = values::parse_positive_duration)]
+    #[arg(
+        long,
+        env = "WINDLASS_LEADER_LEASE_DURATION",
+        default_value = "10s",
+        value_parser = values::parse_positive_duration
+    )]
     leader_lease_duration: Duration,
     /// How long a process stays leader without renewing its Lease; at most 0.9 of the lease duration.
-    #[arg(long, env = "WINDLASS_LEADER_RENEW_DEADLINE", default_value = "7s", value_parser = values::parse_positive_duration)]
+    #[arg(
+        long,
+        env = "WINDLASS_LEADER_RENEW_DEADLINE",
+        default_value = "7s",
+        value_parser = values::parse_positive_duration
+    )]
     leader_renew_deadline: Duration,
     /// Time between renewals of the Lease, and between attempts of standby processes to become leader.
-    #[arg(long, env = "WINDLASS_LEADER_RETRY_PERIOD", default_value = "2s", value_parser = values::parse_positive_duration)]
+    #[arg(
+        long, env = "WINDLASS_LEADER_RETRY_PERIOD", default_value = "2s", value_parser = values::parse_positive_duration
+    )]
     leader_retry_period: Duration,
 }
 

@@ -50,16 +50,27 @@ pub struct HubArgs {
     )]
     external_unset_conditions: UnsetConditionsFlag,
     /// How long a cluster can be silent before it is unhealthy: 60, 60s or 1m30s.
-    #[arg(long, env = "WINDLASS_CLUSTER_UNHEALTHY_THRESHOLD", default_value = "60s", value_parser = values::parse_positive_duration)]
+    #[arg(
+        long,
+        env = "WINDLASS_CLUSTER_UNHEALTHY_THRESHOLD",
+        default_value = "60s",
+        value_parser = values::parse_positive_duration
+    )]
     cluster_unhealthy_threshold: Duration,
     /// How long the hub waits for a leaving cluster that it can't reach.
-    #[arg(long, env = "WINDLASS_FORCE_DELETE_WAIT_TIME", default_value = "15m", value_parser = values::parse_positive_duration)]
+    #[arg(
+        long,
+        env = "WINDLASS_FORCE_DELETE_WAIT_TIME",
+        default_value = "15m",
+        value_parser = values::parse_positive_duration
+    )]
     force_delete_wait_time: Duration,
     /// How long an object stays on a cluster if its deletion would delete a bound claim or a volume, and nobody has
     /// deleted that very object or its placement. 0 deletes it at once.
     #[arg(long, env = "WINDLASS_DATA_RETENTION", default_value = "24h", value_parser = parse_retention)]
     pub data_retention: Duration,
-    /// How much the etcd of the hub's cluster may hold. The alert WindlassEtcdFilling compares the hub's objects with it.
+    /// How much the etcd of the hub's cluster may hold. The alert WindlassEtcdFilling compares the hub's objects with
+    /// it.
     #[arg(long, env = "WINDLASS_ETCD_QUOTA", default_value = DEFAULT_ETCD_QUOTA, value_parser = parse_byte_size)]
     pub etcd_quota: u64,
     /// Create a ClusterProfile (multicluster.x-k8s.io) for each member cluster, if that kind is installed.

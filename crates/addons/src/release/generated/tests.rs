@@ -6,7 +6,8 @@ fn secret(password: &str) -> Value {
 
 /// A Secret, and a ConfigMap with each kind of field.
 fn render(password: &str, run: u32) -> Vec<Value> {
-    let data = json!({"url": format!("db://{password}@host"), "encoded": fields::encode_base64(password), "hash": short_digest(&json!(password)),
+    let data = json!({"url": format!("db://{password}@host"), "encoded": fields::encode_base64(password),
+        "hash": short_digest(&json!(password)),
         "salted": format!("$2a$10${run}"), "random": run.to_string(), "fixed": "a"});
     vec![
         secret(password),

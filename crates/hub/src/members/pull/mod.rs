@@ -199,8 +199,8 @@ impl Members {
         Ok(None)
     }
 
-    /// Records the UID that the Windlass agent reports, if no command has seen the cluster. An agent on a second cluster
-    /// with the same credentials then applies nothing.
+    /// Records the UID that the Windlass agent reports, if no command has seen the cluster. An agent on a second
+    /// cluster with the same credentials then applies nothing.
     async fn record_uid(
         &self,
         cluster: Arc<MemberCluster>,
@@ -248,7 +248,8 @@ impl Members {
         Ok(())
     }
 
-    /// Like [`Self::ensure_object`], for a RoleBinding. One with another role is recreated, because `roleRef` is immutable.
+    /// Like [`Self::ensure_object`], for a RoleBinding. One with another role is recreated, because `roleRef` is
+    /// immutable.
     async fn ensure_role_binding(&self, wanted: RoleBinding) -> Result<(), ApiError> {
         let cache = &self.world.pull.role_bindings;
         let live = match cache.get(&ObjectKey::of(&wanted)) {

@@ -280,7 +280,8 @@ async fn apply_object(hub: &Writer, object: Value) -> Result<DynamicObject, Fail
     hub.apply_dyn(&kind, &object, true).await.context(&doing)
 }
 
-/// Like [`apply_object`], but first deletes the object of an earlier account, which the garbage collector is about to delete.
+/// Like [`apply_object`], but first deletes the object of an earlier account, which the garbage collector is about to
+/// delete.
 async fn apply_dependent(hub: &Writer, object: Value, uid: &str) -> Result<DynamicObject, Failure> {
     let wanted: DynamicObject = serde_json::from_value(object.clone())?;
     let (kind, name, namespace) = (

@@ -414,7 +414,9 @@ impl CopyPair<'_, '_, '_> {
         }
         let recorded = self.keeper.has_recorded_volumes();
         (recorded || may_have_volumes(context, self.other, self.moves)).then(|| {
-            let sentence = format!("{stay}, because they have persistent volumes; save the data of one, and then {remove}");
+            let sentence = format!(
+                "{stay}, because they have persistent volumes; save the data of one, and then {remove}"
+            );
             (MoveState::HasVolumes, sentence)
         })
     }

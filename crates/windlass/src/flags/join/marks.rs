@@ -13,7 +13,13 @@ const FORM: &str =
 pub struct ClusterMetadataFlags {
     /// Set a label of the cluster before anything is delivered: KEY=VALUE. KEY- removes one. Other labels stay.
     /// Repeat the flag, or separate labels with commas.
-    #[arg(long = "label", env = "WINDLASS_LABEL", value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label)]
+    #[arg(
+        long = "label",
+        env = "WINDLASS_LABEL",
+        value_name = "KEY=VALUE",
+        value_delimiter = ',',
+        value_parser = parse_label
+    )]
     labels: Vec<KeyEdit>,
     /// Set a value for the variable ${MEMBER-CLUSTER-VALUE-KEY} before anything is delivered: KEY=TEXT. KEY- removes
     /// one. Repeat the flag for more. Values are not secret.
@@ -21,7 +27,13 @@ pub struct ClusterMetadataFlags {
     values: Vec<KeyEdit>,
     /// Set a taint of the cluster before anything is delivered: KEY or KEY=VALUE, with or without :NoSchedule. KEY-
     /// removes one. Other taints stay. Repeat the flag, or separate taints with commas.
-    #[arg(long = "taint", env = "WINDLASS_TAINT", value_name = "KEY[=VALUE]", value_delimiter = ',', value_parser = parse_taint)]
+    #[arg(
+        long = "taint",
+        env = "WINDLASS_TAINT",
+        value_name = "KEY[=VALUE]",
+        value_delimiter = ',',
+        value_parser = parse_taint
+    )]
     taints: Vec<KeyEdit>,
 }
 

@@ -53,7 +53,9 @@ impl Wish {
             variants: vec![variant(&[]), variant(&["canary"])],
         };
         let config = |variant: &Variant| -> Value {
-            let data = json!({ "data": { "cluster": placeholder(&ClusterVariable::Name), "rules": variant.rules.concat() } });
+            let data = json!({
+                "data": { "cluster": placeholder(&ClusterVariable::Name), "rules": variant.rules.concat() }
+            });
             let mut config = self.object("v1", "ConfigMap", "variant", data);
             config["metadata"]["annotations"] =
                 json!({ keys::ADDON_VARIANTS: table.variant_id(&variant.rules) });
