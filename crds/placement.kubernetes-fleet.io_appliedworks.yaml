@@ -99,8 +99,63 @@ spec:
                   - ordinal
                   type: object
                 type: array
+              appliedVersion:
+                description: 'Extension: the version on the cluster. It is recorded before the first object changes.'
+                properties:
+                  digest:
+                    description: Digest of the desired state (hex SHA-256). Unset until everything is applied.
+                    type: string
+                  replicaCounts:
+                    description: Identifies the cluster's counts of divided replicas.
+                    properties:
+                      contentDigest:
+                        description: Short digest of the objects and the apply strategy.
+                        type: string
+                      digest:
+                        description: Short digest of the counts.
+                        type: string
+                      serial:
+                        description: Serial number of the binding's counts.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - contentDigest
+                    - digest
+                    - serial
+                    type: object
+                  revision:
+                    description: The objects on the hub that the version comes from.
+                    properties:
+                      bindingGeneration:
+                        description: Generation of the binding.
+                        format: int64
+                        type: integer
+                      bindingUID:
+                        description: The first eight characters of the binding's UID.
+                        type: string
+                      hash:
+                        description: The first eight digits of the resource snapshot's hash.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                      placementUID:
+                        description: UID of the placement.
+                        type: string
+                    required:
+                    - bindingGeneration
+                    - bindingUID
+                    - hash
+                    - index
+                    - placementUID
+                    type: object
+                  takingOver:
+                    description: The placement has not finished taking over the objects of another one.
+                    type: boolean
+                type: object
               digest:
-                description: 'Extension: digest of the desired state that was applied in full (hex SHA-256).'
+                description: 'Extension: the values of appliedVersion, joined with slashes. Earlier releases read only this.'
                 type: string
             type: object
         required:
@@ -193,8 +248,63 @@ spec:
                   - ordinal
                   type: object
                 type: array
+              appliedVersion:
+                description: 'Extension: the version on the cluster. It is recorded before the first object changes.'
+                properties:
+                  digest:
+                    description: Digest of the desired state (hex SHA-256). Unset until everything is applied.
+                    type: string
+                  replicaCounts:
+                    description: Identifies the cluster's counts of divided replicas.
+                    properties:
+                      contentDigest:
+                        description: Short digest of the objects and the apply strategy.
+                        type: string
+                      digest:
+                        description: Short digest of the counts.
+                        type: string
+                      serial:
+                        description: Serial number of the binding's counts.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - contentDigest
+                    - digest
+                    - serial
+                    type: object
+                  revision:
+                    description: The objects on the hub that the version comes from.
+                    properties:
+                      bindingGeneration:
+                        description: Generation of the binding.
+                        format: int64
+                        type: integer
+                      bindingUID:
+                        description: The first eight characters of the binding's UID.
+                        type: string
+                      hash:
+                        description: The first eight digits of the resource snapshot's hash.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                      placementUID:
+                        description: UID of the placement.
+                        type: string
+                    required:
+                    - bindingGeneration
+                    - bindingUID
+                    - hash
+                    - index
+                    - placementUID
+                    type: object
+                  takingOver:
+                    description: The placement has not finished taking over the objects of another one.
+                    type: boolean
+                type: object
               digest:
-                description: 'Extension: digest of the desired state that was applied in full (hex SHA-256).'
+                description: 'Extension: the values of appliedVersion, joined with slashes. Earlier releases read only this.'
                 type: string
             type: object
         required:

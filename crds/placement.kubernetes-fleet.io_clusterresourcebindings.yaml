@@ -518,6 +518,48 @@ spec:
               observedDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state that this status describes.'
                 type: string
+              observedReplicas:
+                description: 'Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them.'
+                properties:
+                  divided:
+                    description: The divided workloads. Those with a problem come first.
+                    items:
+                      properties:
+                        available:
+                          description: How many replicas are available. Unset if that is unknown.
+                          minimum: 0
+                          type: integer
+                        conflict:
+                          description: What competes with a cluster's share.
+                          enum:
+                          - Earlier
+                          - Autoscaler
+                          - Override
+                          type: string
+                        key:
+                          description: The workload, as KIND.GROUP/NAMESPACE/NAME.
+                          type: string
+                        replicas:
+                          description: The count in the cluster's object.
+                          minimum: 0
+                          type: integer
+                        steady:
+                          description: 'While containers keep restarting: the fewest replicas that were available since they began.'
+                          minimum: 0
+                          type: integer
+                        unschedulable:
+                          description: A Pod has found no node since all replicas were last available.
+                          type: boolean
+                      required:
+                      - key
+                      - replicas
+                      type: object
+                    maxItems: 1000
+                    type: array
+                  undividedServing:
+                    description: Whether any undivided workload has an available Pod. Unset if all of them are available.
+                    type: boolean
+                type: object
               observedResourceSnapshotName:
                 description: 'Extension: resource snapshot that this status describes.'
                 type: string
@@ -1038,6 +1080,48 @@ spec:
               observedDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state that this status describes.'
                 type: string
+              observedReplicas:
+                description: 'Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them.'
+                properties:
+                  divided:
+                    description: The divided workloads. Those with a problem come first.
+                    items:
+                      properties:
+                        available:
+                          description: How many replicas are available. Unset if that is unknown.
+                          minimum: 0
+                          type: integer
+                        conflict:
+                          description: What competes with a cluster's share.
+                          enum:
+                          - Earlier
+                          - Autoscaler
+                          - Override
+                          type: string
+                        key:
+                          description: The workload, as KIND.GROUP/NAMESPACE/NAME.
+                          type: string
+                        replicas:
+                          description: The count in the cluster's object.
+                          minimum: 0
+                          type: integer
+                        steady:
+                          description: 'While containers keep restarting: the fewest replicas that were available since they began.'
+                          minimum: 0
+                          type: integer
+                        unschedulable:
+                          description: A Pod has found no node since all replicas were last available.
+                          type: boolean
+                      required:
+                      - key
+                      - replicas
+                      type: object
+                    maxItems: 1000
+                    type: array
+                  undividedServing:
+                    description: Whether any undivided workload has an available Pod. Unset if all of them are available.
+                    type: boolean
+                type: object
               observedResourceSnapshotName:
                 description: 'Extension: resource snapshot that this status describes.'
                 type: string

@@ -95,6 +95,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              failedResourceIndex:
+                description: 'Extension: index of the snapshot that the condition AutoRun reports as not rolled out.'
+                minimum: 0
+                type: integer
               observedGeneration:
                 description: The generation that the condition Ready describes; -1 until the hub has seen the placement.
                 format: int64
@@ -102,6 +106,25 @@ spec:
               observedResourceIndex:
                 description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string
+              omitted:
+                description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
+                properties:
+                  available:
+                    description: How many of those clusters are available. Unset if the placement is complete or only reports differences.
+                    minimum: 0
+                    type: integer
+                  clusters:
+                    description: Number of selected clusters without an entry.
+                    minimum: 0
+                    type: integer
+                  resources:
+                    description: Number of selected resources without an entry.
+                    minimum: 0
+                    type: integer
+                required:
+                - clusters
+                - resources
+                type: object
               placementStatuses:
                 description: One entry per selected cluster, and one unnamed entry for each cluster that the scheduler could not find.
                 items:
@@ -609,6 +632,10 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              failedResourceIndex:
+                description: 'Extension: index of the snapshot that the condition AutoRun reports as not rolled out.'
+                minimum: 0
+                type: integer
               observedGeneration:
                 description: The generation that the condition Ready describes; -1 until the hub has seen the placement.
                 format: int64
@@ -616,6 +643,25 @@ spec:
               observedResourceIndex:
                 description: Index of the snapshot that this status describes. Empty if clusters run different snapshots (strategy External).
                 type: string
+              omitted:
+                description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
+                properties:
+                  available:
+                    description: How many of those clusters are available. Unset if the placement is complete or only reports differences.
+                    minimum: 0
+                    type: integer
+                  clusters:
+                    description: Number of selected clusters without an entry.
+                    minimum: 0
+                    type: integer
+                  resources:
+                    description: Number of selected resources without an entry.
+                    minimum: 0
+                    type: integer
+                required:
+                - clusters
+                - resources
+                type: object
               placementStatuses:
                 description: One entry per selected cluster, and one unnamed entry for each cluster that the scheduler could not find.
                 items:

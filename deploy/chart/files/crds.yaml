@@ -1629,9 +1629,68 @@ spec:
                   - ordinal
                   type: object
                 type: array
+              appliedVersion:
+                description: 'Extension: the version on the cluster. It is recorded
+                  before the first object changes.'
+                properties:
+                  digest:
+                    description: Digest of the desired state (hex SHA-256). Unset
+                      until everything is applied.
+                    type: string
+                  replicaCounts:
+                    description: Identifies the cluster's counts of divided replicas.
+                    properties:
+                      contentDigest:
+                        description: Short digest of the objects and the apply strategy.
+                        type: string
+                      digest:
+                        description: Short digest of the counts.
+                        type: string
+                      serial:
+                        description: Serial number of the binding's counts.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - contentDigest
+                    - digest
+                    - serial
+                    type: object
+                  revision:
+                    description: The objects on the hub that the version comes from.
+                    properties:
+                      bindingGeneration:
+                        description: Generation of the binding.
+                        format: int64
+                        type: integer
+                      bindingUID:
+                        description: The first eight characters of the binding's UID.
+                        type: string
+                      hash:
+                        description: The first eight digits of the resource snapshot's
+                          hash.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                      placementUID:
+                        description: UID of the placement.
+                        type: string
+                    required:
+                    - bindingGeneration
+                    - bindingUID
+                    - hash
+                    - index
+                    - placementUID
+                    type: object
+                  takingOver:
+                    description: The placement has not finished taking over the objects
+                      of another one.
+                    type: boolean
+                type: object
               digest:
-                description: 'Extension: digest of the desired state that was applied
-                  in full (hex SHA-256).'
+                description: 'Extension: the values of appliedVersion, joined with
+                  slashes. Earlier releases read only this.'
                 type: string
             type: object
         required:
@@ -1730,9 +1789,68 @@ spec:
                   - ordinal
                   type: object
                 type: array
+              appliedVersion:
+                description: 'Extension: the version on the cluster. It is recorded
+                  before the first object changes.'
+                properties:
+                  digest:
+                    description: Digest of the desired state (hex SHA-256). Unset
+                      until everything is applied.
+                    type: string
+                  replicaCounts:
+                    description: Identifies the cluster's counts of divided replicas.
+                    properties:
+                      contentDigest:
+                        description: Short digest of the objects and the apply strategy.
+                        type: string
+                      digest:
+                        description: Short digest of the counts.
+                        type: string
+                      serial:
+                        description: Serial number of the binding's counts.
+                        minimum: 0
+                        type: integer
+                    required:
+                    - contentDigest
+                    - digest
+                    - serial
+                    type: object
+                  revision:
+                    description: The objects on the hub that the version comes from.
+                    properties:
+                      bindingGeneration:
+                        description: Generation of the binding.
+                        format: int64
+                        type: integer
+                      bindingUID:
+                        description: The first eight characters of the binding's UID.
+                        type: string
+                      hash:
+                        description: The first eight digits of the resource snapshot's
+                          hash.
+                        type: string
+                      index:
+                        description: Index of the resource snapshot.
+                        minimum: 0
+                        type: integer
+                      placementUID:
+                        description: UID of the placement.
+                        type: string
+                    required:
+                    - bindingGeneration
+                    - bindingUID
+                    - hash
+                    - index
+                    - placementUID
+                    type: object
+                  takingOver:
+                    description: The placement has not finished taking over the objects
+                      of another one.
+                    type: boolean
+                type: object
               digest:
-                description: 'Extension: digest of the desired state that was applied
-                  in full (hex SHA-256).'
+                description: 'Extension: the values of appliedVersion, joined with
+                  slashes. Earlier releases read only this.'
                 type: string
             type: object
         required:
@@ -3153,6 +3271,54 @@ spec:
                 description: 'Extension: digest (hex SHA-256) of the desired state
                   that this status describes.'
                 type: string
+              observedReplicas:
+                description: 'Extension: the replicas on the cluster. The condition
+                  ReplicasAvailable summarizes them.'
+                properties:
+                  divided:
+                    description: The divided workloads. Those with a problem come
+                      first.
+                    items:
+                      properties:
+                        available:
+                          description: How many replicas are available. Unset if that
+                            is unknown.
+                          minimum: 0
+                          type: integer
+                        conflict:
+                          description: What competes with a cluster's share.
+                          enum:
+                          - Earlier
+                          - Autoscaler
+                          - Override
+                          type: string
+                        key:
+                          description: The workload, as KIND.GROUP/NAMESPACE/NAME.
+                          type: string
+                        replicas:
+                          description: The count in the cluster's object.
+                          minimum: 0
+                          type: integer
+                        steady:
+                          description: 'While containers keep restarting: the fewest
+                            replicas that were available since they began.'
+                          minimum: 0
+                          type: integer
+                        unschedulable:
+                          description: A Pod has found no node since all replicas
+                            were last available.
+                          type: boolean
+                      required:
+                      - key
+                      - replicas
+                      type: object
+                    maxItems: 1000
+                    type: array
+                  undividedServing:
+                    description: Whether any undivided workload has an available Pod.
+                      Unset if all of them are available.
+                    type: boolean
+                type: object
               observedResourceSnapshotName:
                 description: 'Extension: resource snapshot that this status describes.'
                 type: string
@@ -3717,6 +3883,54 @@ spec:
                 description: 'Extension: digest (hex SHA-256) of the desired state
                   that this status describes.'
                 type: string
+              observedReplicas:
+                description: 'Extension: the replicas on the cluster. The condition
+                  ReplicasAvailable summarizes them.'
+                properties:
+                  divided:
+                    description: The divided workloads. Those with a problem come
+                      first.
+                    items:
+                      properties:
+                        available:
+                          description: How many replicas are available. Unset if that
+                            is unknown.
+                          minimum: 0
+                          type: integer
+                        conflict:
+                          description: What competes with a cluster's share.
+                          enum:
+                          - Earlier
+                          - Autoscaler
+                          - Override
+                          type: string
+                        key:
+                          description: The workload, as KIND.GROUP/NAMESPACE/NAME.
+                          type: string
+                        replicas:
+                          description: The count in the cluster's object.
+                          minimum: 0
+                          type: integer
+                        steady:
+                          description: 'While containers keep restarting: the fewest
+                            replicas that were available since they began.'
+                          minimum: 0
+                          type: integer
+                        unschedulable:
+                          description: A Pod has found no node since all replicas
+                            were last available.
+                          type: boolean
+                      required:
+                      - key
+                      - replicas
+                      type: object
+                    maxItems: 1000
+                    type: array
+                  undividedServing:
+                    description: Whether any undivided workload has an available Pod.
+                      Unset if all of them are available.
+                    type: boolean
+                type: object
               observedResourceSnapshotName:
                 description: 'Extension: resource snapshot that this status describes.'
                 type: string
@@ -7303,6 +7517,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              failedResourceIndex:
+                description: 'Extension: index of the snapshot that the condition
+                  AutoRun reports as not rolled out.'
+                minimum: 0
+                type: integer
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -7312,6 +7531,27 @@ spec:
                 description: Index of the snapshot that this status describes. Empty
                   if clusters run different snapshots (strategy External).
                 type: string
+              omitted:
+                description: 'Extension: what this status has no entries for, while
+                  the condition StatusTruncated is True.'
+                properties:
+                  available:
+                    description: How many of those clusters are available. Unset if
+                      the placement is complete or only reports differences.
+                    minimum: 0
+                    type: integer
+                  clusters:
+                    description: Number of selected clusters without an entry.
+                    minimum: 0
+                    type: integer
+                  resources:
+                    description: Number of selected resources without an entry.
+                    minimum: 0
+                    type: integer
+                required:
+                - clusters
+                - resources
+                type: object
               placementStatuses:
                 description: One entry per selected cluster, and one unnamed entry
                   for each cluster that the scheduler could not find.
@@ -8678,6 +8918,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              failedResourceIndex:
+                description: 'Extension: index of the snapshot that the condition
+                  AutoRun reports as not rolled out.'
+                minimum: 0
+                type: integer
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -8687,6 +8932,27 @@ spec:
                 description: Index of the snapshot that this status describes. Empty
                   if clusters run different snapshots (strategy External).
                 type: string
+              omitted:
+                description: 'Extension: what this status has no entries for, while
+                  the condition StatusTruncated is True.'
+                properties:
+                  available:
+                    description: How many of those clusters are available. Unset if
+                      the placement is complete or only reports differences.
+                    minimum: 0
+                    type: integer
+                  clusters:
+                    description: Number of selected clusters without an entry.
+                    minimum: 0
+                    type: integer
+                  resources:
+                    description: Number of selected resources without an entry.
+                    minimum: 0
+                    type: integer
+                required:
+                - clusters
+                - resources
+                type: object
               placementStatuses:
                 description: One entry per selected cluster, and one unnamed entry
                   for each cluster that the scheduler could not find.
@@ -9282,6 +9548,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              failedResourceIndex:
+                description: 'Extension: index of the snapshot that the condition
+                  AutoRun reports as not rolled out.'
+                minimum: 0
+                type: integer
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -9291,6 +9562,27 @@ spec:
                 description: Index of the snapshot that this status describes. Empty
                   if clusters run different snapshots (strategy External).
                 type: string
+              omitted:
+                description: 'Extension: what this status has no entries for, while
+                  the condition StatusTruncated is True.'
+                properties:
+                  available:
+                    description: How many of those clusters are available. Unset if
+                      the placement is complete or only reports differences.
+                    minimum: 0
+                    type: integer
+                  clusters:
+                    description: Number of selected clusters without an entry.
+                    minimum: 0
+                    type: integer
+                  resources:
+                    description: Number of selected resources without an entry.
+                    minimum: 0
+                    type: integer
+                required:
+                - clusters
+                - resources
+                type: object
               placementStatuses:
                 description: One entry per selected cluster, and one unnamed entry
                   for each cluster that the scheduler could not find.
@@ -9861,6 +10153,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              failedResourceIndex:
+                description: 'Extension: index of the snapshot that the condition
+                  AutoRun reports as not rolled out.'
+                minimum: 0
+                type: integer
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -9870,6 +10167,27 @@ spec:
                 description: Index of the snapshot that this status describes. Empty
                   if clusters run different snapshots (strategy External).
                 type: string
+              omitted:
+                description: 'Extension: what this status has no entries for, while
+                  the condition StatusTruncated is True.'
+                properties:
+                  available:
+                    description: How many of those clusters are available. Unset if
+                      the placement is complete or only reports differences.
+                    minimum: 0
+                    type: integer
+                  clusters:
+                    description: Number of selected clusters without an entry.
+                    minimum: 0
+                    type: integer
+                  resources:
+                    description: Number of selected resources without an entry.
+                    minimum: 0
+                    type: integer
+                required:
+                - clusters
+                - resources
+                type: object
               placementStatuses:
                 description: One entry per selected cluster, and one unnamed entry
                   for each cluster that the scheduler could not find.
@@ -20375,6 +20693,54 @@ spec:
                 description: 'Extension: digest (hex SHA-256) of the desired state
                   that this status describes.'
                 type: string
+              observedReplicas:
+                description: 'Extension: the replicas on the cluster. The condition
+                  ReplicasAvailable summarizes them.'
+                properties:
+                  divided:
+                    description: The divided workloads. Those with a problem come
+                      first.
+                    items:
+                      properties:
+                        available:
+                          description: How many replicas are available. Unset if that
+                            is unknown.
+                          minimum: 0
+                          type: integer
+                        conflict:
+                          description: What competes with a cluster's share.
+                          enum:
+                          - Earlier
+                          - Autoscaler
+                          - Override
+                          type: string
+                        key:
+                          description: The workload, as KIND.GROUP/NAMESPACE/NAME.
+                          type: string
+                        replicas:
+                          description: The count in the cluster's object.
+                          minimum: 0
+                          type: integer
+                        steady:
+                          description: 'While containers keep restarting: the fewest
+                            replicas that were available since they began.'
+                          minimum: 0
+                          type: integer
+                        unschedulable:
+                          description: A Pod has found no node since all replicas
+                            were last available.
+                          type: boolean
+                      required:
+                      - key
+                      - replicas
+                      type: object
+                    maxItems: 1000
+                    type: array
+                  undividedServing:
+                    description: Whether any undivided workload has an available Pod.
+                      Unset if all of them are available.
+                    type: boolean
+                type: object
               observedResourceSnapshotName:
                 description: 'Extension: resource snapshot that this status describes.'
                 type: string
@@ -23004,6 +23370,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              failedResourceIndex:
+                description: 'Extension: index of the snapshot that the condition
+                  AutoRun reports as not rolled out.'
+                minimum: 0
+                type: integer
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -23013,6 +23384,27 @@ spec:
                 description: Index of the snapshot that this status describes. Empty
                   if clusters run different snapshots (strategy External).
                 type: string
+              omitted:
+                description: 'Extension: what this status has no entries for, while
+                  the condition StatusTruncated is True.'
+                properties:
+                  available:
+                    description: How many of those clusters are available. Unset if
+                      the placement is complete or only reports differences.
+                    minimum: 0
+                    type: integer
+                  clusters:
+                    description: Number of selected clusters without an entry.
+                    minimum: 0
+                    type: integer
+                  resources:
+                    description: Number of selected resources without an entry.
+                    minimum: 0
+                    type: integer
+                required:
+                - clusters
+                - resources
+                type: object
               placementStatuses:
                 description: One entry per selected cluster, and one unnamed entry
                   for each cluster that the scheduler could not find.
@@ -24370,6 +24762,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              failedResourceIndex:
+                description: 'Extension: index of the snapshot that the condition
+                  AutoRun reports as not rolled out.'
+                minimum: 0
+                type: integer
               observedGeneration:
                 description: The generation that the condition Ready describes; -1
                   until the hub has seen the placement.
@@ -24379,6 +24776,27 @@ spec:
                 description: Index of the snapshot that this status describes. Empty
                   if clusters run different snapshots (strategy External).
                 type: string
+              omitted:
+                description: 'Extension: what this status has no entries for, while
+                  the condition StatusTruncated is True.'
+                properties:
+                  available:
+                    description: How many of those clusters are available. Unset if
+                      the placement is complete or only reports differences.
+                    minimum: 0
+                    type: integer
+                  clusters:
+                    description: Number of selected clusters without an entry.
+                    minimum: 0
+                    type: integer
+                  resources:
+                    description: Number of selected resources without an entry.
+                    minimum: 0
+                    type: integer
+                required:
+                - clusters
+                - resources
+                type: object
               placementStatuses:
                 description: One entry per selected cluster, and one unnamed entry
                   for each cluster that the scheduler could not find.
