@@ -41,6 +41,14 @@ impl Listed {
             source_uid: manifest.source.as_ref().map(|source| source.uid.clone()),
         }
     }
+
+    /// Whether the object has existed on the hub, so that its absence there proves a deletion. An object in an envelope
+    /// may never have existed by itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn was_on_hub(&self) -> bool {
+        !self.is_enveloped
+    }
 }
 
 /// The objects in one version of a placement, with the facts that decide whether they may be deleted.

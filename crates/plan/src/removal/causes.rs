@@ -9,7 +9,6 @@ use windlass_render::deletion::{Cause, is_job};
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::give_up;
-use crate::catalog::Listed;
 use crate::record::EVICTED;
 
 /// Why the objects of a deleted binding are deleted.
@@ -58,13 +57,6 @@ pub fn hub_source_objects(
     }
     let namespace = id.namespace.as_deref().map(ManifestId::of_namespace);
     std::iter::once(id.clone()).chain(namespace).collect()
-}
-
-/// Whether an object has existed on the hub, so that its absence there proves a deletion. `last` is its entry in the
-/// placement's last version that has it. An object in an envelope may never have existed by itself.
-#[must_use]
-pub fn was_on_hub(last: Option<&Listed>) -> bool {
-    last.is_some_and(|it| !it.is_enveloped)
 }
 
 /// Whether two versions of an object differ outside their metadata. Only then is a new object on the hub a replacement,
@@ -138,17 +130,5 @@ mod tests {
             };
             assert_eq!(may_replace(old, new), expected, "{on_hub}");
         }
-    }
-
-    #[test]
-    fn only_an_object_that_was_selected_directly_was_on_the_hub() {
-        let object = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "web"}});
-        let direct = Listed::of(&Manifest::of_snapshot(object));
-        let enveloped = Listed {
-            is_enveloped: true,
-            ..direct.clone()
-        };
-        let found = [Some(&direct), Some(&enveloped), None].map(was_on_hub);
-        assert_eq!(found, [true, false, false]);
     }
 }

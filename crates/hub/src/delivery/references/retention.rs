@@ -48,7 +48,7 @@ impl HubReferenceLookup {
             .last_version(&self.placement, id, |_, _| true)
             .await?;
         // The newest snapshot proves nothing: the hub may see the deletion of an envelope before that of its Namespace.
-        if !causes::was_on_hub(last.as_ref().map(|it| &it.listed)) {
+        if !last.as_ref().is_some_and(|it| it.listed.was_on_hub()) {
             return Ok(false);
         }
         let mut remembered = world.history.lock(&self.placement).await;

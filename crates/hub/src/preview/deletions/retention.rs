@@ -84,7 +84,7 @@ impl ClusterDataState {
         origins.retain(|origin| {
             let mut all = versions.iter().flat_map(|it| it.manifests.iter());
             let last = all.find(|it| versionless_id(&it.id) == versionless_id(origin));
-            causes::was_on_hub(last.map(|it| Listed::of(it)).as_ref())
+            last.is_some_and(|it| Listed::of(it).was_on_hub())
         });
         origins
     }
