@@ -61,7 +61,7 @@ pub(crate) struct WorkSync<'a> {
 }
 
 impl WorkSync<'_> {
-    /// Runs the sync under the Work's lock. Retries if a Namespace is not new, and if the AppliedWork may have changed.
+    /// Runs the sync under the Work's lock. Retries once if a Namespace is not new, or the AppliedWork may have changed.
     pub async fn run(&self) -> WorkSyncResult {
         let work_lock = self.works.lock(&self.desired.work_name);
         let _guard = work_lock.lock().await;
@@ -71,10 +71,9 @@ impl WorkSync<'_> {
             .own_write_filter()
             .begin_sync(&self.desired.work_name);
         let mut result = self.attempt().await;
-        if matches!(result, Err(SyncInterruption::NamespaceRefused(_))) {
-            result = self.attempt_again().await;
-        }
-        if self.may_be_outdated(&result) {
+        if matches!(result, Err(SyncInterruption::NamespaceRefused(_)))
+            || self.may_be_outdated(&result)
+        {
             result = self.attempt_again().await;
         }
         match result.map_err(SyncInterruption::into_error) {
