@@ -18,6 +18,7 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ComparisonOption;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::is_schema_mismatch;
+use windlass_cluster::retry::ConflictRetry;
 use windlass_render::differences::DiffKind;
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
@@ -138,11 +139,12 @@ impl DriftComparer<'_> {
             &item.kind.as_ref().ok_or_else(changing)?.resource,
         );
         let (writer, mut live) = (&self.connection.writer, Cow::Borrowed(live));
-        let is_incomplete =
+        let mut needs_read =
             live.metadata.managed_fields.is_none() && item.needs_uncached_fields(&live);
         let is_forced = matches!(against, ComparisonBaseline::DryRun { force: true });
-        for attempt in 0..TRIES {
-            if attempt > 0 || is_incomplete {
+        let mut retry = ConflictRetry::immediate().with_max_attempts(TRIES);
+        loop {
+            if needs_read {
                 live = Cow::Owned(writer.get_dyn(kind, id).await?.ok_or_else(changing)?);
             }
             let manifest = self.mask_ignored_fields(item, &live, against).await?;
@@ -161,7 +163,13 @@ impl DriftComparer<'_> {
             let (hub, rejection) = match answer {
                 Ok(hub) => (hub, None),
                 // A forced dry run has no conflicts with other managers.
-                Err(ApiError::Conflict(why)) if is_forced || why.contains(MODIFIED) => continue,
+                Err(ApiError::Conflict(why)) if is_forced || why.contains(MODIFIED) => {
+                    if !retry.next_attempt().await {
+                        return Err(changing());
+                    }
+                    needs_read = true;
+                    continue;
+                }
                 // A real apply works around these two errors.
                 Err(error) if is_duplicate_key_error(&error) || is_conversion_error(&error) => {
                     (estimate_apply_result(&manifest, &live), None)
@@ -177,7 +185,6 @@ impl DriftComparer<'_> {
                 rejection,
             });
         }
-        Err(changing())
     }
 
     /// The manifest with the cluster's values in all fields that must not count as differences.

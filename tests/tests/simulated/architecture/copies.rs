@@ -59,8 +59,9 @@ const CONCEPTS: [Concept; 8] = [
     Concept {
         helper: "DeliveryKind or is_push",
         signs: &[
-            "(labels::DELIVERY) ==",
-            "(labels::DELIVERY) !=",
+            "::DELIVERY) ==",
+            "::DELIVERY) !=",
+            ".get(keys::DELIVERY)",
             ".get(labels::DELIVERY)",
             ".get(DELIVERY)",
             "AgentKind::of_cluster(",
