@@ -346,7 +346,7 @@ entries! {
             /// The objects that [belong to the app](selection.md#what-an-app-lacks), and that the version lacks.
             RELATED = "windlass.dev/related", Annotation(Json);
         }
-        on "an envelope from [`windlass place`](place.md#how-a-version-is-written)" by "`place`" {
+        on "an envelope from [`place`](place.md#how-a-version-is-written)" by "`place`" {
             /// The app's name.
             APP = "windlass.dev/app", Label(Name);
             /// The first 20 digits of a digest of the envelope's name and content.
