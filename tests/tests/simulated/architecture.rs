@@ -4,6 +4,7 @@ mod copies;
 mod modules;
 mod registry;
 mod tuples;
+mod type_names;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -57,6 +58,8 @@ pub(crate) fn tests() -> Vec<Group> {
         registry::spelled_names_are_found_and_other_strings_are_not,
         tuples::only_released_functions_have_tuples_as_parameters,
         tuples::tuple_parameters_are_found_and_other_tuples_are_not,
+        type_names::no_three_private_types_share_a_name,
+        type_names::only_unreleased_types_of_the_product_count,
     };
     vec![list.build()]
 }
