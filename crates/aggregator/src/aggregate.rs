@@ -83,24 +83,25 @@ pub fn aggregate_with(
     unreachable: &Unreachable<'_>,
     now: Timestamp,
 ) -> Aggregate {
-    aggregate_extended(view, unreachable, now).released
+    aggregate_extended(view, &PlacementExtension::default(), unreachable, now).released
 }
 
-/// As [`aggregate_with`], with the further fields of the status.
+/// As [`aggregate_with`], with the further fields of the status. `previous` has those of the previous status.
 #[doc(hidden)]
 #[must_use]
 pub fn aggregate_extended(
     view: &AggregateView<'_>,
+    previous: &PlacementExtension,
     unreachable: &Unreachable<'_>,
     now: Timestamp,
 ) -> Extended<Aggregate> {
     match view.scheduling {
         Scheduling::InvalidSelectors(message) => {
             let message = format!("The resource selectors are invalid: {message}");
-            aggregate_while_scheduling(view, unreachable, Status::False, &message, now)
+            aggregate_while_scheduling(view, previous, unreachable, Status::False, &message, now)
         }
         Scheduling::Undecided(message) => {
-            aggregate_while_scheduling(view, unreachable, Status::Unknown, message, now)
+            aggregate_while_scheduling(view, previous, unreachable, Status::Unknown, message, now)
         }
         Scheduling::Pending => {
             let kept = PlacementStatus {
@@ -164,6 +165,7 @@ fn lacks_cluster_names(policy: Option<&PlacementPolicy>) -> bool {
 /// The status while scheduling is incomplete. It still reports the current state, per cluster and in total.
 fn aggregate_while_scheduling(
     view: &AggregateView<'_>,
+    previous: &PlacementExtension,
     unreachable: &Unreachable<'_>,
     scheduled: Status,
     message: &str,
@@ -171,9 +173,12 @@ fn aggregate_while_scheduling(
 ) -> Extended<Aggregate> {
     let Some(generation) = view.in_force else {
         let kept = view.previous.cloned().unwrap_or_default();
-        let omitted = omissions::omitted_entries(&kept, &PlacementExtension::default());
-        return mark_not_scheduled(view, kept, scheduled, message.to_owned(), now)
-            .with_omitted(view, omitted);
+        let omitted = omissions::omitted_entries(&kept, previous);
+        return mark_not_scheduled(view, kept, scheduled, message.to_owned(), now).with_omitted(
+            view,
+            previous.clone(),
+            omitted,
+        );
     };
     let scheduled = not_scheduled_condition(view, scheduled, message.to_owned());
     let view = AggregateView {
@@ -549,24 +554,25 @@ impl Aggregate {
             omissions::record(&mut self.status, omitted, view.generation, previous, now);
             order(view.scope, self.status.conditions.get_or_insert_default());
         }
-        self.with_omitted(view, omitted)
+        self.with_omitted(view, PlacementExtension::default(), omitted)
     }
 
     /// Adds the field if it fits. Otherwise readers use the reason. A larger reserve would list fewer entries, so an
     /// upgrade would rewrite the status.
-    fn with_omitted(self, view: &AggregateView<'_>, omitted: OmittedEntries) -> Extended<Self> {
-        if omitted == OmittedEntries::default() {
-            return self.into();
-        }
-        let extension = PlacementExtension {
+    fn with_omitted(
+        self,
+        view: &AggregateView<'_>,
+        mut extension: PlacementExtension,
+        omitted: OmittedEntries,
+    ) -> Extended<Self> {
+        let field = PlacementExtension {
             omitted: Some(omitted),
             ..PlacementExtension::default()
         };
-        let size = view.budget.rest + stored_size(&self.status) + stored_size(&extension);
-        match size <= view.budget.total {
-            true => Extended::new(self, extension),
-            false => self.into(),
-        }
+        let size = || view.budget.rest + stored_size(&self.status) + stored_size(&field);
+        let is_written = omitted != OmittedEntries::default() && size() <= view.budget.total;
+        extension.omitted = is_written.then_some(omitted);
+        Extended::new(self, extension)
     }
 }
 

@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::class::{AUTO_RUN_RECORD, dependencies_of};
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::ApiError;
 use windlass_gates::dependencies::{Placements, depends_on};
@@ -57,6 +58,12 @@ impl GateSource for CachedGates<'_> {
             .dependents
             .subscribe_to_bindings(self.key, placement);
         self.world.bindings_of(placement)
+    }
+
+    fn placement_extension(&self) -> PlacementExtension {
+        self.world
+            .placements
+            .extension_of(&self.state.observed.placement)
     }
 
     fn binding_extensions(&self) -> BindingExtensions {

@@ -44,6 +44,9 @@ pub fn plan(input: PlannerInput<'_>) -> Plan {
     }
     let (placement, report) = (&mut plan.placement, &mut plan.gates.report);
     report.is_edit_held = input.gates.is_edit_held;
+    report
+        .previous_extension
+        .clone_from(&input.gates.previous_extension);
     report.retained = retention::message(&input.whole.bindings);
     let after = observed_after_writes(input.observed, &placement.bindings);
     placement.evictions = evictions::plan(&after, input.gates, &placement.latest);

@@ -52,6 +52,8 @@ pub struct Gates {
     /// Those of the observed state's bindings. That released type has no field for them.
     #[doc(hidden)]
     pub extensions: BindingExtensions,
+    /// The further fields of the placement's stored status.
+    pub(super) previous_extension: PlacementExtension,
     /// Whether the placement has a class, and strategy External.
     pub(super) is_external: bool,
     /// Whether other placements depend on this one.

@@ -240,6 +240,7 @@ fn report_failed_index(
     status: &mut Extended<PlacementStatus>,
 ) {
     let failed = condition_types::VERSION_NOT_ROLLED_OUT;
+    status.extension.failed_resource_index = None;
     let list = status.released.conditions.get_or_insert_default();
     if find(list, GateCondition::AutoRun.as_str()).is_none_or(|it| it.reason != failed) {
         conditions::remove(list, failed);
@@ -254,8 +255,9 @@ fn report_failed_index(
         conditions::set(list, new, observed.now);
         windlass_aggregator::order(Scope::of(&*observed.placement), list);
         status.extension.failed_resource_index = Some(latest.index);
-    } else if let Some(kept) = find(list, failed) {
-        status.extension.failed_resource_index = legacy::index_in_reason(&kept.reason);
+    } else if find(list, failed).is_some() {
+        status.extension.failed_resource_index =
+            failed_index(&status.released, &gates.previous_extension);
     }
 }
 

@@ -14,6 +14,7 @@ use windlass_aggregator::{
 use windlass_api::binding::BindingState;
 use windlass_api::conditions::{SCHEDULED, Status};
 use windlass_api::extension::Extended;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::snapshot::ClusterDecision;
@@ -134,7 +135,7 @@ pub(super) fn status_after_decision(
         status_form: observed.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = aggregate(observed, &outcome).map(|it| it.status);
+    let mut status = aggregate(observed, &outcome, &gates.previous_extension).map(|it| it.status);
     set_from_bindings(observed, &mut status.released);
     set_deletion_held(observed, &mut status.released);
     set_retained(observed, gates, &mut status.released);
@@ -164,8 +165,13 @@ pub(super) fn status_without_decision(
     let (placement, latest) = (&observed.placement, &plan.latest);
     let generation = decided_generation(&observed.policies);
     let Some(generation) = generation.filter(|_| !latest.name.is_empty()) else {
-        let mut status =
-            status_with_scheduling(placement, scheduling, observed.status_form, observed.now);
+        let mut status = status_with_scheduling(
+            placement,
+            &gates.previous_extension,
+            scheduling,
+            observed.status_form,
+            observed.now,
+        );
         set_retained(observed, gates, &mut status.released);
         readiness::add_gate_and_ready_conditions(observed, plan, gates, &mut status);
         return StatusDraft {
@@ -196,7 +202,7 @@ pub(super) fn status_without_decision(
         status_form: observed.status_form,
         run: plan.runs.rolling.as_deref(),
     };
-    let mut status = aggregate(observed, &outcome).map(|it| it.status);
+    let mut status = aggregate(observed, &outcome, &gates.previous_extension).map(|it| it.status);
     set_from_bindings(observed, &mut status.released);
     // Without a selection, the hub can't tell whether objects are still held, so it never clears the condition.
     if observed.kept.is_some() {
@@ -274,10 +280,14 @@ pub struct Outcome<'a> {
 /// Aggregates the bindings into the placement's status.
 #[must_use]
 pub fn roll_up(observed: &ObservedState, outcome: &Outcome<'_>) -> Aggregate {
-    aggregate(observed, outcome).released
+    aggregate(observed, outcome, &PlacementExtension::default()).released
 }
 
-fn aggregate(observed: &ObservedState, outcome: &Outcome<'_>) -> Extended<Aggregate> {
+fn aggregate(
+    observed: &ObservedState,
+    outcome: &Outcome<'_>,
+    previous: &PlacementExtension,
+) -> Extended<Aggregate> {
     let spec = &observed.placement.spec;
     let mut digests = Digests::default();
     let facts = |binding: &Arc<Binding>| {
@@ -342,7 +352,7 @@ fn aggregate(observed: &ObservedState, outcome: &Outcome<'_>) -> Extended<Aggreg
         StatusForm::Observed(_) => reachable::unreachable(&observed.clusters),
         StatusForm::KubeFleet => BTreeMap::new(),
     };
-    aggregate_extended(&view, &unreachable, observed.now)
+    aggregate_extended(&view, previous, &unreachable, observed.now)
 }
 
 /// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
@@ -486,11 +496,13 @@ pub fn standing(
     status_form: StatusForm,
     now: Timestamp,
 ) -> PlacementStatus {
-    status_with_scheduling(placement, scheduling, status_form, now).released
+    let previous = PlacementExtension::default();
+    status_with_scheduling(placement, &previous, scheduling, status_form, now).released
 }
 
 fn status_with_scheduling(
     placement: &Arc<Placement>,
+    previous: &PlacementExtension,
     scheduling: Scheduling<'_>,
     status_form: StatusForm,
     now: Timestamp,
@@ -507,7 +519,8 @@ fn status_with_scheduling(
         status_form,
         run: None,
     };
-    aggregate(&ObservedState::of(Arc::clone(placement), now), &outcome).map(|it| it.status)
+    let observed = ObservedState::of(Arc::clone(placement), now);
+    aggregate(&observed, &outcome, previous).map(|it| it.status)
 }
 
 /// Whether a binding belongs to a selected cluster: selected by the current policy, or by any policy if none is

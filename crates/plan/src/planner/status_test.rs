@@ -38,3 +38,20 @@ fn external_strategy_mentions_but_does_not_count_deselected_clusters() {
     });
     assert!(notes_of(&placement).contains("b (ClusterResourceBinding p-b)"));
 }
+
+#[test]
+fn status_that_is_carried_over_keeps_a_field_that_no_reason_has() {
+    let placement = Arc::new(Placement::new("web", Default::default()));
+    let previous = PlacementExtension {
+        failed_resource_index: Some(7),
+        ..PlacementExtension::default()
+    };
+    for scheduling in [
+        Scheduling::Undecided("x"),
+        Scheduling::InvalidSelectors("x"),
+    ] {
+        let (form, now) = (StatusForm::KubeFleet, Timestamp::UNIX_EPOCH);
+        let status = status_with_scheduling(&placement, &previous, scheduling, form, now);
+        assert_eq!(status.extension, previous);
+    }
+}

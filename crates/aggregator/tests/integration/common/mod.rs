@@ -17,6 +17,7 @@ use windlass_aggregator::{
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status, placement_scheduled};
 use windlass_api::extension::Extended;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, FailedResourcePlacement, NamespacedName,
     PerClusterPlacementStatus, PlacementPolicy, PlacementStatus, PlacementType, ResourceIdentifier,
@@ -231,7 +232,12 @@ impl World {
             run: None,
             budget: self.budget,
         };
-        aggregate_extended(&view, &BTreeMap::new(), at(now))
+        aggregate_extended(
+            &view,
+            &PlacementExtension::default(),
+            &BTreeMap::new(),
+            at(now),
+        )
     }
 }
 

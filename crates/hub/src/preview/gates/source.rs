@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
@@ -52,6 +53,11 @@ impl GateSource for GateState {
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
         self.request_input(GateInputKey::Bindings(placement.clone()));
         self.bindings.get(placement).cloned().unwrap_or_default()
+    }
+
+    fn placement_extension(&self) -> PlacementExtension {
+        // A preview has only the released placement, and writes no status.
+        PlacementExtension::default()
     }
 
     fn binding_extensions(&self) -> BindingExtensions {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::scoped::{Binding, MetricCheck, Placement, UpdateRun, UpdateStrategy};
 use windlass_gates::dependencies::Placements;
 use windlass_gates::{Class, Problem};
@@ -125,6 +126,10 @@ impl GateSource for GateSourceAdapter<'_> {
 
     fn bindings(&self, placement: &ObjectKey) -> Vec<Arc<Binding>> {
         self.0.bindings(placement)
+    }
+
+    fn placement_extension(&self) -> PlacementExtension {
+        PlacementExtension::default()
     }
 
     fn binding_extensions(&self) -> BindingExtensions {

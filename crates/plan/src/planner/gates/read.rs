@@ -79,6 +79,7 @@ impl Gates {
                 Vec::new()
             },
             extensions: source.binding_extensions(),
+            previous_extension: source.placement_extension(),
             is_edit_held: source.is_edit_held(),
             skips_delay: source.skips_delay(),
             workloads: source.workloads(),

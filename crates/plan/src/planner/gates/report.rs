@@ -4,6 +4,7 @@ use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::Status;
 use windlass_api::decisions::by_user_suffix;
+use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::moves::MoveCondition;
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{condition_types, keys, reasons};
@@ -85,6 +86,8 @@ pub struct Report {
     dependencies: Option<GateNote>,
     /// Conditions that stay as they are, because the plan could not decide them.
     pub kept: Vec<GateCondition>,
+    /// The further fields of the placement's stored status.
+    pub previous_extension: PlacementExtension,
     /// What the run waits for while its checks measure.
     pub measuring: Option<GateNote>,
     pub held: BlockingGates,
