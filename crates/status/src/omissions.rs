@@ -23,6 +23,18 @@ pub fn omitted_entries(status: &PlacementStatus, extension: &PlacementExtension)
     field.unwrap_or_else(|| legacy::parse_omissions_reason(&truncated.reason))
 }
 
+/// Whether a written status omits a cluster or a resource.
+#[doc(hidden)]
+#[must_use]
+pub fn is_truncated(status: &PlacementStatus) -> bool {
+    let conditions = status.conditions.as_deref().unwrap_or_default();
+    if find(conditions, condition_types::STATUS_TRUNCATED).is_some() {
+        return true;
+    }
+    let noted = legacy::parse_omissions_from_notes(status);
+    noted.clusters > 0 || noted.resources > 0
+}
+
 /// Removes the condition that says what a status omits.
 #[doc(hidden)]
 pub fn clear(status: &mut PlacementStatus) {
@@ -88,4 +100,26 @@ pub fn omitted_available(status: &PlacementStatus) -> Option<usize> {
 pub fn selected_clusters(status: &PlacementStatus) -> usize {
     let entries = status.placement_statuses.iter().flatten();
     entries.filter(|entry| entry.cluster_name.is_some()).count() + omitted_clusters(status)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn truncation_is_recognized_whatever_the_reason_says() {
+        for (type_, message, expected) in [
+            (condition_types::STATUS_TRUNCATED, String::new(), true),
+            ("Scheduled", omitted_note(2, "cluster"), true),
+            ("Scheduled", omitted_note(1, "resource"), true),
+            ("Scheduled", String::new(), false),
+        ] {
+            let status = json!({"conditions": [{"type": type_, "status": "True", "reason": "Any",
+                "message": message, "lastTransitionTime": "2026-01-01T00:00:00Z"}]});
+            let status: PlacementStatus = serde_json::from_value(status).unwrap();
+            assert_eq!(is_truncated(&status), expected, "{type_} {message}");
+        }
+    }
 }

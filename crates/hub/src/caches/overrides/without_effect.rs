@@ -15,7 +15,7 @@ pub use windlass_plan::overrides::kind::Kind;
 use windlass_plan::overrides::resolved::placement_key;
 use windlass_plan::overrides::version::Version;
 use windlass_render::{Cluster, ObjectId, Placed};
-use windlass_status::omissions::{omitted_clusters, omitted_resources};
+use windlass_status::omissions::is_truncated;
 
 use super::Overrides;
 
@@ -75,7 +75,7 @@ fn objects_in_status<'a>(
     };
     // Under External, the status lists nothing while the clusters have different versions.
     let is_listed = status.observed_resource_index.is_some() || !selected.is_empty();
-    let is_whole = omitted_resources(status) == 0 && omitted_clusters(status) == 0;
+    let is_whole = !is_truncated(status);
     (is_decided && is_listed && is_whole && !selected.iter().any(is_envelope))
         .then(|| selected.iter().map(id_of).collect())
 }
