@@ -24,6 +24,9 @@ use serde_json::Value;
 
 /// The fields whose facts are also in a reason, for earlier releases. The hub works with a CRD that lacks them, and
 /// doesn't write a status only to add them. It refuses to start without any other field.
+///
+/// `observedReplicas` can have more workloads than the reason has room for. A settled binding that lacks the field
+/// gains them at its next status change.
 pub(crate) const WITH_LEGACY_FORM: [&str; 3] =
     ["observedReplicas", "omitted", "failedResourceIndex"];
 
