@@ -6,7 +6,9 @@ use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::class::{GateReason, class_of};
 use windlass_api::run::RunState;
 use windlass_api::scoped::Placement;
+use windlass_plan::planner::gates::is_rollback;
 use windlass_plan::planner::observed_state::ObservedState;
+use windlass_status::runs::has_started_rollback;
 use windlass_views::placement::gates::auto_run;
 use windlass_views::run::has_ended;
 
@@ -39,14 +41,19 @@ pub fn apply_auto_run_condition(placement: &Placement, found: Readiness) -> Read
 /// that run: it may be new, and only automatic runs have a condition.
 ///
 /// A run can replace a version that was not rolled out. Any other stall holds the run, too, so it counts once the hub
-/// has seen that run.
+/// has seen that run. No gate stalls a rollback.
 pub fn readiness_during_run(observed: &ObservedState, reported: &Readiness) -> Option<Readiness> {
     class_of(&*observed.placement)
         .filter(|_| is_ready_everywhere(reported) || is_stalled_by_gate(reported))?;
     let is_held =
         is_stalled_by_gate(reported) && reported.reason != GateReason::VersionNotRolledOut.as_str();
     let runs = observed.runs.iter().map(|open| &open.run);
-    let mut runs = runs.filter(|run| !is_held || run.status.is_none());
+    let mut runs = runs.filter(|run| {
+        !is_held
+            || run.status.is_none()
+            || has_started_rollback(run)
+            || is_rollback(run, &observed.bindings)
+    });
     let run = runs.find(|run| run.spec.state == Some(RunState::Run) && !has_ended(run))?;
     let message = format!("Update run {} has not ended", run.metadata.name.as_deref()?);
     let reason = GateReason::RunInProgress.as_str();
@@ -96,18 +103,20 @@ mod tests {
     #[test]
     fn a_run_does_not_hide_the_stall_that_holds_it() {
         use State::{Ready, Stalled};
-        // Columns: the status of the placement, whether the hub has seen the run, and whether to wait for the run.
-        for (state, reason, is_seen, waits) in [
-            (Ready, "Available", true, true),
-            (Stalled, "VersionNotRolledOut", true, true),
-            (Stalled, "Paused", false, true),
-            (Stalled, "Paused", true, false),
-            (Stalled, "ClassInvalid", true, false),
-            (Stalled, "DependencyFailed", true, false),
+        let (unseen, seen, back) = (json!(null), json!({}), json!({"rollbackStatus": []}));
+        // Columns: the status of the placement, that of the run, and whether to wait for the run.
+        for (state, reason, status, waits) in [
+            (Ready, "Available", &seen, true),
+            (Stalled, "VersionNotRolledOut", &seen, true),
+            (Stalled, "Paused", &unseen, true),
+            (Stalled, "Paused", &seen, false),
+            (Stalled, "ClassInvalid", &seen, false),
+            (Stalled, "ClassInvalid", &back, true),
+            (Stalled, "DependencyFailed", &seen, false),
         ] {
             let mut placement = Placement::new("web", Default::default());
             placement.metadata.annotations = Some([(CLASS.to_owned(), "c".to_owned())].into());
-            let run = json!({"metadata": {"name": "r"}, "status": is_seen.then(|| json!({})),
+            let run = json!({"metadata": {"name": "r"}, "status": status,
                 "spec": {"placementName": "web", "stagedRolloutStrategyName": "s", "state": "Run"}});
             let mut observed = ObservedState::of(Arc::new(placement), jiff::Timestamp::UNIX_EPOCH);
             observed.runs.push(OpenRun {
@@ -118,7 +127,7 @@ mod tests {
                 is_stuck: false,
             });
             let found = readiness_during_run(&observed, &Readiness::new(state, reason, ""));
-            assert_eq!(found.is_some(), waits, "{reason} {is_seen}");
+            assert_eq!(found.is_some(), waits, "{reason} {status}");
         }
     }
 }
