@@ -102,7 +102,7 @@ pub fn selected_cluster_entry<'a>(
     match binding {
         None => builder.add_unknown_condition(Stage::RolloutStarted, UnknownStatusCause::Unbound),
         Some(_) if latest.is_some() && target == ClusterVersionState::Waiting => {
-            builder.add_rollout_not_started()
+            builder.add_rollout_not_started();
         }
         Some(found) => builder.copy_binding_conditions(found, view.mode.chain()),
     }

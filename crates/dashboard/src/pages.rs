@@ -270,7 +270,7 @@ async fn prepare_placement_tab(
     match tab {
         Tab::Scheduling => observed.policies = reader.read_owned_by::<PolicySnapshot>(&key).await?,
         Tab::Versions => {
-            observed.groups = Groups::of(&reader.read_owned_by::<SnapshotMeta>(&key).await?)
+            observed.groups = Groups::of(&reader.read_owned_by::<SnapshotMeta>(&key).await?);
         }
         Tab::Events => reported = reader.read_events(&key).await?,
         _ => {}

@@ -150,7 +150,7 @@ impl FeedReader {
     ) -> Option<T> {
         let notice = |problem| {
             self.page_reads
-                .add_notice(Notice::Missing(missing, problem))
+                .add_notice(Notice::Missing(missing, problem));
         };
         result.map_err(notice).ok()
     }

@@ -94,7 +94,7 @@ pub async fn run(mut options: MigrateOptions, member: Option<Files>) -> Result<(
     match options.to {
         MigrationMode::Push => options.method.inherit_from_agent(&hub, name).await?,
         MigrationMode::Pull if options.agent.is_none() => {
-            options.method.inherit_from_hub(&hub, name).await?
+            options.method.inherit_from_hub(&hub, name).await?;
         }
         MigrationMode::Pull => {}
     }

@@ -29,7 +29,7 @@ pub(crate) fn images_in_override_rule(rule: &Value) -> Images {
     for patch in rule["jsonPatchOverrides"].as_array().into_iter().flatten() {
         match patch["path"].as_str().filter(|it| it.starts_with("/spec")) {
             Some(path) if path.ends_with("/image") => {
-                found.extend(valid_image_name(&patch["value"]))
+                found.extend(valid_image_name(&patch["value"]));
             }
             Some(_) => collect_images(&patch["value"], &mut found),
             None => {}

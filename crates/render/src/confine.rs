@@ -404,7 +404,7 @@ fn visit_security_settings(
             for item in items {
                 match item.get("name").and_then(Value::as_str) {
                     Some(name) => {
-                        visit_security_settings(parent, item, &format!("{path}/{name}"), found)
+                        visit_security_settings(parent, item, &format!("{path}/{name}"), found);
                     }
                     None => visit_security_settings(parent, item, path, found),
                 }

@@ -238,7 +238,7 @@ fn co_owned_and_adopted_objects_are_not_deleted() {
         );
     }
     let adopted = verdict(&config, Cause::Removed, &[], |facts| {
-        facts.owners.is_adopted = true
+        facts.owners.is_adopted = true;
     });
     assert_eq!(adopted, "Release");
 }
@@ -387,7 +387,7 @@ fn a_pod_holds_its_configuration_unless_the_placement_leaves() {
     let config = manifest("v1", "ConfigMap");
     let of = |cause| {
         verdict(&config, cause, &[], |it| {
-            it.survey.used_by = Known(Some("p".into()))
+            it.survey.used_by = Known(Some("p".into()));
         })
     };
     assert_eq!(of(Cause::Removed), "InUse(\"p\")");

@@ -93,7 +93,7 @@ pub(crate) mod run {
         };
         mark(exceptions.relabelled, |it| it.is_relabelled = true);
         mark(exceptions.relabelled_back, |it| {
-            it.is_relabelled_back = true
+            it.is_relabelled_back = true;
         });
         mark(exceptions.protected, |it| it.is_protected = true);
         mark(exceptions.replaced, |it| it.is_replaced = true);

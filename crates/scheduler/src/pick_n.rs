@@ -217,7 +217,7 @@ fn unpicked_decisions(
         for candidate in group {
             match (&candidate.ineligible_reason, score) {
                 (Some(why), _) => {
-                    filtered.push(reason::filtered_decision(candidate.rank.name, why))
+                    filtered.push(reason::filtered_decision(candidate.rank.name, why));
                 }
                 (None, Err(constraint)) => filtered.push(reason::filtered_decision(
                     candidate.rank.name,

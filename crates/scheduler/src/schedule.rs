@@ -42,7 +42,7 @@ fn pick_all(context: &SchedulingContext<'_>) -> Schedule {
         }
         match context.run_filters(cluster) {
             FilterResult::Fits(_) => {
-                selected.push(reason::picked_decision(cluster.name, reason::score(0, 0)))
+                selected.push(reason::picked_decision(cluster.name, reason::score(0, 0)));
             }
             FilterResult::Paused(_) if context.is_placed_on(cluster.name) => {
                 selected.push(reason::picked_decision(cluster.name, reason::score(0, 0)));

@@ -158,7 +158,7 @@ pub(crate) fn validate_object(kind: &Kind, object: &Value, old: Option<&Value>) 
     let mut causes = Vec::new();
     match &*kind.kind {
         "Deployment" | "ReplicaSet" | "StatefulSet" | "DaemonSet" => {
-            validate_workload(object, &mut causes)
+            validate_workload(object, &mut causes);
         }
         "Job" => validate_job(object, &mut causes),
         "Pod" => validate_pod_spec(&object["spec"], "spec", &mut causes),

@@ -321,7 +321,7 @@ impl ServerState {
             });
         }
         self.update_as_controller(&place, "status", |object| {
-            mark_crd_established(object, &storage)
+            mark_crd_established(object, &storage);
         });
     }
 
@@ -367,7 +367,7 @@ impl ServerState {
         if has_finalizer(&object, ORPHAN) {
             for dependent in &owned {
                 self.update_as_controller(dependent, "", |object| {
-                    remove_owner_references(object, |owner| owner == uid)
+                    remove_owner_references(object, |owner| owner == uid);
                 });
             }
             self.update_as_controller(place, "", |object| remove_finalizer(object, ORPHAN));

@@ -82,7 +82,7 @@ pub(crate) fn apply(kind: &str, object: &mut Value) {
                     "objectSelector": {}, "timeoutSeconds": 10 }),
                 );
                 for_each_item(hook, "rules", |rule| {
-                    fill_missing(rule, json!({ "scope": "*" }))
+                    fill_missing(rule, json!({ "scope": "*" }));
                 });
             });
         }

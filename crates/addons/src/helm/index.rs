@@ -400,7 +400,7 @@ impl PartialIndexEntry {
             (IndexEntryField::Other | IndexEntryField::Merge, _) | (_, ParserEvent::Null) => {}
             // An unresolved alias is an error in a vital field. Other fields are treated as absent.
             (_, ParserEvent::Unknown) if field.is_essential() => {
-                reject_unresolved_alias(piece, field.description())?
+                reject_unresolved_alias(piece, field.description())?;
             }
             (_, ParserEvent::Unknown) => {}
             (IndexEntryField::Urls, ParserEvent::List) => return Ok(Some(ParserFrame::Urls)),

@@ -78,7 +78,7 @@ impl ProposedFiles {
                 "Addon" => {
                     review
                         .addons
-                        .extend(simulate_admission(&crds, value.clone(), &mut Vec::new()))
+                        .extend(simulate_admission(&crds, value.clone(), &mut Vec::new()));
                 }
                 "AddonRepository" => {
                     review.repositories.extend(simulate_admission(

@@ -223,7 +223,7 @@ impl Reflector {
             match answer {
                 // Priority and fairness may keep a request in its queue for long before it answers 429.
                 Err(failure) if failure.throttled => {
-                    self.back_off_after_throttling(failure.error).await
+                    self.back_off_after_throttling(failure.error).await;
                 }
                 _ if clock::monotonic() >= held => return true,
                 Ok(version) => return is_older_version(version.as_deref(), known),

@@ -75,10 +75,10 @@ impl Pattern {
                 let at = |distance: i16| index.saturating_add_signed(distance.into());
                 match *state {
                     NfaState::Take(class) if self.class_contains(class, letter) => {
-                        later.push(at(1))
+                        later.push(at(1));
                     }
                     NfaState::Check(place) if place.is_between(before, letter) => {
-                        pending.push(at(1))
+                        pending.push(at(1));
                     }
                     NfaState::Fork(distance) => pending.extend([at(1), at(distance)]),
                     NfaState::Jump(distance) => pending.push(at(distance)),

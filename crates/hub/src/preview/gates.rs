@@ -356,7 +356,7 @@ impl GateState {
                 self.bindings.insert(key.clone(), found);
             }
             GateInputKey::Dependents(key) => {
-                self.dependents = dependents::list_dependents(&client, key).await?
+                self.dependents = dependents::list_dependents(&client, key).await?;
             }
             GateInputKey::Runs(key) => {
                 self.runs = list_decodable(&api_in(client, &key.namespace), None).await?;

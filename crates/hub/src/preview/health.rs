@@ -32,7 +32,7 @@ pub(super) fn mark_unhealthy(
                 Status::False,
                 reasons::ASSUMED,
                 "",
-            )
+            );
         };
         agent.into_iter().for_each(put);
         let own = status.conditions.get_or_insert_default();

@@ -169,7 +169,7 @@ pub(super) fn simulate_until(
             .filter(|at| *at > simulation.observed.now && limit.is_none_or(|limit| *at < limit))
         {
             Some(at) if simulation.can_move => {
-                health::advance_time_to(&mut simulation.observed, at)
+                health::advance_time_to(&mut simulation.observed, at);
             }
             Some(at) => simulation.observed.now = at,
             None => {

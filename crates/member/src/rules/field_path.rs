@@ -151,7 +151,7 @@ pub(crate) fn copy_live_value(
         }
         (Value::Array(items), _) => match positions {
             (Some(ours), Some(theirs)) => {
-                copy_live_value(schema, "", rest, &mut items[ours], &live[theirs])
+                copy_live_value(schema, "", rest, &mut items[ours], &live[theirs]);
             }
             (None, Some(theirs)) if rest.is_empty() => {
                 items.insert(theirs.min(items.len()), live[theirs].clone());

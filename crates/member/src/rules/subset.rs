@@ -223,10 +223,10 @@ impl<'a> SubsetComparer<'a> {
         let amount = amount || self.schema.is_quantity(field);
         match (wanted, found) {
             (Value::Object(wanted), Value::Object(found)) => {
-                self.compare_map(field, wanted, found, amount)
+                self.compare_map(field, wanted, found, amount);
             }
             (Value::Array(wanted), Value::Array(found)) => {
-                self.compare_list(field, wanted, found, amount)
+                self.compare_list(field, wanted, found, amount);
             }
             _ if same_scalar(wanted, found, amount) => {}
             _ => self.record_difference(),
@@ -250,7 +250,7 @@ impl<'a> SubsetComparer<'a> {
         }
         for (key, value) in wanted {
             self.descend_into(key, |walk| {
-                walk.compare_value(key, value, found.get(key), amount)
+                walk.compare_value(key, value, found.get(key), amount);
             });
         }
     }

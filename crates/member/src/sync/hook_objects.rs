@@ -124,7 +124,7 @@ impl HookObjects<'_> {
             }
             _ => {
                 self.delete_conflicting_object(item, &kind, &live, facts)
-                    .await?
+                    .await?;
             }
         }
         Ok(())
@@ -186,7 +186,7 @@ impl HookObjects<'_> {
                 item.live = Some(Arc::new(live));
             }
             Err(Refusal::Raced) => {
-                item.mark_waiting("the object has changed on the cluster".to_owned())
+                item.mark_waiting("the object has changed on the cluster".to_owned());
             }
             Err(Refusal::Answer(error)) => {
                 let message = explain_apply_error(id, &error);

@@ -123,7 +123,7 @@ mod tests {
             for event in events {
                 match event {
                     Reported(uid, version) => {
-                        echoes.handle_watch_event("web", Some(&object(uid, version)))
+                        echoes.handle_watch_event("web", Some(&object(uid, version)));
                     }
                     Written(uid, version) => echoes.record_write("web", &object(uid, version)),
                     Deleted => echoes.handle_watch_event("web", None),

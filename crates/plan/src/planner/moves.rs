@@ -141,7 +141,7 @@ pub(super) fn plan_moves<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft
     }
     match find_move_blocker(context) {
         Some(obstacle) => {
-            report_move_blocker(context, &mut scheduled_copies, &obstacle, &mut moves)
+            report_move_blocker(context, &mut scheduled_copies, &obstacle, &mut moves);
         }
         None => advance_moves(
             context,

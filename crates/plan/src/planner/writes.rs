@@ -35,7 +35,7 @@ pub(crate) fn plan_binding_writes(context: &PlanContext<'_>, draft: &PlanDraft<'
         match (cluster.stored, cluster.role) {
             (Some(stored), _) if stored.is_deleting() => {}
             (Some(stored), RoleInPlacement::Removed) => {
-                plan.delete.push(Arc::clone(stored.binding))
+                plan.delete.push(Arc::clone(stored.binding));
             }
             (Some(stored), _) => plan
                 .replace

@@ -253,7 +253,7 @@ fn parse(list: &str) -> Result<Vec<ApiPattern>, FilterError> {
             [group] => apis.push(ApiPattern::Group(group.to_owned())),
             ["v1", kinds] => apis.extend(parse_kinds(entry, "", "v1", kinds)?),
             [group, version] => {
-                apis.push(ApiPattern::Version(group.to_owned(), version.to_owned()))
+                apis.push(ApiPattern::Version(group.to_owned(), version.to_owned()));
             }
             [group, version, kinds] => apis.extend(parse_kinds(entry, group, version, kinds)?),
             _ => return Err(FilterError::Malformed(entry.to_owned())),

@@ -99,7 +99,7 @@ pub fn check_after_stage_tasks(
                 waits.extend(check_approval(view, stamp, task, &name, false, plan)?);
             }
             TaskType::TimedWait => {
-                waits.extend(check_timed_wait(stamp, config, task, finished, plan))
+                waits.extend(check_timed_wait(stamp, config, task, finished, plan));
             }
         }
     }

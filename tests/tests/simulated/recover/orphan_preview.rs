@@ -109,7 +109,7 @@ fn orphan_preview_skips_objects_that_are_gone_or_not_the_orphans(fleet: &mut Fle
         fleet.kill_agent(MEMBER);
     }
     edit_entry(fleet, "odd", "adopted", |it| {
-        it["origin"] = json!(Origin::Adopted)
+        it["origin"] = json!(Origin::Adopted);
     });
     assert_preview(
         fleet,

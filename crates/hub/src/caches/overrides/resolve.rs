@@ -119,7 +119,7 @@ impl Overrides {
         match find_or_build_snapshot(found, K::caches(self).1) {
             CurrentOverrideSnapshot::Made(snapshot) => seen.made.push(K::into_version(snapshot)),
             CurrentOverrideSnapshot::Due(snapshot) => {
-                seen.pending.push(self.describe_pending(found, snapshot))
+                seen.pending.push(self.describe_pending(found, snapshot));
             }
         }
     }

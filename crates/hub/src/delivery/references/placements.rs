@@ -66,7 +66,7 @@ impl HubReferenceLookup {
             {
                 Some(decision) => {
                     self.add_placement_references(&placement, &decision, ids, all)
-                        .await?
+                        .await?;
                 }
                 None if is_there() => add_to_all(all, &Want::Undecided(key)),
                 None => {}

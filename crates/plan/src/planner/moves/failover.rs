@@ -277,7 +277,7 @@ pub(super) fn add_replacements(
         let is_spent = scheduled_copy.copies.len() >= most && !need.failed.is_empty();
         match (!is_spent).then(|| found.next()).flatten() {
             Some(decision) => {
-                add_replacement(context, scheduled_copy, need, decision, schedule, moves)
+                add_replacement(context, scheduled_copy, need, decision, schedule, moves);
             }
             None if need.record.reason == MoveReason::Failover => {
                 let spent = format!(
