@@ -126,7 +126,7 @@ fn describe(object: &RemovalPreview) -> String {
         RemovalAction::HandOver(new_owner) => {
             format!("keep     {id}: placement {new_owner} gets it")
         }
-        RemovalAction::Release(why) => format!("release  {id}: {why}"),
+        RemovalAction::Orphan(why) => format!("release  {id}: {why}"),
         RemovalAction::Skip(why) => format!("keep     {id}: {why}"),
         RemovalAction::Gone => format!("gone     {id}"),
     }

@@ -97,7 +97,7 @@ impl DeletionExaminer<'_> {
         let InventoryObject { entry, live, .. } = &found.object;
         let successor = match self.task.intent {
             RemovalIntent::Pruned(_, successor) => Some(successor),
-            RemovalIntent::Removed(_) | RemovalIntent::Released | RemovalIntent::Left => None,
+            RemovalIntent::Removed(_) | RemovalIntent::Orphaned | RemovalIntent::Left => None,
         };
         DeletionFacts {
             object: ObjectFacts::of(&found.id, &as_json(live)),
@@ -141,7 +141,7 @@ impl DeletionExaminer<'_> {
         let is_moved = assessment.is_some_and(|it| it.retention == DataRetention::Unlimited);
         let may_return = match self.task.intent {
             RemovalIntent::Left => true,
-            RemovalIntent::Released => false,
+            RemovalIntent::Orphaned => false,
             RemovalIntent::Removed(_) | RemovalIntent::Pruned(..) => {
                 is_marked || must_be_marked || is_moved || is_container(&found.id)
             }

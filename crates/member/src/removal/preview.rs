@@ -48,7 +48,7 @@ pub enum RemovalAction {
     },
     HandOver(ObjectKey),
     /// The object stays without this owner, for the given reason.
-    Release(&'static str),
+    Orphan(&'static str),
     /// The object is not touched, for the given reason.
     Skip(&'static str),
     /// The object no longer exists.
@@ -127,7 +127,7 @@ impl RemovalPreviewer<'_> {
             }));
         }
         if self.is_taking {
-            return Ok(RemovalAction::Release("its take-over is not complete"));
+            return Ok(RemovalAction::Orphan("its take-over is not complete"));
         }
         let found = RemovalCandidate::after_earlier_stages(InventoryObject { entry, kind, live });
         let mut facts = self.examiner.deletion_facts(
@@ -182,9 +182,9 @@ impl RemovalPreviewer<'_> {
             }
             Verdict::HandOver(new_owner) => RemovalAction::HandOver(new_owner),
             Verdict::Release if has_traces => {
-                RemovalAction::Release("it contains other objects, and stays")
+                RemovalAction::Orphan("it contains other objects, and stays")
             }
-            Verdict::Release => RemovalAction::Release(facts.why_orphaned()),
+            Verdict::Release => RemovalAction::Orphan(facts.why_orphaned()),
             Verdict::Hold(hold) => wait(hold.explain(id)),
             _ => wait(id.to_string()),
         }
@@ -204,7 +204,7 @@ impl RemovalPreviewer<'_> {
         let metadata = match action {
             RemovalAction::Wait { .. } | RemovalAction::Skip(_) | RemovalAction::Gone => return,
             RemovalAction::Delete { .. } => None,
-            RemovalAction::Release(_) => {
+            RemovalAction::Orphan(_) => {
                 live.annotations_mut().extend(marks);
                 Some(live.metadata)
             }

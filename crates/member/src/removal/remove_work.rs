@@ -116,7 +116,7 @@ impl WorkRemover<'_> {
         if keep {
             let intent = match mode {
                 RemovalMode::Leave => RemovalIntent::Left,
-                _ => RemovalIntent::Released,
+                _ => RemovalIntent::Orphaned,
             };
             let (step, kept) = orphan_all(&self.remover, work, intent).await?;
             if mode == RemovalMode::Leave {

@@ -37,7 +37,7 @@ pub(crate) enum RemovalIntent<'a> {
     /// A new version of the placement drops the objects.
     Pruned(&'a dyn Demand, &'a NewVersionState),
     /// The objects stay, without an owner.
-    Released,
+    Orphaned,
     /// The objects stay without an owner, and those that the placement created are annotated with its UID.
     Left,
 }
@@ -47,7 +47,7 @@ impl<'a> RemovalIntent<'a> {
     pub(super) const fn references(self) -> Option<&'a dyn Demand> {
         match self {
             Self::Removed(references) | Self::Pruned(references, _) => Some(references),
-            Self::Released | Self::Left => None,
+            Self::Orphaned | Self::Left => None,
         }
     }
 
@@ -57,7 +57,7 @@ impl<'a> RemovalIntent<'a> {
         match self {
             Self::Removed(_) => DependencyNeed::Everything,
             Self::Pruned(_, successor) if !successor.has_workloads => DependencyNeed::Workloads,
-            Self::Pruned(..) | Self::Released | Self::Left => DependencyNeed::Nothing,
+            Self::Pruned(..) | Self::Orphaned | Self::Left => DependencyNeed::Nothing,
         }
     }
 }

@@ -79,7 +79,7 @@ pub(crate) async fn prune(
         work: &facts.work,
         // Orphan objects that another placement placed: their absence from this one is no reason to delete them.
         intent: match facts.is_taken {
-            true => RemovalIntent::Released,
+            true => RemovalIntent::Orphaned,
             false => RemovalIntent::Pruned(&*facts.references, &successor),
         },
         about: facts.digest,
