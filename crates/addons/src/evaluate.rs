@@ -5,7 +5,7 @@
 //! |---|---|---|
 //! | Stalled | the spec is invalid | True, the fault |
 //! | | the internal repository is stalled | True, its reason |
-//! | | no attempt in this pass, not suspended, and already stalled for this spec | unchanged |
+//! | | no attempt in this reconcile, not suspended, and already stalled for this spec | unchanged |
 //! | | a terminal failure | True, the fault |
 //! | | five consecutive failures | True, `RetriesExceeded` |
 //! | | otherwise | absent |
@@ -82,7 +82,7 @@ pub struct Inputs<'a> {
     pub suspended: bool,
     /// The value of the annotation that requests a sync.
     pub sync_request: Option<&'a str>,
-    /// The result of this pass's attempt to read the repository.
+    /// The result of this reconcile's attempt to read the repository.
     pub attempt: Attempt,
 }
 
@@ -154,8 +154,8 @@ pub struct Decision {
 }
 
 impl Inputs<'_> {
-    /// Whether this pass should read the repository: a read is possible, and it was requested, is due, or the spec or
-    /// credentials have changed.
+    /// Whether this reconcile should read the repository: a read is possible, and it was requested, is due, or the spec
+    /// or credentials have changed.
     #[must_use]
     pub fn should_attempt(&self) -> bool {
         self.can_attempt()

@@ -114,9 +114,10 @@ pub struct Inputs<'a> {
     pub now: Timestamp,
     /// A random number from −1 to 1.
     pub jitter: f64,
-    /// The status with this pass's version and render fields. Its conditions, counts and times are still the old ones.
+    /// The status with this reconcile's version and render fields. Its conditions, counts and times are still the old
+    /// ones.
     pub known: &'a AddonStatus,
-    /// The result of this pass.
+    /// The result of this reconcile.
     pub outcome: &'a Outcome,
     /// The inputs of the processing clock.
     pub terms: Terms,

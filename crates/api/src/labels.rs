@@ -67,7 +67,7 @@ pub const WORK_IN_NAMESPACES: &str = keys::IN_NAMESPACES;
 pub const ORDER: &str = keys::ORDER;
 /// On the first Work of a placement: the hub's answer to the Windlass agent's question about deletions, as JSON.
 pub const ANSWER: &str = keys::ANSWER;
-/// On the first Work of a placement: the digest of an order that the Windlass agent must not carry out for now.
+/// On the first Work of a placement: the digest of a desired state that our agent must not apply for now.
 pub const PAUSED: &str = keys::PAUSED;
 /// Label of the Secrets in which the Windlass agent keeps copies of Works. The value is the cluster's name.
 pub const WORK_COPY: &str = keys::WORK_COPY;

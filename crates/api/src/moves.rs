@@ -12,7 +12,7 @@ use crate::words::words;
 /// Condition of an unhealthy MemberCluster. Its placements fail over once it has been True for their `after`.
 pub const FAILOVER_ALLOWED: &str = condition_types::FAILOVER_ALLOWED;
 /// Annotation on a MemberCluster, set to `true` by an administrator: the cluster is unhealthy, and its placements fail
-/// over at once, whatever the brake says.
+/// over at once, whatever the failover rate limit says.
 pub const LOST: &str = keys::LOST;
 
 /// Annotation on a binding: the cluster whose copy it replaces.

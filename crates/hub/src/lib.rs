@@ -35,8 +35,8 @@
 //! - **Failed writes.** If a write fails, the placement's actor adds the failure to the observed state and plans again
 //!   (`placement/reconcile.rs` has the table). It checks an eviction once more against the current bindings and budget,
 //!   because an eviction can't be undone.
-//! - **One pass after a restart.** The hub enqueues every binding, and a pass waits for the lists that it needs. So the
-//!   first list of a watch on a member triggers no reconcile, unless a pass has stopped waiting for a list
+//! - **One sync after a restart.** The hub enqueues every binding, and a sync waits for the lists that it needs. So the
+//!   first list of a watch on a member triggers no reconcile, unless a sync has stopped waiting for a list
 //!   (`crates/member/src/watch/first_list.rs`). A selection waits for the first lists of its kinds, too, for up to a
 //!   second (`select/watches.rs`).
 //! - **Watches report in any order.** Where that would do harm, the hub asks the API server. A placement's first

@@ -3,7 +3,7 @@
 //! A group consists of a master and further parts. The parts are created first and the master last, so a group with a
 //! master is complete. After that, the old group loses its label as the latest. Readers use the highest complete
 //! group. So a crash between two writes leaves either the old latest group, or two labelled groups of which the
-//! higher one counts. The next pass deletes unfinished groups.
+//! higher one counts. The next reconcile deletes unfinished groups.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

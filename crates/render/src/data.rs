@@ -163,14 +163,14 @@ impl DataRecord {
     }
 }
 
-/// What one pass of the apply engine has learned about a placement's data.
+/// What one sync of the apply engine has learned about a placement's data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct DataReport {
-    /// None if the pass has not seen the cluster's claims.
+    /// None if the sync has not seen the cluster's claims.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub holdings: Option<VolumeInventory>,
-    /// None if the pass could not decide about every dropped object.
+    /// None if the sync could not decide about every dropped object.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dropped: Option<DroppedObjects>,
 }
@@ -213,7 +213,7 @@ impl DroppedObjects {
 }
 
 impl DataReport {
-    /// The record after this report. What the pass has not seen stays as it was last seen.
+    /// The record after this report. What the sync has not seen stays as it was last seen.
     #[must_use]
     pub fn updated_record(&self, previous: &DataRecord, retention: Duration) -> DataRecord {
         let mut record = previous.clone();

@@ -12,9 +12,9 @@
 //! | must be replaced | delete |
 //! | is still wanted by its own placement | hold |
 //! | is wanted by another placement, and is not being deleted | hand over |
-//! | was adopted, has an annotation that keeps it, or is needed by the hub | release |
+//! | was adopted, has an annotation that keeps it, or is needed by the hub | orphan |
 //! | has an owner that is not a placement, and its placement stays on the cluster | hold |
-//! | has another owner | release |
+//! | has another owner | orphan |
 //! | is being deleted | hold |
 //! | may be wanted by a placement that has not decided yet | hold |
 //! | is protected from this cause | hold |
@@ -23,10 +23,10 @@
 //! | serves, or is needed by what serves, and is dropped by such a version, unless it may go first | hold |
 //! | is configuration that an unfinished Pod refers to | hold |
 //! | must outlive objects that are not deleted yet | hold |
-//! | would take a claim or volume with it, and the hub has chosen the removal | hold; release if its placement leaves |
+//! | would take a claim or volume with it, and the hub has chosen the removal | hold; orphan if its placement leaves |
 //! | is needed by a retained object, and would take no bound claim or volume with it | hold |
 //! | is a Namespace or CRD whose contents are unknown | inspect, and decide again |
-//! | is a Namespace or CRD with objects that must stay | release |
+//! | is a Namespace or CRD with objects that must stay | orphan |
 //! | is a Namespace or CRD that contains somebody else's objects | hold |
 //! | would take a bound claim or a volume with it, and its retention has not ended | retain; from then on, hold |
 //! | is needed by a retained object, or contains one | hold |
@@ -352,7 +352,7 @@ fn verdict_if_kept_or_shared(facts: &DeletionFacts<'_>, cause: Cause) -> Option<
     if let Some(successor) = wanting().min().filter(|_| !facts.object.is_terminating) {
         return Some(Verdict::HandOver(successor.clone()));
     }
-    // Earlier hub versions placed the hub's own objects. Release them, or they would be deleted with their owner.
+    // Earlier hub versions placed the hub's own objects. Orphan them, or they would be deleted with their owner.
     if facts.owners.is_adopted || facts.is_kept() || is_own(facts.object.id) {
         return Some(Verdict::Release);
     }

@@ -17,7 +17,7 @@
 //! - **What a namespaced placement may carry:** `confine.rs`.
 //! - **What differs per cluster:** this crate; snapshots of overrides: `crates/plan/src/overrides`,
 //!   `crates/hub/src/override_snapshots.rs`.
-//! - **Whether an object is deleted, handed over, released or held:** `deletion.rs`; its input: `deletion/facts.rs`;
+//! - **Whether an object is deleted, handed over, orphaned or held:** `deletion.rs`; its input: `deletion/facts.rs`;
 //!   what a cluster says: `crates/member/src/removal/examiner.rs`; the cause: `crates/plan/src/removal/causes.rs`; what
 //!   a placement wants: `crates/plan/src/demand.rs`; what is in a Namespace: `crates/member/src/removal/contents.rs`.
 //! - **Which objects hold data; how long they are retained:** `volumes.rs`; `crates/plan/src/removal.rs`; in a

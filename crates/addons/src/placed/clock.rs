@@ -29,7 +29,7 @@ pub struct Terms {
 
 impl Terms {
     /// Computes the terms of an Addon. The digest covers the spec without its timeout, and the chosen render. `known`
-    /// is the status with the results of this pass.
+    /// is the status with the results of this reconcile.
     #[must_use]
     pub fn of(addon: &Addon, known: &AddonStatus) -> Self {
         let text = addon.spec.timeout.as_deref();

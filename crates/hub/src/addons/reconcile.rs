@@ -80,7 +80,7 @@ impl AddonActor {
         let now = clock::now();
         if let Some(left) = remaining_backoff(&addon, &known, now).filter(|_| ungated.is_none()) {
             self.ensure_running_envelopes(&addon, &known).await?;
-            // The timeout may expire even if the pass failed.
+            // The timeout may expire even if the reconcile failed.
             let generation = addon.metadata.generation.unwrap_or_default();
             let (status, ends) = placed::again(&known, generation, Terms::of(&addon, &known), now);
             self.write_status(&addon, &FullAddonStatus { status, ..known })
@@ -89,7 +89,7 @@ impl AddonActor {
             return Ok(Next::After(ends.into_iter().fold(left, Duration::min)));
         }
         known.placement = Some(addon_placement_name(&addon));
-        // Use only what this pass has read and written. Later changes belong to the next pass.
+        // Use only what this reconcile has read and written. Later changes belong to the next reconcile.
         let mut live = addon;
         let (outcome, later) = match ungated {
             Some(outcome) => {
@@ -176,8 +176,8 @@ impl AddonActor {
         ))
     }
 
-    /// Restores the envelopes of the running version if necessary, even if the rest of the pass fails. Returns whether
-    /// all of them exist.
+    /// Restores the envelopes of the running version if necessary, even if the rest of the reconcile fails. Returns
+    /// whether all of them exist.
     async fn ensure_running_envelopes(
         &self,
         addon: &Addon,

@@ -28,7 +28,7 @@ impl FullAddonStatus {
         }
     }
 
-    /// Sets the conditions after a pass. Returns when they may change without an event.
+    /// Sets the conditions after a reconcile. Returns when they may change without an event.
     pub fn update_conditions(
         &mut self,
         addon: &ExtendedAddon,

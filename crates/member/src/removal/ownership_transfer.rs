@@ -23,7 +23,7 @@ use crate::rules::marks::{OwnerVersion, replace_owner_patch};
 use crate::watch::memory::Memory;
 use crate::watch::placed::{AT_ONCE, Wake};
 
-/// How long to wait for the receiving placement's lock. Two opposite handovers would deadlock without a limit.
+/// How long to wait for the receiving placement's lock. Two opposite transfers would deadlock without a limit.
 const BUSY: Duration = Duration::from_millis(500);
 
 /// An object to hand over.

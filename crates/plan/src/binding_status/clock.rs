@@ -99,7 +99,7 @@ impl Terms {
         self.complete_status(binding, extension, about, cluster, status)
     }
 
-    /// As [`Self::status`], while the Windlass agent has not answered its order. Its last report still holds.
+    /// As [`Self::status`], while the Windlass agent has not answered. Its last report still holds.
     #[doc(hidden)]
     #[must_use]
     pub fn status_awaiting_agent(

@@ -109,7 +109,7 @@ pub struct HubFacts {
     pub wants: Vec<Want>,
     /// The object's last version on the hub had a keep annotation. That version may never have reached the cluster.
     pub is_kept: bool,
-    /// The placement must keep the object if it got it in a handover.
+    /// The placement must keep the object if it got it in an ownership transfer.
     pub keeps_inherited: bool,
     /// How long the object stays if it would take a bound claim or a volume with it.
     pub retention: DataRetention,
@@ -122,7 +122,7 @@ pub struct HubFacts {
 pub struct OwnerFacts {
     /// The object existed before a placement took it over.
     pub is_adopted: bool,
-    /// The placement got the object in a handover, and none of its versions has contained it since.
+    /// The placement got the object in an ownership transfer, and none of its versions has contained it since.
     pub is_inherited: bool,
     /// The object's owner besides this placement.
     pub co_owner: CoOwner,

@@ -378,7 +378,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     /// The state is valid after each write (docs/development/safety.md#safe-to-kill). The content changes repeatedly,
-    /// each pass dies after some writes, and the last one completes.
+    /// each reconcile dies after some writes, and the last one completes.
     #[test]
     fn crash_between_any_two_writes_leaves_a_latest_snapshot(
         passes in prop::collection::vec((0usize..3, 1usize..5, 0usize..8), 1..6),

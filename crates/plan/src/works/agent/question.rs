@@ -75,7 +75,7 @@ pub struct Facts {
     pub wants: Vec<Want>,
     /// The object's last version on the hub had a keep annotation.
     pub is_kept: bool,
-    /// The placement must keep the object if it got it in a handover.
+    /// The placement must keep the object if it got it in an ownership transfer.
     pub keeps_inherited: bool,
     /// How long the object stays if it would take a bound claim or a volume with it.
     #[doc(hidden)]
