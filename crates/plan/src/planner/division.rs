@@ -37,7 +37,7 @@ use windlass_scheduler::division::Rules;
 use self::counts::{ClusterAllocation, DivisionRole, ReplicaCount};
 use self::divided_versions::DividedVersions;
 use self::parties::DivisionParticipant;
-use self::summary::{Facts, WorkloadDivisionStatus};
+use self::summary::{DivisionFindings, WorkloadDivisionStatus};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::division_report::{DivisionReport, Reason};
@@ -245,7 +245,8 @@ impl<'a> ReplicaDivision<'a> {
             let manifest = observed.manifests.iter().find(|it| key_of(&it.id) == *key);
             manifest.map(|manifest| ObjectId::of(&manifest.object))
         });
-        let (mut seats, mut positions, mut facts) = (Vec::new(), Vec::new(), Facts::default());
+        let (mut seats, mut positions, mut facts) =
+            (Vec::new(), Vec::new(), DivisionFindings::default());
         let mut is_gradual = false;
         for (at, party) in self.parties.iter().enumerate() {
             if party.has_overrides()

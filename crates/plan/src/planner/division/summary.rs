@@ -24,7 +24,7 @@ pub struct WorkloadDivisionStatus {
 
 /// What a step of the division has found.
 #[derive(Default)]
-pub struct Facts<'a> {
+pub struct DivisionFindings<'a> {
     pub leftover: UnassignedReplicas,
     /// Selected clusters that take no part until they have a version.
     pub newcomers: Vec<&'a str>,
@@ -70,7 +70,11 @@ impl WorkloadDivisionStatus {
         finding
     }
 
-    pub fn of(workload: &Workload, seats: &[ClusterAllocation<'_>], facts: &Facts<'_>) -> Self {
+    pub fn of(
+        workload: &Workload,
+        seats: &[ClusterAllocation<'_>],
+        facts: &DivisionFindings<'_>,
+    ) -> Self {
         let (placed, name) = (
             ReplicaTally::of(seats, ClusterAllocation::total_replicas),
             format_workload_key(&workload.key),
@@ -176,7 +180,11 @@ impl WorkloadDivisionStatus {
         }
     }
 
-    fn add_unassigned_replicas(&mut self, seats: &[ClusterAllocation<'_>], facts: &Facts<'_>) {
+    fn add_unassigned_replicas(
+        &mut self,
+        seats: &[ClusterAllocation<'_>],
+        facts: &DivisionFindings<'_>,
+    ) {
         let UnassignedReplicas { no_room, missing } = facts.leftover;
         if no_room > 0 {
             let (reason, advice) = capacity_advice(
@@ -198,7 +206,7 @@ impl WorkloadDivisionStatus {
         &mut self,
         workload: &Workload,
         seats: &[ClusterAllocation<'_>],
-        facts: &Facts<'_>,
+        facts: &DivisionFindings<'_>,
     ) {
         let with = |conflict| {
             let mut names = facts
