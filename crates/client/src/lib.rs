@@ -1,5 +1,6 @@
 //! The requests that the CLI and the dashboard share: previews, comparisons, rollbacks, and actions on update runs.
-//! All of them use the caller's credentials.
+//! All of them use the caller's credentials. The commands and `windlass_lifecycle` also share `kubernetes`, which
+//! connects to a hub and waits for objects, and `stdio`, which prints progress.
 //!
 //! # Where a change goes
 //!

@@ -1,4 +1,5 @@
-//! The health rules of placement classes: CEL expressions that decide whether an object is available.
+//! The health rules of placement classes: CEL expressions that decide whether an object is available. The apply engine
+//! gets them as a trait object.
 //!
 //! The crate `cel` is not used. In a debug build, its parser needs 160 KiB of stack for each bracket. Its interpreter
 //! can't limit its cost, and many of its functions differ from the specification without an error.

@@ -13,8 +13,9 @@
 //!   next plan, as an approval does. That actor also writes the status of classes. The watches for classes start with
 //!   the first placement that names one.
 //! - **Moves and replicas** are steps of the same plan. Moves (`planner/moves.rs`) run between the scheduler and the
-//!   rollout, and add or remove copies. Division (`planner/division.rs`) runs last, and gives each cluster a count per
-//!   workload. The fleet's failover rate limit is the only state outside the objects; a plan gets it as an input.
+//!   rollout, and add or remove copies. Division (`planner/division.rs`) runs after the rollout, and gives each cluster
+//!   a count per workload. The fleet's failover rate limit is the only state outside the objects; a plan gets it as an
+//!   input.
 //! - **No work for the rest of the fleet.** Once a placement has its bindings, its observed state has only their
 //!   clusters. The hub reads the whole fleet again when the placement, its set of bindings or a cluster changes
 //!   (`planner/other_clusters.rs`).
