@@ -72,6 +72,15 @@ impl Assessment {
         let mut wants = self.wants.iter();
         wants.any(|want| matches!(want, Want::Wanted(_)))
     }
+
+    /// The facts for a deletion by this placement. Without the hub's answer, it may still want the object.
+    pub(crate) fn to_hub_facts(&self, placement: &ObjectKey) -> HubFacts {
+        let mut facts = HubFacts::from(self.clone());
+        if self.freshness == Freshness::Missing {
+            facts.wants.push(Want::Undecided(placement.clone()));
+        }
+        facts
+    }
 }
 
 #[doc(hidden)]
@@ -216,4 +225,22 @@ impl Demand for SinglePlacementReferences {
     }
 
     fn deleted(&self, _: &Permit) {}
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn object_without_an_answer_from_the_hub_is_undecided() {
+        let web = ObjectKey::cluster("web");
+        for (freshness, expected) in [
+            (Freshness::Current, vec![]),
+            (Freshness::Missing, vec![Want::Undecided(web.clone())]),
+        ] {
+            let mut assessment = Assessment::new(Cause::Removed);
+            assessment.freshness = freshness;
+            assert_eq!(assessment.to_hub_facts(&web).wants, expected);
+        }
+    }
 }

@@ -103,7 +103,7 @@ impl DeletionExaminer<'_> {
             object: ObjectFacts::of(&found.id, &as_json(live)),
             placement: references.placement(),
             protection: references.protection(),
-            hub: assessment.clone().into(),
+            hub: assessment.to_hub_facts(references.placement()),
             owners: owner_facts(entry, live, self.task.work_uid()),
             survey: survey.clone(),
             rollout: successor.map_or(Rollout::Available, |it| it.rollout),
