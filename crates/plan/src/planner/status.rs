@@ -1,56 +1,43 @@
 //! The status of a placement: aggregated from its bindings, and written only if it changed and not too often
 //! (docs/development/design.md#size-of-a-status).
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+mod aggregation;
+mod conditions;
+mod notes;
+
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use kube_core::ResourceExt;
-use windlass_aggregator::{
-    Aggregate, AggregateView, BindingView, Budget, Mode, Scheduling, SnapshotView, StatusForm,
-    aggregate_extended, bindings_by_cluster, reachable,
-};
-use windlass_api::binding::BindingState;
-use windlass_api::conditions::{SCHEDULED, Status};
+use windlass_aggregator::{Aggregate, Scheduling, StatusForm};
+use windlass_api::conditions::SCHEDULED;
 use windlass_api::extension::Extended;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::{PlacementStatus, ResourceIdentifier};
-use windlass_api::scoped::{Binding, Placement, Scope};
+use windlass_api::scoped::{Binding, Placement};
 use windlass_api::snapshot::ClusterDecision;
-use windlass_api::text;
 use windlass_scheduler::with_short_reason;
-use windlass_status::conditions::{NewCondition, find, remove, set};
-use windlass_status::defaults::rollout_type;
-use windlass_status::digest::Digest;
-use windlass_status::freshness::Freshness;
-use windlass_status::transitions::{
-    DELETION_NOT_REQUESTED, DELETION_PROTECTED, placement_deletion_held,
-};
+use windlass_status::conditions::find;
 
-use super::bindings::{Digests, behind};
+use self::aggregation::aggregate;
+use self::conditions::{set_deletion_held, set_from_bindings, set_retained};
+use self::notes::scheduling_notes;
+use super::bindings::behind;
 use super::gates::report::Report;
-use super::observed_state::{ObservedState, Writes};
+use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
 use super::policy::{decided_generation, verdict};
-use super::protection::{held_clusters_message, is_protected};
-use super::{readiness, replicas, retention, scheduled_copies};
-use crate::binding_status::running;
-use crate::cluster::is_push;
+use super::{readiness, replicas, scheduled_copies};
 use crate::identifier::identifier;
-use crate::related;
-use crate::removal::{is_selected, selected};
-use crate::report_back::{self, ReportBackMode};
+use crate::removal::is_selected;
 use crate::selection::error::SelectError;
-use crate::selection::held::format_first_names;
 use crate::snapshots::LatestSnapshot;
 
 /// Maximum write rate for the status of one placement, in bytes per second.
 const RATE: u64 = 256 * 1024;
 /// The longest time for which a status is delayed.
 const LONGEST: Duration = Duration::from_secs(10);
-/// How many clusters a note names.
-const LEFT_NAMED: usize = 5;
 
 /// A status, which may be incomplete.
 pub(super) struct StatusDraft {
@@ -283,209 +270,10 @@ pub fn roll_up(observed: &ObservedState, outcome: &Outcome<'_>) -> Aggregate {
     aggregate(observed, outcome, &PlacementExtension::default()).released
 }
 
-fn aggregate(
-    observed: &ObservedState,
-    outcome: &Outcome<'_>,
-    previous: &PlacementExtension,
-) -> Extended<Aggregate> {
-    let spec = &observed.placement.spec;
-    let mut digests = Digests::default();
-    let facts = |binding: &Arc<Binding>| {
-        let desired = digests.of(
-            binding,
-            &observed.groups,
-            outcome.latest,
-            &observed.overrides,
-        );
-        (
-            desired,
-            reported_resource_index(observed, outcome, binding, desired),
-        )
-    };
-    let facts: Vec<_> = observed.bindings.iter().map(facts).collect();
-    let views = observed
-        .bindings
-        .iter()
-        .zip(&facts)
-        .map(|(binding, (desired, index))| BindingView {
-            binding,
-            desired_digest: *desired,
-            snapshot_index: index.as_deref(),
-            current_policy: is_selected_by_policy(binding, outcome.policy_snapshot),
-            held_back: outcome.held.contains(&binding.name_any()),
-            unreachable: observed.unreachable.contains(&binding.spec.target_cluster),
-        });
-    let bindings: BTreeMap<&str, BindingView<'_>> = bindings_by_cluster(views);
-    let index = outcome.latest.index.to_string();
-    let latest = SnapshotView {
-        name: &outcome.latest.name,
-        index: &index,
-        resources: outcome.resources,
-    };
-    let resources_of = |name: &str| -> Option<&[ResourceIdentifier]> {
-        if name == outcome.latest.name {
-            return Some(outcome.resources);
-        }
-        outcome.others.get(name).map(Vec::as_slice)
-    };
-    let view = AggregateView {
-        scope: Scope::of(&*observed.placement),
-        generation: observed.placement.metadata.generation.unwrap_or_default(),
-        strategy: rollout_type(spec.strategy.as_ref()),
-        mode: reported_mode(observed, outcome),
-        policy: spec.policy.as_ref(),
-        previous: observed.placement.status.as_ref(),
-        scheduling: outcome.scheduling,
-        in_force: outcome.in_force,
-        decisions: outcome.decisions,
-        bindings: &bindings,
-        latest: (!outcome.latest.name.is_empty()).then_some(latest),
-        resources_of: &resources_of,
-        status_form: outcome.status_form,
-        run: outcome.run,
-        budget: Budget::for_clusters(
-            bindings.keys().copied(),
-            size_without_status(&observed.placement),
-        ),
-    };
-    let unreachable = match outcome.status_form {
-        StatusForm::Observed(_) => reachable::unreachable(&observed.clusters),
-        StatusForm::KubeFleet => BTreeMap::new(),
-    };
-    aggregate_extended(&view, previous, &unreachable, observed.now)
-}
-
-/// The mode (apply or report differences) that the status reports. An undecided new generation does not change it,
-/// because the bindings have not changed.
-fn reported_mode(observed: &ObservedState, outcome: &Outcome<'_>) -> Mode {
-    let wanted = observed.placement.spec.strategy.as_ref();
-    let wanted = wanted.and_then(|strategy| strategy.apply_strategy.as_ref());
-    let generation = observed.placement.metadata.generation;
-    if outcome.in_force.is_none() || outcome.in_force == generation {
-        return Mode::of(wanted);
-    }
-    let bound = observed
-        .bindings
-        .iter()
-        .find_map(|b| b.spec.apply_strategy.as_ref());
-    Mode::of(bound.or(wanted))
-}
-
-/// The index that a cluster's entry shows: the one that it runs, or in KubeFleet's form the one that it should run.
-fn reported_resource_index(
-    observed: &ObservedState,
-    outcome: &Outcome<'_>,
-    binding: &Binding,
-    desired: Option<Digest>,
-) -> Option<String> {
-    if outcome.status_form != StatusForm::KubeFleet {
-        let index = running::index(
-            &observed.placement.name_any(),
-            binding,
-            Freshness::of(binding, desired),
-        );
-        let index = index.filter(|_| !running::is_kept_index_ambiguous(binding, &observed.groups));
-        return index.map(|index| index.to_string());
-    }
-    let snapshot = binding.spec.resource_snapshot_name.as_str();
-    if snapshot == outcome.latest.name && !snapshot.is_empty() {
-        return Some(outcome.latest.index.to_string());
-    }
-    observed
-        .groups
-        .by_name(snapshot)
-        .map(|(index, _)| index.to_string())
-}
-
-/// Size of the object without its status, in bytes of JSON.
-fn size_without_status(placement: &Placement) -> usize {
-    let spec = serde_json::to_vec(&placement.spec).map_or(0, |text| text.len());
-    let metadata = serde_json::to_vec(&placement.metadata).map_or(0, |text| text.len());
-    spec + metadata
-}
-
 /// How long to wait before the next write after a status of that size.
 #[must_use]
 pub fn pause_after(size: usize) -> Duration {
     Duration::from_micros(size as u64 * 1_000_000 / RATE).min(LONGEST)
-}
-
-/// Reports whether the statuses have been copied to where the reportBackStrategy wants them.
-fn set_reported_back(observed: &ObservedState, status: &mut PlacementStatus) {
-    let placement = &observed.placement;
-    let type_ = report_back::condition_type(placement);
-    let list = status.conditions.get_or_insert_default();
-    let pushed = match report_back::mode_of(placement) {
-        ReportBackMode::InWorks => push_mode_clusters(observed),
-        _ => Vec::new(),
-    };
-    match report_back::of_placement(placement, &observed.bindings, &pushed) {
-        None => list.retain(|condition| condition.type_ != type_),
-        Some(reported) => {
-            let condition = reported.condition(type_, placement.metadata.generation);
-            set(list, condition, observed.now);
-        }
-    }
-}
-
-/// The selected clusters in push mode.
-fn push_mode_clusters(observed: &ObservedState) -> Vec<&str> {
-    let in_push_mode = observed.clusters.iter().filter(|cluster| is_push(cluster));
-    let in_push_mode: BTreeSet<&str> = in_push_mode
-        .filter_map(|cluster| cluster.metadata.name.as_deref())
-        .collect();
-    let bound = observed.bindings.iter();
-    bound
-        .filter(|binding| binding.spec.state == BindingState::Bound)
-        .map(|binding| binding.spec.target_cluster.as_str())
-        .filter(|cluster| in_push_mode.contains(cluster))
-        .collect()
-}
-
-/// Sets the condition that reports objects that are kept on the clusters, if there are any.
-fn set_deletion_held(observed: &ObservedState, status: &mut PlacementStatus) {
-    let type_ = placement_deletion_held(Scope::of(&*observed.placement));
-    let list = status.conditions.get_or_insert_default();
-    let clusters = held_clusters_message(&observed.placement, &observed.bindings);
-    let held = observed.kept.iter().cloned().chain(clusters);
-    match held.reduce(|objects, clusters| format!("{objects}; {clusters}")) {
-        None => drop(remove(list, type_)),
-        Some(message) => {
-            let condition = NewCondition {
-                type_,
-                status: Status::True,
-                reason: match is_protected(&observed.placement) {
-                    true => DELETION_PROTECTED,
-                    false => DELETION_NOT_REQUESTED,
-                },
-                message,
-                observed_generation: observed.placement.metadata.generation,
-            };
-            set(list, condition, observed.now);
-        }
-    }
-}
-
-fn set_from_bindings(observed: &ObservedState, status: &mut PlacementStatus) {
-    set_reported_back(observed, status);
-    let (list, generation) = (
-        status.conditions.get_or_insert_default(),
-        observed.placement.metadata.generation,
-    );
-    related::set_missing_resources_condition(
-        selected(&observed.bindings),
-        list,
-        generation,
-        observed.now,
-    );
-}
-
-fn set_retained(observed: &ObservedState, gates: &Report, status: &mut PlacementStatus) {
-    let (message, list) = (
-        gates.retained.clone(),
-        status.conditions.get_or_insert_default(),
-    );
-    retention::report(&observed.placement, message, list, observed.now);
 }
 
 /// The status of a placement for which only scheduling was decided.
@@ -572,54 +360,6 @@ fn snapshots_in_use<'a>(bindings: &'a [Arc<Binding>], policy: Option<&str>) -> B
             runs.unwrap_or(&binding.spec.resource_snapshot_name)
         })
         .collect()
-}
-
-/// Messages that accompany the result of scheduling: selectors that match nothing; bindings that could not be
-/// written; under External, changed labels that wait for a run, and clusters that keep their resources although they
-/// are no longer selected.
-fn scheduling_notes(observed: &ObservedState) -> Vec<String> {
-    let mut notes = observed.idle.clone();
-    notes.extend(observed.idle_ignore_rules());
-    notes.extend(super::removals::removal_messages(observed));
-    if let Writes::Rejected(why) = &observed.writes {
-        notes.push(format!("can't write a binding: {why}"));
-    }
-    if observed.is_external() {
-        let overrides = &observed.overrides;
-        let relabelled = observed
-            .bindings
-            .iter()
-            .filter(|binding| is_selected(binding) && overrides.has_relevant_label_change(binding));
-        let relabelled = BTreeSet::from_iter(relabelled.map(|it| it.spec.target_cluster.as_str()));
-        if !relabelled.is_empty() {
-            notes.push(format!(
-                "the labels of {} have changed; overrides use the earlier labels there until the next update run",
-                format_first_names(relabelled.into_iter())
-            ));
-        }
-        let left: BTreeSet<String> = observed
-            .bindings
-            .iter()
-            .filter(|b| b.spec.state == BindingState::Unscheduled)
-            .filter(|b| b.metadata.deletion_timestamp.is_none())
-            .map(|b| {
-                format!(
-                    "{} ({} {})",
-                    b.spec.target_cluster,
-                    b.kind_text(),
-                    b.name_any()
-                )
-            })
-            .collect();
-        if !left.is_empty() {
-            notes.push(format!(
-                "clusters that are no longer selected keep their resources until you delete their bindings, which \
-                 deletes the resources and their data: {}",
-                 text::some_of(left, LEFT_NAMED)
-            ));
-        }
-    }
-    notes
 }
 
 /// The selected resources according to the status.

@@ -1,3 +1,4 @@
+use windlass_api::binding::BindingState;
 use windlass_api::placement::RolloutStrategy;
 use windlass_api::placement::RolloutStrategyType;
 
