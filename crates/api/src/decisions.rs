@@ -96,6 +96,13 @@ pub struct RollbackTarget {
     /// Keys of the overrides that the version did not have.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
+    /// Clusters that have an earlier version keep it.
+    #[serde(
+        default,
+        rename = "onlyBack",
+        skip_serializing_if = "std::ops::Not::not"
+    )]
+    pub only_back: bool,
 }
 
 /// Says who has made a decision, if that is recorded: ` by alice`.

@@ -35,6 +35,8 @@ entries! {
             RETRY_OF = "windlass.dev/retry-of", Annotation(Name);
             /// The rollback asks for the approval `RUN-now`.
             NOW = "windlass.dev/now", Annotation(Boolean);
+            /// The run skips the clusters that have an earlier index. `rollback` sets it, except with `--to`.
+            ONLY_BACK = "windlass.dev/only-back", Annotation(Boolean);
         }
     }
     "settings": Setting {
@@ -336,6 +338,9 @@ entries! {
             /// `true` with strategy External, once a cluster has had the version. The history deletes other versions
             /// first.
             ROLLED_OUT = "windlass.dev/rolled-out", Annotation(Boolean);
+            /// No cluster ran this index or a later one when the snapshot was created. A rollback doesn't choose the
+            /// indexes in between by default. Absent if a cluster ran the preceding one.
+            FIRST_UNUSED_INDEX = "windlass.dev/first-unused-index", Annotation(Integer);
             /// With strategy External: its images, separated by spaces. Absent above 8 KiB.
             IMAGES = "windlass.dev/images", Annotation(List);
             /// The short UID of each object, in order, separated by spaces.

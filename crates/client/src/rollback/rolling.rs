@@ -261,6 +261,7 @@ pub async fn plan(
         hash: hashes.get(&index).copied().unwrap_or_default().to_owned(),
         overrides: restored.iter().map(ToString::to_string).collect(),
         without: dropped.map(|(parent, _)| parent.to_string()).collect(),
+        only_back: request.to.is_none(),
     };
     Ok(RollingUpdateRollback {
         target,
