@@ -45,6 +45,11 @@ pub(crate) fn tests() -> Vec<Group> {
             "new_hub_finishes_the_way_back",
             &["apps_move_when_a_member_stops"],
             new_hub_finishes_the_way_back,
+        )
+        .then(
+            "recovered_member_counts_at_once_after_n_is_raised",
+            &[],
+            recovered_member_counts_at_once_after_n_is_raised,
         );
     vec![list.build()]
 }
@@ -296,5 +301,26 @@ fn new_hub_finishes_the_way_back(fleet: &mut Fleet) {
         eventually(&format!("{app} has left the replacement"), || {
             on(fleet, REPLACEMENT, app, "{.data.version}").is_empty()
         });
+    }
+}
+
+fn recovered_member_counts_at_once_after_n_is_raised(fleet: &mut Fleet) {
+    let pick = |count: &str| {
+        let policy = PICK_ONE.replace('1', count);
+        app("shop", "patient").replace(PICK_ONE, &policy)
+    };
+    let patient = class("patient", "failover: {after: 2s, returnAfter: 24h}");
+    fleet.apply("hub", &patient);
+    fleet.apply("hub", &pick("2"));
+    let is_ready = |fleet: &Fleet| fleet.condition("crp shop", "Ready", "status") == "True";
+    eventually("the app is ready on two members", || is_ready(fleet));
+    fleet.control("stop", HOME);
+    wait_for(fleet, "shop", "FailedOver");
+    fleet.apply("hub", &pick("3"));
+    fleet.control("start", HOME);
+    wait_for(fleet, "shop", "NotNeeded");
+    eventually("the app is ready on three members", || is_ready(fleet));
+    for member in MEMBERS {
+        assert_eq!(on(fleet, member, "shop", "{.data.version}"), "1");
     }
 }

@@ -9,6 +9,7 @@
 //! | a replacement does not work, and the next cluster is tried | `attempts` |
 //! | other clusters take over its replicas instead, and give them back | `sharing` |
 //! | a user requests other clusters | `rebalance` |
+//! | the policy needs both clusters | `promotion` |
 //! | one binding stays, and the others are marked | `failback`, `catch_up` |
 //! | a marked binding is deleted | `removal` |
 //! | the status says whether anything serves | `result` |
@@ -18,6 +19,7 @@ mod attempts;
 mod catch_up;
 mod failback;
 mod failover;
+mod promotion;
 mod rebalance;
 mod removal;
 mod result;
@@ -194,7 +196,7 @@ fn advance_moves(
     }
     failover::add_replacements(context, scheduled_copies, needs, schedule, moves);
     rebalance::start_requested_moves(context, scheduled_copies, schedule, moves);
-    failback::promote_extra_copy(context, scheduled_copies, schedule, moves);
+    promotion::promote_extra_copy(context, scheduled_copies, schedule, moves);
     let is_serving = |name: &str| {
         let mut copies = scheduled_copies
             .iter()

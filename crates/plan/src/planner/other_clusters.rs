@@ -50,8 +50,13 @@ impl OtherClusters {
                 && binding.spec.scheduling_policy_snapshot_name == plan.policy.latest
         });
         let selected = schedule.selected.iter().map(|one| &*one.cluster_name);
+        // Whether a second copy may count on its own depends on the topology domains of the whole fleet.
+        let needs_domains = !schedule.fulfilled
+            && scheduled_copies::has_topology_spread(observed)
+            && !scheduled_copies::multi_copy_groups(observed).is_empty();
         let is_settled = observed.unselected.is_none()
             && is_current
+            && !needs_domains
             && !may_need_cluster(observed)
             && observed.active_bindings().count() == schedule.selected.len()
             && bound_clusters(observed).into_iter().eq(selected);

@@ -64,6 +64,13 @@ pub(super) fn is_pick_n(observed: &ObservedState) -> bool {
     has_pick_n_policy(&observed.placement)
 }
 
+pub(super) fn has_topology_spread(observed: &ObservedState) -> bool {
+    let spread = observed
+        .policy()
+        .and_then(|it| it.topology_spread_constraints.as_ref());
+    spread.is_some_and(|it| !it.is_empty())
+}
+
 fn has_pick_n_policy(placement: &Placement) -> bool {
     let policy = placement.spec.policy.as_ref();
     policy.and_then(|it| it.placement_type) == Some(PlacementType::PickN)

@@ -14,7 +14,6 @@ use windlass_api::class::OnReturn;
 use windlass_api::labels::DELETION_PROTECTION;
 use windlass_api::moves::{MoveCondition, MoveReason, MoveState};
 use windlass_gates::Failover;
-use windlass_scheduler::Schedule;
 use windlass_status::ready::Readiness;
 
 use super::additions::is_tainted;
@@ -68,39 +67,6 @@ pub(super) fn record_available_replacements(
                 ..copy.new_move_step(Phase::Finished, reason, Some(copy.name), message)
             });
         }
-    }
-}
-
-/// Lets a second copy count as a cluster of its own, if the policy asks for more clusters than the scheduler finds.
-/// Only the scheduler can judge a topology spread.
-pub(super) fn promote_extra_copy(
-    context: &PlanContext<'_>,
-    scheduled_copies: &mut [ScheduledCopy<'_, '_>],
-    schedule: &Schedule,
-    moves: &mut MoveDecisions,
-) {
-    let policy = context.observed.policy();
-    let mut spread = policy
-        .iter()
-        .flat_map(|it| it.topology_spread_constraints.iter().flatten());
-    if schedule.fulfilled || spread.next().is_some() {
-        return;
-    }
-    let works = |it: &ClusterCopy<'_, '_>| {
-        it.record.is_in_service() && it.is_healthy() && !it.is_pending_replacement()
-    };
-    let is_spare = |scheduled_copy: &&mut ScheduledCopy<'_, '_>| {
-        scheduled_copy.added.is_none()
-            && scheduled_copy.copies.len() > 1
-            && scheduled_copy.copies.iter().all(works)
-    };
-    if let Some(mut copy) = scheduled_copies
-        .iter_mut()
-        .find(is_spare)
-        .and_then(|it| it.copies.pop())
-    {
-        copy.record.clear_move_state();
-        moves.requeue_at(context.observed.now);
     }
 }
 

@@ -348,7 +348,7 @@ fn add_replacement(
 }
 
 /// The selected clusters that go on doing the work, one for each scheduled copy.
-fn remaining_active_clusters<'a>(
+pub(super) fn remaining_active_clusters<'a>(
     schedule: &'a Schedule,
     scheduled_copies: &[ScheduledCopy<'_, '_>],
     needs: &[ReplacementRequest],

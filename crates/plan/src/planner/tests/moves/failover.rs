@@ -448,3 +448,42 @@ fn second_copy_counts_on_its_own_only_if_the_policy_finds_no_other_cluster() {
         world.expect(copies, state);
     }
 }
+
+#[test]
+fn recovered_cluster_counts_at_once_if_the_policy_needs_it() {
+    for mode in ["Return", "Stay", "Both"] {
+        for has_served in [true, false] {
+            let mut world = World::running(4, json!({"onReturn": mode}));
+            world.lose("e");
+            if has_served {
+                world.converge();
+            }
+            world.set_policy(pick(5));
+            world.settle();
+            world.says("Cluster a replaces e");
+            world.set_health("e", true);
+            world.settle();
+            world.expect("a0 b0 c0 d0 e0", "True NotNeeded");
+            assert!(world.plan().0.schedule.fulfilled, "{mode}");
+        }
+    }
+}
+
+#[test]
+fn second_copy_counts_on_its_own_only_within_the_topology_spread() {
+    for (zone, state) in [("west", "True NotNeeded"), ("east", "True FailedOver")] {
+        let mut world = World::failed_over(1, json!({}));
+        for (name, zone) in [("c", "west"), ("d", zone), ("e", "east")] {
+            let labels = world.cluster(name).labels_mut();
+            labels.insert("zone".to_owned(), zone.to_owned());
+        }
+        let mut policy = pick_among(2, &["c", "d", "e"]);
+        policy["topologySpreadConstraints"] =
+            json!([{"topologyKey": "zone", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}]);
+        world.set_policy(policy);
+        world.set_health("c", false);
+        world.set_health("e", true);
+        world.converge();
+        world.expect("d0 e0", state);
+    }
+}
