@@ -222,7 +222,12 @@ pub(super) fn add_new_copy(
     }
     new.record.replacement = Some(addition.record);
     new.record.tried_since = Some(context.observed.now);
-    if let Some(version) = version_for_new_copy(context, source.stored, reason, &new.name) {
+    if let Some(version) = version_for_new_copy(
+        context,
+        &scheduled_copy.lineage(source.name),
+        reason,
+        &new.name,
+    ) {
         new.assign_version(version, VersionOrigin::Inherited);
     }
     new.holds.push(RolloutHold::Move);

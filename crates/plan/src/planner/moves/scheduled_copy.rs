@@ -1,10 +1,12 @@
 //! The clusters of a plan as the bindings of scheduled copies.
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::ops::{Deref, DerefMut};
 
 use jiff::{SignedDuration, Timestamp};
 use kube_core::ResourceExt;
+use windlass_api::collections::StableSort;
 use windlass_api::health::{Cause, UnhealthyState, unhealthy_state};
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::{MoveCondition, MoveReason};
@@ -191,6 +193,13 @@ impl<'a, 'b> ScheduledCopy<'a, 'b> {
 
     pub fn find(&self, cluster: &str) -> Option<&ClusterCopy<'a, 'b>> {
         self.copies.iter().find(|copy| copy.name == cluster)
+    }
+
+    /// The binding of a cluster, and then the others, the one that has failed over last first.
+    pub fn lineage(&self, cluster: &str) -> Vec<&'a StoredBinding<'a>> {
+        let mut all = Vec::from_iter(self.copies.iter().map(|it| it.stored));
+        all.stable_sort_by_key(|it| (it.cluster != cluster, Reverse(it.record.failed_over)));
+        all
     }
 
     /// The condition that reports the scheduled copy's moves.

@@ -5,7 +5,8 @@
 //! 1. In a rebalance, the copy's version. Otherwise that only if it has been available, there or on another cluster.
 //! 2. The last version that was available on the copy's cluster, the one before its last run, or the last that
 //!    succeeded.
-//! 3. The copy's version.
+//! 3. The same for the copies that it has replaced, because a replacement may be lost before it serves.
+//! 4. The copy's version.
 
 use kube_core::ResourceExt;
 use windlass_api::conditions::{RunCondition, Status};
@@ -21,33 +22,40 @@ use crate::planner::stored::StoredBinding;
 use crate::planner::succeeded::LastSucceededVersion;
 use crate::planner::version::ResolvedVersion;
 
-/// The version of a copy for another cluster; none if no version is fit.
+/// The version of a scheduled copy for another cluster; none if no version is fit. `copies` has the one that did the
+/// work last, and then those before it.
 pub(super) fn version_for_new_copy(
     context: &PlanContext<'_>,
-    source: &StoredBinding<'_>,
+    copies: &[&StoredBinding<'_>],
     reason: MoveReason,
     cluster: &str,
 ) -> Option<ResolvedVersion> {
-    let own = source.version.as_ref()?;
+    let translate = |source: &StoredBinding<'_>, version: &ResolvedVersion| {
+        let is_fit = !has_failed(context, source.cluster, version);
+        is_fit.then(|| translate_version(context, source.cluster, version, cluster, None))?
+    };
+    let served = copies.iter().find_map(|source| {
+        let own = source.version.as_ref()?;
+        let is_trusted = reason == MoveReason::Rebalance || has_served(context, source);
+        let earlier = earlier_versions(context, source);
+        let earlier = earlier.map(|it| with_existing_overrides(context, source.cluster, it, own));
+        let mut all = is_trusted.then(|| own.clone()).into_iter().chain(earlier);
+        all.find_map(|it| translate(source, &it))
+    });
+    served.or_else(|| {
+        let source = copies.first()?;
+        translate(source, source.version.as_ref()?)
+    })
+}
+
+/// Whether the version of a copy has been available, there or on another cluster.
+fn has_served(context: &PlanContext<'_>, source: &StoredBinding<'_>) -> bool {
     let proves = |other: &StoredBinding<'_>| {
         other.has_been_available(context.observed)
             && !other.has_any_zero_share()
             && has_version_of_source(context, other, source)
     };
-    let is_trusted = reason == MoveReason::Rebalance
-        || source.has_been_available(context.observed)
-        || context.selected_bindings().any(proves);
-    let earlier = earlier_versions(context, source);
-    let earlier = earlier.map(|it| with_existing_overrides(context, source.cluster, it, own));
-    let mut all = is_trusted
-        .then(|| own.clone())
-        .into_iter()
-        .chain(earlier)
-        .chain([own.clone()]);
-    all.find_map(|it| {
-        let is_fit = !has_failed(context, source.cluster, &it);
-        is_fit.then(|| translate_version(context, source.cluster, &it, cluster, None))?
-    })
+    source.has_been_available(context.observed) || context.selected_bindings().any(proves)
 }
 
 /// The versions that a copy could have instead of its own, the latest first.

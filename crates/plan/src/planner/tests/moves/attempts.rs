@@ -244,3 +244,15 @@ fn attempts_go_on_after_the_lost_cluster_has_left_the_fleet() {
     world.settle();
     world.expect("b0", "True NotNeeded");
 }
+
+#[test]
+fn second_replacement_gets_the_version_that_served_if_the_first_one_never_did() {
+    let mut world = World::running(1, json!({}));
+    world.lose("e");
+    world.pass(1);
+    world.edit();
+    world.report_unavailable("d", &[]);
+    assert_eq!(world.copies(), "d1 e0");
+    world.lose("d");
+    assert_eq!(world.copies(), "c0 d1 e0");
+}
