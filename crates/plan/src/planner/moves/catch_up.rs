@@ -1,5 +1,7 @@
 //! Keeps a copy that has failed over at the version of the one that does its work.
 
+use windlass_status::runs::has_started_rollback;
+
 use super::scheduled_copy::{ClusterCopy, active_run_name};
 use super::working::has_failed;
 use crate::planner::cluster::VersionOrigin;
@@ -14,7 +16,7 @@ use crate::planner::inherited_version::{
 ///
 /// | the keeper's version is | the copy takes it |
 /// |---|---|
-/// | older, as after a rollback | at once |
+/// | older, as after a rollback | at once, unless a run is still rolling out the copy's version |
 /// | otherwise | when it is available and has not failed its run, no run is under way, and the gates are open |
 pub(super) fn catch_up_with_active_copy(
     context: &PlanContext<'_>,
@@ -40,6 +42,9 @@ pub(super) fn catch_up_with_active_copy(
             .map(|(index, _)| index)
     };
     let is_older = index(&version.snapshot) < has.and_then(|it| index(&it.snapshot));
+    if is_older && is_being_rolled_out(context, copy) {
+        return false;
+    }
     let is_proven = keeper.is_available()
         && active_run_name(context).is_none()
         && !keeper
@@ -55,4 +60,10 @@ pub(super) fn catch_up_with_active_copy(
         copy.assign_version(version, VersionOrigin::Inherited);
     }
     has_content
+}
+
+/// Whether the run that has given a copy its version goes on. Its replacement is then merely behind.
+fn is_being_rolled_out(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool {
+    let mut runs = context.observed.runs.iter();
+    runs.any(|it| copy.stored.is_updated_by(&it.run) && !has_started_rollback(&it.run))
 }

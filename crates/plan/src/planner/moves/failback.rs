@@ -243,6 +243,14 @@ impl CopyPair<'_, '_, '_> {
 
     /// The other copy has failed over.
     fn handle_failed_over_copy(&mut self) -> MoveNote {
+        // This cancels the move, so the copy keeps its version.
+        if self.other.is_healthy() && self.keeper.is_pending_failover_replacement() {
+            self.other.record.failed_over = None;
+            std::mem::swap(self.keeper, self.other);
+            let note = self.handle_both_in_service();
+            std::mem::swap(self.keeper, self.other);
+            return note;
+        }
         let (keeper, other) = (self.keeper.name, self.other.name);
         let replaces = format!("Cluster {keeper} replaces {other}");
         let is_arriving = self.keeper.is_pending_replacement();
@@ -271,13 +279,6 @@ impl CopyPair<'_, '_, '_> {
                 format!("{replaces}, which is healthy again, {what}"),
             ))
         };
-        if self.keeper.is_pending_failover_replacement() {
-            self.other.record.failed_over = None;
-            std::mem::swap(self.keeper, self.other);
-            let note = self.handle_both_in_service();
-            std::mem::swap(self.keeper, self.other);
-            return note;
-        }
         if let Some(run) = active_run_name(self.context) {
             return waits(&format!("until update run {run} ends"));
         }

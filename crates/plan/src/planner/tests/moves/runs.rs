@@ -286,3 +286,14 @@ fn run_does_not_pass_over_a_replacement_that_is_starting() {
     world.converge();
     assert_eq!(world.copies(), "c1 d1 e1");
 }
+
+#[test]
+fn lost_cluster_keeps_the_version_of_a_run_that_goes_on() {
+    let mut world = waiting();
+    world.start_run(STAGES, json!({}));
+    world.lose("e");
+    assert_eq!(world.copies(), "c0 d0 e1");
+    world.observed.runs.clear();
+    world.settle();
+    assert_eq!(world.copies(), "c0 d0 e0");
+}
