@@ -3,7 +3,7 @@
 use windlass_status::runs::has_started_rollback;
 
 use super::scheduled_copy::{ClusterCopy, active_run_name};
-use super::working::has_failed;
+use super::working::{has_failed, is_from_deleted_run};
 use crate::planner::cluster::VersionOrigin;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::hold::RolloutChange;
@@ -47,6 +47,7 @@ pub(super) fn catch_up_with_active_copy(
     }
     let is_proven = keeper.is_available()
         && active_run_name(context).is_none()
+        && !is_from_deleted_run(context, keeper.stored)
         && !keeper
             .version_before_plan()
             .is_some_and(|it| has_failed(context, keeper.name, it));

@@ -142,5 +142,33 @@ pub(super) fn has_failed(
         })
     };
     let runs = context.gates.runs.iter().map(|run| &**run).filter(is_about);
-    runs.clone().any(is_failure) && !runs.clone().any(has_succeeded) && !is_last_success()
+    // Without a last success, a version whose result is unknown is all that can serve.
+    let may_have_failed = || {
+        let mut own = context
+            .selected_bindings()
+            .filter(|it| it.cluster == cluster);
+        context.auto_runs.last_succeeded_version().is_some()
+            && own
+                .any(|it| it.version.as_ref() == Some(version) && is_from_deleted_run(context, it))
+    };
+    (runs.clone().any(is_failure) || may_have_failed())
+        && !runs.clone().any(has_succeeded)
+        && !is_last_success()
+}
+
+/// Whether a copy has its version from a run that was deleted without a success. Only the record of automatic runs
+/// can show that.
+pub(super) fn is_from_deleted_run(context: &PlanContext<'_>, copy: &StoredBinding<'_>) -> bool {
+    let snapshot = &copy.binding.spec.resource_snapshot_name;
+    let index = context
+        .observed
+        .groups
+        .by_name(snapshot)
+        .map(|(index, _)| index);
+    context.gates.auto_run_settings().is_some()
+        && context.observed.is_external()
+        && copy.record.update_run.is_some()
+        && !context.gates.runs.iter().any(|run| copy.is_updated_by(run))
+        && LastSucceededVersion::of(context)
+            .is_none_or(|it| index >= Some(it.version.index) && !it.has_same_content(copy))
 }
