@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
 use windlass_api::health::{are_nodes_down, healthy_since};
 use windlass_api::moves::{MoveReason, Replacement};
+use windlass_api::placement::PlacementType;
+use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
 use windlass_scheduler::division::{Quota, Rules};
@@ -170,6 +173,51 @@ fn candidates_with_capacity(
     }
 }
 
+/// Checks a cluster that the scheduler has not chosen against the policy's filters.
+pub(super) fn validate_target_cluster(
+    context: &PlanContext<'_>,
+    schedule: &Schedule,
+    cluster: &str,
+) -> Result<ClusterDecision, String> {
+    let observed = context.observed;
+    let view: Vec<_> = cluster_views(observed)
+        .filter(|it| it.name == cluster)
+        .collect();
+    let is_taken = schedule
+        .selected
+        .iter()
+        .any(|it| it.cluster_name == cluster)
+        || observed
+            .bindings
+            .iter()
+            .any(|it| it.spec.target_cluster == cluster && !is_deleted_by_user(it));
+    if view.is_empty() {
+        return Err("it is not in the fleet".to_owned());
+    } else if is_taken {
+        return Err("it already has a binding".to_owned());
+    } else if let Some(why) = NewCopyRequirements::of(context).why_ineligible(cluster) {
+        return Err(why);
+    }
+    let mut all = observed.policy().cloned().unwrap_or_default();
+    all.placement_type = Some(PlacementType::PickAll);
+    let mut result = schedule_with_policy(observed, Some(&all), &view, &[]);
+    let why = result.unselected.pop().map(|it| it.reason);
+    let mut decision = result.selected.pop().ok_or(why.unwrap_or_default())?;
+    let scored = schedule
+        .unselected
+        .iter()
+        .find(|it| it.cluster_name == cluster);
+    decision.cluster_score = scored
+        .and_then(|it| it.cluster_score)
+        .or(decision.cluster_score);
+    Ok(decision)
+}
+
+/// The hub unschedules a binding before it deletes it.
+fn is_deleted_by_user(binding: &Binding) -> bool {
+    binding.metadata.deletion_timestamp.is_some() && binding.spec.state != BindingState::Unscheduled
+}
+
 /// A new binding for a scheduled copy.
 pub(super) struct NewCopy {
     /// The position of the copy whose version it gets.
@@ -188,7 +236,7 @@ pub(super) fn add_new_copy(
     schedule: &mut Schedule,
     moves: &mut MoveDecisions,
 ) {
-    let new = ClusterPlan::new(context, addition.decision.clone());
+    let new = ClusterPlan::new(context, addition.decision);
     let Some((mut new, source)) = new.zip(scheduled_copy.copies.get(addition.source)) else {
         return;
     };
@@ -231,8 +279,36 @@ pub(super) fn add_new_copy(
         new.assign_version(version, VersionOrigin::Inherited);
     }
     new.holds.push(RolloutHold::Move);
+    select_new_copy(scheduled_copy, new, schedule);
+}
+
+/// Selects the original cluster again, if it has lost its binding and can have the app. Nothing has failed there, so
+/// it gets an ordinary binding. Returns whether the scheduled copy needs no other cluster.
+pub(super) fn reselect_original(
+    context: &PlanContext<'_>,
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
+    schedule: &mut Schedule,
+) -> bool {
+    let original = &scheduled_copy.original;
+    let Ok(decision) = validate_target_cluster(context, schedule, original) else {
+        return false;
+    };
+    // If its last binding is still being deleted, a later plan adds the new one.
+    if let Some(mut new) = ClusterPlan::new(context, decision) {
+        // Its gates are not known before the next plan.
+        new.holds.push(RolloutHold::Move);
+        select_new_copy(scheduled_copy, new, schedule);
+    }
+    true
+}
+
+fn select_new_copy(
+    scheduled_copy: &mut ScheduledCopy<'_, '_>,
+    new: ClusterPlan<'static>,
+    schedule: &mut Schedule,
+) {
     schedule.unselected.retain(|it| it.cluster_name != new.name);
-    schedule.selected.push(addition.decision);
+    schedule.selected.extend(new.decision.clone());
     let selected = &mut schedule.selected;
     selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
     scheduled_copy.added = Some(new);

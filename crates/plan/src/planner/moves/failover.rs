@@ -10,7 +10,7 @@ use windlass_gates::Failover;
 use windlass_scheduler::Schedule;
 use windlass_status::duration;
 
-use super::additions::{NAMED, NewCopy, add_new_copy, find_candidate_clusters};
+use super::additions::{NAMED, NewCopy, add_new_copy, find_candidate_clusters, reselect_original};
 use super::attempts::{max_copies, replacement_failure_message};
 use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
 use super::timers::{FailoverTiming, failover_limit_message, failover_timing};
@@ -225,7 +225,7 @@ fn unhealthy_cluster_message(copy: &ClusterCopy<'_, '_>) -> String {
         Some(Cause::Lost) => format!("Cluster {name} is declared lost"),
         Some(Cause::NoNodes) => format!("Cluster {name} has had no ready node since {since:.0}"),
         Some(_) => format!("Cluster {name} has been unhealthy since {since:.0}"),
-        None => "The lost cluster has left the fleet".to_owned(),
+        None => "The lost cluster has left the placement".to_owned(),
     }
 }
 
@@ -236,7 +236,7 @@ pub(super) fn replacement_pending_message(replacement: &str, lost: &str) -> Stri
 fn failover_cause_message(copy: &ClusterCopy<'_, '_>) -> String {
     match copy.is_evicting() {
         true => format!("an eviction removes the copy on cluster {}", copy.name),
-        false if copy.is_healthy() => "the lost cluster has left the fleet".to_owned(),
+        false if copy.is_healthy() => "the lost cluster has left the placement".to_owned(),
         false => format!("cluster {} is unhealthy", copy.name),
     }
 }
@@ -246,10 +246,15 @@ fn failover_cause_message(copy: &ClusterCopy<'_, '_>) -> String {
 pub(super) fn add_replacements(
     context: &PlanContext<'_>,
     scheduled_copies: &mut [ScheduledCopy<'_, '_>],
-    needs: Vec<ReplacementRequest>,
+    mut needs: Vec<ReplacementRequest>,
     schedule: &mut Schedule,
     moves: &mut MoveDecisions,
 ) {
+    needs.retain(|need| {
+        let scheduled_copy = scheduled_copies.get_mut(need.scheduled_copy);
+        let failed = scheduled_copy.filter(|it| it.copies.len() == need.failed.len());
+        !failed.is_some_and(|it| reselect_original(context, it, schedule))
+    });
     if needs.is_empty() {
         return;
     }

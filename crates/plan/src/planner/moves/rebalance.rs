@@ -3,13 +3,11 @@
 use std::collections::BTreeSet;
 
 use windlass_api::moves::{MoveCondition, MoveReason, MoveState, REBALANCE, Replacement, Route};
-use windlass_api::placement::PlacementType;
-use windlass_api::snapshot::ClusterDecision;
 use windlass_rollout::resolve;
 use windlass_scheduler::{ClusterView, Schedule};
 
 use super::MoveDecisions;
-use super::additions::{NewCopy, NewCopyRequirements, add_new_copy};
+use super::additions::{NewCopy, NewCopyRequirements, add_new_copy, validate_target_cluster};
 use super::scheduled_copy::{ScheduledCopy, active_run_name};
 use super::volumes::{UNREAD, detect_volumes, may_have_volumes};
 use crate::planner::context::PlanContext;
@@ -174,6 +172,7 @@ fn try_start_move(
     let Some((source, from)) = copies.find(|(_, it)| it.name == route.from) else {
         return false;
     };
+    // Anybody who can edit the placement can name a cluster.
     let decision = match validate_target_cluster(context, schedule, to) {
         Ok(decision) => decision,
         Err(why) => {
@@ -214,46 +213,6 @@ fn try_start_move(
     };
     add_new_copy(context, scheduled_copy, addition, schedule, moves);
     true
-}
-
-/// Checks a requested cluster against the policy's filters, because anybody who can edit the placement can name one.
-fn validate_target_cluster(
-    context: &PlanContext<'_>,
-    schedule: &Schedule,
-    cluster: &str,
-) -> Result<ClusterDecision, String> {
-    let observed = context.observed;
-    let view: Vec<_> = cluster_views(observed)
-        .filter(|it| it.name == cluster)
-        .collect();
-    let is_taken = schedule
-        .selected
-        .iter()
-        .any(|it| it.cluster_name == cluster)
-        || observed
-            .bindings
-            .iter()
-            .any(|it| it.spec.target_cluster == cluster);
-    if view.is_empty() {
-        return Err("it is not in the fleet".to_owned());
-    } else if is_taken {
-        return Err("it already has a binding".to_owned());
-    } else if let Some(why) = NewCopyRequirements::of(context).why_ineligible(cluster) {
-        return Err(why);
-    }
-    let mut all = observed.policy().cloned().unwrap_or_default();
-    all.placement_type = Some(PlacementType::PickAll);
-    let mut result = schedule_with_policy(observed, Some(&all), &view, &[]);
-    let why = result.unselected.pop().map(|it| it.reason);
-    let mut decision = result.selected.pop().ok_or(why.unwrap_or_default())?;
-    let scored = schedule
-        .unselected
-        .iter()
-        .find(|it| it.cluster_name == cluster);
-    decision.cluster_score = scored
-        .and_then(|it| it.cluster_score)
-        .or(decision.cluster_score);
-    Ok(decision)
 }
 
 pub(super) fn report_blocked(moves: &mut MoveDecisions, state: MoveState, why: &str) {

@@ -256,3 +256,17 @@ fn second_replacement_gets_the_version_that_served_if_the_first_one_never_did() 
     world.lose("d");
     assert_eq!(world.copies(), "c0 d1 e0");
 }
+
+#[test]
+fn healthy_original_cluster_that_has_lost_its_binding_does_not_replace_itself() {
+    let mut world = World::running(1, json!({}));
+    world.lose("e");
+    world.set_health("e", true);
+    let bindings = &mut world.observed.bindings;
+    bindings.retain(|it| it.spec.target_cluster != "e");
+    world.report_unavailable("d", FULL);
+    assert!(!crate::record::REPLACES.is_set(world.binding("e")));
+    world.report("e");
+    world.settle();
+    world.expect("e0", "True NotNeeded");
+}
