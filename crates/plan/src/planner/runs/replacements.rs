@@ -13,7 +13,7 @@ use windlass_status::runs::{clusters, index_used};
 
 use crate::overrides::resolved::Lists;
 use crate::planner::context::PlanContext;
-use crate::planner::inherited_version::OverrideTranslator;
+use crate::planner::inherited_version::{OverrideTranslator, translate_version};
 use crate::planner::scheduled_copies;
 use crate::record::replacement_of;
 
@@ -83,22 +83,39 @@ pub(super) fn add_replacements_to_input<'a>(
     }
     let replacements = replaced.values().map(|it| (&*it.spec.target_cluster, *it));
     for (name, replacement) in replacements.collect::<BTreeMap<_, _>>() {
-        let has_version = Some(&replacement.spec.resource_snapshot_name) == snapshot.as_ref();
-        if has_version {
-            input.cluster_mut(name).is_updated_replacement = true;
-        }
         let lost = clusters(run).filter_map(|old| {
             let (lost, by) = replaced.get_key_value(&*old.cluster_name)?;
             (by.spec.target_cluster == name).then_some((*lost, old))
         });
         // After several failovers, the cluster that the run has updated knows the last good version.
         let lost = lost.max_by_key(|(_, old)| old.previous.is_some());
+        let has_version = Some(&replacement.spec.resource_snapshot_name) == snapshot.as_ref()
+            && lost.is_none_or(|(_, old)| has_version_of_entry(context, run, old, replacement));
+        if has_version {
+            input.cluster_mut(name).is_updated_replacement = true;
+        }
         if let Some((lost, old)) = lost.filter(|_| clusters(run).all(|it| it.cluster_name != name))
         {
             let entry = replacement_status_entry(context, run, old, replacement, has_version);
             input.cluster_mut(lost).replacement = Some(Box::new(entry));
         }
     }
+}
+
+/// Whether a replacement has what a run gives the old cluster. A run may change only overrides or the apply strategy.
+fn has_version_of_entry(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+    old: &ClusterStatus,
+    replacement: &Binding,
+) -> bool {
+    let has = context.versions.resolve_binding(replacement);
+    let Some((has, given)) = has.zip(context.version_from_run(run, old)) else {
+        return false;
+    };
+    let cluster = &replacement.spec.target_cluster;
+    translate_version(context, &old.cluster_name, &given, cluster, Some(&has))
+        .is_some_and(|it| has.matches_ignoring_labels(&it))
 }
 
 /// The entry of a replacement in a run. If it has taken the run's version from the old cluster, its rollback also

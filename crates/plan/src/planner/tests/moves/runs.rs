@@ -297,3 +297,22 @@ fn lost_cluster_keeps_the_version_of_a_run_that_goes_on() {
     world.settle();
     assert_eq!(world.copies(), "c0 d0 e0");
 }
+
+#[test]
+fn run_that_changes_only_overrides_updates_the_replacement() {
+    for (before, after) in [("all-0", "all-1"), ("", "all-0"), ("all-0", "")] {
+        let set = |world: &mut World, name: &str| {
+            let all = (!name.is_empty()).then(|| cro(name, &[rule(&["c", "d", "e"], name)]));
+            world.set_overrides(all.as_slice());
+        };
+        let mut world = external();
+        set(&mut world, before);
+        run(&mut world, json!({}));
+        set(&mut world, after);
+        world.start_run(STAGES, json!({}));
+        world.lose("e");
+        assert_eq!(overrides(&world, "c"), before);
+        world.converge();
+        assert_eq!(overrides(&world, "c"), after);
+    }
+}
