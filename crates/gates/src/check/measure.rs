@@ -80,6 +80,10 @@ impl Check {
         }
         status.limits = self.limits();
         let first = saturating_add_duration(coverage.since(), self.initial_delay);
+        // A cluster has finished since, such as the replacement of a lost one.
+        if first_pass_time(&status).is_some_and(|at| at < time(first).0) {
+            status.passes = 0;
+        }
         let next = match status.measurements.last() {
             Some(last) if last.outcome == Outcome::Fail => {
                 self.next_measurement_time(last).max(first)
@@ -283,6 +287,14 @@ pub fn skipped(stored: Option<&MetricCheckStatus>, user: &str) -> MetricCheckSta
         status.inconclusive_since = None;
     }
     status
+}
+
+/// The time of the oldest pass that counts, among the measurements that a status still has.
+fn first_pass_time(status: &MetricCheckStatus) -> Option<Timestamp> {
+    let newest_first = status.measurements.iter().rev();
+    let passes = newest_first.filter(|it| it.outcome == Outcome::Pass);
+    let counted = passes.take(usize::try_from(status.passes).ok()?);
+    counted.map(|it| it.time.0).min()
 }
 
 fn failure_count_message(status: &MetricCheckStatus) -> String {

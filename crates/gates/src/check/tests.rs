@@ -292,6 +292,18 @@ fn passes_on_the_first_clusters_do_not_count_for_the_whole_stage_but_failures_do
 }
 
 #[test]
+fn passes_restart_with_the_initial_delay_when_another_cluster_finishes() {
+    let check = check(&json!({"initialDelay": "30s"}));
+    let status = after(&check, "1 0 0 0 503");
+    // Columns: when the last cluster finished, the passes that count, and when the next measurement is due.
+    for (finished, passes, due) in [(0, 3, 250), (170, 0, 250), (245, 0, 275)] {
+        let next = check.prepared(Some(&status), at(finished));
+        assert_eq!((next.passes, next.failures), (passes, 1), "{finished}");
+        assert_eq!(next.next_measurement_time.unwrap().0, at(due));
+    }
+}
+
+#[test]
 fn a_skip_keeps_the_counts_and_can_be_withdrawn_but_hides_no_failure() {
     let check = check(&json!({}));
     let status = skipped(Some(&after(&check, "1 503")), "ann");

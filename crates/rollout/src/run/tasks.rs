@@ -11,6 +11,7 @@ use windlass_status::runs::find_custom_condition;
 
 use super::stamp::{self, ConditionStamp};
 use super::view::{Ask, RunPlan, RunView};
+use super::walk::{finished_at, is_done};
 
 /// Why a rollback skips all its tasks; none unless a user has asked for that, and an approver has agreed. An approval
 /// request lets the API server check the rights.
@@ -93,12 +94,19 @@ pub fn check_after_stage_tasks(
 ) -> Result<Vec<String>, String> {
     let mut waits = Vec::new();
     let name = stage.stage_name.clone();
+    let updated = stage.clusters.iter().filter(|it| is_done(it));
+    let last_update = updated.filter_map(finished_at).max();
     for task in stage.after_stage_task_status.iter_mut().flatten() {
         match task.type_ {
             TaskType::Approval => {
                 waits.extend(check_approval(view, stamp, task, &name, false, plan)?);
             }
             TaskType::TimedWait => {
+                // The wait restarts for a cluster that has come since, such as the replacement of a lost one.
+                let (list, elapsed) = (&mut task.conditions, RunCondition::WaitTimeElapsed);
+                if stamp::transition_time(list, elapsed).is_some_and(|at| Some(at) < last_update) {
+                    stamp::remove_condition(list, elapsed);
+                }
                 waits.extend(check_timed_wait(stamp, config, task, finished, plan));
             }
         }
