@@ -4,11 +4,17 @@ use kube::ResourceExt;
 use windlass_api::conditions::Status;
 use windlass_api::health::is_declared_lost;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
-use windlass_api::moves::LOST;
+use windlass_api::moves::{LOST, MoveCondition};
 use windlass_api::registry::{condition_types, reasons};
+use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::clock;
+use windlass_plan::binding_status::kept::kept_record;
+use windlass_plan::binding_status::refused::is_refused;
 use windlass_plan::binding_status::replicas::has_waiting_pods;
+use windlass_plan::owner::placement_of;
+use windlass_plan::record::shares_of;
 use windlass_status::conditions::find;
+use windlass_status::health::is_custom;
 
 use super::Members;
 use super::status::{NODE_COUNT, condition_setter};
@@ -40,7 +46,7 @@ impl Members {
                 reasons::DECLARED_LOST,
                 &message,
             );
-        } else if lacks_nodes && bindings().iter().any(|it| has_waiting_pods(it)) {
+        } else if lacks_nodes && bindings().iter().any(|it| self.needs_nodes(it)) {
             let message =
                 "The cluster has no ready node, and placed Pods wait for one; check its node pools";
             put(
@@ -60,6 +66,34 @@ impl Members {
             );
         }
     }
+
+    /// Whether the Pods of a binding wait if its cluster has no node. Nothing reports on a copy while its next version
+    /// is withheld, so there the placement's workloads decide. Only a failover is worth that guess.
+    fn needs_nodes(&self, binding: &Binding) -> bool {
+        let placement = || self.world.placements.get(&placement_of(binding)?);
+        has_waiting_pods(binding)
+            || is_untracked(binding) && placement().is_some_and(|it| fails_over_workloads(&it))
+    }
+}
+
+/// Whether a cluster keeps running an earlier or unknown version, with any replicas.
+fn is_untracked(binding: &Binding) -> bool {
+    let mut status = binding.status.iter();
+    let has_copy = status.any(|it| it.observed_resource_snapshot_name.is_some());
+    let is_idle =
+        shares_of(binding).is_some_and(|it| it.workloads.values().all(|it| it.count == 0));
+    kept_record(binding).is_some() || is_refused(binding) && has_copy && !is_idle
+}
+
+/// An envelope or another custom resource may stand for Pods, too.
+fn fails_over_workloads(placement: &Placement) -> bool {
+    placement.status.as_ref().is_some_and(|status| {
+        let conditions = status.conditions.as_deref().unwrap_or_default();
+        let selected = status.selected_resources.iter().flatten();
+        let mut groups = selected.filter_map(|it| it.group.as_deref());
+        find(conditions, MoveCondition::Failover.as_str()).is_some()
+            && groups.any(|it| it == "apps" || is_custom(it))
+    })
 }
 
 fn lacks_nodes(status: &MemberClusterStatus) -> bool {

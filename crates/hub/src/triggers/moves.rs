@@ -7,6 +7,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::moves::{FAILOVER_ALLOWED, LOST};
 use windlass_api::scoped::Binding;
 use windlass_cluster::{Change, clock};
+use windlass_plan::binding_status::refused::is_refused;
 use windlass_plan::binding_status::replicas::has_waiting_pods;
 use windlass_status::conditions::find;
 
@@ -45,10 +46,10 @@ impl Triggers {
         }
     }
 
-    /// Enqueues a cluster without a ready node when Pods begin or cease to wait there.
+    /// Enqueues a cluster without a ready node when Pods begin or cease to wait there, or to be tracked.
     pub(super) fn on_pending_pods_change(&self, change: &Change<Binding>) {
-        let [old, new] =
-            [&change.old, &change.new].map(|it| it.as_deref().is_some_and(has_waiting_pods));
+        let [old, new] = [&change.old, &change.new]
+            .map(|it| [has_waiting_pods, is_refused].map(|is| it.as_deref().is_some_and(is)));
         let cluster = change.new.as_ref().map(|it| &it.spec.target_cluster);
         if let Some(cluster) =
             cluster.filter(|it| old != new && self.queues.failovers.lacks_nodes(it))
