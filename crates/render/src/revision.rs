@@ -351,7 +351,10 @@ impl Known {
             && recorded.digest != wanted.counts
     }
 
-    fn has_revision(&self, revision: &Revision) -> bool {
+    /// Whether the placement has or had this version.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_revision(&self, revision: &Revision) -> bool {
         let same_binding = self.has_binding_of(revision);
         // One generation of a binding names one snapshot, so a restore has undone the generation in the record.
         let is_rewritten =

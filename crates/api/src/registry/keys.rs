@@ -452,6 +452,11 @@ entries! {
         on "objects that stayed without their placement" by "the hub or our agent" {
             /// UID of the placement that created them, which recognizes them if the cluster joins again.
             CREATED_BY = "windlass.dev/created-by", Annotation(Uid);
+            /// The version and the fields that the placement had applied. With them, it removes what it has dropped when
+            /// it [gets the object back](deletion.md#when-objects-come-back).
+            RELEASED = "windlass.dev/released", Annotation(Json);
+            /// UID of the placement that deletes them if it returns to the cluster without them.
+            RELEASED_BY = "windlass.dev/released-by", Label(Uid);
         }
         on "the AppliedWork [`windlass-hub`](member-clusters.md#one-hub-per-cluster)" by "the hub" {
             /// The hub process that signed last.

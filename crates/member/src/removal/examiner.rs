@@ -9,10 +9,10 @@ use windlass_render::deletion::facts::{
     DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts, SurveyedFact,
 };
 use windlass_render::deletion::{
-    Rollout, Verdict, decide_deletion, is_container, is_kept, is_pod_dependency,
+    Cause, Rollout, Verdict, decide_deletion, is_container, is_kept, is_pod_dependency,
 };
 use windlass_render::manifest::{ManifestId, is_own};
-use windlass_render::revision::Record;
+use windlass_render::revision::{Record, text_of};
 
 use crate::client::survey::DeletionSurvey;
 use crate::removal::demand::{Assessment, Demand};
@@ -20,6 +20,8 @@ use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::task::{RemovalIntent, RemovalTask};
 use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::{as_json, co_owner};
+use crate::rules::reclaim::ReleaseMarks;
+use crate::rules::released::ReleasedKind;
 
 /// An object on the cluster that belongs to the AppliedWork.
 pub(super) struct RemovalCandidate<'a> {
@@ -129,30 +131,57 @@ impl DeletionExaminer<'_> {
         }
     }
 
-    /// The annotations of an orphaned object: that it is kept, which also keeps its Namespace, and the placement that
-    /// created it. That placement may take it over later.
-    pub fn orphan_annotations(
+    /// The marks of an orphaned object: that it is kept, which also keeps its Namespace, and what its placement needs
+    /// to take it back.
+    pub fn release_marks(
         &self,
         found: &RemovalCandidate<'_>,
         assessment: Option<&Assessment>,
-    ) -> Vec<(String, String)> {
+    ) -> ReleaseMarks {
+        let (work, intent) = (self.task.work, self.task.intent);
+        let mut marks = ReleaseMarks::default();
         let is_marked = is_kept(&as_json(&found.object.live));
         let must_be_marked = !is_marked && assessment.is_some_and(|assessment| assessment.is_kept);
-        let is_moved = assessment.is_some_and(|it| it.retention == DataRetention::Unlimited);
-        let may_return = match self.task.intent {
-            RemovalIntent::Left => true,
-            RemovalIntent::Orphaned => false,
-            RemovalIntent::Removed(_) | RemovalIntent::Pruned(..) => {
-                is_marked || must_be_marked || is_moved || is_container(&found.id)
-            }
+        if must_be_marked {
+            marks
+                .annotations
+                .push((labels::KEEP.to_owned(), "true".to_owned()));
+        }
+        let record = Record::read(work);
+        let may_return =
+            !matches!(intent, RemovalIntent::Orphaned) && !record.is_taking && !is_own(&found.id);
+        let Some(revision) = record.revision.filter(|_| may_return) else {
+            return marks;
         };
-        let record = Record::read(self.task.work);
-        let is_created = found.object.entry.origin != Some(Origin::Adopted) && !record.is_taking;
-        let creator = record
-            .revision
-            .filter(|_| may_return && is_created && !is_own(&found.id));
-        let creator = creator.map(|it| (labels::CREATED_BY.to_owned(), it.placement_uid));
-        let kept = must_be_marked.then(|| (labels::KEEP.to_owned(), "true".to_owned()));
-        creator.into_iter().chain(kept).collect()
+        let is_left = matches!(intent, RemovalIntent::Left);
+        let is_moved = assessment.is_some_and(|it| it.retention == DataRetention::Unlimited);
+        let is_creator = found.object.entry.origin != Some(Origin::Adopted)
+            && (is_left || is_marked || must_be_marked || is_moved || is_container(&found.id));
+        if is_creator {
+            marks.annotations.push((
+                labels::CREATED_BY.to_owned(),
+                revision.placement_uid.clone(),
+            ));
+        }
+        if assessment.is_some_and(|it| matches!(it.cause, Cause::PlacementDeleted | Cause::Purged))
+        {
+            return marks;
+        }
+        marks.version = text_of(work).map(str::to_owned);
+        if is_left || is_moved {
+            let entries = work
+                .status
+                .iter()
+                .flat_map(|it| it.applied_resources.iter().flatten());
+            marks
+                .kinds
+                .extend(entries.map(|it| ReleasedKind::of(&id_of(it))));
+            // An earlier step of the move may have released the claims.
+            marks
+                .kinds
+                .extend(is_moved.then(ReleasedKind::volume_claim));
+            marks.released_by = is_creator.then_some(revision.placement_uid);
+        }
+        marks
     }
 }

@@ -197,7 +197,7 @@ impl RemovalPreviewer<'_> {
         assessment: &Assessment,
         action: &RemovalAction,
     ) {
-        let marks = self.examiner.orphan_annotations(&found, Some(assessment));
+        let marks = self.examiner.release_marks(&found, Some(assessment));
         let mut live = found.object.live;
         release(&mut live, self.examiner.task.work_uid());
         let uid = live.uid().unwrap_or_default();
@@ -205,7 +205,7 @@ impl RemovalPreviewer<'_> {
             RemovalAction::Wait { .. } | RemovalAction::Skip(_) | RemovalAction::Gone => return,
             RemovalAction::Delete { .. } => None,
             RemovalAction::Orphan(_) => {
-                live.annotations_mut().extend(marks);
+                live.annotations_mut().extend(marks.annotations);
                 Some(live.metadata)
             }
             RemovalAction::HandOver(_) => {

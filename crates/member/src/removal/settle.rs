@@ -21,7 +21,8 @@ use crate::removal::order::{RemovalBarrier, RemovalStage, has_controller_finaliz
 use crate::removal::ownership_transfer::{InventoryObject, OwnershipTransferrer};
 use crate::removal::task::{ObjectRemovalState, ObjectRemovalStates};
 use crate::rules::inventory::id_of;
-use crate::rules::marks::{finalizers, release, retention_patch};
+use crate::rules::marks::{finalizers, retention_patch};
+use crate::rules::reclaim::ReleaseMarks;
 use crate::rules::removal_delay::{DependencyNeed, RemovalDelay, RemovalWaitReason};
 
 /// Settles the objects of one stage.
@@ -222,9 +223,8 @@ impl StageRemover<'_> {
             Verdict::HandOver(new_owner) => return Ok(RemovalFollowUp::Transferred(new_owner)),
             Verdict::Delete(permit) => self.delete(&found.object, &permit).await?,
             Verdict::Release => {
-                let marks = self.examiner.orphan_annotations(found, assessment);
-                self.orphan_object(&found.object.kind, live.clone(), marks)
-                    .await?
+                let marks = self.examiner.release_marks(found, assessment);
+                self.orphan_object(&found.object.kind, live, marks).await?
             }
             Verdict::Retain { since, until } => {
                 self.set_retention(found, Some(since)).await?;
@@ -312,16 +312,12 @@ impl StageRemover<'_> {
     async fn orphan_object(
         &self,
         kind: &ApiResource,
-        mut live: DynamicObject,
-        marks: Vec<(String, String)>,
+        before: &DynamicObject,
+        marks: ReleaseMarks,
     ) -> Result<ObjectRemovalState, ApiError> {
-        let before = live.clone();
-        release(&mut live, self.examiner.task.work_uid());
-        if !marks.is_empty() {
-            live.annotations_mut().extend(marks);
-        }
+        let live = marks.released(before, self.examiner.task.work_uid());
         let uid = live.uid().unwrap_or_default();
-        if live == before {
+        if live == *before {
             // The object was orphaned before, but the orphaning was not recorded.
             let changed = false;
             return Ok(ObjectRemovalState::Kept { uid, changed });

@@ -15,6 +15,8 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::pointer;
 use windlass_status::digest::Digest;
 
+use crate::rules::released::ReleaseRecord;
+
 /// Field manager of every write on a member. KubeFleet's agents use the same one, so the hub still owns what they
 /// have applied.
 pub const FIELD_MANAGER: &str = "work-api-agent";
@@ -47,10 +49,10 @@ pub const UNSENT_ANNOTATIONS: [&str; 4] = [
     "deployment.kubernetes.io/revision",
 ];
 
-/// Whether an annotation of a manifest is not sent. A manifest that was copied from a retained object must not bring
-/// its old deadline along.
+/// Whether an annotation of a manifest is not sent. A manifest that was copied from a cluster must not bring the
+/// records of a retention or a release along.
 pub(crate) fn is_unsent_annotation(key: &str) -> bool {
-    UNSENT_ANNOTATIONS.contains(&key) || key == keys::RETAINED_SINCE
+    UNSENT_ANNOTATIONS.contains(&key) || [keys::RETAINED_SINCE, keys::RELEASED].contains(&key)
 }
 
 /// The API version that an owner reference names.
@@ -304,9 +306,11 @@ pub fn has_hash_of(live: &DynamicObject, manifest: &Manifest) -> bool {
     annotation(live, labels::SPEC_HASH).is_some_and(|hash| manifest.digest.is(hash))
 }
 
-/// Whether an object has the hash of another manifest.
+/// Whether an object has the hash of another manifest, or had it when it was released.
 pub(crate) fn is_outdated(live: &DynamicObject, manifest: &Manifest) -> bool {
-    annotation(live, labels::SPEC_HASH).is_some_and(|hash| !manifest.digest.is(hash))
+    let released = ReleaseRecord::read(&live.metadata).and_then(|it| it.spec_hash);
+    let hash = annotation(live, labels::SPEC_HASH).or(released.as_deref());
+    hash.is_some_and(|hash| !manifest.digest.is(hash))
 }
 
 /// Whether an object has the label by which the hub watches it.
@@ -350,7 +354,7 @@ pub fn state_of_meta(metadata: &ObjectMeta) -> (String, String) {
 }
 
 /// Removes the hub's marks from an object, so that it has no owner. This also removes the hub as the manager of its
-/// fields. Otherwise, taking the object over again would delete the fields that the new manifest lacks.
+/// fields. Otherwise, another placement that takes the object over would delete the fields that its manifest lacks.
 pub fn release(live: &mut DynamicObject, work_uid: &str) {
     let metadata = &mut live.metadata;
     if let Some(owners) = &mut metadata.owner_references {
@@ -358,11 +362,13 @@ pub fn release(live: &mut DynamicObject, work_uid: &str) {
     }
     if let Some(labels) = &mut metadata.labels {
         labels.remove(labels::PLACED);
+        labels.remove(keys::RELEASED_BY);
     }
     if let Some(annotations) = &mut metadata.annotations {
         annotations.remove(labels::SPEC_HASH);
         annotations.remove(labels::LAST_APPLIED);
         annotations.remove(keys::RETAINED_SINCE);
+        annotations.remove(keys::RELEASED);
     }
     if let Some(managers) = &mut metadata.managed_fields {
         managers.retain(|entry| {

@@ -66,7 +66,7 @@ pub(crate) fn takeover_fields_except(
 }
 
 /// The fields that a manager owns by apply.
-fn fields_applied_by(live: &DynamicObject, field_manager: &str) -> Fields {
+pub(crate) fn fields_applied_by(live: &DynamicObject, field_manager: &str) -> Fields {
     owned_fields(live, |entry| {
         entry.manager.as_deref() == Some(field_manager)
             && entry.operation.as_deref() == Some("Apply")

@@ -35,6 +35,7 @@ use crate::sync::item::{SyncItem, WAIT, build_outcome, build_sync_items};
 use crate::sync::new_namespaces::SyncInterruption;
 use crate::sync::outcome::{Desired, Outcome};
 use crate::sync::prune::{dropped_kinds, prune};
+use crate::sync::reclaim::Reclaimer;
 use crate::sync::record::{ensure_work_not_deleted, needs_writes, record_result, write_ahead};
 use crate::sync::replace_jobs::JobReplacer;
 use crate::sync::report_only::report_diff;
@@ -243,6 +244,7 @@ impl WorkSync<'_> {
                 return Ok(RemovalProgress::undecided());
             }
         }
+        let has_reclaimed = self.reclaim_dropped_objects(items, facts).await?;
         write_ahead(self.works, items, facts).await?;
         self.write_objects(items, facts).await?;
         rule_out_outage(self.connection, items).await?;
@@ -250,12 +252,33 @@ impl WorkSync<'_> {
             Box::pin(runner.run_post_hooks(hooks, items, facts)).await?;
         }
         evaluate_health_rules(placed, &self.desired.work_name, items);
-        let pruned = match hooks.is_some_and(|it| it.obstacle.is_some()) {
+        let mut pruned = match hooks.is_some_and(|it| it.obstacle.is_some()) {
             true => RemovalProgress::undecided(),
             false => prune(&self.remover, self.watchers, items, facts).await?,
         };
+        if has_reclaimed && !pruned.waits.is_empty() {
+            // The next sync watches their kinds.
+            pruned.retry = Some(WAIT);
+        }
         record_result(self.works, items, facts).await?;
         Ok(pruned)
+    }
+
+    async fn reclaim_dropped_objects(
+        &self,
+        items: &[SyncItem<'_>],
+        facts: &mut SyncContext,
+    ) -> Result<bool, ApiError> {
+        let Some(known) = self.known else {
+            return Ok(false);
+        };
+        let reclaimer = Reclaimer {
+            connection: self.connection,
+            works: self.works,
+            watches: &self.watchers.placed,
+            known,
+        };
+        Box::pin(reclaimer.run(items, facts)).await
     }
 
     /// Reports what the cluster runs, and makes sure that its changes cause another sync.

@@ -29,6 +29,7 @@ use crate::rules::inventory::digest_of;
 use crate::rules::jobs::JobState;
 use crate::rules::kept_keys;
 use crate::rules::marks::{annotation, co_owner, has_hash_of, state_of};
+use crate::rules::released::ReleaseRecord;
 use crate::rules::webhooks::{self, FailOpenState};
 use crate::sync::deletion::SyncDeletion;
 use crate::sync::facts::SyncContext;
@@ -311,6 +312,7 @@ impl SyncItem<'_> {
         is_crd(self.id())
             || self.needs_managed_fields()
             || kept_keys::needs_managed_fields(self.manifest, live)
+            || ReleaseRecord::read(&live.metadata).is_some()
     }
 
     /// Whether the cluster has the object's kind, but no watch reports its changes.

@@ -21,6 +21,7 @@ mod overwrite;
 mod planner;
 pub mod preview;
 mod prune;
+mod reclaim;
 mod record;
 mod recreate;
 mod related;

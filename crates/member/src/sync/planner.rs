@@ -27,6 +27,7 @@ use crate::rules::marks::{
     is_ours, is_owned_by, prepared,
 };
 use crate::rules::ownership::{migration, takeover_fields_except};
+use crate::rules::reclaim::with_reclaimed_fields;
 use crate::rules::schema::has_reliable_generation;
 use crate::rules::subset::{covers_spec, first_difference, lists_differ, metadata_difference};
 use crate::rules::takeover;
@@ -536,6 +537,11 @@ fn takeover_state(
     facts: &SyncContext,
     takes_fields: bool,
 ) -> PreApplyState {
+    let placement_uid = facts
+        .revision
+        .as_ref()
+        .map_or("", |it| it.placement_uid.as_str());
+    let live = &*with_reclaimed_fields(live, placement_uid, &item.effective_manifest().object);
     let sent =
         prepared(&item.manifest_with_live_values(live), &facts.work).filter(|_| takes_fields);
     PreApplyState {

@@ -73,7 +73,7 @@ pub(crate) async fn write_ahead_of_hooks(
     Ok(())
 }
 
-async fn put_inventory(
+pub(super) async fn put_inventory(
     works: &AppliedWorkStore,
     record: Option<AppliedVersion>,
     facts: &mut SyncContext,

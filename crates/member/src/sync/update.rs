@@ -25,6 +25,7 @@ use crate::rules::marks::{
     FIELD_MANAGER, annotation, dry_run_name, is_outdated, keep_owner_versions, prepared,
 };
 use crate::rules::ownership::disown_field_patch;
+use crate::rules::released::ReleaseRecord;
 use crate::rules::schema::Schema;
 use crate::rules::{daemon_sets, dropped};
 use crate::sync::item::SyncItem;
@@ -78,7 +79,8 @@ impl<'a> PendingUpdate<'a> {
         let lacks = |field: &&str| {
             sent.data["spec"][field].is_null() && !self.live.data["spec"][field].is_null()
         };
-        let may_drop = ["replicas", INGRESS_CLASS].iter().any(lacks);
+        let may_drop = ["replicas", INGRESS_CLASS].iter().any(lacks)
+            || ReleaseRecord::read(&self.live.metadata).is_some();
         // The migration may give the hub a field that an earlier write has set.
         if let Some(migration) = self.migration.take_if(|_| may_drop) {
             sent = self.patch(migration).await?;

@@ -1,0 +1,186 @@
+//! Releases an object so that its placement can take it back, and decides what is still the placement's then. Pure.
+//!
+//! The fields of a released object have no manager, so that other tools can apply it without conflicts. A
+//! [`ReleaseRecord`] lists them instead. Whoever changes a field later becomes its manager, and so keeps it.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{FieldsV1, ManagedFieldsEntry};
+use kube::core::{DynamicObject, ResourceExt};
+use serde_json::{Value, json};
+use windlass_api::labels;
+use windlass_api::registry::keys;
+use windlass_render::deletion::keeps;
+use windlass_status::digest::Digest;
+use windlass_status::managed_fields::{Fields, lookup, unite};
+
+use crate::rules::marks::{
+    FIELD_MANAGER, annotation, has_watch_label, is_going, is_owned_by, is_subresource, release,
+};
+use crate::rules::ownership::{fields_applied_by, owned_fields};
+use crate::rules::released::{ReleaseRecord, ReleasedKind};
+
+/// A record lists no fields if they would bring the annotations above this size. API servers allow twice as much.
+const MAX_ANNOTATION_BYTES: usize = 128 * 1024;
+
+/// The annotations with which tools take an object over, even if they change nothing else.
+const TAKEOVER_ANNOTATIONS: [&str; 3] = [
+    labels::KUBECTL_LAST_APPLIED,
+    "meta.helm.sh/release-name",
+    "argocd.argoproj.io/tracking-id",
+];
+
+/// Field managers that only complete an object, such as a claim with the name of its volume.
+const CONTROL_PLANE: [&str; 2] = [
+    "kube-controller-manager",
+    "clusterrole-aggregation-controller",
+];
+
+/// What a release writes on an object.
+#[derive(Default)]
+pub(crate) struct ReleaseMarks {
+    pub annotations: Vec<(String, String)>,
+    /// The placement's version on the cluster, if the placement may get the object back.
+    pub version: Option<String>,
+    /// The kinds of all objects that are released together.
+    pub kinds: BTreeSet<ReleasedKind>,
+    /// UID of the placement, if it must find the object even after it has dropped it.
+    pub released_by: Option<String>,
+}
+
+impl ReleaseMarks {
+    /// The object after its release. Releasing that again changes nothing. `live` has its managedFields.
+    pub fn released(self, live: &DynamicObject, work_uid: &str) -> DynamicObject {
+        let mut next = live.clone();
+        next.annotations_mut().extend(self.annotations);
+        next.metadata.annotations.take_if(|it| it.is_empty());
+        let earlier = ReleaseRecord::read(&live.metadata);
+        if earlier.is_some() && !has_watch_label(live) && !is_owned_by(live, work_uid) {
+            return next;
+        }
+        release(&mut next, work_uid);
+        let Some(version) = self.version else {
+            return next;
+        };
+        let earlier = earlier.unwrap_or_default();
+        let mut record = ReleaseRecord {
+            uid: live.uid().unwrap_or_default(),
+            version,
+            spec_hash: live
+                .annotations()
+                .get(labels::SPEC_HASH)
+                .cloned()
+                .or(earlier.spec_hash),
+            kinds: self.kinds,
+            others: digest_of_others(live),
+            fields: earlier.fields,
+        };
+        unite(&mut record.fields, &fields_applied_by(live, FIELD_MANAGER));
+        if let Some(Value::Object(metadata)) = record.fields.get_mut("f:metadata") {
+            metadata.remove("f:ownerReferences");
+        }
+        write_record(&mut next, record);
+        if let Some(placement_uid) = self.released_by {
+            next.labels_mut()
+                .insert(keys::RELEASED_BY.to_owned(), placement_uid);
+        }
+        next
+    }
+}
+
+fn write_record(object: &mut DynamicObject, mut record: ReleaseRecord) {
+    if json!([object.annotations(), record]).to_string().len() > MAX_ANNOTATION_BYTES {
+        record.fields.clear();
+    }
+    object
+        .annotations_mut()
+        .insert(keys::RELEASED.to_owned(), json!(record).to_string());
+    // A server stops tracking the managers of an object that has none. This entry also lets the next apply remove
+    // the marks.
+    let field = |key: &str| format!("f:{key}");
+    let marks = json!({"f:metadata": {
+        "f:annotations": {field(keys::RELEASED): {}},
+        "f:labels": {field(keys::RELEASED_BY): {}},
+    }});
+    let entries = object.metadata.managed_fields.get_or_insert_default();
+    entries.retain(|entry| entry.manager.is_some());
+    entries.push(ManagedFieldsEntry {
+        manager: Some(FIELD_MANAGER.to_owned()),
+        operation: Some("Update".to_owned()),
+        api_version: object.types.as_ref().map(|it| it.api_version.clone()),
+        fields_type: Some("FieldsV1".to_owned()),
+        fields_v1: Some(FieldsV1(marks)),
+        ..ManagedFieldsEntry::default()
+    });
+}
+
+fn is_own_entry(entry: &ManagedFieldsEntry) -> bool {
+    entry.manager.as_deref() == Some(FIELD_MANAGER) && !is_subresource(entry)
+}
+
+/// Changes when somebody takes an object over. Controllers also write labels, finalizers and statuses, so those don't
+/// count.
+fn digest_of_others(live: &DynamicObject) -> String {
+    let mut fields = owned_fields(live, |entry| {
+        let manager = entry.manager.as_deref().unwrap_or_default();
+        !is_own_entry(entry) && !is_subresource(entry) && !CONTROL_PLANE.contains(&manager)
+    });
+    fields.retain(|name, _| name != "f:metadata" && name != "f:status");
+    let annotations = TAKEOVER_ANNOTATIONS.map(|key| annotation(live, key));
+    Digest::of_json(&json!([fields, annotations])).to_string()
+}
+
+/// Whether a placement may take an object back in order to delete it. `live` has its managedFields.
+pub(crate) fn is_reclaimable(live: &DynamicObject, record: &ReleaseRecord) -> bool {
+    live.owner_references().is_empty()
+        && !is_going(live)
+        && !keeps(|key| annotation(live, key))
+        && live.managed_fields().iter().any(is_own_entry)
+        && record.others == digest_of_others(live)
+}
+
+/// The object with the hub as the manager of the fields that this placement has released, except those that others have
+/// set since.
+pub(crate) fn with_reclaimed_fields<'a>(
+    live: &'a DynamicObject,
+    placement_uid: &str,
+    manifest: &Value,
+) -> Cow<'a, DynamicObject> {
+    let Some(record) = ReleaseRecord::of(&live.metadata, placement_uid) else {
+        return Cow::Borrowed(live);
+    };
+    let others = owned_fields(live, |entry| !is_own_entry(entry));
+    let mut live = live.clone();
+    // Without the entry of the release, somebody has reset the managers, and their changes are unknown.
+    let own = live
+        .managed_fields_mut()
+        .iter_mut()
+        .find(|it| is_own_entry(it));
+    if let Some(FieldsV1(Value::Object(own))) = own.and_then(|it| it.fields_v1.as_mut()) {
+        unite(own, &untouched_fields(&record.fields, &others, manifest));
+    }
+    Cow::Owned(live)
+}
+
+/// The released fields that others don't manage. A dropped item of a list is theirs as a whole if any part of it is.
+fn untouched_fields(released: &Fields, others: &Fields, manifest: &Value) -> Fields {
+    let mut untouched = Fields::new();
+    for (element, below) in released {
+        let wanted = lookup(element, manifest).unwrap_or(&Value::Null);
+        match (below, others.get(element)) {
+            (_, None) => drop(untouched.insert(element.clone(), below.clone())),
+            (Value::Object(below), Some(Value::Object(theirs)))
+                if element.starts_with("f:") || !wanted.is_null() =>
+            {
+                let mut below = untouched_fields(below, theirs, wanted);
+                below.remove(".");
+                if !below.is_empty() {
+                    untouched.insert(element.clone(), below.into());
+                }
+            }
+            _ => {}
+        }
+    }
+    untouched
+}
