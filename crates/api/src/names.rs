@@ -148,6 +148,23 @@ pub fn envelope_work(part_work: &str, hash: &str) -> String {
     format!("{part_work}-envelope-{hash}")
 }
 
+/// The name of a placement's first Work, given that of any of its Works for a part or an envelope.
+#[doc(hidden)]
+#[must_use]
+pub fn main_work(name: &str) -> String {
+    let (usual, unique) = name.split_at(unhashed(name).unwrap_or(name).len());
+    let part = match usual.rsplit_once("-envelope-") {
+        Some((part, hash)) if hash.len() == 16 && hash.chars().all(|c| c.is_ascii_hexdigit()) => {
+            part
+        }
+        _ => usual,
+    };
+    match part.rsplit_once('-') {
+        Some((base, number)) if number.parse::<u32>().is_ok() => format!("{base}-work{unique}"),
+        _ => format!("{part}{unique}"),
+    }
+}
+
 /// Name of the Role of a member's agent, in the member's namespace.
 #[must_use]
 pub fn member_role(cluster: &str) -> String {

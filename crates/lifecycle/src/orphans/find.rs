@@ -8,7 +8,7 @@ use serde::Serialize;
 use tokio::sync::Semaphore;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
-use windlass_api::names::member_namespace;
+use windlass_api::names::{main_work, member_namespace};
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_client::kubernetes::ApiErrorContext;
@@ -310,7 +310,7 @@ fn find_among_applied_works(
 fn candidate_placements(work: &AppliedWork) -> Vec<ObjectKey> {
     match ownership::placement_of(work) {
         Some(placement) => vec![placement],
-        None => placements_of(&main_work_name(&work.name_any())),
+        None => placements_of(&main_work(&work.name_any())),
     }
 }
 
@@ -319,18 +319,6 @@ fn is_bound(work: &AppliedWork, bound: &[ObjectKey]) -> bool {
     candidate_placements(work)
         .iter()
         .any(|of| bound.contains(of))
-}
-
-/// The name of the main Work, given the name of an agent's Work for a snapshot part or an envelope.
-fn main_work_name(name: &str) -> String {
-    let part = match name.rsplit_once("-envelope-") {
-        Some((part, hash)) if hash.len() == 16 => part,
-        _ => name,
-    };
-    match part.rsplit_once('-') {
-        Some((base, number)) if number.parse::<u32>().is_ok() => format!("{base}-work"),
-        _ => part.to_owned(),
-    }
 }
 
 #[cfg(test)]

@@ -7,13 +7,13 @@ use kube::runtime::watcher;
 use kube::{Api, Resource, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::extension::work::AppliedVersion;
-use windlass_api::names::member_namespace;
+use windlass_api::names::{main_work, member_namespace};
 use windlass_api::registry::keys;
 use windlass_api::work::{
     AppliedResourceMeta, AppliedWork, AppliedWorkSpec, AppliedWorkStatus, ExtendedAppliedWork,
 };
 use windlass_cluster::cache::Similar;
-use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
+use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Index};
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::parent::{Parent, Rival, whose};
 use windlass_render::revision::{set_version, text_of};
@@ -23,6 +23,9 @@ use crate::rules::marks::state_of_meta;
 use crate::watch::echoes::OwnWriteFilter;
 use crate::watch::first_list::InitialListFilter;
 use crate::watch::placed::SYNC_TIMEOUT;
+
+/// Index of the AppliedWorks that KubeFleet's agent has for envelopes and parts: the name of their placement's first one.
+const BY_MAIN_WORK: &str = "main work";
 
 pub(crate) struct AppliedWorkStore {
     writer: MemberWriter,
@@ -43,6 +46,13 @@ impl AppliedWorkStore {
         let first_list = InitialListFilter::default();
         let (listed, waker) = (first_list.clone(), echoes.clone());
         let options = CacheOptions {
+            indexes: vec![Index {
+                name: BY_MAIN_WORK,
+                values: |work: &ExtendedAppliedWork| {
+                    let name = work.name_any();
+                    Vec::from_iter(Some(main_work(&name)).filter(|main| *main != name))
+                },
+            }],
             on_change: Arc::new(move |change: &Change<ExtendedAppliedWork>| {
                 if listed.can_skip_wakeup(change) {
                     return;
@@ -101,6 +111,24 @@ impl AppliedWorkStore {
     pub fn cached(&self, name: &str) -> Option<Arc<ExtendedAppliedWork>> {
         self.record_use_if_unsynced();
         self.cache.get(&ObjectKey::cluster(name))
+    }
+
+    /// The names of the AppliedWorks that KubeFleet's agent has left beside this one. Once it records a version, others
+    /// may belong to an earlier placement of the same name.
+    pub fn former_agent_works(&self, main: &AppliedWork, placement: &ObjectKey) -> Vec<String> {
+        if text_of(main).is_some()
+            || main.status.is_none()
+            || main.metadata.deletion_timestamp.is_some()
+        {
+            return Vec::new();
+        }
+        let mut others = self.cache.by_index(BY_MAIN_WORK, &main.name_any());
+        others.retain(|it| {
+            it.spec.work_namespace == main.spec.work_namespace
+                && it.metadata.deletion_timestamp.is_none()
+                && whose(it).is_none_or(|it| it == *placement)
+        });
+        others.iter().map(|it| it.name_any()).collect()
     }
 
     fn record_use_if_unsynced(&self) {

@@ -9,7 +9,9 @@ use std::collections::HashSet;
 
 use futures::FutureExt;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::ResourceExt;
 use kube::core::DynamicObject;
+use windlass_api::ObjectKey;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork, ExtendedAppliedWork};
 use windlass_cluster::ApiError;
 use windlass_render::manifest::ManifestId;
@@ -30,6 +32,34 @@ pub struct Share {
     pub work: String,
     /// The objects to move to the AppliedWork.
     pub objects: Vec<ManifestId>,
+}
+
+/// Merges the AppliedWorks that KubeFleet's agent has left into a placement's own, and returns that. After the cluster
+/// has left and joined again, no Work on the hub names them.
+pub(crate) async fn merge_former_agent_works(
+    remover: Remover<'_>,
+    lock_client: &OwnershipLockClient,
+    placement: &ObjectKey,
+    work: ExtendedAppliedWork,
+) -> Result<ExtendedAppliedWork, ApiError> {
+    let others = remover.works.former_agent_works(&work, placement);
+    if others.is_empty() {
+        return Ok(work);
+    }
+    let regrouper = AppliedWorkRegrouper {
+        connection: remover.connection,
+        works: remover.works,
+        lock_client,
+        remover,
+        parent: &Parent {
+            placement: placement.clone(),
+            rival: None,
+        },
+        namespace: &work.spec.work_namespace,
+    };
+    let name = work.name_any();
+    Box::pin(regrouper.merge_works(&name, &others)).await?;
+    Box::pin(regrouper.adopt_or_create_work(&name)).await
 }
 
 /// Moves the objects of one placement between its AppliedWorks.

@@ -16,6 +16,7 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
 use crate::removal::demand::Demand;
+use crate::removal::regroup::merge_former_agent_works;
 use crate::removal::release::{
     OrphanedObjects, has_orphan_finalizer, orphan_all, remove_finalizer,
 };
@@ -113,6 +114,9 @@ impl WorkRemover<'_> {
         if is_others && mode == RemovalMode::Placement {
             return Ok(Removal::OtherPlacement.into());
         }
+        let work =
+            merge_former_agent_works(self.remover, self.lock_client, references.placement(), work)
+                .await?;
         if keep {
             let intent = match mode {
                 RemovalMode::Leave => RemovalIntent::Left,

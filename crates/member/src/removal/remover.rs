@@ -167,6 +167,7 @@ struct StepInProgress<'a> {
 }
 
 /// Carries out the verdicts about objects that a placement no longer wants.
+#[derive(Clone, Copy)]
 pub(crate) struct Remover<'a> {
     pub connection: &'a MemberApiConnection,
     pub works: &'a AppliedWorkStore,

@@ -17,6 +17,7 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
 use crate::removal::demand::Demand;
+use crate::removal::regroup::merge_former_agent_works;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::{RemovalProgress, Remover};
 use crate::sync::apply::WaveApplier;
@@ -412,7 +413,10 @@ impl WorkSync<'_> {
             );
             return refused(message, WAIT);
         }
-        Ok(Ok(work))
+        let placement = &self.desired.parent.placement;
+        merge_former_agent_works(self.remover, self.lock_client, placement, work)
+            .await
+            .map(Ok)
     }
 }
 
