@@ -141,6 +141,8 @@ impl WorkRemover<'_> {
         references: &dyn Demand,
     ) -> Result<RemovalStep, ApiError> {
         let name = &work.name_any();
+        // A retention may take days, and no sync ends the search for the causes of a deleted workload.
+        self.watchers.causes.forget_work(name);
         let is_held = has_orphan_finalizer(&work);
         let inventory = inventory_of(&work);
         self.watch_inventory_kinds(name, &inventory).await?;
