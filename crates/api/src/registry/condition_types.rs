@@ -145,7 +145,8 @@ entries! {
             HEALTHY = "Healthy", Condition;
             /// False while it has nodes, and none is ready. Absent otherwise.
             NODES_READY = "NodesReady", Condition;
-            /// `status.namespaces` lists its namespaces, for [the scheduler](scheduling.md).
+            /// `status.namespaces` lists its namespaces, for [the scheduler](scheduling.md). Unknown until the first
+            /// list arrives.
             NAMESPACE_COLLECTION_SUCCEEDED = "NamespaceCollectionSucceeded", Condition;
             /// Whether the cluster accepts the hub's credentials, and when they expire, or whether [their provider
             /// works](credential-providers.md#conditions). With our agent, it is about [the agent's

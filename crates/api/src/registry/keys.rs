@@ -258,6 +258,11 @@ entries! {
             /// most 200 entries. `remains`: a removal waits only for a retention (`Retained`), or for another
             /// placement's objects (`Shared`). `retentionSeconds`: the hub's flag. Absent if all is empty.
             DATA = "windlass.dev/data", Annotation(Json);
+            /// Why its cluster was chosen, for [a restore](restores.md#more-copies-than-the-policy-asks-for) that loses
+            /// the policy snapshots. `snapshot` and `hash` identify the policy. With PickN, `placement` and `number`
+            /// are the placement's UID and `numberOfClusters` at the first choice. `surplus`: it is one of too many
+            /// copies that all stay.
+            CHOSEN_BY = "windlass.dev/chosen-by", Annotation(Json);
             /// An eviction deletes it. `Tainted` or `Untainted`, like the cluster at that time.
             EVICTED = "windlass.dev/evicted", Annotation(Enum);
             /// Digest of the effect that its overrides may have now, or `none`. If a label change would alter the
