@@ -66,11 +66,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::ReselectedAfterRemoval,
     },
     Expected {
-        name: "replacement-inherits-passes",
-        rules: &[Rule::CheckNotPassed],
-        situation: Situation::PassesFromBeforeFailover,
-    },
-    Expected {
         name: "rejoined-cluster-shrinks-first",
         rules: &[Rule::ReplicasDrop],
         situation: Situation::RunningCopyRebound,
@@ -79,11 +74,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "restored-hub-downgrades-new-cluster",
         rules: &[Rule::Downgraded],
         situation: Situation::RunningCopyRebound,
-    },
-    Expected {
-        name: "pickn-raised-in-failover",
-        rules: &[Rule::NoWayOut],
-        situation: Situation::MoveHoldsLastCluster,
     },
     Expected {
         name: "restored-member-skips-hook",
@@ -171,11 +161,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::FirstRunDeleted,
     },
     Expected {
-        name: "replacement-misses-override",
-        rules: &[Rule::Unmeasured],
-        situation: Situation::CanaryReplacedWithoutOverride,
-    },
-    Expected {
         name: "rejoined-clusters-update-all-at-once",
         rules: &[Rule::TooManyUnavailable],
         situation: Situation::RunningCopyRebound,
@@ -231,11 +216,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::SuccessorUninitialized,
     },
     Expected {
-        name: "second-replacement-gets-broken-version",
-        rules: &[Rule::BrokenVersionCopied],
-        situation: Situation::ReplacementReplaced,
-    },
-    Expected {
         name: "run-waits-for-cluster-that-it-lacks",
         rules: &[Rule::NoWayOut],
         situation: Situation::RunLacksNewCluster,
@@ -246,29 +226,14 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RollbackMeetsKeptVersion,
     },
     Expected {
-        name: "cluster-replaces-itself",
-        rules: &[Rule::FailoverWithoutCause],
-        situation: Situation::ClusterReplacesItself,
-    },
-    Expected {
         name: "unnoticed-restore-turns-ready",
         rules: &[Rule::FalseReady],
         situation: Situation::RestoreUnnoticed,
     },
     Expected {
-        name: "kept-version-prevents-failover",
-        rules: &[Rule::FailoverServesNothing],
-        situation: Situation::KeptVersionLosesNodes,
-    },
-    Expected {
         name: "divided-app-exceeds-surge",
         rules: &[Rule::TooManyCopies],
         situation: Situation::DeselectedReplicasWait,
-    },
-    Expected {
-        name: "recovered-cluster-goes-back",
-        rules: &[Rule::WrongVersion, Rule::Downgraded],
-        situation: Situation::RecoveredDuringRun,
     },
     Expected {
         name: "waiting-run-blocks-recovery",

@@ -158,35 +158,10 @@ impl Case<'_> {
         }
     }
 
-    /// Whether the write that ends a cluster's failover gives it the version of its replacement, without a run.
-    fn follows_on_recovery(&self, entry: &Entry) -> bool {
-        let Event::Assigned(assigned) = &entry.event else {
-            return false;
-        };
-        let recovery = Event::FailedOver(assigned.cluster, false);
-        self.wish.app.is_staged()
-            && assigned.by == Assigner::Other
-            && self
-                .images_of_move(assigned)
-                .contains(&assigned.version.image)
-            && self
-                .past
-                .all()
-                .any(|it| it.at == entry.at && it.event == recovery)
-    }
-
     fn assigned_without_run(&mut self, assigned: &Assigned, is_replacement: bool) {
         self.count(Situation::FirstVersionWithoutRun, true);
         let why = "a binding changes without a run";
-        let situation = self
-            .follows_on_recovery(self.entry)
-            .then_some(Situation::RecoveredDuringRun);
-        self.require_in(
-            situation,
-            Rule::WrongVersion,
-            assigned.before.is_none(),
-            why,
-        );
+        self.require(Rule::WrongVersion, assigned.before.is_none(), why);
         let is_right = self.is_last_success(assigned);
         let why = "a new cluster gets another version than the last success";
         let is_deleted = |(_, run): (Time, &Run)| {
@@ -265,6 +240,13 @@ impl Case<'_> {
                 .images_of_move(assigned)
                 .contains(&assigned.version.image),
             (_, Some(_)) => false,
+            // The lost cluster may have had no version yet.
+            (Assigner::Move, None) if assigned.replaces.is_none() => {
+                is_success
+                    || self
+                        .images_of_move(assigned)
+                        .contains(&assigned.version.image)
+            }
             (Assigner::Move, None) => {
                 let is_copy = |it: &Cluster| {
                     Some(*it) == assigned.replaces

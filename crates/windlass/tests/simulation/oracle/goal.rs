@@ -47,8 +47,6 @@ pub(super) fn lack(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
 /// What keeps an app from its desired state for good, if the oracle can tell.
 pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> {
     let (wish, fleet) = (scene.wish, scene.fleet);
-    let is_everywhere = wish.picks().is_some() && scene.bindings.len() == wish.eligible().len();
-    let homes = scene.bindings.iter().filter(|it| !it.stands_in()).count();
     let has_envelope = |binding: &Bound| {
         let mut works = view::applied_works(fleet.server(binding.cluster), wish.name);
         fleet.delivery(binding.cluster) != Delivery::KubeFleet
@@ -68,10 +66,6 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
             is_accepted_beside_runs(scene),
         ),
         (Situation::RunLacksNewCluster, run_lacks_new_cluster(scene)),
-        (
-            Situation::MoveHoldsLastCluster,
-            is_everywhere && homes < wish.copies(),
-        ),
         (
             Situation::EnvelopeOfFormerAgent,
             scene.bindings.iter().any(has_envelope),

@@ -119,6 +119,13 @@ impl Moves {
         }
         self.rebalanced
             .retain(|it| stand_ins.values().any(|home| home == it));
+        let (wish, bound) = (scene.wish, scene.bindings.len());
+        verdicts.count(
+            Situation::MoveHoldsLastCluster,
+            !stand_ins.is_empty()
+                && bound == wish.eligible().len()
+                && bound - stand_ins.len() < wish.copies(),
+        );
         self.stand_ins = stand_ins;
         self.bindings = scene.bindings.to_vec();
     }
@@ -305,11 +312,8 @@ fn has_cause(scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) -> bo
         .restored_from
         .is_some_and(|it| health.may_be_unhealthy(cluster, it));
     let is_restored = scene.hub.restored.is_some_and(|it| it >= heard);
-    let replaced = scene.binding(cluster).and_then(Bound::says_it_replaces);
-    let situation = Situation::first([
-        (Situation::UnhealthyInBackup, is_restored && was_unhealthy),
-        (Situation::ClusterReplacesItself, replaced == Some(cluster)),
-    ]);
+    let situation =
+        Situation::first([(Situation::UnhealthyInBackup, is_restored && was_unhealthy)]);
     verdicts.require_in(situation.filter(|_| !has_cause), rule, has_cause, || {
         format!("{cluster} fails over, although it has not been unhealthy for `after`")
     });

@@ -225,7 +225,21 @@ impl Rest<'_> {
             .copies
             .get(cluster)
             .filter(|_| !binding.snapshot().is_empty() && binding.is_selected());
+        // A cluster without nodes is healthy until Pods wait there.
+        let has_waited = || {
+            let server = scene.fleet.server(cluster);
+            let workload = view::object(server, "deployments.apps", scene.wish.name, "app");
+            let created = workload.and_then(|it| {
+                text(&it, "/metadata/creationTimestamp")
+                    .parse::<jiff::Timestamp>()
+                    .ok()
+            });
+            created.is_none_or(|at| {
+                at + failover_takes(scene.fleet, scene.health) <= windlass_cluster::clock::now()
+            })
+        };
         let lacks_nodes = scene.failure(cluster) == Some(Failure::Nodes)
+            && has_waited()
             && copy.is_some_and(|it| it.replicas > 0);
         let is_down = lacks_nodes || scene.health.is_unreachable(scene.fleet, cluster);
         let known = scene.health.known(scene.fleet, cluster).filter(|_| is_down);

@@ -75,7 +75,14 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
         }
         Event::RestoredUnnoticed => verdicts.count(Situation::RestoreUnnoticed, true),
         Event::Replaced => verdicts.count(Situation::SyncedWhilePaused, is_paused()),
+        Event::FailedOver(cluster, false) => {
+            verdicts.count(Situation::RecoveredDuringRun, is_updated(*cluster));
+        }
         Event::Dismissed(cluster) => {
+            verdicts.count(
+                Situation::ReplacedClusterDismissed,
+                past.has(&Event::FailedOver(cluster, true)),
+            );
             verdicts.count(Situation::UpdatedClusterDismissed, is_updated(*cluster));
             verdicts.count(
                 Situation::DismissedAfterFailedRun,

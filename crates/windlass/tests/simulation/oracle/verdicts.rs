@@ -58,7 +58,7 @@ situations! {
         PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage ChecksOfRollingUpdate WaitedForClass
         WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun
         JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged
-        CanaryLostBeforeApproval CanaryCrashed CanaryReplacedWithoutOverride UpdatedClusterDismissed OperatorLags
+        CanaryLostBeforeApproval CanaryCrashed UpdatedClusterDismissed OperatorLags
         OperatorDoubts FailedByCluster Superseded Replaced RunDeleted FirstRunDeleted Aborted RetryFailed
         VersionWithdrawn OvertakenRunResumed OvertakenIndexResumed Returned UpdatedClustersDeselected
         RollbackWithoutWorkload SuccessorUninitialized RunLacksNewCluster
@@ -72,8 +72,8 @@ situations! {
         AgentSilent NodesLost ClusterFull LockedOutForLong LostClusterFailsOver BrakeEngaged FailoversInLine
         FailoverDuringRollingUpdate FailoverOfMeasuredCluster FailoverOfBrokenVersion MoveAfterFailedRun
         OverrideDuringFailover ReplacementFull NoRoomForReplicas ScaledDownWithDeadReplicas PlacedDuringFailure
-        PolicyEditedDuringFailure Rebalanced ReturnOfDependency RebalanceOfDependency Surged PassesFromBeforeFailover
-        MoveHoldsLastCluster RevertDuringMove ClusterReplacesItself ReplacementReplaced DeselectedReplicasWait
+        PolicyEditedDuringFailure Rebalanced ReturnOfDependency RebalanceOfDependency Surged
+        MoveHoldsLastCluster RevertDuringMove ReplacedClusterDismissed ReplacementReplaced DeselectedReplicasWait
         RecoveredDuringRun
         // Removals.
         DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded

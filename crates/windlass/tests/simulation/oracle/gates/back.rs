@@ -35,10 +35,6 @@ impl Case<'_> {
                 Situation::EvictedAfterBackup,
                 is_forgotten(last) && self.has_lost_binding(cluster),
             ),
-            (
-                Situation::RecoveredDuringRun,
-                self.follows_on_recovery(&all[asked]),
-            ),
         ]);
         self.require_in(situation, Rule::Downgraded, has_cause, why);
     }

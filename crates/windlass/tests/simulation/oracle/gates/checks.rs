@@ -80,7 +80,7 @@ impl<'a> Case<'a> {
         let judged = judged.reduce(if needs_each { Result::and } else { Result::or });
         let why = judged.and_then(Result::err);
         let lacks_passes = why.as_ref().is_some_and(|it| it.contains(TOO_FEW));
-        let situation = lacks_passes.then(|| self.why_too_few(run, check, stage));
+        let situation = lacks_passes.then(|| self.why_too_few(run, stage));
         self.require_in(
             situation.flatten(),
             Rule::CheckNotPassed,
@@ -90,16 +90,11 @@ impl<'a> Case<'a> {
     }
 
     /// Which passes the hub may have counted by mistake.
-    fn why_too_few(&self, run: &Run, check: &Check, stage: usize) -> Option<Situation> {
+    fn why_too_few(&self, run: &Run, stage: usize) -> Option<Situation> {
         let (events, remaining) = (
             || self.past.events_since(self.past.created(run)),
             self.remaining(run, stage),
         );
-        let has_failed_over = |it: &Event| matches!(it, Event::FailedOver(of, _) if self.wish.members[of].stage == stage);
-        let has_pass = |it: &Cluster| {
-            let series = self.series(run, check, it, Time::ZERO);
-            series.last().is_some_and(|it| it.1 == Verdict::Good)
-        };
         let others = events().filter_map(|event| match event {
             Event::Sample(it) if it.verdict == Verdict::Good && remaining.contains(&it.cluster) => {
                 Some((it.cluster, it.version?))
@@ -116,10 +111,6 @@ impl<'a> Case<'a> {
             .iter()
             .any(|(cluster, _)| self.is_restored_during(run, cluster));
         Situation::first([
-            (
-                Situation::PassesFromBeforeFailover,
-                events().any(has_failed_over) && remaining.iter().all(has_pass),
-            ),
             (Situation::ForgottenVersionMeasured, is_forgotten),
             (Situation::RestoredMemberMeasured, is_restored),
         ])
@@ -284,14 +275,9 @@ impl<'a> Case<'a> {
                 it.cluster != canary || it.version.tuning < run.version.unwrap().tuning
             })
         };
-        let unchanged = run
-            .in_stage(0)
+        run.in_stage(0)
             .all(is_unchanged)
-            .then_some(Situation::CanaryUnchanged);
-        let lags = |canary| Some(run.clusters[canary].version) != run.version;
-        let is_replaced = self.has_lost_canary() && run.in_stage(0).all(lags);
-        let replaced = is_replaced.then_some(Situation::CanaryReplacedWithoutOverride);
-        replaced.or(unchanged)
+            .then_some(Situation::CanaryUnchanged)
     }
 
     /// A version with bad metrics must not reach a second cluster of a stage before the first one was measured.
