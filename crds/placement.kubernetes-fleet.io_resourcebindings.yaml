@@ -462,7 +462,7 @@ spec:
               keptVersion:
                 description: |-
                   Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
-                  VersionKept is True.
+                  VersionKept or CopyFound is True.
                 type: string
               leftoverPlacements:
                 description: 'Extension: objects that are no longer desired but can''t be deleted.'

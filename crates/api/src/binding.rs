@@ -160,7 +160,7 @@ pub struct BindingStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processing_digest: Option<String>,
     /// Extension: the unknown version that the cluster keeps, as the cluster records it. Present while the condition
-    /// VersionKept is True.
+    /// VersionKept or CopyFound is True.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept_version: Option<String>,
 }

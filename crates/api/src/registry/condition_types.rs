@@ -115,6 +115,9 @@ entries! {
             /// The cluster [keeps a version](../operations/back-up-and-restore.md#versions-that-clusters-keep) that the
             /// hub doesn't know; the message has the AppliedWork's record. Absent otherwise.
             VERSION_KEPT = "VersionKept", Condition;
+            /// The cluster [already runs the app](restores.md#copies-without-a-record) in another version, and waits
+            /// for its turn. Absent otherwise.
+            COPY_FOUND = "CopyFound", Condition;
         }
         on "a Work" by "an agent" {
             /// The agent has dropped details from the status.

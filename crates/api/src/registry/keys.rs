@@ -303,6 +303,9 @@ entries! {
             MOVING_REPLICAS = "windlass.dev/moving-replicas", Annotation(Enum);
             /// `true`: a rollback has given it its version, so its cluster runs [rollback hooks](hooks.md#events).
             ROLLED_BACK = "windlass.dev/rolled-back", Annotation(Boolean);
+            /// Its version must not change [a copy that already runs](restores.md#copies-without-a-record). `Install`: the
+            /// hub takes the cluster for empty. `Recover`: it expects that very version there.
+            PROVISIONAL = "windlass.dev/provisional", Annotation(Enum);
             /// A move removes it once that is safe; the value is the cluster that stays.
             MOVES_TO = "windlass.dev/moves-to", Annotation(Name);
             /// The eviction that waits until other clusters have its replicas.

@@ -95,6 +95,12 @@ entries! {
             /// A hook has failed.
             HOOK_FAILED = "HookFailed", Reason;
         }
+        on "`CopyFound`" by "the hub" {
+            /// The copy was available when the hub found it.
+            COPY_AVAILABLE = "CopyAvailable", Reason;
+            /// It was not available.
+            COPY_UNAVAILABLE = "CopyUnavailable", Reason;
+        }
         on "`VersionKept`" by "the hub" {
             /// The cluster has a later version of this placement.
             UNKNOWN_VERSION = "UnknownVersion", Reason;
