@@ -4,14 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
-use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::decisions::RollbackTarget;
 use windlass_api::names::master_snapshot_index;
-use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Writer;
 use windlass_plan::owner::{named_by, parent_of_named};
+use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_plan::record::LAST_AVAILABLE;
 use windlass_plan::removal::is_selected;
 use windlass_status::assignment::OverrideSnapshots;
@@ -21,7 +20,7 @@ use super::{
     Request, choose_target_index, complete_indexes, hashes_by_index, list_bindings,
     list_snapshot_metadata, running_indexes,
 };
-use crate::{Failure, decisions};
+use crate::Failure;
 
 /// Overrides that have changed within this time are one change.
 const ONE_APPLY: SignedDuration = SignedDuration::from_secs(3);
@@ -150,7 +149,7 @@ fn refuse_removed_override(
     placement: &Placement,
     changes: &OverrideTransitions,
 ) -> Result<(), Failure> {
-    let undone = current_target(placement).unwrap_or_default().without;
+    let undone = rollback_target_of(placement).unwrap_or_default().without;
     let mut removed = changes.iter().filter(|(_, [_, now])| now.is_none());
     match removed.find(|(parent, _)| !undone.contains(&parent.to_string())) {
         None => Ok(()),
@@ -160,12 +159,6 @@ fn refuse_removed_override(
         )
         .into()),
     }
-}
-
-/// The target of the rollback that is in force.
-fn current_target(placement: &Placement) -> Option<RollbackTarget> {
-    let text = placement.annotations().get(keys::ROLLBACK_TO);
-    serde_json::from_str(text.filter(|_| decisions::is_paused(placement))?).ok()
 }
 
 /// The indexes to which the clusters may go back by default. If the newest one is itself a revert, the version before it
@@ -275,7 +268,7 @@ fn unfinished_rollback_target(
     placement: &Placement,
     steps: &[VersionTransition],
 ) -> Option<RollbackTarget> {
-    let target = current_target(placement)?;
+    let target = rollback_target_of(placement)?;
     let is_undone = |(parent, key): (&ObjectKey, &ObjectKey)| {
         let restores = |text: &String| {
             text.rsplit_once('-')

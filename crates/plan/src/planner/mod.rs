@@ -35,6 +35,8 @@ mod removals;
 mod replicas;
 pub mod resource_snapshots;
 pub mod retention;
+#[doc(hidden)]
+pub mod rollback;
 pub(crate) mod rolling;
 pub mod runs;
 mod scheduled_copies;

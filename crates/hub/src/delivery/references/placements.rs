@@ -15,7 +15,9 @@ use windlass_member::demand::Assessment;
 use windlass_plan::catalog::Catalog;
 use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach};
 use windlass_plan::owner::named_by;
+use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_plan::planner::status::selected_before;
+use windlass_plan::record::ROLLED_BACK;
 use windlass_render::data::DataRetention;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
@@ -137,8 +139,9 @@ impl HubReferenceLookup {
             reference.must_confirm = is_own && assessment.cause != Cause::Evicted;
             (reference.bound, reference.picked) =
                 (bound, self.cluster_pick_state(binding.as_deref(), decision));
-            if is_own && reference.is_in_latest && bound == Bound::Without {
-                assessment.keeps_inherited = self.is_rolled_back(placement, id, &latest).await?;
+            if is_own && reference.is_in_latest && bound != Bound::With {
+                assessment.keeps_inherited =
+                    self.is_rolled_back(placement, id, &latest, bound).await?;
                 reference.is_in_latest = !assessment.keeps_inherited;
                 if assessment.keeps_inherited {
                     assessment.retention = DataRetention::Unlimited;
@@ -220,21 +223,29 @@ impl HubReferenceLookup {
         Ok(ids.iter().map(bound).collect())
     }
 
-    /// Whether an update run has asked for a version from before an object existed. Then the object is removed although
-    /// the latest version contains it, unless it holds data.
+    /// Whether the cluster has gone back to a version without an object. Then the object is removed although the latest
+    /// version contains it, unless it holds data.
     async fn is_rolled_back(
         &self,
         placement: &Placement,
         id: &ManifestId,
         latest: &Arc<Catalog>,
+        bound: Bound,
     ) -> Result<bool, ApiError> {
-        let is_external =
-            rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External;
         let holds_data = latest.get(id).is_some_and(|listed| listed.holds_data);
-        let (DropTrigger::Version(content), true) = (&self.occasion, is_external && !holds_data)
-        else {
+        let (DropTrigger::Version(content), false) = (&self.occasion, holds_data) else {
             return Ok(false);
         };
+        if ROLLED_BACK.is_set(&self.binding) {
+            return Ok(true);
+        }
+        // A new binding has no such mark. Nor has one that an ordinary run has given an earlier index.
+        if bound != Bound::Without {
+            return Ok(false);
+        }
+        if rollout_type(placement.spec.strategy.as_ref()) != RolloutStrategyType::External {
+            return Ok(rollback_target_of(placement).is_some_and(|it| it.hash == content.hash));
+        }
         let earlier = self
             .delivery
             .contents
