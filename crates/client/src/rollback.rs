@@ -142,6 +142,10 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
     };
     let name = rollback_run_name(&placement, index, &runs);
     let mut run = UpdateRun::new(&name, spec).within(&key.namespace);
+    if request.to.is_none() {
+        run.annotations_mut()
+            .insert(keys::ONLY_BACK.to_owned(), "true".to_owned());
+    }
     let mut warning = None;
     if !request.current_overrides {
         warning = overrides::check_restorable(hub, &history, &bindings, index, before).await?;

@@ -1,6 +1,7 @@
 //! Chooses the version that a rolling update goes back to. Each binding records the last one that was available on its
 //! cluster before the current one.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
@@ -10,7 +11,7 @@ use windlass_api::names::master_snapshot_index;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Writer;
 use windlass_plan::owner::{named_by, parent_of_named};
-use windlass_plan::planner::rollback::rollback_target_of;
+use windlass_plan::planner::rollback::{rollback_target_of, snapshot_sort_key};
 use windlass_plan::record::LAST_AVAILABLE;
 use windlass_plan::removal::is_selected;
 use windlass_status::assignment::OverrideSnapshots;
@@ -111,11 +112,6 @@ fn override_transitions(steps: &[VersionTransition], index: u64) -> OverrideTran
         }
     }
     changes
-}
-
-/// Orders the snapshots of one override.
-fn snapshot_sort_key(key: &ObjectKey) -> (usize, String) {
-    (key.name.len(), key.name.clone())
 }
 
 /// The last of the changes that have affected only overrides. Each cluster remembers its own last change, and some of
@@ -269,19 +265,26 @@ fn unfinished_rollback_target(
     steps: &[VersionTransition],
 ) -> Option<RollbackTarget> {
     let target = rollback_target_of(placement)?;
+    let must_change = |has: Ordering| has.is_gt() || has.is_lt() && !target.only_back;
     let is_undone = |(parent, key): (&ObjectKey, &ObjectKey)| {
         let restores = |text: &String| {
             text.rsplit_once('-')
                 .is_some_and(|(of, _)| of == parent.to_string())
         };
+        let replaces = |text: &String| {
+            let name = text.rsplit('/').next().unwrap_or_default();
+            let restored = ObjectKey::namespaced(&key.namespace, name);
+            must_change(snapshot_sort_key(key).cmp(&snapshot_sort_key(&restored)))
+        };
         target.without.contains(&parent.to_string())
             || target
                 .overrides
                 .iter()
-                .any(|text| restores(text) && *text != key.to_string())
+                .any(|text| restores(text) && replaces(text))
     };
     let lacks = |step: &VersionTransition| {
-        step.now.index != target.index || step.now.overrides.iter().any(is_undone)
+        must_change(step.now.index.cmp(&target.index))
+            || step.now.index == target.index && step.now.overrides.iter().any(is_undone)
     };
     steps.iter().any(lacks).then_some(target)
 }

@@ -3,7 +3,7 @@
 //! | the cluster | gets |
 //! |---|---|
 //! | has no version | that of the others, so that a pause stops neither repairs nor new clusters |
-//! | has one, and a user has rolled back | the target of the rollback; if that is later than its own, when its gates open |
+//! | has one, and a user has rolled back | the target of the rollback; if that is later than its own, only after `--to`, and when its gates open |
 //! | has one, and the hub has gone back to a version that other clusters still run | that version |
 //! | otherwise | nothing |
 
@@ -11,6 +11,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
+use windlass_api::names::master_snapshot_index;
 use windlass_render::Cluster;
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 
@@ -21,6 +22,7 @@ use super::gates::decided::rollback_snapshot_name;
 use super::gates::hold::RolloutChange;
 use super::inherited_version::inherited_version;
 use super::observed_state::ObservedState;
+use super::rollback::snapshot_sort_key;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::overrides::resolved::Lists;
@@ -44,6 +46,8 @@ struct ResolvedRollbackTarget {
     restored: Vec<OverrideVersion>,
     /// The overrides that are restored or dropped.
     changed: HashSet<ObjectKey>,
+    /// Clusters that have an earlier version keep it.
+    only_back: bool,
 }
 
 fn index_of(observed: &ObservedState, snapshot: &str) -> Option<u64> {
@@ -102,6 +106,21 @@ impl ResolvedRollbackTarget {
                 .chain(dropped)
                 .collect(),
             restored,
+            only_back: target.only_back,
+        })
+    }
+
+    /// Whether a version is earlier than the target, in its resources or else in an override.
+    fn is_later_than(&self, observed: &ObservedState, has: &ResolvedVersion) -> bool {
+        let is_earlier = |key: &ObjectKey| {
+            self.restored.iter().any(|it| {
+                parent_of_named(key) == Some(it.parent())
+                    && snapshot_sort_key(key) < snapshot_sort_key(&it.key())
+            })
+        };
+        master_snapshot_index(&observed.key().name, &has.snapshot).is_some_and(|own| {
+            Some(own) < self.index
+                || Some(own) == self.index && has.overrides.keys().iter().any(is_earlier)
         })
     }
 
@@ -111,6 +130,9 @@ impl ResolvedRollbackTarget {
         name: &str,
         has: &ResolvedVersion,
     ) -> ResolvedVersion {
+        if self.only_back && self.is_later_than(context.observed, has) {
+            return has.clone();
+        }
         let labels = &*context.labels_and_values(name);
         let kept = has.overrides.keys().into_iter();
         let kept = kept.filter_map(|key| context.versions.override_snapshot(&key));

@@ -6,6 +6,7 @@ mod gates;
 mod input;
 pub mod measured;
 mod notes;
+mod only_back;
 mod planner;
 mod replacements;
 

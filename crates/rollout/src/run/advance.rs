@@ -448,7 +448,7 @@ fn report_joined_clusters(
         bare.is_some_and(|binding| !moved.contains(binding.name))
     };
     let taking_part: BTreeSet<&str> = clusters_in(status)
-        .filter(|cluster| !is_skipped(cluster))
+        .filter(|cluster| !is_skipped(cluster) || back::has_nothing_to_go_back_to(cluster))
         .filter(|cluster| walk::is_unfinished(cluster) || !lost(&cluster.cluster_name))
         .map(|cluster| cluster.cluster_name.as_str())
         .collect();

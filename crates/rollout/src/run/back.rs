@@ -46,8 +46,10 @@ pub fn start_rollback(reconcile: &RunReconcile<'_>, status: &mut UpdateRunStatus
         .set(list, RunCondition::RolledBack, Status::Unknown, reason, why);
 }
 
-/// Whether a cluster of a rollback keeps the run's version, because it had no other.
-fn keeps_run_version(cluster: &ClusterStatus) -> bool {
+/// Whether a cluster of a rollback keeps its version, because it had no other, or is behind the target.
+#[doc(hidden)]
+#[must_use]
+pub fn has_nothing_to_go_back_to(cluster: &ClusterStatus) -> bool {
     let skipped = stamp::find(&cluster.conditions, RunCondition::Skipped);
     skipped.is_some_and(|it| it.reason == RunReason::NothingToGoBackTo.as_str())
 }
@@ -55,7 +57,7 @@ fn keeps_run_version(cluster: &ClusterStatus) -> bool {
 /// Names the clusters that keep the run's version, if there are any.
 fn kept_clusters_message<'a>(all: impl Iterator<Item = &'a ClusterStatus>) -> Option<String> {
     let names = Vec::from_iter(
-        all.filter(|it| keeps_run_version(it))
+        all.filter(|it| has_nothing_to_go_back_to(it))
             .map(|it| &it.cluster_name),
     );
     let count = names.len();
@@ -206,7 +208,7 @@ pub fn advance_rollback(
 fn rolled_back_condition(status: &UpdateRunStatus, why: &str) -> (Status, RunReason, String) {
     let stages = status.rollback_status.iter().flatten();
     let all = stages.flat_map(|stage| &stage.clusters);
-    let outcome = (!all.clone().all(keeps_run_version)).then(|| rollback_summary(status));
+    let outcome = (!all.clone().all(has_nothing_to_go_back_to)).then(|| rollback_summary(status));
     let message = match (outcome, kept_clusters_message(all)) {
         (Some(outcome), None) => {
             let message = format!("{why}; {outcome}");
@@ -224,7 +226,7 @@ fn rollback_summary(status: &UpdateRunStatus) -> String {
     let stages = status.rollback_status.iter().flatten();
     let all = stages
         .flat_map(|stage| &stage.clusters)
-        .filter(|it| !keeps_run_version(it));
+        .filter(|it| !has_nothing_to_go_back_to(it));
     let (skipped, back): (Vec<_>, Vec<_>) = all.partition(|cluster| walk::is_skipped(cluster));
     let mut text = format!(
         "{} {} previous version again",

@@ -29,6 +29,8 @@ mod view;
 mod walk;
 
 pub use advance::{fail, hold, is_initialized, is_over, next_step};
+#[doc(hidden)]
+pub use back::has_nothing_to_go_back_to;
 pub use gates::{RunGates, Wait, available_since, first_change_available_at, measured_stages};
 pub use holder::{holder, superseded};
 pub use init::{Init, InitView, Overrides, Snapshot, init, refuse, wait};

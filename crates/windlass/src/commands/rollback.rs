@@ -22,7 +22,7 @@ pub struct RollbackArgs {
     #[command(flatten)]
     of: PlacementRefArgs,
     /// Index of the resource snapshot to go back to. Default: the version that the clusters ran before, also if
-    /// only overrides have changed since.
+    /// only overrides have changed since. Without this flag, a cluster that has an even earlier version keeps it.
     #[arg(long)]
     to: Option<u64>,
     /// Update strategy, which defines the stages. Default: the strategy of the placement's newest run.

@@ -12,6 +12,7 @@ use windlass_api::registry::keys;
 use windlass_api::run::UpdateStrategySpec;
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
 use windlass_gates::Class;
+use windlass_rollout::run::has_nothing_to_go_back_to;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used};
 
@@ -39,7 +40,7 @@ pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     let specs = selected(bindings).map(|it| (&*it.spec.target_cluster, &it.spec));
     let specs: HashMap<&str, &BindingSpec> = specs.collect();
     let mut goes_back = false;
-    for cluster in clusters(run) {
+    for cluster in clusters(run).filter(|it| !has_nothing_to_go_back_to(it)) {
         let (snapshot, overrides) = match (&cluster.previous, specs.get(&*cluster.cluster_name)) {
             (Some(it), _) => (
                 it.resource_snapshot_name.as_deref(),

@@ -9,7 +9,7 @@ use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::run::{ClusterStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_render::Cluster;
-use windlass_rollout::run::ConditionStamp;
+use windlass_rollout::run::{ConditionStamp, has_nothing_to_go_back_to};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions;
 use windlass_status::runs::{clusters_in, find_custom_condition, index_used, stages, tasks};
@@ -111,7 +111,10 @@ fn distinct_cluster_baselines<'a>(
             set_by(name, entry.into()),
         )
     };
-    clusters_in(status).map(point).collect()
+    clusters_in(status)
+        .filter(|it| !has_nothing_to_go_back_to(it))
+        .map(point)
+        .collect()
 }
 
 /// None if the snapshot doesn't record its images.

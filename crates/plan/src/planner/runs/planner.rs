@@ -22,7 +22,7 @@ use super::facts::{
     wants_latest,
 };
 use super::gates::GatedRun;
-use super::{fallback, input, notes, replacements};
+use super::{fallback, input, notes, only_back, replacements};
 use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{apply_strategy, on};
 use crate::planner::cluster::ClusterPlans;
@@ -144,6 +144,7 @@ impl<'a> RunPlanner<'a> {
         };
         let mut result = init(&view, observed.now);
         if let Init::Status(status) = &mut result {
+            only_back::skip_earlier_clusters(self.context, run, status);
             notes::report_image_changes(self.context, run, overrides, status);
         }
         result

@@ -1,0 +1,50 @@
+//! A rollback whose target nobody has named gives no cluster a later index than it has.
+
+use std::collections::HashSet;
+
+use kube_core::ResourceExt;
+use windlass_api::conditions::{RunCondition, RunReason};
+use windlass_api::names::master_snapshot_index;
+use windlass_api::registry::keys;
+use windlass_api::run::UpdateRunStatus;
+use windlass_api::scoped::UpdateRun;
+use windlass_rollout::run::ConditionStamp;
+
+use crate::planner::context::PlanContext;
+
+/// Skips the clusters that have an earlier index, in the first status of such a run.
+pub(super) fn skip_earlier_clusters(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+    status: &mut UpdateRunStatus,
+) {
+    if run
+        .annotations()
+        .get(keys::ONLY_BACK)
+        .is_none_or(|it| it != "true")
+    {
+        return;
+    }
+    let used = status.resource_snapshot_index_used.as_deref();
+    let target = used.and_then(|it| it.parse::<u64>().ok());
+    let earlier = context.selected_bindings().filter(|it| {
+        let has = it
+            .version
+            .as_ref()
+            .map(|it| &*it.snapshot)
+            .or(it.served.snapshot);
+        let index = has.and_then(|it| master_snapshot_index(&run.spec.placement_name, it));
+        index.is_some() && index < target
+    });
+    let earlier: HashSet<&str> = earlier.map(|it| it.cluster).collect();
+    let stages = status.stages_status.iter_mut().flatten();
+    let entries = stages.flat_map(|it| &mut it.clusters);
+    for entry in entries.filter(|it| earlier.contains(&*it.cluster_name)) {
+        ConditionStamp::of(run, context.observed.now).set_true(
+            &mut entry.conditions,
+            RunCondition::Skipped,
+            RunReason::NothingToGoBackTo,
+            "The cluster has an earlier version, and keeps it",
+        );
+    }
+}
