@@ -19,7 +19,7 @@ use windlass_status::assignment::OverrideSnapshots;
 use super::overrides::{self, SnapshotCreationTime};
 use super::{
     Request, choose_target_index, complete_indexes, hashes_by_index, list_bindings,
-    list_snapshot_metadata, running_indexes,
+    list_snapshot_metadata, running_indexes, unused_indexes,
 };
 use crate::Failure;
 
@@ -162,21 +162,21 @@ fn refuse_removed_override(
 fn candidate_indexes(
     steps: &[VersionTransition],
     hashes: &BTreeMap<u64, &str>,
+    unused: &BTreeSet<u64>,
     newest: u64,
 ) -> BTreeSet<u64> {
     let first = hashes
         .iter()
         .find(|(_, hash)| Some(*hash) == hashes.get(&newest));
     let first = first.map_or(newest, |(index, _)| *index);
+    let earlier = hashes.range(..first).map(|(index, _)| *index);
+    let earlier = BTreeSet::from_iter(earlier.filter(|it| !unused.contains(it)));
     let had = steps
         .iter()
         .flat_map(|it| it.before.iter().chain([&it.now]));
-    let worked = BTreeSet::from_iter(
-        had.map(|it| it.index)
-            .filter(|it| *it < first && hashes.contains_key(it)),
-    );
+    let worked = BTreeSet::from_iter(had.map(|it| it.index).filter(|it| earlier.contains(it)));
     match worked.is_empty() {
-        true => hashes.range(..first).map(|(index, _)| *index).collect(),
+        true => earlier,
         false => worked,
     }
 }
@@ -230,7 +230,12 @@ pub async fn plan(
             request.to,
             &complete_indexes(&snapshots),
             &running,
-            &candidate_indexes(&steps, &hashes, newest),
+            &candidate_indexes(
+                &steps,
+                &hashes,
+                &unused_indexes(&snapshots, &bindings, &[]),
+                newest,
+            ),
         )?;
         undone = override_transitions(&steps, index);
         undone.retain(|_, _| !request.current_overrides);

@@ -183,3 +183,32 @@ fn rollback_reuses_only_an_active_run_with_the_target_index() {
         assert_eq!(is_rolling_out(&run_of(index, state, "a"), 4), expected);
     }
 }
+
+#[test]
+fn an_index_is_unused_until_a_cluster_reports_it_or_a_run_rolls_it_out() {
+    let snapshots = [None, None, None, Some("1")].into_iter().zip(0..);
+    let snapshots: Vec<PartialObjectMeta<Snapshot>> = Vec::from_iter(snapshots.map(|(first, index): (Option<&str>, u64)| {
+        let annotations = json!({ labels::NUMBER_OF_RESOURCE_SNAPSHOTS: "1", keys::FIRST_UNUSED_INDEX: first.unwrap_or_default() });
+        let meta = json!({ "labels": { labels::RESOURCE_INDEX: index.to_string() }, "annotations": annotations });
+        serde_json::from_value(json!({ "metadata": meta })).unwrap()
+    }));
+    // Columns: the snapshot that a binding of index 1 reports, the index of a run, and the result.
+    for (reported, used, expected) in [
+        (None, "3", vec![1, 2]),
+        (Some("web-1-snapshot"), "3", vec![2]),
+        (None, "2", vec![1]),
+    ] {
+        let (mut binding, mut run) = (Binding::default(), run_of(None, "Run", "a"));
+        binding
+            .labels_mut()
+            .insert(labels::PARENT_PLACEMENT.into(), "web".into());
+        binding.spec.resource_snapshot_name = "web-1-snapshot".into();
+        binding.status =
+            serde_json::from_value(json!({ "observedResourceSnapshotName": reported })).unwrap();
+        run.status = serde_json::from_value(json!({ "resourceSnapshotIndexUsed": used })).unwrap();
+        assert_eq!(
+            Vec::from_iter(unused_indexes(&snapshots, &[binding], &[run])),
+            expected
+        );
+    }
+}

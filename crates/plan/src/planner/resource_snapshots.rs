@@ -16,6 +16,7 @@ use windlass_render::variants::VariantTable;
 
 use super::gates;
 use super::observed_state::ObservedState;
+use super::rollback::reported_index;
 use crate::packing::pack;
 use crate::selection::former::RULES;
 use crate::selection::renders;
@@ -215,6 +216,9 @@ fn new_group(observed: &ObservedState, index: u64, hash: &str) -> Vec<Snapshot> 
             );
             annotations
                 .extend(images_annotation(observed).map(|all| (keys::IMAGES.to_owned(), all)));
+            let unused = Some(first_unused_index(observed)).filter(|it| *it < index);
+            annotations
+                .extend(unused.map(|it| (keys::FIRST_UNUSED_INDEX.to_owned(), it.to_string())));
             (names::master_snapshot(&key.name, index), annotations)
         } else {
             let part = position as u64 - 1;
@@ -232,6 +236,12 @@ fn new_group(observed: &ObservedState, index: u64, hash: &str) -> Vec<Snapshot> 
     }
     objects.rotate_left(1);
     objects
+}
+
+/// The index after the highest one that a cluster reports.
+fn first_unused_index(observed: &ObservedState) -> u64 {
+    let reported = observed.bindings.iter().filter_map(|it| reported_index(it));
+    reported.max().map_or(0, |it| it.saturating_add(1))
 }
 
 /// The value of `windlass.dev/images`. Only update runs report images.
