@@ -87,6 +87,8 @@ pub struct RunCluster {
     pub rollback_version: Option<Box<ClusterVersion>>,
     /// An earlier run has left it on a version that never succeeded. A rollback includes it.
     pub is_left_behind: bool,
+    /// It keeps a version that the hub doesn't know, whatever its binding asks for.
+    pub keeps_unknown_version: bool,
     /// Set if it is not available. If the run has finished it, it holds the run.
     pub unavailable: Option<ClusterUnavailability>,
     /// Another cluster has taken over its work. The run skips it.
@@ -115,6 +117,7 @@ impl RunCluster {
         is_relabelled_back: false,
         rollback_version: None,
         is_left_behind: false,
+        keeps_unknown_version: false,
         unavailable: None,
         is_replaced: false,
         replacement: None,

@@ -352,8 +352,14 @@ fn check_cluster_progress(
     if walk.is_forward {
         judged = apply_retry_grace_period(cluster, judged, since, walk.stamp.now);
     }
+    let own = walk.clusters.get(&cluster.cluster_name);
     match judged {
         ClusterUpdateState::Done => mark_succeeded(walk, cluster),
+        // This says nothing about the earlier version, so the other clusters must still get that.
+        ClusterUpdateState::Failed(_) if !walk.is_forward && own.keeps_unknown_version => {
+            let message = "The cluster keeps a version that the hub does not know";
+            mark_skipped(walk, cluster, RunReason::ClusterChangedByOthers, message);
+        }
         ClusterUpdateState::Failed(why) => fail(walk.stamp, walk.longest, cluster, &why),
         ClusterUpdateState::Going(at) => {
             found.unfinished += 1;

@@ -4,20 +4,21 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
-use windlass_api::conditions::{Stage, Status};
+use windlass_api::conditions::{RunCondition, Stage, Status};
 use windlass_api::decisions::by_user_suffix;
 use windlass_api::registry::{keys, reasons};
-use windlass_api::run::ClusterStatus;
+use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{
     ClusterUnavailability, RunAbortReason, RunBinding, RunCluster, RunInput, RunView,
 };
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::{Readiness, only_drifted};
-use windlass_status::runs::clusters;
+use windlass_status::runs::{clusters, find};
 
 use super::gates::GatedRun;
 use super::replacements;
+use crate::binding_status::kept::kept_record;
 use crate::overrides::pinned;
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
@@ -101,6 +102,7 @@ impl RunClusterReader<'_> {
             return;
         };
         self.add_versions(stored, cluster);
+        cluster.keeps_unknown_version |= kept_record(stored.binding).is_some();
         cluster.lacks_replicas |= stored.has_any_zero_share();
         cluster.is_absent |= context.is_down_with_replicas_moved(stored);
         cluster.is_draining |= context.are_replicas_still_needed(stored);
@@ -135,6 +137,7 @@ impl RunClusterReader<'_> {
             cluster.is_relabelled_back |= before.is_some_and(changes);
             if let Some(ran) = &stored.record.previous_version
                 && entry().and_then(|it| it.previous.as_ref()) != Some(ran)
+                && !entry().is_some_and(|it| is_recreated(stored, it, ran))
             {
                 cluster.rollback_version = Some(Box::new(ran.clone()));
             }
@@ -145,6 +148,16 @@ impl RunClusterReader<'_> {
         cluster.is_unchanged |= self.compares_content
             && entry().is_some_and(|it| self.context.is_unchanged_by(self.run, it, stored));
     }
+}
+
+/// Whether a binding is younger than its cluster's update. Only the run then knows what the cluster had before.
+fn is_recreated(stored: &StoredBinding<'_>, entry: &ClusterStatus, ran: &ClusterVersion) -> bool {
+    let created = stored.binding.creation_timestamp().map(|it| it.0);
+    find(&entry.conditions, RunCondition::Started).is_some_and(|it| {
+        let started = Some(it.last_transition_time.0);
+        // Times have whole seconds. Within the same one, a binding that knows an earlier version came first.
+        created > started || created == started && ran.resource_snapshot_name.is_none()
+    })
 }
 
 fn abort_reason(context: &PlanContext<'_>, run: &UpdateRun) -> Option<RunAbortReason> {
