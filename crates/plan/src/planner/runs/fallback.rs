@@ -11,6 +11,7 @@ use windlass_rollout::run::{RunInput, is_over};
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, has_succeeded, index_used};
 
+use super::notes::snapshot_images;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::is_rollback;
@@ -43,6 +44,33 @@ impl<'a> RolloutAttempt<'a> {
         entry.is_some_and(|it| {
             Assignment::new(&self.snapshot, (*it).into(), Some(self.apply)) == *version
         })
+    }
+}
+
+/// Adds the clusters that had only a first part of the app: a version without any workload, whose run never succeeded.
+/// Going back to it would remove the app, so they count as clusters that had no version.
+pub fn note_partial_installs<'a>(
+    context: &'a PlanContext<'a>,
+    run: &UpdateRun,
+    input: &mut RunInput<'a>,
+) {
+    let runs = || context.gates.runs.iter();
+    let has_no_image =
+        |snapshot: &str| snapshot_images(context, snapshot).is_some_and(|it| it.is_empty());
+    if runs().any(|it| has_succeeded(it)) || context.auto_runs.success.is_some() {
+        return;
+    }
+    let Some(own) = RolloutAttempt::of(run).filter(|it| !has_no_image(&it.snapshot)) else {
+        return;
+    };
+    let tried =
+        runs().filter_map(|it| Some(master_snapshot(&run.spec.placement_name, index_used(it)?)));
+    let partial = Vec::from_iter(tried.filter(|it| has_no_image(it)));
+    for stored in context.selected_bindings() {
+        let had = own.previous_assignment(stored.cluster);
+        if had.is_some_and(|had| partial.iter().any(|it| it == had.snapshot)) {
+            input.cluster_mut(stored.cluster).rollback_version = Some(Box::default());
+        }
     }
 }
 

@@ -118,7 +118,7 @@ fn distinct_cluster_baselines<'a>(
 }
 
 /// None if the snapshot doesn't record its images.
-fn snapshot_images(context: &PlanContext<'_>, name: &str) -> Option<Images> {
+pub(super) fn snapshot_images(context: &PlanContext<'_>, name: &str) -> Option<Images> {
     let observed = context.observed;
     if name == context.latest.name && observed.unselected.is_none() && !observed.snapshot_waits {
         return Some(images::images_in_objects(

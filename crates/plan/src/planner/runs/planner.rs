@@ -202,6 +202,7 @@ impl<'a> RunPlanner<'a> {
         if plan.status.rollback_status.is_some()
             || find(&plan.status.conditions, RunCondition::Succeeded).is_some()
         {
+            fallback::note_partial_installs(context, run, &mut input);
             fallback::note(context, run, &mut input);
             plan = next_step(&view, &input, now);
         }
