@@ -242,12 +242,13 @@ impl AutoRunPlanner<'_> {
             .as_ref()
             .map(|it| Due::for_digest(known, digest(&json!(it)), observed.now));
         let yields = |run| {
-            is_stuck(run) || wanted::run_disposition(self.context, run) == RunDisposition::Replaced
+            is_stuck(run)
+                || wanted::rollback_yields_early(self.context, run)
+                || wanted::run_disposition(self.context, run) == RunDisposition::Replaced
         };
         match (active, next) {
             (Some(run), _) if has_started_rollback(run) && (is_held || !is_new || !yields(run)) => {
-                let message = format!("Update run {} takes its clusters back", run.name_any());
-                GateNote::new(GateReason::RunInProgress, &message)
+                self.rollback_note(run, plan)
             }
             (Some(run), None) if !is_held => run_in_progress_note(run, ""),
             (Some(run), _) if is_held || !yields(run) => {
@@ -259,6 +260,7 @@ impl AutoRunPlanner<'_> {
                 )
             }
             (None, None) if is_held => {
+                plan.report.newer = Some(wanted::newer_version_message(self.context));
                 let message = format!(
                     "Index {} waits until the placement is resumed",
                     latest.index
@@ -268,6 +270,24 @@ impl AutoRunPlanner<'_> {
             (_, Some(next)) => self.plan_run_creation(&next, plan),
             (_, None) => self.idle_note(),
         }
+    }
+
+    /// The note while a run takes its clusters back. It names a fix that waits.
+    fn rollback_note(&self, run: &UpdateRun, plan: &mut GatePlan) -> GateNote {
+        let mut message = format!("Update run {} takes its clusters back", run.name_any());
+        if wanted::is_fix_waiting(self.context) {
+            let mut newer = wanted::newer_version_message(self.context);
+            if self.context.gates.allows_change(RolloutChange::NewTarget) {
+                newer += &format!(
+                    "; to start it before the rollback ends, delete {} {}",
+                    run.kind_text(),
+                    run.name_any()
+                );
+            }
+            message = format!("{message}. {newer}");
+            plan.report.newer = Some(newer);
+        }
+        GateNote::new(GateReason::RunInProgress, &message)
     }
 
     /// Whether a version has anything to change. A placement is often created before its resources, and a run without

@@ -20,9 +20,10 @@ use super::cluster::{ClusterPlan, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::auto_run_record::{AutoRunIntent, is_automatic};
-use super::gates::hold::RolloutChange;
+use super::gates::hold::{RolloutChange, RolloutHold};
 use super::gates::is_rollback;
 use super::holds::confirm_selection;
+use super::wanted::newer_version_message;
 
 pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let mut next = context.gates.decided.clone();
@@ -62,6 +63,10 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         .filter(|(key, value)| stored.get(*key) != Some(value));
     draft.gates.annotations = changed.collect();
     draft.gates.report.skipped = (!skipped.is_empty()).then(|| skipped.join(". "));
+    let is_held = |it: &ClusterPlan<'_>| it.waits_for.contains(&RolloutHold::Paused);
+    if context.gates.decided.rollback_target().is_some() && draft.clusters.iter().any(is_held) {
+        draft.gates.report.newer = Some(newer_version_message(context));
+    }
 }
 
 /// The value of a skip after this plan; none if there has never been one.

@@ -13,12 +13,15 @@
 //!
 //! A run that has changed no cluster is also withdrawn if the version on the hub has succeeded in another run.
 
+use std::collections::HashSet;
+
 use kube_core::ResourceExt;
 use windlass_api::class::OnNewVersion;
+use windlass_api::conditions::RunCondition;
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
-use windlass_status::runs::{clusters, has_started_rollback, is_changed_by_run};
+use windlass_status::runs::{self, clusters, has_started_rollback, is_changed_by_run};
 
 use super::context::PlanContext;
 use super::gates::auto_run_record::{AutoRunIntent, RecordedVersion, is_automatic, is_catch_up};
@@ -43,9 +46,41 @@ pub(super) fn is_latest_due_for_run(context: &PlanContext<'_>) -> bool {
         && context.auto_runs.started.as_ref() != Some(&context.latest_version().digest)
 }
 
+/// Whether that version is more than a revert to what a rollback brings back anyway.
+pub(super) fn is_fix_waiting(context: &PlanContext<'_>) -> bool {
+    is_latest_due_for_run(context)
+        && !is_latest(context, context.auto_runs.last_succeeded_version())
+}
+
 /// What a run and its placement report while the version on the hub waits for that run.
 pub(super) fn newer_version_message(context: &PlanContext<'_>) -> String {
     format!("A newer version waits: index {}", context.latest.index)
+}
+
+/// Whether a run's rollback gives way to a fix before it is stuck. With `Replace`, it does once all its bindings are
+/// written, because then no cluster stays on the failed version.
+pub(super) fn rollback_yields_early(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
+    let settings = context.gates.auto_run_settings();
+    let Some(stages) = run
+        .status
+        .as_ref()
+        .and_then(|it| it.rollback_status.as_ref())
+    else {
+        return false;
+    };
+    let written = context
+        .selected_bindings()
+        .filter(|it| it.is_updated_by(run) && it.record.rolled_back.is_some());
+    let written: HashSet<&str> = written.map(|it| it.cluster).collect();
+    settings.is_some_and(|it| it.on_new_version == Some(OnNewVersion::Replace))
+        && run.spec.state == Some(RunState::Run)
+        && !is_revert_to_good_version(context)
+        && stages.iter().flat_map(|it| &it.clusters).all(|it| {
+            runs::is(&it.conditions, RunCondition::Skipped)
+                || runs::is(&it.conditions, RunCondition::Succeeded)
+                || runs::is(&it.conditions, RunCondition::Started)
+                    && written.contains(&*it.cluster_name)
+        })
 }
 
 /// Whether the version on the hub has succeeded last, or before that. Its run is then a rollback.

@@ -184,7 +184,10 @@ pub fn advance_rollback(
             break;
         }
     }
-    if let (RunVerdict::Done, Some(waits)) = (&verdict, cut_off) {
+    if let (RunVerdict::Done, Some(mut waits)) = (&verdict, cut_off) {
+        if let RunVerdict::Moving { found, .. } = &mut waits {
+            report_unreachable_as_stuck(reconcile.stamp, status, plan, found);
+        }
         return waits;
     }
     let (how, reason, message) = match verdict {
@@ -201,6 +204,29 @@ pub fn advance_rollback(
         .stamp
         .set(list, RunCondition::RolledBack, how, reason, &message);
     RunVerdict::Failed(message)
+}
+
+/// Call this when only unreachable clusters are left. The rollback doesn't start them, so they have no time of their
+/// own, and a fix would wait for as long as they are away.
+fn report_unreachable_as_stuck(
+    stamp: ConditionStamp,
+    status: &UpdateRunStatus,
+    plan: &mut RunPlan,
+    found: &mut StageReconcileResult,
+) {
+    let since = stamp::transition_time(&status.conditions, RunCondition::RolledBack);
+    let at = walk::stuck_at(since.unwrap_or(stamp.now));
+    if at > stamp.now {
+        return plan.requeue_at(at);
+    }
+    let stages = status.rollback_status.iter().flatten();
+    let left = stages
+        .flat_map(|it| &it.clusters)
+        .filter(|it| walk::is_unfinished(it));
+    let why = "the cluster is not reachable";
+    found.stuck = left
+        .map(|it| (it.cluster_name.clone(), why.to_owned()))
+        .collect();
 }
 
 /// The condition `RolledBack` of a finished rollback. It is True only if no cluster keeps the run's version for lack of

@@ -89,6 +89,8 @@ pub struct RunCluster {
     pub is_left_behind: bool,
     /// It keeps a version that the hub doesn't know, whatever its binding asks for.
     pub keeps_unknown_version: bool,
+    /// It reports a failure, or why a workload can't start.
+    pub is_failing: bool,
     /// Set if it is not available. If the run has finished it, it holds the run.
     pub unavailable: Option<ClusterUnavailability>,
     /// Another cluster has taken over its work. The run skips it.
@@ -118,6 +120,7 @@ impl RunCluster {
         rollback_version: None,
         is_left_behind: false,
         keeps_unknown_version: false,
+        is_failing: false,
         unavailable: None,
         is_replaced: false,
         replacement: None,

@@ -21,6 +21,8 @@ use super::view::{
 
 /// A cluster that is in progress for longer than this is reported as stuck.
 const STUCK_AFTER: SignedDuration = SignedDuration::from_mins(5);
+/// The same in a rollback, for a cluster that says why it fails. A fix can then take over.
+const ROLLBACK_STUCK_AFTER: SignedDuration = SignedDuration::from_secs(30);
 /// A failed delivery is retried within this time.
 const TRIED_AGAIN: SignedDuration = SignedDuration::from_secs(65);
 
@@ -161,6 +163,13 @@ impl<'a> StageReconcile<'a> {
                 RunParticipation::Out(RunReason::ClusterUnreachable, message)
             }
             other => other,
+        }
+    }
+
+    const fn time_until_stuck(&self, cluster: &RunCluster) -> SignedDuration {
+        match cluster.is_failing && (!self.is_forward || self.clusters.input.is_rollback) {
+            true => ROLLBACK_STUCK_AFTER,
+            false => STUCK_AFTER,
         }
     }
 
@@ -369,7 +378,15 @@ fn check_cluster_progress(
                 found.unreachable += 1;
             }
             at.into_iter().for_each(|at| plan.requeue_at(at));
-            report_stuck_or_requeue(walk.stamp, cluster, pending_message(binding), plan, found);
+            let limit = walk.time_until_stuck(own);
+            report_stuck_after(
+                limit,
+                walk.stamp,
+                cluster,
+                pending_message(binding),
+                plan,
+                found,
+            );
         }
     }
 }
@@ -483,9 +500,20 @@ pub fn report_stuck_or_requeue(
     plan: &mut RunPlan,
     found: &mut StageReconcileResult,
 ) {
+    report_stuck_after(STUCK_AFTER, stamp, cluster, why, plan, found);
+}
+
+fn report_stuck_after(
+    limit: SignedDuration,
+    stamp: ConditionStamp,
+    cluster: &ClusterStatus,
+    why: &str,
+    plan: &mut RunPlan,
+    found: &mut StageReconcileResult,
+) {
     let since =
         stamp::transition_time(&cluster.conditions, RunCondition::Started).unwrap_or(stamp.now);
-    let at = stuck_at(since);
+    let at = since.checked_add(limit).unwrap_or(Timestamp::MAX);
     if at <= stamp.now {
         let stuck = (cluster.cluster_name.clone(), why.to_owned());
         found.stuck.push(stuck);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use kube_core::ResourceExt;
+use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::class::class_of;
 use windlass_api::conditions::{RunCondition, Stage, Status};
 use windlass_api::decisions::by_user_suffix;
@@ -12,6 +13,7 @@ use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{
     ClusterUnavailability, RunAbortReason, RunBinding, RunCluster, RunInput, RunView,
 };
+use windlass_status::conditions::is_true;
 use windlass_status::processing::reachable_since;
 use windlass_status::ready::{Readiness, only_drifted};
 use windlass_status::runs::{clusters, find};
@@ -103,6 +105,7 @@ impl RunClusterReader<'_> {
         };
         self.add_versions(stored, cluster);
         cluster.keeps_unknown_version |= kept_record(stored.binding).is_some();
+        cluster.is_failing |= is_failing(stored, binding);
         cluster.lacks_replicas |= stored.has_any_zero_share();
         cluster.is_absent |= context.is_down_with_replicas_moved(stored);
         cluster.is_draining |= context.are_replicas_still_needed(stored);
@@ -158,6 +161,15 @@ fn is_recreated(stored: &StoredBinding<'_>, entry: &ClusterStatus, ran: &Cluster
         // Times have whole seconds. Within the same one, a binding that knows an earlier version came first.
         created > started || created == started && ran.resource_snapshot_name.is_none()
     })
+}
+
+fn is_failing(stored: &StoredBinding<'_>, binding: &RunBinding<'_>) -> bool {
+    let status = stored.binding.status.as_ref();
+    let conditions = status.and_then(|it| it.conditions.as_deref());
+    matches!(
+        binding.readiness,
+        Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld
+    ) || stored.is_status_current() && conditions.is_some_and(|it| is_true(it, WORKLOAD_FAILING))
 }
 
 fn abort_reason(context: &PlanContext<'_>, run: &UpdateRun) -> Option<RunAbortReason> {

@@ -152,7 +152,8 @@ pub(super) fn report_newer_version(
                 .is_some_and(|it| *it != latest.hash)
         }),
     };
-    if waits && status.rollback_status.is_none() && !is_rollback(run, &observed.bindings) {
+    let goes_back = || status.rollback_status.is_some() || is_rollback(run, &observed.bindings);
+    if waits && (wanted::is_fix_waiting(context) || !goes_back()) {
         let message = wanted::newer_version_message(context);
         ConditionStamp::of(run, observed.now).set_custom_condition(
             status,
