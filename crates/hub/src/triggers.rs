@@ -28,6 +28,7 @@ mod changes;
 mod classes;
 mod moves;
 mod pull;
+pub(crate) mod recovery;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

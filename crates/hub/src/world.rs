@@ -40,6 +40,7 @@ use crate::observe::Observer;
 use crate::queues::Queues;
 use crate::restores::RestoreDetector;
 use crate::triggers::Triggers;
+use crate::triggers::recovery::RecoveryTriggers;
 
 /// All caches and queues of the hub, and the state that its actors share. Clones share their state.
 #[derive(Clone)]
@@ -137,7 +138,11 @@ impl World {
         let clusters = triggers.cluster(placements.clone(), bindings.clone());
         let clusters = unindexed_options(addons.with_variant_trigger(&queues, clusters));
         let overrides = Overrides::start(client, caches, triggers, &bindings);
-        let runs = Runs::start(client, caches, triggers);
+        let of_runs = RecoveryTriggers {
+            triggers,
+            bindings: &bindings,
+        };
+        let runs = Runs::start(client, caches, &of_runs);
         Self {
             overrides,
             classes: ClassCaches::new(

@@ -8,11 +8,13 @@ use kube::{Client, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::class::class_of;
 use windlass_api::names::is_name;
+use windlass_api::run::RunState;
 use windlass_api::scoped::{ApprovalRequest, Placement, UpdateRun, UpdateStrategy};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{ApiError, CacheOptions, CacheSet, Index};
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::reader;
+use windlass_rollout::run::holder;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs::{clusters, index_used, tasks};
 
@@ -82,9 +84,17 @@ impl Runs {
 
     /// Whether no update run is about to roll out a resource snapshot other than the one with `index`.
     pub(crate) fn all_open_runs_use_snapshot(&self, placement: &ObjectKey, index: u64) -> bool {
-        // A new run has not yet recorded which snapshot it rolls out.
         let runs = self.open(placement);
-        runs.iter().all(|run| index_used(run) == Some(index))
+        let runs = Vec::from_iter(runs.iter().map(|run| &**run));
+        // A run that is only prepared, or was stopped before it began, may never start.
+        let started = runs
+            .iter()
+            .copied()
+            .filter(|run| run.spec.state == Some(RunState::Run));
+        // A new run has not yet recorded which snapshot it rolls out.
+        started
+            .chain(holder(&runs))
+            .all(|run| index_used(run) == Some(index))
     }
 
     /// The approval requests that refer to a run.
