@@ -185,6 +185,9 @@ entries! {
             CHANGES = "Changes", Condition;
             /// True while a newer version waits for its own run.
             NEWER_VERSION = "NewerVersion", Condition;
+            /// True if a rollback brings new content, so that [gates apply](classes.md#what-passes-a-gate). The message
+            /// names the clusters.
+            GATES_APPLY = "GatesApply", Condition;
         }
         on "an AddonRepository" by "the hub" {
             /// Whether the last attempt read the repository and updated its AddonCharts.

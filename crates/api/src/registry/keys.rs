@@ -275,6 +275,9 @@ entries! {
             /// The last version before its current one that was available on its cluster. A version without replicas
             /// there doesn't count.
             LAST_AVAILABLE = "windlass.dev/last-available", Annotation(Json);
+            /// Short digests of up to 16 earlier versions that were available on its cluster, separated by commas. A
+            /// rollback to one of them [passes the gates](classes.md#what-passes-a-gate).
+            AVAILABLE_DIGESTS = "windlass.dev/available-digests", Annotation(List);
             /// In a rolling update with gates: digest of the last version that was available before the current one, or
             /// `none` if the current one is the first or is itself a return. A return [needs no
             /// window](classes.md#windows-and-freezes).
@@ -398,7 +401,8 @@ entries! {
             /// `run`: UID of the last automatic run. `started`: digest of the last version that has had its run, or
             /// needed none. `success`: the last version that succeeded, with its run and time. `preceding`: the one
             /// that succeeded before it; absent after a rollback. `catchUp`: digest of the last catch-up run's work,
-            /// until that is done.
+            /// until that is done. `success.stages` and `precedingStages`: digests of the selectors of the stages in
+            /// which these versions have succeeded.
             AUTO_RUN_RECORD = "windlass.dev/auto-run-record", Annotation(Json);
         }
         on "an automatic run" by "the hub" {

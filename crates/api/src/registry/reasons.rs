@@ -119,6 +119,10 @@ entries! {
             /// The message is about images.
             IMAGES = "Images", Reason;
         }
+        on "`GatesApply`" by "the hub" {
+            /// The content has neither been available on a cluster, nor succeeded in its stage.
+            NEW_CONTENT = "NewContent", Reason;
+        }
         on "`NewerVersion`" by "the hub" {
             /// The newer version waits.
             WAITING = "Waiting", Reason;
