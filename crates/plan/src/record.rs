@@ -25,7 +25,7 @@ pub use self::values::{
     ParsedShares, PinnedLabels, UnreadableShares,
 };
 #[doc(hidden)]
-pub use self::values::{InheritedStage, RollbackMarker};
+pub use self::values::{ContentHistory, InheritedStage, RollbackMarker};
 use crate::effect::Effect;
 
 /// Declares a [`RecordField`] for each row, and [`BindingRecord`] with a field for each.
@@ -75,6 +75,8 @@ schema! {
     PREVIOUS_VERSION, previous_version: ClusterVersion = keys::PREVIOUS_VERSION;
     /// The last version before the current one that was available on its cluster.
     LAST_AVAILABLE, last_available: ClusterVersion = keys::LAST_AVAILABLE;
+    /// The content of the earlier versions that were available on its cluster.
+    AVAILABLE_DIGESTS, available_digests: ContentHistory = keys::AVAILABLE_DIGESTS;
     /// In a rolling update with gates: the version that it can return to outside a window.
     LAST_GOOD_VERSION, last_good_version: LastGoodVersion = keys::PREVIOUS_DIGEST;
     /// A rollback has given it its version, so the cluster runs the hooks of rollbacks.

@@ -18,7 +18,7 @@ use windlass_gates::check::{Check, STUCK_AFTER, StageCoverage};
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
-use windlass_plan::planner::gates::{is_rollback, metric_check_name};
+use windlass_plan::planner::gates::metric_check_name;
 use windlass_plan::planner::runs::measured::{CopyHealth, MeasuredPlacement, MeasuredStages};
 use windlass_plan::record::FAILED_OVER;
 use windlass_plan::removal::selected;
@@ -86,9 +86,6 @@ impl<'a> CheckTarget<'a> {
         let placement = placement_of_run(run);
         let bindings = world.bindings_of(&placement);
         let updated = UpdatedClusters::of(world, run, &bindings);
-        if is_rollback(run, &bindings) {
-            return Err(NotMeasuredReason::ForNow);
-        }
         let clusters = Vec::from_iter(
             updated
                 .finished_in_stage(stage)

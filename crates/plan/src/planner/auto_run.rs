@@ -7,12 +7,13 @@
 //! | the latest version has not had its run | a run for it, unless the placement is paused |
 //! | clusters lack the last version that succeeded, or are no longer selected | one catch-up run for only these clusters |
 //!
-//! A cluster without any version doesn't wait for a run: it gets the last version that succeeded. Nor does one that
-//! has that content under another index.
+//! A cluster without any version doesn't wait for a run if the last success has passed its stage. Nor does one that has
+//! that content under another index.
 
+mod passed_stages;
 mod progress;
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use jiff::SignedDuration;
 use kube_core::ResourceExt;
@@ -30,6 +31,7 @@ use windlass_status::ready::Readiness;
 use windlass_status::runs::{clusters, clusters_in, find, has_started_rollback, index_used};
 
 use self::progress::AutoRunProgress;
+use super::cluster::admission::Admission;
 use super::cluster::{ClusterPlans, VersionOrigin};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
@@ -57,6 +59,8 @@ const QUIET_AFTER_RESTORE: SignedDuration = SignedDuration::from_mins(2);
 /// Maximum length of a run's name.
 const LONGEST_NAME: usize = 63;
 
+/// Maximum number of clusters that a message names.
+const NAMED: usize = 3;
 /// Maximum length of the cause of a failure in a message, in bytes.
 const LONGEST_CAUSE: usize = 200;
 
@@ -86,7 +90,7 @@ fn admit_created_run(context: &PlanContext<'_>, plan: &mut GatePlan) -> bool {
 }
 
 fn write_record(record: &AutoRunRecord, context: &PlanContext<'_>, plan: &mut GatePlan) {
-    plan.record = Some(json!(record).to_string());
+    plan.record = Some(json!(passed_stages::with_stages(context, record)).to_string());
     plan.due.clone_from(&context.gates.due);
     plan.report.kept.push(GateCondition::AutoRun);
     plan.report.auto_run = context
@@ -147,25 +151,31 @@ pub(super) fn plan_auto_run<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDr
     if let Some(succeeded) = &auto.succeeded {
         start_new_clusters(context, succeeded, &draft.runs, &mut draft.clusters);
         if auto.progress.active_run().is_none() {
-            adopt_succeeded_snapshots(succeeded, &mut draft.clusters);
+            adopt_succeeded_snapshots(context, succeeded, &mut draft.clusters);
         }
     }
 }
 
 /// Gives clusters the snapshots of the last version that succeeded if they already have its content, as after a revert.
-fn adopt_succeeded_snapshots(succeeded: &LastSucceededVersion<'_>, all: &mut ClusterPlans<'_>) {
+fn adopt_succeeded_snapshots(
+    context: &PlanContext<'_>,
+    succeeded: &LastSucceededVersion<'_>,
+    all: &mut ClusterPlans<'_>,
+) {
+    let admission = Admission::new(context);
     for stored in succeeded.bindings_needing_snapshot_swap() {
         let version = succeeded.version_for_cluster(&stored.binding.spec);
         let cluster = all.get_mut(stored.cluster).filter(|it| it.update.is_none());
         if let Some(cluster) = cluster.filter(|it| it.version_before_plan() != Some(&version))
-            && cluster.request_change(RolloutChange::Settings)
+            && let Some(permit) =
+                cluster.request_version(&admission, version, RolloutChange::Settings)
         {
-            cluster.assign_version(version, VersionOrigin::Inherited);
+            cluster.assign_version(permit, VersionOrigin::Inherited);
         }
     }
 }
 
-/// The last version that succeeded has passed its approvals and checks. So a cluster without any version doesn't wait
+/// Where the last version that succeeded has passed its approvals and checks, a cluster without any version doesn't wait
 /// for a run, which may be days away.
 fn start_new_clusters(
     context: &PlanContext<'_>,
@@ -192,6 +202,7 @@ fn start_new_clusters(
             .filter(|it| it.is_deleting())
             .map(|it| it.cluster),
     );
+    let admission = Admission::new(context);
     for cluster in all
         .iter_mut()
         .filter(|it| it.role.is_selected() && it.version_after_plan().is_none())
@@ -201,11 +212,12 @@ fn start_new_clusters(
             None => RolloutChange::CatchUp,
         };
         let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));
-        if was_selected && !busy.contains(&*cluster.name) && cluster.request_change(change) {
-            cluster.assign_version(
-                succeeded.version_for_cluster(&cluster.spec()),
-                VersionOrigin::Inherited,
-            );
+        let version = succeeded.version_for_cluster(&cluster.spec());
+        if was_selected
+            && !busy.contains(&*cluster.name)
+            && let Some(permit) = cluster.request_version(&admission, version, change)
+        {
+            cluster.assign_version(permit, VersionOrigin::Inherited);
         }
     }
 }
@@ -219,7 +231,7 @@ impl AutoRunPlanner<'_> {
     fn plan_next_run(&self, catch_up: Option<String>, plan: &mut GatePlan) -> GateNote {
         let (observed, record) = (self.context.observed, &self.context.auto_runs);
         let latest = self.context.latest_version();
-        let is_new = record.started.as_ref() != Some(&latest.digest) && self.has_work();
+        let is_new = record.started.as_ref() != Some(&latest.digest) && self.needs_run();
         let intent = |version: &RecordedVersion, catch_up: Option<String>| AutoRunIntent {
             after: record.last_uid(observed),
             version: version.clone(),
@@ -250,7 +262,7 @@ impl AutoRunPlanner<'_> {
             (Some(run), _) if has_started_rollback(run) && (is_held || !is_new || !yields(run)) => {
                 self.rollback_note(run, plan)
             }
-            (Some(run), None) if !is_held => run_in_progress_note(run, ""),
+            (Some(run), None) if !is_held => run_in_progress_note(run, &self.clusters_behind(run)),
             (Some(run), _) if is_held || !yields(run) => {
                 let index = latest.index;
                 plan.report.newer = Some(wanted::newer_version_message(self.context));
@@ -288,6 +300,33 @@ impl AutoRunPlanner<'_> {
             plan.report.newer = Some(newer);
         }
         GateNote::new(GateReason::RunInProgress, &message)
+    }
+
+    /// Names the first clusters of a stage that a run lacks, as the end of a sentence about that run.
+    fn clusters_behind(&self, run: &UpdateRun) -> String {
+        let is_first = |stored: &&StoredBinding<'_>| {
+            stored.version.is_none()
+                && self
+                    .succeeded
+                    .as_ref()
+                    .is_some_and(|it| it.is_first_in_stage(stored))
+        };
+        let first = self.context.selected_bindings().filter(is_first);
+        let mut names = BTreeSet::from_iter(first.map(|it| it.cluster));
+        for entry in clusters(run) {
+            names.remove(&*entry.cluster_name);
+        }
+        if names.is_empty() || !is_initialized(run) {
+            return String::new();
+        }
+        format!(
+            "; a run for the first clusters of a stage follows: {}",
+            text::some_of(names, NAMED)
+        )
+    }
+
+    fn needs_run(&self) -> bool {
+        self.has_work() && !self.progress.is_complete_without_record()
     }
 
     /// Whether a version has anything to change. A placement is often created before its resources, and a run without
@@ -411,6 +450,8 @@ impl AutoRunPlanner<'_> {
         let (observed, succeeded) = (self.context.observed, self.succeeded.as_ref()?);
         let update = |stored: &StoredBinding<'_>| {
             let effect = observed.overrides.effect(&stored.binding.spec);
+            // The first clusters of a stage must count the same before and after their update.
+            let effect = effect.filter(|_| succeeded.has_passed_stage_of(stored));
             json!([stored.binding.metadata.uid, effect.map(Effect::variables)])
         };
         let mut work: Vec<_> = succeeded.bindings_needing_catch_up().map(update).collect();
@@ -446,7 +487,7 @@ impl AutoRunPlanner<'_> {
     /// The note while no run is active or due.
     fn idle_note(&self) -> GateNote {
         let (record, latest) = (&self.context.auto_runs, self.context.latest_version());
-        let what = if record.last_succeeded_version() != Some(latest) && self.has_work() {
+        let what = if record.last_succeeded_version() != Some(latest) && self.needs_run() {
             format!("Index {} was not rolled out", latest.index)
         } else if record.catch_up.is_some() {
             "Some clusters could not catch up".to_owned()

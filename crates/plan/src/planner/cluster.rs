@@ -1,5 +1,7 @@
 //! The one value that a plan has for each cluster.
 
+pub(super) mod admission;
+
 use std::borrow::Cow;
 use std::collections::HashMap;
 
@@ -11,6 +13,7 @@ use windlass_api::snapshot::ClusterDecision;
 use windlass_render::data::is_only_retaining_data;
 use windlass_status::digest::Digest;
 
+use self::admission::{Admission, Permit};
 use super::bindings::on;
 use super::context::PlanContext;
 use super::gates::hold::{RolloutChange, RolloutHold};
@@ -80,7 +83,7 @@ impl RoleInPlacement {
 
 /// A version that a cluster gets now.
 pub(super) struct VersionUpdate {
-    pub version: ResolvedVersion,
+    pub permit: Permit,
     pub origin: VersionOrigin,
 }
 
@@ -165,15 +168,31 @@ impl<'a> ClusterPlan<'a> {
     pub fn version_after_plan(&self) -> Option<&ResolvedVersion> {
         let update = self.update.as_ref();
         update
-            .map(|update| &update.version)
+            .map(|update| update.permit.version())
             .or(self.version_before_plan())
     }
 
-    pub fn assign_version(&mut self, version: ResolvedVersion, origin: VersionOrigin) {
-        self.update = Some(VersionUpdate { version, origin });
+    pub fn assign_version(&mut self, permit: Permit, origin: VersionOrigin) {
+        self.update = Some(VersionUpdate { permit, origin });
     }
 
-    /// Whether nothing holds back a change. If something does, the cluster now waits for it.
+    /// Asks [`Admission::admit`]. If something holds the version back, the cluster now waits for it.
+    pub fn request_version(
+        &mut self,
+        admission: &Admission<'_>,
+        version: ResolvedVersion,
+        asked: RolloutChange,
+    ) -> Option<Permit> {
+        match admission.admit(self, version, asked) {
+            Ok(permit) => Some(permit),
+            Err(holds) => {
+                self.waits_for.extend(holds);
+                None
+            }
+        }
+    }
+
+    /// Whether nothing holds back a change that needs no permit. If something does, the cluster now waits for it.
     pub fn request_change(&mut self, change: RolloutChange) -> bool {
         self.request_change_skipping_gates(change, &[])
     }

@@ -239,16 +239,26 @@ impl<'a> PlanContext<'a> {
         run: &UpdateRun,
         entry: &ClusterStatus,
     ) -> Option<ResolvedVersion> {
+        self.pinned_version_from_run(run, entry, &BTreeMap::new())
+    }
+
+    /// As [`Self::version_from_run`], with the labels that the run has `pinned` for its clusters.
+    pub(super) fn pinned_version_from_run(
+        &self,
+        run: &UpdateRun,
+        entry: &ClusterStatus,
+        pinned: &BTreeMap<String, Labels>,
+    ) -> Option<ResolvedVersion> {
         let snapshot = master_snapshot(&run.spec.placement_name, index_used(run)?);
         let apply = run.status.as_ref()?.applied_strategy.as_ref();
         let (name, assignment) = (
             &entry.cluster_name,
             Assignment::new(&snapshot, entry.into(), apply),
         );
-        Some(
-            self.versions
-                .with_labels(name, assignment, &self.labels_and_values(name)),
-        )
+        let labels = pinned
+            .get(name)
+            .map_or_else(|| self.labels_and_values(name), Cow::Borrowed);
+        Some(self.versions.with_labels(name, assignment, &labels))
     }
 
     /// Whether a selected binding has the content that a run gives its cluster.

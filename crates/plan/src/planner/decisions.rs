@@ -3,6 +3,7 @@
 //! | situation | the placement's annotations |
 //! |---|---|
 //! | a tool has dropped a decision | get it back |
+//! | a skip is new, and the rollback of a rolling update waits at its gate | name that rollback, until it is over |
 //! | a skip is for the latest version | name that version, once the API server confirms the selection |
 //! | the version of a skip is replaced, or all clusters have it | say that the skip has ended |
 //! | a user's rollback is about to start, and an automatic run could undo it | pause the placement |
@@ -16,6 +17,7 @@ use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::is_initialized;
 use windlass_status::runs::{clusters, find, index_used};
 
+use super::cluster::admission::{is_requested_rollback, unproven_clusters};
 use super::cluster::{ClusterPlan, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
@@ -35,6 +37,7 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
         if version != SKIP_ENDED {
             let which = match version == SKIP_LATEST || version == context.latest_version().digest {
                 true => format!("Index {}", context.latest.index),
+                false if !context.observed.is_external() => "The rollback".to_owned(),
                 false => "The version of the active run".to_owned(),
             };
             let user = by_user_suffix(next.get(gate.skipped_by_annotation()));
@@ -79,6 +82,17 @@ fn gate_skip_after_plan(
         context.observed,
         context.gates.decided.get(gate.skip_annotation())?,
     );
+    if let Some(rollback) = context
+        .gates
+        .decided
+        .rollback_digest()
+        .filter(|_| !observed.is_external())
+    {
+        let mut waits = draft.clusters.iter().flat_map(|it| &it.waits_for);
+        if value == rollback || value == SKIP_LATEST && waits.any(|it| it.is_skipped(&[gate])) {
+            return Some(rollback);
+        }
+    }
     if value == SKIP_ENDED || !context.is_latest_known() {
         return Some(value.to_owned());
     }
@@ -156,4 +170,5 @@ pub(super) fn needs_pause(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         && !is_automatic(run)
         && is_rollback(run, &context.observed.bindings)
         && clusters(run).any(differs)
+        && (is_requested_rollback(run) || unproven_clusters(context, run).is_empty())
 }

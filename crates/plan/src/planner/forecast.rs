@@ -20,6 +20,7 @@ use windlass_gates::Problem;
 use windlass_gates::windows::Closed;
 
 pub use self::run::{Check, Run, Stage};
+use super::cluster::admission::unproven_clusters;
 use super::context::{PlanContext, PlannerInput};
 use super::entry::{Plan, execute_steps, plan};
 use super::gates::hold::{BlockingGates, RolloutChange};
@@ -273,8 +274,12 @@ impl Settled {
         if !self.observed.is_external() {
             return self.gated.report.held.clone();
         }
-        // No gate holds the return to a version that has succeeded.
-        if self.gated.run.iter().any(|run| is_rollback(run, &[])) {
+        let returning = self.gated.run.as_ref().filter(|run| is_rollback(run, &[]));
+        let initialized = returning.map(|it| run::initialized(it, context, &self.plan.schedule));
+        let unproven = initialized
+            .as_ref()
+            .map(|it| unproven_clusters(context, it));
+        if unproven.as_ref().is_some_and(BTreeSet::is_empty) {
             return BlockingGates::default();
         }
         let behind = context
@@ -286,7 +291,8 @@ impl Settled {
             .flat_map(|it| &it.clusters);
         let updated = behind
             .map(|it| it.cluster)
-            .chain(staged.map(String::as_str));
+            .chain(staged.map(String::as_str))
+            .filter(|name| unproven.as_ref().is_none_or(|it| it.contains(*name)));
         let removed = run.iter().flat_map(|run| &run.removes);
         let changes = updated.map(|it| (it, RolloutChange::Update));
         let versioned = context

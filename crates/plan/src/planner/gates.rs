@@ -64,7 +64,7 @@ pub struct Gates {
     pub(super) earlier_overrides: BTreeMap<ObjectKey, Version>,
     pub(super) dependencies: Option<Result<Vec<Dependency>, Problem>>,
     pub(super) checks: Vec<Arc<MetricCheck>>,
-    /// With automatic runs, dependents or moves, all runs of the placement.
+    /// With automatic runs, dependents, moves or a rollback, all runs of the placement.
     pub(super) runs: Vec<Arc<UpdateRun>>,
     /// The strategy of automatic runs.
     pub(super) strategy: Option<Arc<UpdateStrategy>>,

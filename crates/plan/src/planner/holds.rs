@@ -44,7 +44,7 @@ pub(crate) fn add_cluster_holds<'a>(context: &'a PlanContext<'a>, draft: &mut Pl
             cluster.holds.push(RolloutHold::Overrides);
         }
     }
-    if context.gates.has_windows() {
+    if context.gates.has_windows() || context.gates.auto_run_settings().is_some() {
         mark_lost_binding_successors(context, &mut draft.clusters);
     }
 }
@@ -85,12 +85,16 @@ pub(super) fn confirm_selection(context: &PlanContext<'_>, draft: &mut PlanDraft
     is_current == Some(true)
 }
 
-/// The gates that the latest version passes in a rolling update.
+/// The gates that the target of a rolling update passes: that of its rollback, or else the latest version.
 fn skipped_gates(context: &PlanContext<'_>) -> Vec<SkippableGate> {
     let decided = &context.gates.decided;
+    let target = || {
+        decided
+            .rollback_digest()
+            .unwrap_or_else(|| context.latest_version().digest.clone())
+    };
     let is_skipped = |gate: &SkippableGate| {
-        decided.get(gate.skip_annotation()).is_some()
-            && decided.skips_gate(*gate, &context.latest_version().digest)
+        decided.get(gate.skip_annotation()).is_some() && decided.skips_gate(*gate, &target())
     };
     SkippableGate::ALL.into_iter().filter(is_skipped).collect()
 }
@@ -112,8 +116,8 @@ fn is_within_settle_time(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) -
     end.is_some()
 }
 
-/// Marks the new bindings that follow one that was evicted or deleted, or whose cluster leaves. They need no window. A
-/// lost binding has only one successor, so that a placement can't grow during a freeze.
+/// Marks the new bindings that follow one that was evicted or deleted, or whose cluster leaves. They need no window
+/// and no run. A lost binding has only one successor, so that a placement can't grow during a freeze.
 fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut ClusterPlans<'_>) {
     let (observed, stored) = (context.observed, context.stored.iter());
     let mut new = clusters

@@ -66,7 +66,7 @@ fn known_overrides(context: &PlanContext<'_>) -> BTreeSet<BTreeSet<ObjectKey>> {
 }
 
 impl ResolvedRollbackTarget {
-    /// A tenant writes the target, and it passes all gates. So it never decides about an administrator's overrides, and
+    /// A tenant writes the target, and it passes the pause. So it never decides about an administrator's overrides, and
     /// only brings back what some cluster has or had.
     fn of(context: &PlanContext<'_>) -> Option<Self> {
         let (observed, target) = (context.observed, context.gates.decided.rollback_target()?);

@@ -14,6 +14,7 @@ use windlass_rollout::{
 use windlass_status::freshness::lag;
 use windlass_status::ready;
 
+use super::cluster::admission::{Admission, Permit};
 use super::cluster::{ClusterPlan, RoleInPlacement, VersionOrigin};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
@@ -38,9 +39,9 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         _ => true,
     };
     let clusters = draft.clusters.iter_mut().filter(takes_part);
-    let paused = PausedRollout::of(context);
+    let (paused, admission) = (PausedRollout::of(context), Admission::new(context));
     let turns = Vec::from_iter(
-        clusters.map(|cluster| UpdateCandidate::of(context, paused.as_ref(), cluster)),
+        clusters.map(|cluster| UpdateCandidate::of(context, &admission, paused.as_ref(), cluster)),
     );
     let plan = plan_within_budget(context, &turns);
     draft.wake_at = plan.wake_at;
@@ -49,9 +50,9 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         (plan.remove.iter().collect(), plan.held.iter().collect());
     for turn in turns {
         let (cluster, name) = (&*turn.cluster, &turn.cluster.binding_name);
-        if updated.contains(name) {
+        if let Some(permit) = turn.permit.filter(|_| updated.contains(name)) {
             turn.cluster
-                .assign_version(turn.version, VersionOrigin::RollingUpdate(turn.change));
+                .assign_version(permit, VersionOrigin::RollingUpdate(turn.change));
         } else if held.contains(name)
             || cluster.role.is_set_aside() && turn.gap != VersionDifference::None
         {
@@ -65,7 +66,7 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
 /// A cluster, and what its turn would give it.
 struct UpdateCandidate<'a, 'b> {
     cluster: &'b mut ClusterPlan<'a>,
-    version: ResolvedVersion,
+    permit: Option<Permit>,
     change: RolloutChange,
     gap: VersionDifference,
     waits: UpdateWaitReason,
@@ -91,6 +92,7 @@ enum UpdateWaitReason {
 impl<'a, 'b> UpdateCandidate<'a, 'b> {
     fn of(
         context: &PlanContext<'_>,
+        admission: &Admission<'_>,
         paused: Option<&PausedRollout<'_>>,
         cluster: &'b mut ClusterPlan<'a>,
     ) -> Self {
@@ -110,13 +112,6 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
                 .waits_for
                 .extend([RolloutHold::Paused, RolloutHold::Turn]);
         }
-        // A report of differences changes nothing on a cluster.
-        let is_gated = gap == VersionDifference::Objects
-            && matches!(
-                cluster.role,
-                RoleInPlacement::Selected | RoleInPlacement::Extra
-            )
-            && !latest.apply.reports_diff();
         let lost = version_of_lost_binding(context, cluster)
             .map(|version| (version, RolloutChange::Replacement));
         let (version, change) = match lost.or(instead) {
@@ -124,16 +119,26 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             None if is_revert && paused.is_none() => (latest, RolloutChange::Revert),
             None => (latest, RolloutChange::Update),
         };
-        let waits = if !cluster.request_change(RolloutChange::Settings) {
-            UpdateWaitReason::ForHub
-        } else if is_gated && !cluster.request_change(change) {
-            UpdateWaitReason::ForGate
+        // A report of differences changes nothing on a cluster.
+        let asked = match gap == VersionDifference::Objects && !version.apply.reports_diff() {
+            true => change,
+            false => RolloutChange::Settings,
+        };
+        let (permit, waits) = if !cluster.request_change(RolloutChange::Settings) {
+            (None, UpdateWaitReason::ForHub)
+        } else if !matches!(
+            cluster.role,
+            RoleInPlacement::Selected | RoleInPlacement::Extra
+        ) {
+            (None, UpdateWaitReason::No)
+        } else if let Some(permit) = cluster.request_version(admission, version, asked) {
+            (Some(permit), UpdateWaitReason::No)
         } else {
-            UpdateWaitReason::No
+            (None, UpdateWaitReason::ForGate)
         };
         Self {
             cluster,
-            version,
+            permit,
             change,
             gap,
             waits,

@@ -32,12 +32,13 @@ pub use self::facts::{
 use self::gates::GatedRun;
 pub(crate) use self::planner::RunPlanner;
 pub(crate) use self::planner::to_run_binding;
+use super::cluster::admission::{Admission, asked_change};
 use super::cluster::{ClusterPlans, RoleInPlacement, RunDirection, RunOrigin, VersionOrigin};
 use super::context::PlanContext;
-use super::decisions::needs_pause;
+use super::decisions::{gates_skipped_by_run, needs_pause};
 use super::draft::PlanDraft;
 use super::gates::auto_run_record::RunAdmission;
-use super::gates::is_rollback;
+use super::gates::hold::RolloutChange;
 use super::observed_state::ObservedState;
 use super::open::OpenRun;
 use super::output::{Missing, RunStep, RunsPlan, sooner};
@@ -105,7 +106,8 @@ pub(super) fn advance_runs<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDra
         if step.run.metadata.name != draft.runs.rolling {
             continue;
         }
-        report.is_going_back = gated.is_none() || status.rollback_status.is_some();
+        report.is_going_back = gated.as_ref().is_none_or(GatedRun::asks_for_rollback)
+            || status.rollback_status.is_some();
         if let Some(gated) = gated {
             report.measuring = gated.measuring_note(status);
             gated.mark_waiting_clusters(status, &mut draft.clusters);
@@ -137,11 +139,15 @@ fn apply_step_to_clusters(
         }
     }
     let mut recorded = pinned::run_pinned_labels(&step.run);
-    let direction = match step.plan.status.rollback_status {
-        Some(_) => RunDirection::Undoing,
-        None if is_rollback(&step.run, &context.observed.bindings) => RunDirection::Back,
-        None => RunDirection::Forward,
+    let (direction, asked) = match asked_change(context, &step.run) {
+        _ if step.plan.status.rollback_status.is_some() => {
+            (RunDirection::Undoing, RolloutChange::Undo)
+        }
+        RolloutChange::Rollback => (RunDirection::Back, RolloutChange::Rollback),
+        asked => (RunDirection::Forward, asked),
     };
+    let admission =
+        Admission::for_run(context, &step.run, gates_skipped_by_run(context, &step.run));
     for change in &step.plan.moves {
         let Some(cluster) = by_binding.get_mut(&*change.binding) else {
             continue;
@@ -160,7 +166,9 @@ fn apply_step_to_clusters(
             context
                 .versions
                 .with_labels(&cluster.name, assignment, cluster.labels_for_run(&run));
-        cluster.assign_version(version, VersionOrigin::Run(run));
+        if let Some(permit) = cluster.request_version(&admission, version, asked) {
+            cluster.assign_version(permit, VersionOrigin::Run(run));
+        }
     }
 }
 

@@ -16,7 +16,7 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
     &[
         // Selects and deselects clusters.
         scheduling::assign_roles,
-        // Notes what would hold a change back. Later steps ask `ClusterPlan::request_change`.
+        // Notes what would hold a change back. Later steps ask `ClusterPlan::request_version` or `request_change`.
         holds::add_cluster_holds,
         // Fails over, returns and rebalances: adds copies, sets them aside, and removes them.
         moves::plan_moves,

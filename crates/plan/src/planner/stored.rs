@@ -16,7 +16,7 @@ use super::version::{ResolvedVersion, VersionResolver};
 use crate::binding_status::replicas::{Reported, WorkloadReplicaStatus};
 use crate::binding_status::report::is_blocked_by_pre_hook;
 use crate::binding_status::{proven, refused};
-use crate::record::{BindingRecord, PinnedLabels};
+use crate::record::{BindingRecord, ContentHistory, LastGoodVersion, PinnedLabels};
 use crate::shares;
 
 pub(crate) struct StoredBinding<'a> {
@@ -113,6 +113,25 @@ impl<'a> StoredBinding<'a> {
     /// Whether the given version has been available on the cluster at some time.
     pub fn has_been_available(&self, observed: &ObservedState) -> bool {
         self.was_last_available(observed) || proven::was_available(self.binding)
+    }
+
+    /// The content that was available on the cluster before it was given its version.
+    pub fn earlier_content(&self, versions: &VersionResolver<'_>) -> ContentHistory {
+        if let Some(history) = &self.record.available_digests {
+            return history.clone();
+        }
+        // Earlier releases have recorded only the last such version.
+        let mut history = ContentHistory::default();
+        let last = self.record.last_available.as_ref();
+        if let Some(content) =
+            last.and_then(|it| versions.resolve_record(self.cluster, it)?.content)
+        {
+            history.add(content);
+        }
+        if let Some(LastGoodVersion::To(content)) = self.record.last_good_version {
+            history.add(content);
+        }
+        history
     }
 
     pub fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {

@@ -1,5 +1,7 @@
 //! The last version that succeeded, and the clusters that lack it.
 
+use std::cell::OnceCell;
+
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingSpec;
 use windlass_api::collections::StableSort;
@@ -7,9 +9,11 @@ use windlass_api::names;
 use windlass_api::placement::ApplyStrategy;
 use windlass_status::assignment::Assignment;
 use windlass_status::defaults::EffectiveApply;
+use windlass_status::runs::has_succeeded;
 
 use super::context::PlanContext;
-use super::gates::auto_run_record::RecordedVersion;
+use super::gates::auto_run_record::{RecordedVersion, StageIds};
+use super::stages::StageSelectors;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::overrides::resolved::{Lists, Resolved};
@@ -26,15 +30,33 @@ pub(super) struct LastSucceededVersion<'a> {
     overrides: Option<Vec<OverrideVersion>>,
     /// The labels of the clusters. The observed state's overrides lack them if no override applies at present.
     labels: Resolved,
+    selectors: StageSelectors<'a>,
+    stages: OnceCell<StageIds>,
 }
 
 impl<'a> LastSucceededVersion<'a> {
     /// None if no version has succeeded, or its snapshot is lost.
     pub fn of(context: &'a PlanContext<'a>) -> Option<Self> {
-        let (observed, version) = (
-            context.observed,
-            context.auto_runs.last_succeeded_version()?,
-        );
+        let success = context.auto_runs.success.as_ref()?;
+        Self::from_record(context, success.version.as_ref()?, success.stages.as_ref())
+    }
+
+    /// The version that succeeded before the last one.
+    pub fn preceding(context: &'a PlanContext<'a>) -> Option<Self> {
+        let record = &context.auto_runs;
+        Self::from_record(
+            context,
+            record.preceding.as_ref()?,
+            record.preceding_stages.as_ref(),
+        )
+    }
+
+    pub fn from_record(
+        context: &'a PlanContext<'a>,
+        version: &'a RecordedVersion,
+        stages: Option<&StageIds>,
+    ) -> Option<Self> {
+        let observed = context.observed;
         let is_latest = version == context.latest_version();
         Some(Self {
             context,
@@ -43,7 +65,50 @@ impl<'a> LastSucceededVersion<'a> {
             labels: Resolved::default()
                 .with_placement_and_clusters(observed.key(), observed.clusters.clone()),
             overrides: (!is_latest).then(|| earlier_overrides(context, version)),
+            selectors: StageSelectors::of_class(context),
+            stages: stages.cloned().map(OnceCell::from).unwrap_or_default(),
         })
+    }
+
+    /// The stages in which it has succeeded. If the record doesn't name them, those count that run it or have run it.
+    pub fn stages(&self) -> &StageIds {
+        self.stages.get_or_init(|| {
+            let has_run_it = |stored: &&StoredBinding<'_>| {
+                let content = self.version_for_cluster(&stored.binding.spec).content;
+                stored.binding.spec.resource_snapshot_name == self.snapshot
+                    || self.has_same_content(stored)
+                    || content.is_some_and(|it| {
+                        stored.earlier_content(&self.context.versions).contains(it)
+                    })
+            };
+            let running = self.context.stored.iter().filter(has_run_it);
+            running
+                .filter_map(|it| self.selectors.stage_of(it).cloned())
+                .collect()
+        })
+    }
+
+    pub fn has_passed_stage_of(&self, stored: &StoredBinding<'_>) -> bool {
+        let stage = self.selectors.stage_of(stored);
+        stage.is_some_and(|it| self.stages().contains(it))
+    }
+
+    /// Whether a cluster needs a run that takes this version through the gates of its stage. That lasts until the run
+    /// succeeds. Otherwise each failure would be followed by a run for the remaining clusters.
+    pub fn is_first_in_stage(&self, stored: &StoredBinding<'_>) -> bool {
+        let (context, record) = (self.context, &stored.record);
+        let is_on_trial = || {
+            let mut runs = context.gates.runs.iter();
+            context.auto_runs.catch_up.is_some()
+                && record.update_run.is_some()
+                && !runs.any(|run| stored.is_updated_by(run) && has_succeeded(run))
+                && self.has_same_content(stored)
+        };
+        let waits = match stored.version {
+            None => record.lost_snapshot.is_none(),
+            Some(_) => is_on_trial(),
+        };
+        waits && !self.has_passed_stage_of(stored)
     }
 
     /// Its apply strategy, with the defaults filled in.
@@ -75,16 +140,17 @@ impl<'a> LastSucceededVersion<'a> {
             .with_labels(cluster, assignment, &context.labels_and_values(cluster))
     }
 
-    /// The clusters that have other content, and that a catch-up run updates.
+    /// The clusters of a catch-up run: those that have other content, and the first ones of a stage.
     pub fn bindings_needing_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
-        self.outdated_bindings()
-            .filter(|it| !self.has_same_content(it))
+        self.bindings_for_runs().filter(|it| {
+            self.is_outdated(it) && !self.has_same_content(it) || self.is_first_in_stage(it)
+        })
     }
 
     /// The clusters that have this content under the names of other snapshots. They need no run.
     pub fn bindings_needing_snapshot_swap(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
-        self.outdated_bindings()
-            .filter(|it| self.has_same_content(it))
+        self.bindings_for_runs()
+            .filter(|it| self.is_outdated(it) && self.has_same_content(it))
     }
 
     pub fn has_same_content(&self, stored: &StoredBinding<'_>) -> bool {
@@ -92,34 +158,32 @@ impl<'a> LastSucceededVersion<'a> {
         has.is_some_and(|it| it.has_content_of(&self.version_for_cluster(&stored.binding.spec)))
     }
 
-    /// The clusters that have another version. A cluster that a later run has updated and left behind is not among
-    /// them, because it must not go back unless somebody asks for that.
-    fn outdated_bindings(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
-        let observed = self.context.observed;
-        // Runs skip a cluster that has failed over. It catches up during the failback.
-        let (replaced, name) = (
-            self.context.replacements_by_cluster(),
-            observed.placement.name_any(),
-        );
+    /// Runs skip a cluster that has failed over. It catches up during the failback.
+    fn bindings_for_runs(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+        let replaced = self.context.replacements_by_cluster();
         self.context.selected_bindings().filter(move |stored| {
-            if replaced.contains_key(stored.cluster)
-                || self.context.is_down_with_replicas_moved(stored)
-            {
-                return false;
-            }
-            let spec = &stored.binding.spec;
-            let Some(index) = names::master_snapshot_index(&name, &spec.resource_snapshot_name)
-            else {
-                return false;
-            };
-            if self.overrides.is_none() {
-                return !self.context.is_up_to_date(stored);
-            }
-            index < self.version.index
-                || index == self.version.index
-                    && stored.record.update_run.is_none()
-                    && Lists::of(spec) != self.override_snapshots(spec)
+            !replaced.contains_key(stored.cluster)
+                && !self.context.is_down_with_replicas_moved(stored)
         })
+    }
+
+    /// Whether a cluster has another version. One that a later run has updated and left behind doesn't count, because
+    /// it must not go back unless somebody asks for that.
+    fn is_outdated(&self, stored: &StoredBinding<'_>) -> bool {
+        let (name, spec) = (
+            self.context.observed.placement.name_any(),
+            &stored.binding.spec,
+        );
+        let Some(index) = names::master_snapshot_index(&name, &spec.resource_snapshot_name) else {
+            return false;
+        };
+        if self.overrides.is_none() {
+            return !self.context.is_up_to_date(stored);
+        }
+        index < self.version.index
+            || index == self.version.index
+                && stored.record.update_run.is_none()
+                && Lists::of(spec) != self.override_snapshots(spec)
     }
 }
 
@@ -137,7 +201,7 @@ fn earlier_overrides(context: &PlanContext<'_>, version: &RecordedVersion) -> Ve
     let recorded = keys.filter_map(|key| {
         let parent = parent_of_named(&key);
         let newer = || current.iter().find(|it| Some(it.parent()) == parent);
-        context.gates.succeeded_overrides.get(&key).or_else(newer)
+        context.gates.earlier_overrides.get(&key).or_else(newer)
     });
     let others = current
         .iter()

@@ -4,6 +4,7 @@
 //! | situation | the run |
 //! |---|---|
 //! | it is rolling back, or a user has stopped it | stays as it is |
+//! | the next automatic run exists, and has not taken over yet | is replaced |
 //! | it is a catch-up run, and the placement is paused | finishes |
 //! | the hub has the last version that succeeded again | is withdrawn |
 //! | it has changed no cluster | is replaced |
@@ -21,6 +22,7 @@ use windlass_api::conditions::RunCondition;
 use windlass_api::registry::keys;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
+use windlass_rollout::run::{is_initialized, is_over};
 use windlass_status::runs::{self, clusters, has_started_rollback, is_changed_by_run};
 
 use super::context::PlanContext;
@@ -103,6 +105,18 @@ fn is_overtaken(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         && !clusters(run).any(is_changed_by_run)
 }
 
+/// Whether the hub has recorded another run, which takes over once it starts. Its version no longer counts as due.
+fn has_successor(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
+    let last = context
+        .auto_runs
+        .run
+        .as_ref()
+        .filter(|uid| run.metadata.uid.as_ref() != Some(*uid));
+    let mut open = context.observed.runs.iter().map(|open| &*open.run);
+    let next = last.and_then(|uid| open.find(|it| it.metadata.uid.as_ref() == Some(uid)));
+    next.is_some_and(|next| !is_over(next) && (is_automatic(run) || !is_initialized(next)))
+}
+
 pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> RunDisposition {
     let (observed, settings) = (context.observed, context.gates.auto_run_settings());
     let is_ours = is_automatic(run) || run.annotations().contains_key(keys::RETRY_OF);
@@ -111,6 +125,9 @@ pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> Run
     else {
         return RunDisposition::Finishes;
     };
+    if has_successor(context, run) {
+        return RunDisposition::Replaced;
+    }
     if is_catch_up(run) && !context.gates.allows_change(RolloutChange::NewTarget) {
         return RunDisposition::Finishes;
     }

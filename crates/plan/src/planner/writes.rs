@@ -100,7 +100,7 @@ impl<'a> NextBinding<'a> {
 
     /// Gives the binding a version, and records where it came from.
     fn assign_version(&mut self, update: &VersionUpdate) {
-        let (version, stored) = (&update.version, self.cluster.stored);
+        let (version, stored) = (update.permit.version(), self.cluster.stored);
         let has_apply = Assignment::of(&self.spec).apply == version.apply;
         let apply = self.spec.apply_strategy.take().filter(|_| has_apply);
         version.assignment().write_to(&mut self.spec);
@@ -119,6 +119,7 @@ impl<'a> NextBinding<'a> {
             self.record.last_available = Some(last.to_record());
         }
         if is_new {
+            self.record_available_content(update);
             self.record.rolled_back = self.is_rollback(update).then_some(RollbackMarker);
         }
         let is_rolling = !self.context.observed.is_external();
@@ -144,6 +145,26 @@ impl<'a> NextBinding<'a> {
         }
     }
 
+    /// Remembers the version that the cluster leaves, if it has been available.
+    fn record_available_content(&mut self, update: &VersionUpdate) {
+        let Some(stored) = self.cluster.stored else {
+            return;
+        };
+        let mut history = stored.earlier_content(&self.context.versions);
+        // The proof of a rollback must not expire while its run goes on.
+        let returning = update
+            .permit
+            .version()
+            .content
+            .filter(|it| history.contains(*it));
+        let left = stored.version.as_ref().and_then(|it| it.content);
+        let left = left.filter(|_| stored.has_been_available(self.context.observed));
+        for content in returning.into_iter().chain(left) {
+            history.add(content);
+        }
+        self.record.available_digests = Some(history).filter(|it| !it.is_empty());
+    }
+
     /// Whether the gates call an update a rollback. A copy that follows another one to an earlier index shares its.
     fn is_rollback(&self, update: &VersionUpdate) -> bool {
         let index = |snapshot: &str| {
@@ -157,9 +178,8 @@ impl<'a> NextBinding<'a> {
             (_, None) => false,
             (VersionOrigin::RollingUpdate(change), _) => *change == RolloutChange::Rollback,
             (VersionOrigin::Run(run), _) => run.direction != RunDirection::Forward,
-            (VersionOrigin::Inherited, Some(had)) => {
-                index(&update.version.snapshot).is_some_and(|it| Some(it) < index(&had.snapshot))
-            }
+            (VersionOrigin::Inherited, Some(had)) => index(&update.permit.version().snapshot)
+                .is_some_and(|it| Some(it) < index(&had.snapshot)),
         }
     }
 

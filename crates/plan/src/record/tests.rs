@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 23] = [
+const STORED: [(&str, &str); 24] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -25,6 +25,10 @@ const STORED: [(&str, &str); 23] = [
     (
         "windlass.dev/last-available",
         r#"{"resourceSnapshotName":"web-0-snapshot"}"#,
+    ),
+    (
+        "windlass.dev/available-digests",
+        "0123456789abcdef,fedcba9876543210",
     ),
     ("windlass.dev/previous-digest", DIGEST),
     ("windlass.dev/rolled-back", "true"),

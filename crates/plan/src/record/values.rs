@@ -126,6 +126,47 @@ impl AnnotationValue for LastGoodVersion {
     }
 }
 
+/// Short digests of the content of versions, the most recently used first.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ContentHistory(Vec<String>);
+
+impl ContentHistory {
+    const CAPACITY: usize = 16;
+    const DIGITS: usize = 16;
+
+    fn entry(content: Digest) -> String {
+        let mut text = content.to_string();
+        text.truncate(Self::DIGITS);
+        text
+    }
+
+    pub(crate) fn contains(&self, content: Digest) -> bool {
+        self.0.contains(&Self::entry(content))
+    }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn add(&mut self, content: Digest) {
+        let entry = Self::entry(content);
+        self.0.retain(|it| *it != entry);
+        self.0.insert(0, entry);
+        self.0.truncate(Self::CAPACITY);
+    }
+}
+
+impl AnnotationValue for ContentHistory {
+    fn parse(text: &str) -> Option<Self> {
+        Some(Self(text.split(',').map(str::to_owned).collect()))
+    }
+
+    fn text(&self) -> String {
+        self.0.join(",")
+    }
+}
+
 /// Whether a cluster had taints when it was evicted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EvictionTaintState {

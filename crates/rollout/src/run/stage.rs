@@ -89,7 +89,8 @@ fn check_failure_threshold(
 
 /// Skips the tasks of a rollback that a user has waived, and those that guard no change.
 pub(super) fn skip_needless_tasks(reconcile: &RunReconcile<'_>, stages: &mut [StageStatus]) {
-    if !reconcile.clusters.input.is_rollback {
+    let input = reconcile.clusters.input;
+    if !input.is_rollback || input.has_new_content && reconcile.skips_tasks.is_none() {
         return;
     }
     let stays = |cluster: &ClusterStatus| {

@@ -60,6 +60,8 @@ pub struct RunInput<'a> {
     /// The run brings back an earlier version, so it needs no task that guards nothing, and never undoes itself.
     #[doc(hidden)]
     pub is_rollback: bool,
+    /// A cluster has never run what it gets. Even a rollback then needs the tasks of the stages that it leaves alone.
+    pub has_new_content: bool,
 }
 
 impl<'a> RunInput<'a> {

@@ -18,6 +18,7 @@ use windlass_status::conditions::time;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::runs::{self, clusters, has_succeeded, index_used};
 
+use super::passed_stages;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::{
     AutoRunIntent, AutoRunRecord, LastSuccessRecord, RecordedVersion, is_automatic, is_catch_up,
@@ -26,7 +27,7 @@ use crate::planner::gates::is_rollback;
 use crate::planner::output::RunsPlan;
 use crate::planner::runs::grace;
 use crate::planner::stored::StoredBinding;
-use crate::removal::selected;
+use crate::removal::{is_selected, selected};
 
 /// How many automatic runs are kept after they have ended.
 const KEPT: usize = 10;
@@ -117,6 +118,7 @@ impl<'a> AutoRunProgress<'a> {
             if let Some(version) = version.filter(|it| self.context.is_latest(it)) {
                 version.clone_from(self.latest);
             }
+            self.record_catch_ups(success);
             let is_rejected = |run: &UpdateRun| {
                 let is_target = AutoRunIntent::of(run).is_some_and(|it| {
                     Some(&it.version.digest) == success.version.as_ref().map(|it| &it.digest)
@@ -151,7 +153,7 @@ impl<'a> AutoRunProgress<'a> {
         if self.last_successful_run().is_none() && *record == AutoRunRecord::default() {
             record.success = self
                 .shared_version()
-                .map(|it| self.new_success_record(None, it));
+                .map(|it| self.success_without_run(None, it));
         }
         let all = self
             .runs
@@ -171,19 +173,62 @@ impl<'a> AutoRunProgress<'a> {
             {
                 continue;
             }
-            let version = self.version_of(run);
-            let before = record.success.take().and_then(|known| known.version);
-            let digest = |it: &Option<RecordedVersion>| it.as_ref().map(|it| it.digest.clone());
-            if is_rollback(run, &self.context.observed.bindings) {
-                record.preceding = None;
-            } else if digest(&before) != digest(&version) {
-                record.preceding = before;
+            self.record_success(run, end, record);
+        }
+    }
+
+    fn record_success(&self, run: &UpdateRun, end: Timestamp, record: &mut AutoRunRecord) {
+        let version = self.version_of(run);
+        let (before, stages_before) = record
+            .success
+            .take()
+            .map(|it| (it.version, it.stages))
+            .unwrap_or_default();
+        let mut stages = passed_stages::of_run(self.context, run);
+        for (known, passed) in [
+            (&before, &stages_before),
+            (&record.preceding, &record.preceding_stages),
+        ] {
+            if known
+                .as_ref()
+                .zip(version.as_ref())
+                .is_some_and(|(known, it)| known.is_same_as(it))
+            {
+                stages.extend(passed.iter().flatten().cloned());
             }
-            record.success = Some(LastSuccessRecord {
-                run: run.metadata.name.clone(),
-                time: time(end),
-                version,
-            });
+        }
+        let digest = |it: &Option<RecordedVersion>| it.as_ref().map(|it| it.digest.clone());
+        if is_rollback(run, &self.context.observed.bindings) {
+            (record.preceding, record.preceding_stages) = (None, None);
+        } else if digest(&before) != digest(&version) {
+            (record.preceding, record.preceding_stages) = (before, stages_before);
+        }
+        record.success = Some(LastSuccessRecord {
+            run: run.metadata.name.clone(),
+            time: time(end),
+            version,
+            stages: Some(stages),
+        });
+    }
+
+    /// Adds the stages through which catch-up runs have taken the last success.
+    fn record_catch_ups(&self, success: &mut LastSuccessRecord) {
+        let stored = &self.context.auto_runs;
+        // Each run is read once, when it ends. All are read again if the record was lost.
+        let is_unread = |run: &UpdateRun| {
+            stored.success.is_none() || stored.catch_up.is_some() && stored.run == run.metadata.uid
+        };
+        let (Some(version), Some(stages)) = (&success.version, &mut success.stages) else {
+            return;
+        };
+        for run in self
+            .runs
+            .iter()
+            .filter(|run| is_catch_up(run) && has_succeeded(run) && is_unread(run))
+        {
+            if AutoRunIntent::of(run).is_some_and(|it| it.version.is_same_as(version)) {
+                stages.extend(passed_stages::of_run(self.context, run));
+            }
         }
     }
 
@@ -207,8 +252,8 @@ impl<'a> AutoRunProgress<'a> {
                 || self.is_latest_on_all_clusters() && self.can_count_as_success(record))
         {
             record.started = Some(self.latest.digest.clone());
-            let run = record.success.take().and_then(|known| known.run);
-            record.success = Some(self.new_success_record(run, self.latest.clone()));
+            record.success =
+                Some(self.success_without_run(record.success.take(), self.latest.clone()));
         }
     }
 
@@ -231,6 +276,7 @@ impl<'a> AutoRunProgress<'a> {
         succeeded == Some(&self.latest.digest)
             || match &record.started {
                 Some(started) => succeeded == Some(started),
+                None if self.has_version_without_success() => false,
                 None => {
                     self.bindings_with_version().count() == self.context.selected_bindings().count()
                         || !self.runs.iter().any(has_failed) && !self.is_partly_rolled_out()
@@ -238,15 +284,49 @@ impl<'a> AutoRunProgress<'a> {
             }
     }
 
-    fn new_success_record(
+    /// Whether a cluster has its version from a run that is not known to have succeeded. It may have been deleted.
+    fn has_version_without_success(&self) -> bool {
+        // A run that has rolled itself back has left the version from before it.
+        let good = self.runs.iter().filter(|run| {
+            has_succeeded(run)
+                || run
+                    .status
+                    .as_ref()
+                    .is_some_and(|it| runs::is(&it.conditions, RunCondition::RolledBack))
+        });
+        let good = Vec::from_iter(good.map(|run| &run.metadata.uid));
+        let mut origins = self.bindings_with_version().map(|it| &it.record.update_run);
+        origins.any(|it| it.is_some() && !good.contains(&it))
+    }
+
+    /// Whether all clusters have the latest version, and nothing says how its run has ended. It is no success, but
+    /// needs a run only when the clusters change.
+    pub fn is_complete_without_record(&self) -> bool {
+        let context = self.context;
+        let mut staying = context.stored.iter().filter(|it| !it.is_deleting());
+        context.auto_runs.started.is_none()
+            && self.active_run().is_none()
+            && staying.all(|it| is_selected(it.binding) && context.has_latest_content(it))
+    }
+
+    /// The success of a version that the clusters already run. It counts for no stage that the `known` one lacks.
+    fn success_without_run(
         &self,
-        run: Option<String>,
+        known: Option<LastSuccessRecord>,
         version: RecordedVersion,
     ) -> LastSuccessRecord {
+        let (run, before, stages) = known
+            .map(|it| (it.run, it.version, it.stages))
+            .unwrap_or_default();
+        let stages = match before.is_some_and(|it| it.is_same_as(&version)) {
+            true => stages,
+            false => stages.map(|it| &it & &passed_stages::in_use(self.context)),
+        };
         LastSuccessRecord {
             run,
             time: time(self.context.observed.now),
             version: Some(version),
+            stages,
         }
     }
 
@@ -286,6 +366,7 @@ impl<'a> AutoRunProgress<'a> {
         let name = &first.resource_snapshot_name;
         let index = master_snapshot_index(&observed.key().name, name)?;
         let is_shared = !self.is_partly_rolled_out()
+            && !self.has_version_without_success()
             && self
                 .bindings_with_version()
                 .all(|it| it.binding.spec.resource_snapshot_name == *name)

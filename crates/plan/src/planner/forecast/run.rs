@@ -5,10 +5,12 @@ use windlass_api::IntOrString;
 use windlass_api::class::CheckLimits;
 use windlass_api::run::{FailureThreshold, OnExceeded, StageConfig, StageStatus, StageTask};
 use windlass_api::scoped::UpdateRun;
-use windlass_gates::Class;
+use windlass_gates::check::Check as ClassCheck;
 use windlass_scheduler::Schedule;
 use windlass_status::duration;
+use windlass_status::runs::index_used;
 
+use crate::planner::cluster::admission::unproven_clusters;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::is_rollback;
@@ -75,31 +77,43 @@ pub struct Check {
     pub on_failure: OnExceeded,
 }
 
+/// A run that a plan creates, with its first status.
+pub(super) fn initialized(
+    run: &UpdateRun,
+    context: &PlanContext<'_>,
+    schedule: &Schedule,
+) -> UpdateRun {
+    let (observed, strategy) = (context.observed, context.gates.strategy.as_deref());
+    let facts = RunFacts::decided(observed, schedule, context.policy_snapshot, context.latest);
+    let result = RunPlanner::new(context, &facts).initialize(run, strategy, &observed.overrides);
+    let mut run = run.clone();
+    run.status = Some(result.into_status());
+    run
+}
+
 impl Run {
-    /// Initializes a run that a plan creates.
     pub(super) fn of(
         run: &UpdateRun,
         context: &PlanContext<'_>,
         schedule: &Schedule,
     ) -> Option<Self> {
-        let (observed, class) = (context.observed, context.gates.class()?);
-        let facts = RunFacts::decided(observed, schedule, context.policy_snapshot, context.latest);
-        let strategy = context.gates.strategy.as_deref();
-        let initialized =
-            RunPlanner::new(context, &facts).initialize(run, strategy, &observed.overrides);
-        let status = initialized.into_status();
+        let (class, strategy) = (context.gates.class()?, context.gates.strategy.as_deref());
+        let run = &initialized(run, context, schedule);
+        let status = run.status.as_ref()?;
+        let is_gated = !is_rollback(run, &[]) || !unproven_clusters(context, run).is_empty();
+        let checks = if is_gated { class.checks() } else { &[] };
         let stages = strategy?
             .spec
             .stages
             .iter()
             .zip(status.stages_status.as_ref()?);
         Some(Self {
-            index: facts.index_for(run)?,
+            index: index_used(run)?,
             catch_up: is_catch_up(run),
             strategy: run.spec.staged_rollout_strategy_name.clone(),
             failure_threshold: run.spec.failure_threshold.clone(),
             stages: stages
-                .map(|(config, status)| Stage::of(run, class, config, status))
+                .map(|(config, status)| Stage::of(run, checks, config, status))
                 .collect(),
             removes: status
                 .deletion_stage_status
@@ -111,7 +125,12 @@ impl Run {
 }
 
 impl Stage {
-    fn of(run: &UpdateRun, class: &Class, config: &StageConfig, status: &StageStatus) -> Self {
+    fn of(
+        run: &UpdateRun,
+        checks: &[ClassCheck],
+        config: &StageConfig,
+        status: &StageStatus,
+    ) -> Self {
         // A stage without clusters is skipped, with its tasks and checks.
         let is_used = !status.clusters.is_empty();
         let tasks =
@@ -121,13 +140,9 @@ impl Stage {
             .iter()
             .chain(&run.spec.failure_threshold);
         let on_failure = thresholds.find_map(|threshold| threshold.on_exceeded);
-        let checks = class.checks().iter();
-        let checks = checks.filter(|check| {
-            is_used
-                && check.applies_to(&config.name)
-                && !check.is_dry_run()
-                && !is_rollback(run, &[])
-        });
+        let checks = checks
+            .iter()
+            .filter(|check| is_used && check.applies_to(&config.name) && !check.is_dry_run());
         let checks = checks.map(|check| Check {
             name: check.name().to_owned(),
             limits: check.limits(),

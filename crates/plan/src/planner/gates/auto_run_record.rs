@@ -11,6 +11,7 @@ use serde_json::json;
 use windlass_api::class::{AUTO_RUN, AUTO_RUN_RECORD};
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::registry::keys;
+use windlass_api::run::StageConfig;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, Time};
 use windlass_status::assignment::OverrideSnapshots;
@@ -46,6 +47,21 @@ pub struct AutoRunRecord {
     /// The version that succeeded before the last one. None after a rollback, because a person has rejected that one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preceding: Option<RecordedVersion>,
+    /// As [`LastSuccessRecord::stages`], for that version.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub preceding_stages: Option<StageIds>,
+}
+
+/// Identifies a stage by its selector. A name would not do: another strategy may give it to other clusters.
+#[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StageId(String);
+
+pub type StageIds = BTreeSet<StageId>;
+
+impl StageId {
+    pub fn of(stage: &StageConfig) -> Self {
+        Self(digest(&json!(stage.label_selector)))
+    }
 }
 
 /// The last success.
@@ -58,6 +74,9 @@ pub struct LastSuccessRecord {
     /// None since somebody started to roll it back.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<RecordedVersion>,
+    /// The stages in which it has succeeded. Earlier releases wrote none; the stages that run it count then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stages: Option<StageIds>,
 }
 
 /// A version of a placement for all its clusters, as it is stored.
@@ -203,6 +222,11 @@ impl RecordedVersion {
         let is_it =
             group.is_complete() && group.hash().map(short_hash).as_ref() == Some(&self.hash);
         group.name().filter(|_| is_it)
+    }
+
+    /// Whether two records are about the same version. Its index may have changed.
+    pub fn is_same_as(&self, other: &Self) -> bool {
+        self == other || !self.digest.is_empty() && self.digest == other.digest
     }
 
     pub fn override_keys(&self) -> impl Iterator<Item = ObjectKey> {

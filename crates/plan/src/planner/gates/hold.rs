@@ -28,6 +28,10 @@ pub enum RolloutChange {
     Revert,
     /// A user has rolled it back.
     Rollback,
+    /// A run has failed or was aborted, and takes its change back.
+    Undo,
+    /// A move has added it, and it gets the version of the copy that it replaces.
+    NewCopy,
     /// Its binding changes, but none of its objects.
     Settings,
     /// It loses the placement.
@@ -61,6 +65,8 @@ pub enum RolloutHold {
     FirstTry,
     /// The rolling update has not reached the cluster.
     Turn,
+    /// Only an update run can take the version through the gates of the cluster's stage.
+    Stage,
     /// The version divides a workload, and no count can be computed. The cluster would run the total.
     Count,
 }
@@ -99,6 +105,9 @@ impl RolloutHold {
         use RolloutChange::{
             CatchUp, Follow, NewTarget, Removal, Replacement, Rollback, Settings, Update,
         };
+        if matches!(change, RolloutChange::Undo | RolloutChange::NewCopy) {
+            return false;
+        }
         let is_forward = matches!(change, Update | CatchUp | Follow);
         match self {
             Self::ClassProblem => !matches!(change, NewTarget | Rollback | Settings),
@@ -108,9 +117,12 @@ impl RolloutHold {
             Self::Window(_) | Self::TimeZone(_) => is_forward || matches!(change, Removal),
             Self::Dependency(_) => is_forward || matches!(change, Replacement),
             Self::Upgrade(_) => matches!(change, Update | CatchUp),
-            Self::Overrides | Self::Move | Self::FirstTry | Self::Turn | Self::Count => {
-                !matches!(change, NewTarget | Removal)
-            }
+            Self::Overrides
+            | Self::Move
+            | Self::FirstTry
+            | Self::Turn
+            | Self::Stage
+            | Self::Count => !matches!(change, NewTarget | Removal),
         }
     }
 
@@ -127,6 +139,7 @@ impl RolloutHold {
             | Self::Move
             | Self::FirstTry
             | Self::Turn
+            | Self::Stage
             | Self::Count => None,
         }
     }
@@ -153,6 +166,7 @@ impl RolloutHold {
             | Self::Overrides
             | Self::Move
             | Self::Turn
+            | Self::Stage
             | Self::Count => HoldScope::Cluster,
         }
     }
@@ -181,7 +195,9 @@ impl RolloutHold {
             // A move waits for the end of a run before it removes a copy that has served.
             Self::Move => return None,
             // These arise only in a rolling update, or after the run's step.
-            Self::Settling | Self::Overrides | Self::Turn | Self::Count => return None,
+            Self::Settling | Self::Overrides | Self::Turn | Self::Stage | Self::Count => {
+                return None;
+            }
         })
     }
 }
@@ -232,6 +248,7 @@ impl BlockingGates {
             | RolloutHold::Move
             | RolloutHold::FirstTry
             | RolloutHold::Turn
+            | RolloutHold::Stage
             | RolloutHold::Count => {}
         }
     }

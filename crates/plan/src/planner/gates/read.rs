@@ -20,6 +20,7 @@ use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
 use super::decided::Decided;
+use super::runs::is_rollback;
 use super::source::{GateSource, PreviousPlan};
 use super::{Dependency, Gates};
 use crate::overrides::version::Version;
@@ -45,8 +46,14 @@ impl Gates {
         let usable = class.iter().flatten().next().or(last_valid.as_ref());
         let auto_run = usable.and_then(|it| it.spec().auto_run.as_ref());
         let has_failover = usable.is_some_and(|it| it.failover().is_some());
+        let mut open = observed.runs.iter();
+        let goes_back = open.any(|it| is_rollback(&it.run, &observed.bindings));
         let needs_runs = observed.is_external()
-            && (has_dependents || auto_run.is_some() || has_failover || is_moving(observed));
+            && (has_dependents
+                || goes_back
+                || auto_run.is_some()
+                || has_failover
+                || is_moving(observed));
         let record = auto_run
             .filter(|_| observed.is_external())
             .map(|_| AutoRunRecord::of(placement));

@@ -19,9 +19,9 @@ use windlass_status::runs::{clusters, index_used};
 use super::auto_run_record::{AutoRunIntent, digest, is_automatic};
 use crate::removal::selected;
 
-/// Whether a run only takes clusters back, so that no gate applies to it. An automatic run does if it returns to a
-/// version that has succeeded. A user's run is no rollback if it gives a cluster a later index or the current overrides,
-/// because these may have failed their checks.
+/// Whether a run asks to take clusters back. It passes gates only where the hub's records prove that. An automatic run
+/// asks if it returns to a version that has succeeded. A user's run doesn't if it gives a cluster a later index or the
+/// current overrides.
 #[must_use]
 pub fn is_rollback(run: &UpdateRun, bindings: &[Arc<Binding>]) -> bool {
     if is_automatic(run) {

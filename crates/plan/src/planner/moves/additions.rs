@@ -17,9 +17,10 @@ use super::MoveDecisions;
 use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
 use super::working::version_for_new_copy;
 use crate::move_plan::{Phase, Step};
+use crate::planner::cluster::admission::Admission;
 use crate::planner::cluster::{ClusterPlan, VersionOrigin};
 use crate::planner::context::PlanContext;
-use crate::planner::gates::hold::RolloutHold;
+use crate::planner::gates::hold::{RolloutChange, RolloutHold};
 use crate::planner::replicas;
 use crate::planner::scheduling::{
     cluster_views, existing_binding_for, mark_unschedulable, schedule_with_policy,
@@ -275,8 +276,10 @@ pub(super) fn add_new_copy(
         &scheduled_copy.lineage(source.name),
         reason,
         &new.name,
-    ) {
-        new.assign_version(version, VersionOrigin::Inherited);
+    ) && let Some(permit) =
+        new.request_version(&Admission::new(context), version, RolloutChange::NewCopy)
+    {
+        new.assign_version(permit, VersionOrigin::Inherited);
     }
     new.holds.push(RolloutHold::Move);
     select_new_copy(scheduled_copy, new, schedule);

@@ -5,6 +5,7 @@ use windlass_status::runs::has_started_rollback;
 use super::scheduled_copy::{ClusterCopy, active_run_name};
 use super::working::{has_failed, is_from_deleted_run};
 use crate::planner::cluster::VersionOrigin;
+use crate::planner::cluster::admission::Admission;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::hold::RolloutChange;
 use crate::planner::inherited_version::{
@@ -16,7 +17,7 @@ use crate::planner::inherited_version::{
 ///
 /// | the keeper's version is | the copy takes it |
 /// |---|---|
-/// | older, as after a rollback | at once, unless a run is still rolling out the copy's version |
+/// | older, and the copy has run it, as after a rollback | at once, unless a run is still rolling out the copy's version |
 /// | otherwise | when it is available and has not failed its run, no run is under way, and the gates are open |
 pub(super) fn catch_up_with_active_copy(
     context: &PlanContext<'_>,
@@ -51,14 +52,16 @@ pub(super) fn catch_up_with_active_copy(
         && !keeper
             .version_before_plan()
             .is_some_and(|it| has_failed(context, keeper.name, it));
-    let change = if is_older {
-        RolloutChange::Revert
-    } else {
-        RolloutChange::Follow
-    };
     let has_content = has.is_some_and(|it| it.has_content_of(&version));
-    if (is_older || is_proven) && copy.request_change(change) {
-        copy.assign_version(version, VersionOrigin::Inherited);
+    let admission = Admission::new(context);
+    let asked = [
+        is_older.then_some(RolloutChange::Revert),
+        is_proven.then_some(RolloutChange::Follow),
+    ];
+    let mut asked = asked.into_iter().flatten();
+    if let Some(permit) = asked.find_map(|it| copy.request_version(&admission, version.clone(), it))
+    {
+        copy.assign_version(permit, VersionOrigin::Inherited);
     }
     has_content
 }

@@ -1,5 +1,6 @@
 //! Where the rollback of a run goes if the placement has automatic runs: to the last version that succeeded. A cluster
-//! may have had another one before the run, from an earlier run that failed or was replaced, or none.
+//! may have had another one before the run, from an earlier run that failed or was replaced, or none. This
+//! never takes the version into a stage in which it has not run.
 
 use std::collections::HashMap;
 
@@ -13,6 +14,7 @@ use windlass_status::runs::{clusters, has_succeeded, index_used};
 
 use super::notes::snapshot_images;
 use crate::planner::context::PlanContext;
+use crate::planner::evidence::Evidence;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::is_rollback;
 use crate::planner::succeeded::LastSucceededVersion;
@@ -66,6 +68,7 @@ pub fn note_partial_installs<'a>(
     let tried =
         runs().filter_map(|it| Some(master_snapshot(&run.spec.placement_name, index_used(it)?)));
     let partial = Vec::from_iter(tried.filter(|it| has_no_image(it)));
+    let evidence = Evidence::new(context);
     for stored in context.selected_bindings() {
         let had = own.previous_assignment(stored.cluster);
         if had.is_some_and(|had| partial.iter().any(|it| it == had.snapshot)) {
@@ -102,6 +105,7 @@ pub fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mut RunIn
             .by_name(name)
             .and_then(|(_, it)| it.hash())
     };
+    let evidence = Evidence::new(context);
     for stored in context.selected_bindings() {
         let (cluster, good) = (
             stored.cluster,
@@ -134,7 +138,9 @@ pub fn note<'a>(context: &'a PlanContext<'a>, run: &UpdateRun, input: &mut RunIn
             && !context
                 .version_from_run(run, entry)
                 .is_some_and(|it| it.has_content_of(&good));
-        if is_left_behind || goes_further {
+        if (is_left_behind || goes_further)
+            && (succeeded.has_passed_stage_of(stored) || evidence.proves_rollback(stored, &good))
+        {
             let cluster = input.cluster_mut(cluster);
             cluster.rollback_version = Some(Box::new(good.assignment().to_record(own.apply)));
             cluster.is_left_behind |= is_left_behind;

@@ -1,7 +1,7 @@
 //! The gates of one update run, and the metric checks that it needs.
 
 use std::cell::LazyCell;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
@@ -24,13 +24,13 @@ use windlass_status::runs;
 use super::measured::{
     MeasuredPlacement, MeasuredStages, StageEffect, find_metric_check, metric_check_object_name,
 };
+use crate::planner::cluster::admission::{asked_change, gated_change, unproven_clusters};
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
 use crate::planner::decisions::gates_skipped_by_run;
-use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::hold::{HoldScope, RolloutChange, RolloutHold};
 use crate::planner::gates::report::GateNote;
-use crate::planner::gates::runs::{is_rollback, unknown_stage_error};
+use crate::planner::gates::runs::unknown_stage_error;
 use crate::planner::output::sooner;
 use crate::planner::wanted::{self, RunDisposition};
 
@@ -53,25 +53,42 @@ pub(super) struct GatedRun<'a> {
     skipped: Vec<SkippableGate>,
     /// The windows, if they are closed, and the same for all clusters.
     closed: Option<Closed>,
+    asked: RolloutChange,
+    /// In a rollback, the clusters that wait for their gates.
+    pub unproven: BTreeSet<&'a str>,
 }
 
 impl<'a> GatedRun<'a> {
-    /// None if the run is a rollback.
+    /// None if the run is a rollback for all its clusters.
     pub fn of(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Option<Self> {
-        let applies = !is_rollback(run, &context.observed.bindings);
-        applies.then(|| Self {
+        let asked = asked_change(context, run);
+        let (unproven, closed) = match asked {
+            RolloutChange::Rollback => (
+                Some(unproven_clusters(context, run)).filter(|it| !it.is_empty())?,
+                None,
+            ),
+            _ => (BTreeSet::new(), context.windows.common_closed_window()),
+        };
+        Some(Self {
             context,
             run,
             skipped: gates_skipped_by_run(context, run),
-            closed: context.windows.common_closed_window(),
+            closed,
+            asked,
+            unproven,
         })
     }
 
-    /// The change that the run makes on the clusters of its stages.
-    pub fn change_kind(&self) -> RolloutChange {
-        match is_catch_up(self.run) {
-            true => RolloutChange::CatchUp,
-            false => RolloutChange::Update,
+    /// If so, each cluster waits by itself, so that the others can go back.
+    pub fn asks_for_rollback(&self) -> bool {
+        self.asked == RolloutChange::Rollback
+    }
+
+    /// The change that the run makes on a cluster of its stages.
+    pub fn change_on(&self, cluster: &str) -> RolloutChange {
+        match self.unproven.contains(cluster) {
+            true => gated_change(self.run, self.asked),
+            false => self.asked,
         }
     }
 
@@ -83,7 +100,11 @@ impl<'a> GatedRun<'a> {
     ) -> Option<Wait> {
         // The common wait has the wider holds, but only those that stop updates.
         self.blocking_holds(cluster, change)
-            .filter(|it| it.scope() == HoldScope::Cluster || change == RolloutChange::Removal)
+            .filter(|it| {
+                it.scope() == HoldScope::Cluster
+                    || change == RolloutChange::Removal
+                    || it.scope() == HoldScope::Placement && self.asks_for_rollback()
+            })
             .filter(|it| !(self.closed.is_some() && it.is_window()))
             .find_map(|it| it.to_run_wait(self.context.gates, &cluster.name))
     }
@@ -102,7 +123,10 @@ impl<'a> GatedRun<'a> {
 
     /// The first thing that all clusters wait for.
     fn common_wait(&self, status: &UpdateRunStatus, clusters: &ClusterPlans<'_>) -> Option<Wait> {
-        let change = self.change_kind();
+        if self.asks_for_rollback() {
+            return self.superseded_wait();
+        }
+        let change = self.asked;
         let first = |scope: HoldScope, counts: &dyn Fn(&ClusterPlan<'_>) -> bool| {
             clusters.iter().find_map(|cluster| {
                 let mut holds = self
@@ -140,6 +164,7 @@ impl<'a> GatedRun<'a> {
         let broken = broken.or(unknown.as_ref()).map(because);
         gates.all = broken
             .clone()
+            .filter(|_| !self.asks_for_rollback() || context.gates.class_problem().is_none())
             .or_else(|| self.common_wait(status, clusters));
         gates.failed = self.failed_check();
         let stages = status.stages_status.iter().flatten();
@@ -395,11 +420,11 @@ impl<'a> GatedRun<'a> {
         let Some(stage) = stage.filter(|_| status.rollback_status.is_none()) else {
             return;
         };
-        let change = match stage.stage_name == DELETION_STAGE {
-            true => RolloutChange::Removal,
-            false => self.change_kind(),
-        };
         for entry in stage.clusters.iter().filter(|it| it.conditions.is_none()) {
+            let change = match stage.stage_name == DELETION_STAGE {
+                true => RolloutChange::Removal,
+                false => self.change_on(&entry.cluster_name),
+            };
             if let Some(cluster) = clusters.get_mut(&entry.cluster_name) {
                 cluster.request_change_skipping_gates(change, &self.skipped);
             }

@@ -31,21 +31,25 @@ use crate::planner::summary;
 use crate::planner::wanted::{self, RunDisposition};
 use crate::record::Labels;
 
-/// The bindings of `view` are those of the context, in the same order. `gated` is none if the run is a rollback.
+/// The bindings of `view` are those of the context, in the same order. `gated` is none for a proven rollback.
 pub(super) fn build_run_input<'a>(
     context: &PlanContext<'a>,
     view: &RunView<'a>,
     gated: Option<&GatedRun<'_>>,
     plans: &ClusterPlans<'a>,
 ) -> RunInput<'a> {
-    let (run, goes_back) = (view.run, gated.is_none());
+    let (run, goes_back) = (view.run, gated.is_none_or(GatedRun::asks_for_rollback));
     // A run that a user has written as a manifest does what it says, as in KubeFleet.
     let is_ours = [keys::REQUESTED_BY, keys::NOW].map(|key| run.annotations().contains_key(key));
-    let of_class = context.gates.auto_run_settings().filter(|_| !goes_back);
+    let of_class = context
+        .gates
+        .auto_run_settings()
+        .filter(|_| gated.is_some());
     let mut input = RunInput {
         blocked: summary::run_blockers_message(context.observed, context.latest, run),
         is_partial: is_catch_up(run),
         is_rollback: goes_back && (is_automatic(run) || is_ours.contains(&true)),
+        has_new_content: gated.is_some(),
         abort: abort_reason(context, run),
         threshold: of_class.and_then(|it| it.failure_threshold.clone()),
         ..RunInput::default()
@@ -118,7 +122,7 @@ impl RunClusterReader<'_> {
             .filter(|_| !plan.holds.is_empty() && plan.has_binding_after_plan())
         {
             cluster.update_wait = gated
-                .wait_for_cluster(plan, gated.change_kind())
+                .wait_for_cluster(plan, gated.change_on(&plan.name))
                 .or(cluster.update_wait.take());
             if !self.selected.contains(stored.cluster) {
                 cluster.removal_wait = gated

@@ -155,7 +155,15 @@ impl<'a> MeasuredStages<'a> {
                 .stages_with_changes()
                 .any(|(_, it)| it.stage_name == *name && counts(it))
         };
+        // A version must not succeed unmeasured because all clusters that it has changed have left.
+        let is_last_witness = || {
+            !self.is_catch_up
+                && self.stages_with_changes().next().is_none()
+                && stage.clusters.iter().any(is_changed_by_run)
+                && !self.all.iter().any(|(it, _)| self.has_measured(check, it))
+        };
         check.applies_to(&stage.stage_name)
+            || is_last_witness()
             || *effect >= StageEffect::WillChange
                 && !self.is_catch_up
                 && check.stages().iter().any(is_missing)

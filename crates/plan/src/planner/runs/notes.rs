@@ -1,5 +1,5 @@
 //! What a run tells the people who approve it or get its notifications: which images change, and whether a newer
-//! version waits. No decision depends on these conditions.
+//! version waits. A rollback also says whether gates apply to it.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -8,12 +8,14 @@ use windlass_api::names::master_snapshot;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::run::{ClusterStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
+use windlass_api::text;
 use windlass_render::Cluster;
 use windlass_rollout::run::{ConditionStamp, has_nothing_to_go_back_to};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions;
 use windlass_status::runs::{clusters_in, find_custom_condition, index_used, stages, tasks};
 
+use super::gates::GatedRun;
 use crate::images::{self, Images};
 use crate::overrides::resolved::Resolved;
 use crate::planner::context::PlanContext;
@@ -163,5 +165,31 @@ pub(super) fn report_newer_version(
         );
     } else if let Some(list) = &mut status.conditions {
         conditions::remove(list, condition_types::NEWER_VERSION);
+    }
+}
+
+/// Names the clusters to which a rollback brings new content.
+pub(super) fn report_unproven_clusters(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+    gated: Option<&GatedRun<'_>>,
+    status: &mut UpdateRunStatus,
+) {
+    /// Maximum number of clusters in the message.
+    const SHOWN: usize = 3;
+    if let Some(gated) = gated.filter(|it| it.asks_for_rollback()) {
+        let message = format!(
+            "Index {} with these overrides is not known to have run on {}, so windows, dependencies and checks apply",
+            index_used(run).unwrap_or_default(),
+            text::some_of(gated.unproven.iter().copied(), SHOWN)
+        );
+        ConditionStamp::of(run, context.observed.now).set_custom_condition(
+            status,
+            condition_types::GATES_APPLY,
+            reasons::NEW_CONTENT,
+            &message,
+        );
+    } else if let Some(list) = &mut status.conditions {
+        conditions::remove(list, condition_types::GATES_APPLY);
     }
 }

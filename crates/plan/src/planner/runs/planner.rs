@@ -194,7 +194,7 @@ impl<'a> RunPlanner<'a> {
             input.cluster_mut(name).is_protected = true;
         }
         let mut wake_at = None;
-        if let Some((gated, status)) = gated.zip(run.status.as_ref()) {
+        if let Some((gated, status)) = gated.as_ref().zip(run.status.as_ref()) {
             (input.gates, wake_at) = gated.gates(status, clusters);
         }
         let mut plan = next_step(&view, &input, now);
@@ -206,6 +206,7 @@ impl<'a> RunPlanner<'a> {
             fallback::note(context, run, &mut input);
             plan = next_step(&view, &input, now);
         }
+        notes::report_unproven_clusters(context, run, gated.as_ref(), &mut plan.status);
         notes::report_newer_version(context, run, &mut plan.status);
         plan.wake_at = sooner(plan.wake_at, wake_at);
         plan

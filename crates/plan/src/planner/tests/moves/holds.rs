@@ -88,6 +88,7 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
         RolloutHold::Move,
         RolloutHold::FirstTry,
         RolloutHold::Turn,
+        RolloutHold::Stage,
         RolloutHold::Count,
     ] {
         // A new variant also belongs in the list above.
@@ -104,6 +105,7 @@ fn an_update_run_follows_every_hold_that_a_step_adds() {
             | RolloutHold::Overrides
             | RolloutHold::Move
             | RolloutHold::Turn
+            | RolloutHold::Stage
             | RolloutHold::Count => "d",
         };
         HOLD.set(Some(hold.clone()));

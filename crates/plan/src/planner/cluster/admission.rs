@@ -1,0 +1,236 @@
+//! The one decision whether a cluster may get some content (docs/development/design.md#gates).
+
+use std::collections::{BTreeSet, HashMap};
+
+use kube_core::ResourceExt;
+use windlass_api::conditions::RunCondition;
+use windlass_api::decisions::SkippableGate;
+use windlass_api::registry::keys;
+use windlass_api::run::ClusterStatus;
+use windlass_api::scoped::UpdateRun;
+use windlass_rollout::touches_no_object;
+use windlass_status::runs::{self, is_changed_by_run};
+
+use super::ClusterPlan;
+use crate::overrides::pinned;
+use crate::planner::context::PlanContext;
+use crate::planner::evidence::Evidence;
+use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::gates::hold::{HoldScope, RolloutChange, RolloutHold};
+use crate::planner::gates::is_rollback;
+use crate::planner::stored::StoredBinding;
+use crate::planner::version::ResolvedVersion;
+
+/// A version that a cluster may get now. Only [`Admission::admit`] makes one.
+pub(in crate::planner) struct Permit(ResolvedVersion);
+
+impl Permit {
+    pub const fn version(&self) -> &ResolvedVersion {
+        &self.0
+    }
+}
+
+/// Decides for the clusters of one step, or of one update run.
+pub(in crate::planner) struct Admission<'a> {
+    context: &'a PlanContext<'a>,
+    evidence: Evidence<'a>,
+    run: Option<&'a UpdateRun>,
+    /// The gates that a user lets that run pass.
+    skipped: Vec<SkippableGate>,
+}
+
+impl<'a> Admission<'a> {
+    pub fn new(context: &'a PlanContext<'a>) -> Self {
+        Self {
+            context,
+            evidence: Evidence::new(context),
+            run: None,
+            skipped: Vec::new(),
+        }
+    }
+
+    /// The run itself waits for the approvals, waiting times and checks of its stages.
+    pub fn for_run(
+        context: &'a PlanContext<'a>,
+        run: &'a UpdateRun,
+        skipped: Vec<SkippableGate>,
+    ) -> Self {
+        Self {
+            run: Some(run),
+            skipped,
+            ..Self::new(context)
+        }
+    }
+
+    /// Whether a cluster may get a version now. The caller asks for a kind of change, and the hub's records must prove
+    /// that it is one. [`RolloutHold::blocks_change`] then says which holds stop it.
+    ///
+    /// | asked for | proof | still waits for |
+    /// |---|---|---|
+    /// | `Settings` | no object on the cluster changes | no gate |
+    /// | `Rollback` | the content was available on the cluster, or has succeeded in its stage | no gate |
+    /// | `Revert` | the same | a usable class |
+    /// | `Undo` | a run asks; its status has the version that it took from the cluster | nothing |
+    /// | `NewCopy` | a move has added the cluster, and it has no version | nothing |
+    /// | `Replacement` | it has no version, and gets that of a lost binding, or the last success | the class, dependencies |
+    /// | `Follow` | another cluster has the snapshot | those, and windows |
+    /// | `CatchUp` | under strategy External, the last success has passed its stage, or a run asks | all gates but a pause |
+    /// | `Update` | none | all gates |
+    ///
+    /// Without its proof, a change waits for all gates. Under strategy External, it then needs a run.
+    ///
+    /// # Errors
+    /// What the cluster waits for.
+    pub fn admit(
+        &self,
+        cluster: &ClusterPlan<'_>,
+        version: ResolvedVersion,
+        asked: RolloutChange,
+    ) -> Result<Permit, Vec<RolloutHold>> {
+        let change = match self.run {
+            _ if self.is_proven(cluster, &version, asked) => asked,
+            Some(run) => gated_change(run, asked),
+            None if self.context.observed.is_external() => return Err(vec![RolloutHold::Stage]),
+            // The pause is a part of the rollback.
+            None if asked == RolloutChange::Rollback => RolloutChange::CatchUp,
+            None => RolloutChange::Update,
+        };
+        // A run has its own order, so only gates hold the clusters that it has started.
+        let applies = |hold: &RolloutHold| {
+            self.run.is_none()
+                || hold.scope() != HoldScope::Run
+                    && hold
+                        .to_run_wait(self.context.gates, &cluster.name)
+                        .is_some()
+        };
+        let holds = cluster
+            .holds
+            .iter()
+            .filter(|it| it.blocks_change(change) && !it.is_skipped(&self.skipped) && applies(it));
+        let holds = Vec::from_iter(holds.cloned());
+        match holds.is_empty() {
+            true => Ok(Permit(version)),
+            false => Err(holds),
+        }
+    }
+
+    fn is_proven(
+        &self,
+        cluster: &ClusterPlan<'_>,
+        version: &ResolvedVersion,
+        asked: RolloutChange,
+    ) -> bool {
+        let (evidence, stored, record) = (&self.evidence, cluster.stored, &cluster.record);
+        let (has, is_rolling) = (
+            cluster.version_after_plan(),
+            !self.context.observed.is_external(),
+        );
+        match asked {
+            RolloutChange::Settings => {
+                has.is_some_and(|it| changes_no_object(it, version))
+                    || is_rolling && version.apply.reports_diff()
+            }
+            RolloutChange::Rollback | RolloutChange::Revert => {
+                has.is_some_and(|it| it.has_content_of(version))
+                    || stored.is_some_and(|it| evidence.proves_rollback(it, version))
+            }
+            RolloutChange::Undo => self.run.is_some(),
+            RolloutChange::NewCopy => has.is_none() && record.replaces.is_some(),
+            RolloutChange::Replacement => {
+                let lost = record.lost_snapshot.as_ref().filter(|_| has.is_none());
+                lost.is_some_and(|lost| {
+                    *lost == version.snapshot
+                        || stored.is_some_and(|it| evidence.is_last_success(it, version))
+                })
+            }
+            RolloutChange::Follow => {
+                let mut all = self.context.stored.iter();
+                all.any(|it| {
+                    it.cluster != cluster.name
+                        && it.binding.spec.resource_snapshot_name == version.snapshot
+                })
+            }
+            RolloutChange::CatchUp => {
+                is_rolling
+                    || stored.is_some_and(|it| evidence.is_last_success_in_stage(it, version))
+            }
+            RolloutChange::Update | RolloutChange::NewTarget | RolloutChange::Removal => false,
+        }
+    }
+}
+
+fn changes_no_object(has: &ResolvedVersion, next: &ResolvedVersion) -> bool {
+    let is_quiet = || {
+        has.apply == next.apply
+            || touches_no_object(
+                Some(&has.apply.to_strategy()),
+                Some(&next.apply.to_strategy()),
+            )
+    };
+    has.has_content_of(next)
+        || has.snapshot == next.snapshot && has.effect == next.effect && is_quiet()
+}
+
+/// Whether `windlass rollback` has created a run.
+pub(in crate::planner) fn is_requested_rollback(run: &UpdateRun) -> bool {
+    let all = run.annotations();
+    all.contains_key(keys::REQUESTED_BY) && !all.contains_key(keys::RETRY_OF)
+}
+
+/// The change of a run on a cluster for which it has no shortcut.
+pub(in crate::planner) fn gated_change(run: &UpdateRun, asked: RolloutChange) -> RolloutChange {
+    match asked {
+        // The hub has paused the placement for this very run.
+        RolloutChange::Rollback if is_requested_rollback(run) => RolloutChange::CatchUp,
+        // Such a run starts only with the last version that succeeded.
+        RolloutChange::CatchUp => asked,
+        _ => RolloutChange::Update,
+    }
+}
+
+/// The change that a run asks for, by its spec, labels and annotations.
+pub(in crate::planner) fn asked_change(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+) -> RolloutChange {
+    if is_rollback(run, &context.observed.bindings) {
+        RolloutChange::Rollback
+    } else if is_catch_up(run) {
+        RolloutChange::CatchUp
+    } else {
+        RolloutChange::Update
+    }
+}
+
+/// The clusters for which a run lacks the proof of a `Rollback`. If there are any, its checks apply. A cluster stays
+/// among them after its update, because the checks come after that.
+pub(in crate::planner) fn unproven_clusters<'r>(
+    context: &PlanContext<'_>,
+    run: &'r UpdateRun,
+) -> BTreeSet<&'r str> {
+    let (evidence, labels) = (Evidence::new(context), pinned::run_pinned_labels(run));
+    let bindings: HashMap<&str, &StoredBinding<'_>> = context
+        .selected_bindings()
+        .map(|it| (it.cluster, it))
+        .collect();
+    let is_unproven = |entry: &&ClusterStatus| {
+        let stored = bindings.get(&*entry.cluster_name);
+        let Some(stored) = stored.filter(|_| !runs::is(&entry.conditions, RunCondition::Skipped))
+        else {
+            return false;
+        };
+        context
+            .pinned_version_from_run(run, entry, &labels)
+            .is_none_or(|version| {
+                let has_it = stored
+                    .version
+                    .as_ref()
+                    .is_some_and(|it| it.has_content_of(&version));
+                (is_changed_by_run(entry) || !has_it) && !evidence.proves_rollback(stored, &version)
+            })
+    };
+    runs::clusters(run)
+        .filter(is_unproven)
+        .map(|it| &*it.cluster_name)
+        .collect()
+}

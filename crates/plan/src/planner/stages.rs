@@ -1,0 +1,72 @@
+//! Which stage a cluster is in.
+
+use kube_core::ResourceExt;
+use windlass_api::run::{StageConfig, StageStatus};
+use windlass_api::scoped::UpdateRun;
+use windlass_scheduler::selector::Selector;
+
+use super::context::PlanContext;
+use super::gates::auto_run_record::StageId;
+use super::stored::StoredBinding;
+
+/// The stages of a strategy.
+pub(super) struct StageSelectors<'a> {
+    context: &'a PlanContext<'a>,
+    all: Vec<(StageId, Selector<'a>)>,
+}
+
+impl<'a> StageSelectors<'a> {
+    fn new(context: &'a PlanContext<'a>, stages: impl Iterator<Item = &'a StageConfig>) -> Self {
+        let all = stages.filter_map(|stage| {
+            let selector = Selector::new(stage.label_selector.as_ref()?).ok()?;
+            Some((StageId::of(stage), selector))
+        });
+        Self {
+            context,
+            all: all.collect(),
+        }
+    }
+
+    /// Those of automatic runs.
+    pub fn of_class(context: &'a PlanContext<'a>) -> Self {
+        let strategy = context.gates.strategy.iter();
+        Self::new(context, strategy.flat_map(|it| &it.spec.stages))
+    }
+
+    /// Those that decide for which clusters a run's success counts. A tenant may write the strategy of a run, so that
+    /// of the class comes first.
+    pub fn for_run(context: &'a PlanContext<'a>, run: &'a UpdateRun) -> Self {
+        match context.gates.auto_run_settings() {
+            Some(_) => Self::of_class(context),
+            None => Self::new(context, configured_stages(run).map(|(config, _)| config)),
+        }
+    }
+
+    pub fn contains(&self, stage: &StageId) -> bool {
+        self.all.iter().any(|(id, _)| id == stage)
+    }
+
+    /// None unless the cluster is in exactly one stage. After a failover, it has that of the cluster that it replaces.
+    pub fn stage_of(&self, stored: &StoredBinding<'_>) -> Option<&StageId> {
+        let labels = match &stored.record.stage_of {
+            Some(original) => {
+                let member = self.context.member(&original.cluster);
+                member.map_or(&original.labels, ResourceExt::labels)
+            }
+            None => self.context.labels(stored.cluster),
+        };
+        let mut matching = self.all.iter().filter(|(_, it)| it.matches(labels));
+        let (id, _) = matching.next()?;
+        matching.next().is_none().then_some(id)
+    }
+}
+
+/// The stages of a run, as its strategy had them when it began, each with its status.
+pub(super) fn configured_stages(
+    run: &UpdateRun,
+) -> impl Iterator<Item = (&StageConfig, &StageStatus)> {
+    run.status.iter().flat_map(|status| {
+        let configs = status.strategy_snapshot.iter().flat_map(|it| &it.stages);
+        configs.zip(status.stages_status.iter().flatten())
+    })
+}
