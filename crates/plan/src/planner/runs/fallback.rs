@@ -56,22 +56,20 @@ pub fn note_partial_installs<'a>(
     run: &UpdateRun,
     input: &mut RunInput<'a>,
 ) {
-    let runs = || context.gates.runs.iter();
     let has_no_image =
         |snapshot: &str| snapshot_images(context, snapshot).is_some_and(|it| it.is_empty());
-    if runs().any(|it| has_succeeded(it)) || context.auto_runs.success.is_some() {
+    if context.gates.auto_run_settings().is_none()
+        || context.gates.runs.iter().any(|it| has_succeeded(it))
+        || context.auto_runs.success.is_some()
+    {
         return;
     }
     let Some(own) = RolloutAttempt::of(run).filter(|it| !has_no_image(&it.snapshot)) else {
         return;
     };
-    let tried =
-        runs().filter_map(|it| Some(master_snapshot(&run.spec.placement_name, index_used(it)?)));
-    let partial = Vec::from_iter(tried.filter(|it| has_no_image(it)));
-    let evidence = Evidence::new(context);
     for stored in context.selected_bindings() {
         let had = own.previous_assignment(stored.cluster);
-        if had.is_some_and(|had| partial.iter().any(|it| it == had.snapshot)) {
+        if had.is_some_and(|had| has_no_image(had.snapshot)) {
             input.cluster_mut(stored.cluster).rollback_version = Some(Box::default());
         }
     }
