@@ -41,11 +41,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::LeftoverOfReleasedCopy,
     },
     Expected {
-        name: "rollback-leaves-added-objects",
-        rules: &[Rule::Leftover],
-        situation: Situation::LeftoverOfRollback,
-    },
-    Expected {
         name: "deleted-bindings-update-all-at-once",
         rules: &[Rule::TooManyUnavailable],
         situation: Situation::RunningCopyRebound,
@@ -151,11 +146,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::HooksExcluded,
     },
     Expected {
-        name: "deleted-binding-escapes-rollback",
-        rules: &[Rule::NotRolledBack],
-        situation: Situation::UpdatedClusterDismissed,
-    },
-    Expected {
         name: "deleted-run-counts-as-success",
         rules: &[Rule::WrongVersion],
         situation: Situation::FirstRunDeleted,
@@ -181,11 +171,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::UpdatedClustersDeselected,
     },
     Expected {
-        name: "rollback-to-half-restored-version",
-        rules: &[Rule::ObjectLost],
-        situation: Situation::RolledBackAfterRebuild,
-    },
-    Expected {
         name: "restored-member-passes-check",
         rules: &[Rule::CheckNotPassed, Rule::Unmeasured],
         situation: Situation::RestoredMemberMeasured,
@@ -199,11 +184,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "restored-hub-makes-agent-poll",
         rules: &[Rule::AgentMisbehaves],
         situation: Situation::RetainedAfterRestore,
-    },
-    Expected {
-        name: "rollback-deletes-workload",
-        rules: &[Rule::CopiesDrop],
-        situation: Situation::RollbackWithoutWorkload,
     },
     Expected {
         name: "overtaken-index-skips-checks",
@@ -221,11 +201,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RunLacksNewCluster,
     },
     Expected {
-        name: "kept-version-stops-rollback",
-        rules: &[Rule::NotRolledBack],
-        situation: Situation::RollbackMeetsKeptVersion,
-    },
-    Expected {
         name: "unnoticed-restore-turns-ready",
         rules: &[Rule::FalseReady],
         situation: Situation::RestoreUnnoticed,
@@ -234,11 +209,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "divided-app-exceeds-surge",
         rules: &[Rule::TooManyCopies],
         situation: Situation::DeselectedReplicasWait,
-    },
-    Expected {
-        name: "waiting-run-blocks-recovery",
-        rules: &[Rule::NoWayOut],
-        situation: Situation::AcceptedBesideOpenRuns,
     },
     Expected {
         name: "restored-hub-hides-retention",

@@ -275,6 +275,9 @@ impl Availability {
         reason: Option<Reason>,
         verdicts: &mut Verdicts,
     ) {
+        if is_workload_undone(scene, cluster) {
+            return;
+        }
         let now = &as_reported(scene, cluster);
         let change = || format!("on {cluster}, {before:?} became {now:?}");
         let is_rebound = self.rebound.contains(cluster);
@@ -439,4 +442,26 @@ fn target(scene: &Scene<'_>) -> usize {
             policy.map_or(0, |it| it.eligible.iter().filter(counts).count())
         }
     }
+}
+
+/// Whether a rollback removes a workload that the bad version has added. An automatic run must not do that if no
+/// version has succeeded, and nothing would run afterwards.
+fn is_workload_undone(scene: &Scene<'_>, cluster: Cluster) -> bool {
+    let is_undone = |it: &&Bound| {
+        it.annotation("rolled-back").is_some() && view::lacks_kind(scene.fleet, it, "Deployment")
+    };
+    let Some(binding) = scene.binding(cluster).filter(is_undone) else {
+        return false;
+    };
+    let runs = view::runs_of(scene.fleet.server(crate::fleet::HUB), scene.wish.name);
+    let is_automatic = runs.iter().any(|it| {
+        it["metadata"]["uid"].as_str() == binding.run() && it["status"]["rollbackStatus"].is_array()
+    });
+    let has_image = view::snapshot_of(scene.fleet, binding)
+        .is_some_and(|it| it["spec"].to_string().contains(r#""image":"#));
+    !(is_automatic && scene.wish.has(Feature::AutoRuns) && scene.wish.has_class())
+        || has_image
+        || runs
+            .iter()
+            .any(|it| view::condition(&it["status"], "Succeeded") == "True")
 }

@@ -113,6 +113,7 @@ impl Case<'_> {
         } else {
             self.is_return(assigned) || self.is_rolled_back_by_user(assigned)
         };
+        self.rollback_only_goes_back(assigned);
         self.count(Situation::RolledBack, goes_back && is_staged);
         let is_replacement = self.is_replacement(assigned);
         self.count(

@@ -175,6 +175,10 @@ pub struct Turn {
 }
 
 impl Run {
+    pub fn is_going_back(&self) -> bool {
+        self.phase == Phase::RollingBack || self.origin.goes_back() && !self.phase.is_over()
+    }
+
     pub fn in_stage(&self, stage: usize) -> impl Iterator<Item = Cluster> {
         let all = self
             .clusters

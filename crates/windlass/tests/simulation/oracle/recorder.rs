@@ -235,6 +235,7 @@ impl Recorder {
                     .is_none_or(|old| old.phase == Phase::Created || old.clusters.contains_key(it))
                 && !self.absent.has(it, scene.clear - RACE)
                 && (is_whole || is_listed(it))
+                && !(run.origin == Origin::Rollback && is_behind(scene, it, object))
         });
         let missing = Vec::from_iter(missing.filter(|_| scene.sight != Sight::Backup));
         run.misplaced.extend(missing);
@@ -286,6 +287,20 @@ impl Recorder {
             }),
         }
     }
+}
+
+/// Whether a cluster has an earlier index than a run.
+fn is_behind(scene: &Scene<'_>, cluster: Cluster, run: &Value) -> bool {
+    let target = text(run, "/status/resourceSnapshotIndexUsed")
+        .parse::<u64>()
+        .ok();
+    let has = scene.binding(cluster).and_then(|it| {
+        let reported = text(&it.object, "/status/observedResourceSnapshotName");
+        [it.snapshot(), reported]
+            .into_iter()
+            .find_map(|name| name.rsplit('-').nth(1)?.parse::<u64>().ok())
+    });
+    has.is_some() && has < target
 }
 
 /// Whether a user has approved that a run skips its tasks.

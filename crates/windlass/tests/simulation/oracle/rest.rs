@@ -42,6 +42,7 @@ pub(super) fn judge(
         verdicts,
     };
     rest.checks_apply();
+    rest.rollback_gives_way(past);
     rest.failover_works(past);
     rest.replicas_overflow(memory);
     if scene.health.failures().next().is_none() {
@@ -83,6 +84,35 @@ fn last_success(past: Past<'_>) -> Option<u64> {
 }
 
 impl Rest<'_> {
+    /// A fix takes over from a rollback that is stuck. Until then, the status names it.
+    fn rollback_gives_way(&mut self, past: Past<'_>) {
+        let (wish, status) = (self.scene.wish, &self.placement["status"]);
+        let Some(run) = past.last_run().filter(|it| it.is_going_back()) else {
+            return;
+        };
+        let first = past.publications().find(|(_, it)| *it == wish.image().tag);
+        let is_fix = first.is_some_and(|(at, _)| at > past.created(run))
+            && wish.image().quality == Quality::Good;
+        let is_selected = self.scene.bindings.iter().any(Bound::is_selected);
+        if !(is_fix
+            && is_selected
+            && wish.has(Feature::AutoRuns)
+            && wish.class == ClassState::Sound)
+        {
+            return;
+        }
+        let may_wait = !run.is_stuck || run.is_stopped || condition(status, "Paused") == "True";
+        let ready = find(status, "Ready");
+        let is_named = text(ready, "/message").contains("A newer version waits");
+        self.verdicts
+            .require(Rule::FixWaits, may_wait && is_named, || {
+                format!(
+                    "a fix waits for the rollback of run {}, and {ready}",
+                    run.name
+                )
+            });
+    }
+
     fn checks_apply(&mut self) {
         let wish = self.scene.wish;
         if wish.app.has_checks() && !wish.app.is_staged() && wish.has_class() {

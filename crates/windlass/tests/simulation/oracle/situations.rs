@@ -1,9 +1,10 @@
 //! Situations in which a correct hub does nothing, so that no rule gets to count them. Scripts must still reach them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Scene;
-use super::history::{Cluster, Event, Past, Phase, Time};
+use super::history::{Cluster, Event, Past, Phase, Run, Time};
 use super::verdicts::{Situation, Verdicts};
 use super::view::{self, image_of};
 use crate::script::{Failure, Feature};
@@ -14,6 +15,20 @@ const LONG: Duration = Duration::from_secs(140);
 
 pub(super) fn count(scene: &Scene<'_>, verdicts: &mut Verdicts) {
     let wish = scene.wish;
+    let went_back = scene
+        .bindings
+        .iter()
+        .filter(|it| it.is_available() && it.annotation("rolled-back").is_some());
+    let target = went_back
+        .filter_map(|it| Some(scene.copies.get(it.cluster)?.version.image))
+        .min();
+    verdicts.count(
+        Situation::RollbackMeetsEarlierVersion,
+        scene
+            .copies
+            .values()
+            .any(|it| Some(it.version.image) < target),
+    );
     let waits = scene.copies.values().any(|it| it.runs && !it.is_ready);
     verdicts.count(
         Situation::OperatorLags,
@@ -55,7 +70,23 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
         open().is_some_and(|run| past.changes_by(run).any(|(_, it)| it.cluster == cluster))
     };
     match event {
+        Event::RollbackAsked(true) => {
+            verdicts.count(Situation::RolledBackAfterRebuild, past.has(&Event::Rebuilt));
+        }
+        Event::Accepted(_) => {
+            let is_open = |uid: &&str| {
+                past.run(uid)
+                    .next_back()
+                    .is_some_and(|(_, it)| !it.phase.is_over())
+            };
+            let runs = BTreeSet::from_iter(past.runs().map(|(_, it)| &*it.uid).filter(is_open));
+            verdicts.count(Situation::AcceptedBesideOpenRuns, runs.len() > 1);
+        }
         Event::Published(_) => {
+            verdicts.count(
+                Situation::FixDuringRollback,
+                open().is_some_and(Run::is_going_back),
+            );
             verdicts.count(Situation::PublishedWhilePaused, is_paused());
             verdicts.count(
                 Situation::PublishedWhileStopped,
@@ -93,6 +124,13 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
             verdicts.count(Situation::CanaryCrashed, is_updated(*cluster));
         }
         Event::Run(run) => {
+            let is_install = past
+                .changes_by(run)
+                .any(|(_, it)| it.before.is_some_and(|it| it.image == 0));
+            verdicts.count(
+                Situation::RollbackWithoutWorkload,
+                is_install && run.phase == Phase::Failed,
+            );
             let mut turns = run.clusters.iter();
             let is_taken_over =
                 turns.any(|(cluster, turn)| turn.stage != wish.members[cluster].stage);

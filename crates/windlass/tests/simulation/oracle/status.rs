@@ -260,7 +260,12 @@ impl Claim<'_> {
         // Users may have created the object again, before the hub has pruned it.
         let is_wanted_again =
             scene.authored.content.config.is_some() && binding.annotation("rolled-back").is_none();
-        let has_config = self.pieces.iter().all(|(part, _)| *part != Part::Config)
+        let lacks_config = self.pieces.iter().all(|(part, _)| *part != Part::Config);
+        verdicts.count(
+            Situation::LeftoverOfRollback,
+            lacks_config && binding.annotation("rolled-back").is_some(),
+        );
+        let has_config = lacks_config
             && objects.seen.contains_key(&(*cluster, Part::Config))
             && !is_wanted_again;
         for (part, is_left) in [(Part::Workload, has_field), (Part::Config, has_config)] {

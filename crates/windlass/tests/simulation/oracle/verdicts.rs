@@ -23,6 +23,8 @@ rules! {
     MeasuredTooLate ChecksIgnored Unapproved WaitSkipped WrongStage StageSkipped EarlierStageNotReady
     FailedVersionSpreads WithdrawnVersionSpreads RollbackUndone PauseIgnored NotRolledBack RollbackWaits WrongVersion
     WrongVariant HookSkipped WrongHook MixedVersion UnsoundRun FailsWithoutCause
+    // Going back undoes the change.
+    RollbackGoesForward FixWaits
     // Nothing is removed unless a user has asked for it.
     UnaskedRemoval ObjectLost DataLost DataAbandoned WrongRetention Downgraded StrangerTouched SharedObjectLost
     AgentMisbehaves DependencyRemoved
@@ -65,6 +67,7 @@ situations! {
         // Decisions and edits.
         EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
         PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
+        RollbackMeetsEarlierVersion FixDuringRollback
         // Delivery.
         HookRan HookHangs HooksExcluded InstallNeverRecorded VariantDelivered EnvelopesListed DiedInDelivery
         TakeoverOfRunningApp RunningCopyRebound LeftoverOfReleasedCopy LeftoverOfRollback EnvelopeOfFormerAgent

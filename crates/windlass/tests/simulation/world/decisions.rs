@@ -35,7 +35,12 @@ impl World {
         allows
             .into_iter()
             .for_each(|event| oracle.add(wish.name, event));
-        let result = self.windlass(&command).await.ok();
+        let result = self.windlass(&command).await;
+        // The step has tested something if the command has passed over all earlier snapshots.
+        let is_declined = result.as_ref().is_err_and(|why| {
+            why.contains("no earlier version is known") && !why.contains("run index 0,")
+        });
+        let result = result.ok();
         let placement = view::placement(self.hub(), wish.name)?;
         let forbids = match act {
             // The hub gives the skip to the version that it sees when it is back.
@@ -60,7 +65,7 @@ impl World {
         forbids
             .into_iter()
             .for_each(|event| oracle.add(wish.name, event));
-        result
+        result.or(is_declined.then_some(()))
     }
 
     /// As `kubectl replace` does. Until the hub has seen a placement, nothing can hold a copy of its pause.

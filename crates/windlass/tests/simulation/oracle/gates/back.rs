@@ -1,10 +1,51 @@
 //! A workload goes back to an earlier image only if that very step has a cause.
 
 use super::Case;
-use crate::oracle::history::{Assigned, Assigner, Cluster, Entry, Event, Origin, Past};
+use super::intent::SETTLING;
+use crate::oracle::history::{Assigned, Assigner, Cluster, Entry, Event, Origin, Past, Phase};
 use crate::oracle::verdicts::{Rule, Situation, Verdicts};
 
 impl Case<'_> {
+    /// A rollback without `--to` gives no cluster a newer image. Tags tell the age, unless users have applied one again.
+    pub(super) fn rollback_only_goes_back(&mut self, assigned: &Assigned) {
+        let is_users = match &assigned.by {
+            Assigner::Run(uid) => {
+                let last = self.past.run(uid).next_back();
+                last.is_some_and(|(_, it)| {
+                    it.origin == Origin::Rollback && it.phase != Phase::RollingBack
+                })
+            }
+            Assigner::Other => {
+                let mut earlier = self.past.all().filter(|it| it.at < self.entry.at);
+                let is_in_force = earlier.any(|it| it.event == Event::Paused(true))
+                    && !self.pauses().contains(&false);
+                // A cluster that recovers follows its replacement.
+                let mut recent = self.past.events_since(self.entry.since);
+                is_in_force
+                    && !self.wish.app.is_staged()
+                    && self.is_rolled_back_by_user(assigned)
+                    && !recent.any(|it| *it == Event::FailedOver(assigned.cluster, false))
+                    // Otherwise the hub may not have seen the pause yet.
+                    && self.past.publications().any(|(at, it)| it > assigned.version.image && at + SETTLING < self.entry.since)
+            }
+            _ => false,
+        };
+        // Image 0 is a version without the workload, of any age.
+        let had = assigned.before.map(|it| it.image).filter(|it| *it != 0);
+        if let Some(had) = had.filter(|_| is_users) {
+            let is_reapplied = self
+                .past
+                .all()
+                .any(|it| matches!(it.event, Event::Reverted { image, .. } if image == had));
+            let why = "a rollback gives a cluster a newer image than it has";
+            self.require(
+                Rule::RollbackGoesForward,
+                assigned.version.image <= had || is_reapplied,
+                why,
+            );
+        }
+    }
+
     pub(super) fn went_back(&mut self, cluster: Cluster, from: u64, to: u64) {
         let gives = |entry: &Entry, image| match &entry.event {
             Event::Assigned(it) => (it.cluster, it.version.image) == (cluster, image),

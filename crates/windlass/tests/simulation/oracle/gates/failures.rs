@@ -139,8 +139,8 @@ impl Case<'_> {
         change.is_reversible && change.before.is_some_and(has_run)
     }
 
-    /// A rollback ends only after each cluster that can go back has done so.
-    pub(super) fn has_rolled_back(&mut self, run: &Run) {
+    /// The clusters that have the version of a run, and can go back.
+    pub(super) fn not_rolled_back(&self, run: &Run) -> Vec<Cluster> {
         let stays = |cluster: &&Cluster| {
             let last = self
                 .past
@@ -154,7 +154,12 @@ impl Case<'_> {
             }) && !self.is_lost(run, cluster)
                 && !self.has_left(cluster, self.past.created(run))
         };
-        let staying = Vec::from_iter(run.clusters.keys().filter(stays));
+        run.clusters.keys().filter(stays).copied().collect()
+    }
+
+    /// A rollback ends only after each cluster that can go back has done so.
+    pub(super) fn has_rolled_back(&mut self, run: &Run) {
+        let staying = self.not_rolled_back(run);
         let why = format!("a rollback ends, and leaves the version on {staying:?}");
         let is_kept = run
             .clusters

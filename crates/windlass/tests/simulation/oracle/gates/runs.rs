@@ -260,6 +260,14 @@ impl Case<'_> {
             })
     }
 
+    /// With `Replace`, a fix may take over from a rollback that leaves no binding on the failed version.
+    fn rollback_may_yield(&self, run: &Run) -> bool {
+        run.phase == Phase::RollingBack
+            && !run.is_stopped
+            && self.wish.has(Feature::Replace)
+            && self.not_rolled_back(run).is_empty()
+    }
+
     /// An automatic run replaces one that is stuck, or whose version is no longer wanted.
     fn may_replace(&mut self, new: &Run) {
         let is_busy = |uid: &str| {
@@ -300,6 +308,7 @@ impl Case<'_> {
                     && matches!(it.phase, Phase::Active | Phase::RollingBack)
                     && !it.is_stuck
                     && !yields(it)
+                    && !(new.origin == Origin::NewVersion && self.rollback_may_yield(it))
             })
         };
         let mut others = self

@@ -110,6 +110,7 @@ fn step_of_user(words: &[&str]) -> Option<Event> {
             stage: 0,
         },
         ["pause"] => Event::Paused(true),
+        ["roll-back"] => Event::RollbackAsked(true),
         ["hurry"] => Event::Hurried,
         ["rebuild"] => Event::Rebuilt,
         ["skip"] => Event::Passes {
@@ -445,6 +446,8 @@ pub const BROKEN_HISTORIES: &[Broken] = &[
         DONE, NEXT, "40 run b 2 Succeeded, 50 run rollback 1 Created, 51 run rollback 1 Active, 52 bind 1 1 rollback",
         "53 run rollback 1 Succeeded, 60 run c 2 Created, 61 run c 2 Active, 62 bind 1 2 c",
     ]),
+    broken(Rule::RollbackGoesForward, "auto-runs", &[DONE, "50 run rollback 2 Created, 51 run rollback 2 Active, 52 bind 2 2 rollback"]),
+    broken(Rule::RollbackGoesForward, "", &[HALF, "11 image 3, 12 bind 1 3, 40 roll-back, 40 pause, 41 bind 2 2"]),
     broken(Rule::RollbackWaits, "auto-runs soak", &[
         "0 image 8, 1 bind 2 8, 10 run rollback 1 Created, 11 hurry, 12 run rollback 1 Active, 170 bind 2 1 rollback",
     ]),
