@@ -11,6 +11,7 @@ mod budget;
 pub(crate) mod clock;
 mod data;
 mod dependents;
+mod found;
 mod health_rules;
 mod hooks;
 pub mod kept;
@@ -35,6 +36,7 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, finalizers, labels, names};
 use windlass_cluster::clock::precise_now;
 use windlass_cluster::{ApiError, Discovery, Writer};
+use windlass_plan::binding_status::found::waiting_copy;
 use windlass_plan::content::Content;
 use windlass_plan::overrides::permission::Effect;
 use windlass_plan::owner::placement_of;
@@ -182,6 +184,9 @@ impl Delivery {
             return self.remove(&binding).await;
         }
         self.wake_predecessors(&binding);
+        if let Some(copy) = waiting_copy(&binding) {
+            return self.report_found_copy(&binding, &copy).await;
+        }
         if binding.spec.resource_snapshot_name.is_empty() {
             return self
                 .report_running_version(&binding)

@@ -56,7 +56,7 @@ use windlass_member::watches::Wake;
 use windlass_plan::cluster_change::ClusterChange;
 use windlass_plan::overrides::permission;
 use windlass_plan::owner::{named_by, parent_of_named, placement_of, placement_of_run};
-use windlass_plan::record::{CLUSTER_LABELS, OVERRIDE_COPIES, REPLACE_VERSION};
+use windlass_plan::record::{CLUSTER_LABELS, OVERRIDE_COPIES, PROVISIONAL, REPLACE_VERSION};
 use windlass_plan::removal::is_confirmed;
 use windlass_plan::selection::held::DELETE_HELD;
 use windlass_plan::selection::interest::Placements;
@@ -238,6 +238,7 @@ impl Triggers {
             || old.finalizers().len() < new.finalizers().len()
             || permission::granted(old) != permission::granted(new)
             || REPLACE_VERSION.differs(old, new)
+            || PROVISIONAL.differs(old, new)
             || CLUSTER_LABELS.differs(old, new)
             || OVERRIDE_COPIES.differs(old, new)
             || shares::differ(old, new)

@@ -25,7 +25,7 @@ pub use self::values::{
     ParsedShares, PinnedLabels, UnreadableShares,
 };
 #[doc(hidden)]
-pub use self::values::{ContentHistory, InheritedStage, RollbackMarker};
+pub use self::values::{ContentHistory, InheritedStage, Provisional, RollbackMarker};
 use crate::effect::Effect;
 
 /// Declares a [`RecordField`] for each row, and [`BindingRecord`] with a field for each.
@@ -81,6 +81,8 @@ schema! {
     LAST_GOOD_VERSION, last_good_version: LastGoodVersion = keys::PREVIOUS_DIGEST;
     /// A rollback has given it its version, so the cluster runs the hooks of rollbacks.
     ROLLED_BACK, rolled_back: RollbackMarker = keys::ROLLED_BACK;
+    /// Its cluster has not had its turn, so its version must not change a copy that runs there.
+    PROVISIONAL, provisional: Provisional = keys::PROVISIONAL;
     /// The kept version that the hub may replace, from `windlass recover --accept hub`.
     REPLACE_VERSION, replace_version: String = labels::REPLACE_VERSION;
 

@@ -42,6 +42,8 @@ mod error;
 #[doc(hidden)]
 pub mod fields;
 #[doc(hidden)]
+pub mod found;
+#[doc(hidden)]
 pub mod generated;
 #[doc(hidden)]
 pub mod hooks;

@@ -37,6 +37,15 @@ pub struct Revision {
     pub generation: i64,
 }
 
+impl Revision {
+    /// Whether a recorded version came through another binding than the wanted one. The first releases recorded none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_of_other_binding(&self, wanted: &Self) -> bool {
+        !wanted.binding.starts_with(&self.binding)
+    }
+}
+
 /// What an AppliedWork records about the version on its cluster. Its text form is the `status.digest`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {

@@ -22,6 +22,7 @@ use windlass_plan::works::agent::report::Deleted;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection};
+use windlass_render::found::{FoundCopy, MayReplace};
 use windlass_render::hooks::HookReport;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
@@ -77,6 +78,7 @@ pub(super) struct InquiryLog {
     pub replicas: Option<ReplicaReport>,
     pub hooks: Option<HookReport>,
     pub missing: Vec<ManifestId>,
+    pub found: Option<FoundCopy>,
 }
 
 impl RemovalInquiry {
@@ -179,6 +181,7 @@ pub(super) struct HubAnswerReferences {
     protection: Protection,
     counts: Option<ReplicaCountsRevision>,
     direction: RolloutDirection,
+    may_replace: MayReplace,
     skips_delete_hooks: bool,
     allows_recreation: bool,
     related: Vec<ManifestId>,
@@ -204,6 +207,7 @@ impl HubAnswerReferences {
             direction: version
                 .and_then(|it| it.direction)
                 .unwrap_or(RolloutDirection::Forward),
+            may_replace: version.map(|it| it.may_replace).unwrap_or_default(),
             skips_delete_hooks: desired_state.skips_delete_hooks,
             allows_recreation: version.is_some_and(|it| it.allows_recreation),
             related: version.map(|it| it.related.clone()).unwrap_or_default(),
@@ -275,6 +279,14 @@ impl Demand for HubAnswerReferences {
 
     fn report_replicas(&self, report: ReplicaReport) {
         self.needs.lock().replicas = Some(report).filter(|it| *it != ReplicaReport::default());
+    }
+
+    fn may_replace(&self) -> MayReplace {
+        self.may_replace
+    }
+
+    fn report_found_copy(&self, copy: FoundCopy) {
+        self.needs.lock().found = Some(copy);
     }
 
     fn direction(&self) -> RolloutDirection {

@@ -16,6 +16,7 @@ use windlass_member::demand::{Assessment, Demand};
 use windlass_member::remove::{Progress, RemovalStep};
 use windlass_member::{Outcome, Removal};
 use windlass_plan::binding_status::clock::About;
+use windlass_plan::binding_status::found::may_replace;
 use windlass_plan::binding_status::report::{RemovalWait, Report, ignored};
 use windlass_plan::planner::protection::level;
 use windlass_plan::removal;
@@ -162,6 +163,7 @@ impl Delivery {
         version.mirror = self.is_mirrored(&desired.placement);
         version.ignored = ignored(sending.placement);
         version.counts = sending.replica_counts();
+        version.may_replace = may_replace(sending.binding, &sending.content);
         version.direction =
             hooks::has_hooks(&sending.manifests).then(|| rollout_direction(sending.binding));
         version.allows_recreation = removal::allows_recreation(sending.placement);
@@ -181,6 +183,11 @@ impl Delivery {
         sending: &PreparedDelivery<'_>,
         report: AgentReport,
     ) -> Result<Next, ApiError> {
+        if let Some(copy) = &report.found {
+            return self
+                .handle_declined_desired_state(sending.binding, copy)
+                .await;
+        }
         let (content, digest) = (&sending.content, sending.digest);
         let binding = &*self
             .record_data(sending.binding, report.data.as_ref())

@@ -59,6 +59,9 @@ impl Delivery {
         desired.strategy = self.strategy_for(sending, DeliveryKind::KubeFleetAgent);
         desired.accepted = self.replaceable_version(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
+        if let Some(copy) = self.find_copy_in_works(sending, &desired).await? {
+            return self.report_found_copy(binding, &copy).await;
+        }
         if !self.split_applied_work(binding, &mut desired).await? {
             return Ok(Next::Event);
         }

@@ -74,6 +74,9 @@ impl Delivery {
                     .await;
             }
         };
+        if let Some(copy) = references.take_found_copy() {
+            return self.report_found_copy(binding, &copy).await;
+        }
         let observed = SyncObservations {
             diagnoses: member.diagnoses(&desired.work_name),
             replicas: references.take_replica_report(),

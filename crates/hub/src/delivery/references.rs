@@ -21,6 +21,7 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_member::demand::{Assessment, Demand};
+use windlass_plan::binding_status::found::may_replace;
 use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
 use windlass_plan::related;
@@ -28,6 +29,7 @@ use windlass_plan::removal::{allows_recreation, causes, skips_delete_hooks};
 use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
+use windlass_render::found::{FoundCopy, MayReplace};
 use windlass_render::hooks::HookReport;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -59,6 +61,7 @@ pub(super) struct HubReferenceLookup {
     hooks: Mutex<Option<HookReport>>,
     related: Vec<ManifestId>,
     missing: Mutex<Vec<ManifestId>>,
+    found: Mutex<Option<FoundCopy>>,
 }
 
 impl Delivery {
@@ -117,6 +120,7 @@ impl Delivery {
             hooks: Mutex::default(),
             related: Vec::new(),
             missing: Mutex::default(),
+            found: Mutex::default(),
         }
     }
 }
@@ -124,6 +128,10 @@ impl Delivery {
 impl HubReferenceLookup {
     pub(super) fn take_replica_report(&self) -> ReplicaReport {
         std::mem::take(&mut self.replicas.lock())
+    }
+
+    pub(super) fn take_found_copy(&self) -> Option<FoundCopy> {
+        self.found.lock().take()
     }
 
     pub(super) fn take_hook_report(&self) -> Option<HookReport> {
@@ -321,6 +329,17 @@ impl Demand for HubReferenceLookup {
 
     fn report_replicas(&self, report: ReplicaReport) {
         *self.replicas.lock() = report;
+    }
+
+    fn may_replace(&self) -> MayReplace {
+        match &self.occasion {
+            DropTrigger::Version(content) => may_replace(&self.binding, content),
+            DropTrigger::Removal(_) => MayReplace::Nothing,
+        }
+    }
+
+    fn report_found_copy(&self, copy: FoundCopy) {
+        *self.found.lock() = Some(copy);
     }
 
     fn direction(&self) -> RolloutDirection {

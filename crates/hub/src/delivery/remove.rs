@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
@@ -47,10 +48,11 @@ impl Delivery {
             return self.remove_finalizers(binding).await;
         }
         let placement = placement_key_of(binding);
+        if self.has_successor(binding, &placement) {
+            return self.finalize_for_successor(binding, &placement).await;
+        }
         let known = self.world.cluster(cluster);
-        let Some(known) = known.filter(|_| {
-            !self.has_successor(binding, &placement) && !self.members.has_given_up(cluster)
-        }) else {
+        let Some(known) = known.filter(|_| !self.members.has_given_up(cluster)) else {
             return self.remove_finalizers(binding).await;
         };
         let leaves = known.metadata.deletion_timestamp.is_some();
@@ -80,6 +82,11 @@ impl Delivery {
                 RemovalMode::Placement
             }
             Fate::Kept(why) => {
+                if let Some(live) = &live
+                    && self.may_get_successor(binding, live).await
+                {
+                    return Ok(Next::Backoff(None));
+                }
                 return self
                     .finalize_keeping_objects(binding, &placement, why)
                     .await;
@@ -95,6 +102,20 @@ impl Delivery {
         }
         self.remove_after_dependents(binding, live.as_deref(), kind, mode)
             .await
+    }
+
+    async fn finalize_for_successor(
+        &self,
+        binding: &Binding,
+        placement: &ObjectKey,
+    ) -> Result<Next, ApiError> {
+        match binding.spec.state {
+            BindingState::Unscheduled => self.remove_finalizers(binding).await,
+            _ => {
+                self.finalize_keeping_objects(binding, placement, Unproven::Selected)
+                    .await
+            }
+        }
     }
 
     /// Removes the objects once the placements that depend on them have left the cluster.

@@ -9,6 +9,7 @@ use windlass_api::ObjectKey;
 use windlass_render::data::{DataReport, DataRetention};
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
+use windlass_render::found::{FoundCopy, MayReplace};
 use windlass_render::hooks::HookReport;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
@@ -149,6 +150,16 @@ pub trait Demand: Send + Sync {
     /// Reports what the cluster runs after a sync.
     #[doc(hidden)]
     fn report_replicas(&self, _report: ReplicaReport) {}
+
+    /// Which copies the desired state may change that its binding has not placed.
+    #[doc(hidden)]
+    fn may_replace(&self) -> MayReplace {
+        MayReplace::Anything
+    }
+
+    /// Reports that the sync has changed nothing, because of such a copy.
+    #[doc(hidden)]
+    fn report_found_copy(&self, _copy: FoundCopy) {}
 
     /// Whether the desired state is a rollback, which has its own hooks.
     #[doc(hidden)]

@@ -27,6 +27,7 @@ use crate::sync::facts::SyncContext;
 use crate::sync::follow::{
     evaluate_health_rules, track_availability, watch_kinds, watch_unlabelled_objects,
 };
+use crate::sync::found::{CopyVerdict, judge_found_copy};
 use crate::sync::generated::fill_generated_values;
 use crate::sync::hook_objects::HookObjects;
 use crate::sync::hook_runner::HookRunner;
@@ -191,7 +192,7 @@ impl WorkSync<'_> {
         if let Some(references) = self.references {
             facts.references = Arc::clone(references);
         }
-        self.converge(items, facts).await.map(Ok)
+        self.converge(items, facts).await
     }
 
     /// Finds out what the cluster lacks, changes it, and reports.
@@ -199,7 +200,7 @@ impl WorkSync<'_> {
         &self,
         mut items: Vec<SyncItem<'m>>,
         mut facts: SyncContext,
-    ) -> Result<Outcome, SyncInterruption> {
+    ) -> Result<WorkSyncResult, SyncInterruption> {
         let (connection, works, watchers) = (self.connection, self.works, self.watchers);
         self.inspector(&facts).resolve_kinds(&mut items).await?;
         let runner = self.hook_runner();
@@ -215,19 +216,40 @@ impl WorkSync<'_> {
             new_namespaces::assume_namespaces_missing(&inspector.planner(), &mut items);
         }
         inspector.inspect_uncached(&mut items).await?;
-        replicas::keep_undivided_replicas(&mut items, &facts);
         rule_out_outage(connection, &mut items).await?;
+        match self
+            .known
+            .and_then(|it| judge_found_copy(&items, &facts, it))
+        {
+            None => {}
+            Some(CopyVerdict::TakeOver) => facts.has_found_copy = true,
+            Some(CopyVerdict::Keep(kept)) => return Ok(Err(kept)),
+            Some(CopyVerdict::Wait(copy)) => {
+                facts.references.report_found_copy(copy);
+                let why = "the cluster already runs another version, and waits for its turn";
+                return Ok(Ok(Outcome::unsupported(why.to_owned(), None)));
+            }
+        }
+        // Any write would replace the record which shows that the hub has not counted the replicas.
+        let awaits_count =
+            replicas::keep_uncounted_replicas(&mut items, &facts) && facts.has_found_copy;
         ensure_work_not_deleted(works, &items, &facts).await?;
         if (needs_writes(&items, &facts)
             || hooks.as_ref().is_some_and(|it| it.needs_writes(&facts)))
             && let Some(refused) = self.outcome_if_locked_out(AccessIntent::Write).await?
         {
-            return Ok(refused);
+            return Ok(Ok(refused));
         }
-        let pruned = self
-            .apply_and_prune(&mut items, hooks.as_mut(), &mut facts)
-            .await?;
-        Ok(self.report_and_watch(items, hooks, pruned, &facts).await?)
+        let pruned = match awaits_count {
+            true => RemovalProgress::undecided(),
+            false => {
+                self.apply_and_prune(&mut items, hooks.as_mut(), &mut facts)
+                    .await?
+            }
+        };
+        Ok(Ok(self
+            .report_and_watch(items, hooks, pruned, &facts)
+            .await?))
     }
 
     /// Applies the objects between their hooks, prunes obsolete ones, and records the result.
@@ -296,7 +318,7 @@ impl WorkSync<'_> {
             holdings: find_data_holdings(connection, &watchers.claims, &items, facts).await,
             dropped: pruned.retention_report(false),
         });
-        let mut replicas = replicas::replica_report(&items);
+        let mut replicas = replicas::replica_report(&items, facts);
         let inspector = self.inspector(facts);
         inspector.comparer().find_added_fields(&mut items).await?;
         rule_out_outage(connection, &mut items).await?;

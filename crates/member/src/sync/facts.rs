@@ -28,6 +28,8 @@ pub(crate) struct SyncContext {
     pub is_taken: bool,
     /// How many of those objects are retained, and so stay in the inventory although they are not desired.
     pub inherited: usize,
+    /// The app runs, and this binding has not placed it.
+    pub has_found_copy: bool,
     /// What all placements want on the cluster.
     pub references: Arc<dyn Demand>,
     /// The hooks of the version. They are desired, although most steps of a sync don't see them.
@@ -45,6 +47,7 @@ impl SyncContext {
             revision,
             is_taken: false,
             inherited: 0,
+            has_found_copy: false,
             hooks: Vec::new(),
             references: SinglePlacementReferences::new_shared(
                 &desired.parent.placement,
@@ -76,7 +79,9 @@ impl SyncContext {
     pub fn completed_record(&self) -> AppliedVersion {
         let digest = Some(self.digest.to_string());
         let known = version_of(&self.work).unwrap_or_default();
-        let is_recorded = known.digest == digest && known.revision.is_some();
+        // The record must show that this binding has counted the replicas.
+        let has_new_counts = self.has_found_copy && self.references.counts().is_some();
+        let is_recorded = known.digest == digest && known.revision.is_some() && !has_new_counts;
         match &self.revision {
             None => AppliedVersion {
                 digest,

@@ -9,6 +9,7 @@ pub mod deliver;
 mod dry_run;
 mod facts;
 mod follow;
+mod found;
 mod generated;
 mod hook_objects;
 mod hook_runner;

@@ -16,37 +16,40 @@ fn count_at_pointer(live: &DynamicObject, pointer: &str) -> Option<u32> {
     u32::try_from(live.data.pointer(pointer)?.as_u64()?).ok()
 }
 
-/// How the replicas of a workload that is not divided yet compare with the cluster's share.
-fn compare_undivided_replicas(item: &SyncItem<'_>) -> Option<(u32, Ordering)> {
+/// How the replicas of a workload that the hub has not counted yet compare with the cluster's share.
+fn compare_uncounted_replicas(item: &SyncItem<'_>, facts: &SyncContext) -> Option<(u32, Ordering)> {
     let (field, live) = (item.divided_replicas_pointer()?, item.live.as_deref()?);
     let (runs, share) = (
         count_at_pointer(live, field)?,
         item.manifest.object.pointer(field)?.as_u64()?,
     );
-    let is_divided = live.annotations().contains_key(DIVIDED_FIELD);
-    (!is_divided && !item.ignored.is_scaled).then(|| (runs, u64::from(runs).cmp(&share)))
+    let is_counted = live.annotations().contains_key(DIVIDED_FIELD) && !facts.has_found_copy;
+    (!is_counted && !item.ignored.is_scaled).then(|| (runs, u64::from(runs).cmp(&share)))
 }
 
 /// Leaves the workloads alone that their first share would shrink. The hub then raises the share, and lowers it when
-/// the other clusters are available.
-pub(crate) fn keep_undivided_replicas(items: &mut [SyncItem<'_>], facts: &SyncContext) {
+/// the other clusters are available. Returns whether there are any.
+pub(crate) fn keep_uncounted_replicas(items: &mut [SyncItem<'_>], facts: &SyncContext) -> bool {
     if facts.references.counts().is_none() {
-        return;
+        return false;
     }
+    let mut any = false;
     for item in items
         .iter_mut()
         .filter(|it| matches!(it.todo, ItemAction::Apply(_)))
     {
-        if let Some((runs, Ordering::Greater)) = compare_undivided_replicas(item) {
+        if let Some((runs, Ordering::Greater)) = compare_uncounted_replicas(item, facts) {
             let message =
                 format!("it already runs {runs} replicas; waiting for the hub to count them");
             item.skip_with_problem(ManifestReason::PreparingToProcess, message, None);
+            any = true;
         }
     }
+    any
 }
 
 /// What the cluster runs after the writes of a sync.
-pub(crate) fn replica_report(items: &[SyncItem<'_>]) -> ReplicaReport {
+pub(crate) fn replica_report(items: &[SyncItem<'_>], facts: &SyncContext) -> ReplicaReport {
     let (divided, others): (Vec<_>, Vec<_>) = items
         .iter()
         .partition(|it| it.divided_replicas_pointer().is_some());
@@ -57,7 +60,7 @@ pub(crate) fn replica_report(items: &[SyncItem<'_>]) -> ReplicaReport {
         divided: Vec::from_iter(
             divided
                 .into_iter()
-                .filter_map(|it| Some((it.id().clone(), running_replicas(it)?))),
+                .filter_map(|it| Some((it.id().clone(), running_replicas(it, facts)?))),
         ),
         others_serve: others
             .clone()
@@ -71,7 +74,7 @@ fn is_built_in(item: &SyncItem<'_>) -> bool {
 }
 
 /// The available Pods of a workload, of any version. A built-in workload omits a zero.
-fn available_replicas(item: &SyncItem<'_>) -> Option<u32> {
+pub(super) fn available_replicas(item: &SyncItem<'_>) -> Option<u32> {
     let live = item.live.as_deref()?;
     let stated = count_at_pointer(live, "/status/availableReplicas");
     match is_built_in(item) {
@@ -80,7 +83,7 @@ fn available_replicas(item: &SyncItem<'_>) -> Option<u32> {
     }
 }
 
-fn running_replicas(item: &SyncItem<'_>) -> Option<RunningReplicas> {
+fn running_replicas(item: &SyncItem<'_>, facts: &SyncContext) -> Option<RunningReplicas> {
     let live = item.live.as_deref()?;
     let replicas = count_at_pointer(live, item.divided_replicas_pointer()?)?;
     let available = match item
@@ -94,7 +97,7 @@ fn running_replicas(item: &SyncItem<'_>) -> Option<RunningReplicas> {
         _ => available_replicas(item).map(|it| it.min(replicas)),
     };
     // That lasts until the share is applied. Otherwise the hub would lower and raise it while the apply fails.
-    let rival = match compare_undivided_replicas(item)
+    let rival = match compare_uncounted_replicas(item, facts)
         .filter(|(_, order)| order.is_ge() && item.problem.is_some())
     {
         Some(_) => Some(ReplicaConflict::Earlier),

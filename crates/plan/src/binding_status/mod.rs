@@ -5,6 +5,8 @@ pub mod clock;
 mod differences;
 #[doc(hidden)]
 pub mod extensions;
+#[doc(hidden)]
+pub mod found;
 pub mod health_rules;
 mod hooks;
 pub mod incomplete;

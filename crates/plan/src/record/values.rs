@@ -220,6 +220,32 @@ impl AnnotationValue for RollbackMarker {
     }
 }
 
+/// What the hub expects on a cluster that gets a version without its turn.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Provisional {
+    /// No copy of the app.
+    Install,
+    /// That very version.
+    Recover,
+}
+
+impl AnnotationValue for Provisional {
+    fn parse(text: &str) -> Option<Self> {
+        Some(match text {
+            "Recover" => Self::Recover,
+            _ => Self::Install,
+        })
+    }
+
+    fn text(&self) -> String {
+        match self {
+            Self::Install => "Install".to_owned(),
+            Self::Recover => "Recover".to_owned(),
+        }
+    }
+}
+
 /// A binding's shares. Unreadable ones can't be ignored, because the cluster would then run the total.
 pub type ParsedShares = Result<Shares, UnreadableShares>;
 

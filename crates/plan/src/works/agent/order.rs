@@ -8,6 +8,7 @@ use windlass_api::class::HealthRule;
 use windlass_api::placement::{ApplyStrategy, EnvelopeIdentifier, IgnoredDifferences};
 use windlass_api::work::RemovalMode;
 use windlass_render::deletion::Protection;
+use windlass_render::found::MayReplace;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, Source};
 use windlass_render::parent::Parent;
@@ -95,6 +96,10 @@ pub struct Version {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub related: Vec<ManifestId>,
+    /// Which copies the version may change that its binding has not placed.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "MayReplace::is_anything")]
+    pub may_replace: MayReplace,
 }
 
 /// One Work of a version.
@@ -223,6 +228,7 @@ impl OrderId {
             version.known.accepted = known.accepted;
             version.known.wanted = known.wanted;
             version.known.wanted.generation = 0;
+            version.may_replace = MayReplace::Anything;
             // The digest covers them, and earlier releases left them out.
             version.counts = None;
         });
@@ -272,6 +278,7 @@ impl Version {
             direction: None,
             allows_recreation: false,
             related: Vec::new(),
+            may_replace: MayReplace::Anything,
         }
     }
 

@@ -14,6 +14,7 @@ use windlass_render::cause::{Diagnoses, Diagnosis};
 use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
+use windlass_render::found::FoundCopy;
 use windlass_render::hooks::HookReport;
 use windlass_render::manifest::{Manifest, ManifestId, Problem};
 use windlass_render::replicas::ReplicaReport;
@@ -59,6 +60,10 @@ pub struct AgentReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<ManifestId>,
+    /// The copy that the desired state may not replace.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub found: Option<FoundCopy>,
 }
 
 impl AgentReport {
@@ -75,6 +80,7 @@ impl AgentReport {
             replicas: None,
             hooks: None,
             missing: Vec::new(),
+            found: None,
         }
     }
 

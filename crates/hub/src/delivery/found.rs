@@ -1,0 +1,139 @@
+//! Tells the planner about a copy that runs although its binding is new, or is being deleted by mistake.
+
+use std::time::Duration;
+
+use kube::ResourceExt;
+use windlass_api::conditions::Stage;
+use windlass_api::names::master_snapshot;
+use windlass_api::scoped::{Binding, Placement};
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::{ApiError, clock};
+use windlass_plan::binding_status::found::{is_provisional, status_with_copy};
+use windlass_plan::demand::Selected;
+use windlass_plan::works::plan::DesiredWorks;
+use windlass_render::found::{FoundCopy, shows_running_app};
+use windlass_render::revision::{Record, Revision};
+use windlass_status::conditions::is_true;
+
+use super::{Delivery, PreparedDelivery, placement_key_of};
+use crate::worker::Next;
+
+/// How long a deleted binding stays for a successor that is late. None can be created while the CRD is being deleted.
+const SUCCESSOR_WAIT: Duration = Duration::from_secs(10);
+/// How long a worker waits for the plan that creates the successor.
+const PLAN_WAIT: Duration = Duration::from_secs(1);
+
+impl Delivery {
+    /// Reports that the cluster keeps its copy. Nothing is sent to it until the planner changes the binding.
+    pub(super) async fn report_found_copy(
+        &self,
+        binding: &Binding,
+        copy: &FoundCopy,
+    ) -> Result<Next, ApiError> {
+        let placement = placement_key_of(binding);
+        let hashes = self.world.groups_of(&placement).hashes();
+        let revision = Record::parse(&copy.record).revision;
+        let known = revision.filter(|it| {
+            hashes
+                .get(&it.index)
+                .is_some_and(|hash| hash.starts_with(&it.hash))
+        });
+        let mut status = status_with_copy(binding, copy, clock::now());
+        status.observed_resource_snapshot_name =
+            known.map(|it| master_snapshot(&placement.name, it.index));
+        self.put_status(binding, status.into(), true).await?;
+        Ok(Next::Event)
+    }
+
+    /// Takes back a desired state that the Windlass agent has declined. The cluster's turn may have come since.
+    pub(super) async fn handle_declined_desired_state(
+        &self,
+        binding: &Binding,
+        copy: &FoundCopy,
+    ) -> Result<Next, ApiError> {
+        self.withdraw_desired_state(&binding.spec.target_cluster, &placement_key_of(binding))
+            .await?;
+        match is_provisional(binding) {
+            true => self.report_found_copy(binding, copy).await,
+            false => Ok(Next::Backoff(None)),
+        }
+    }
+
+    /// The copy that a provisional version would change, according to the Works of an earlier binding. They are all
+    /// that the hub sees of a cluster with KubeFleet's agent.
+    pub(super) async fn find_copy_in_works(
+        &self,
+        sending: &PreparedDelivery<'_>,
+        desired: &DesiredWorks,
+    ) -> Result<Option<FoundCopy>, ApiError> {
+        let binding = sending.binding;
+        if !is_provisional(binding) {
+            return Ok(None);
+        }
+        let cluster = &binding.spec.target_cluster;
+        let works = self.world.pull.works_of(cluster, &desired.placement);
+        let index = works
+            .iter()
+            .filter(|it| it.metadata.creation_timestamp < binding.metadata.creation_timestamp)
+            .filter(|it| it.mark(labels::PLACEMENT_UID) == Some(&desired.placement_uid))
+            .find_map(|it| it.mark(labels::PARENT_SNAPSHOT_INDEX)?.parse::<u64>().ok());
+        // Other counts of divided replicas are no other version.
+        let index = index.filter(|it| *it != desired.index || sending.replica_counts().is_none());
+        let Some(index) = index.filter(|_| !self.pull.plan(cluster, desired).is_written()) else {
+            return Ok(None);
+        };
+        let is_sign = shows_running_app(sending.manifests.iter().map(|it| &**it));
+        let carried = self.pull.read_work_manifests(&works).await?;
+        let runs = carried
+            .iter()
+            .flat_map(|it| &it.manifests)
+            .any(|it| is_sign(it));
+        let hash = self
+            .world
+            .groups_of(&desired.placement)
+            .hashes()
+            .remove(&index);
+        let revision = hash.map(|hash| Revision {
+            placement_uid: desired.placement_uid.clone(),
+            index,
+            hash,
+            ..Revision::default()
+        });
+        let mut statuses = works.iter().filter_map(|it| it.status.as_ref());
+        Ok(runs.then(|| FoundCopy {
+            record: revision
+                .map(|it| Record::new(None, &it).to_string())
+                .unwrap_or_default(),
+            is_available: statuses.all(|it| is_true(&it.conditions, Stage::Available.as_str())),
+        }))
+    }
+
+    /// Whether the planner may still need a binding that was deleted by mistake, to pass its record to a successor.
+    pub(super) async fn may_get_successor(&self, binding: &Binding, placement: &Placement) -> bool {
+        let (world, key) = (&self.world, ObjectKey::of(placement));
+        let is_there = || {
+            world
+                .placements
+                .get(&key)
+                .is_some_and(|it| it.uid() == placement.uid())
+        };
+        let (asked, deadline) = (world.decisions.tick(), clock::monotonic() + PLAN_WAIT);
+        let decision = world.decisions.wait_for_current(
+            placement,
+            &world.queues.placements,
+            asked,
+            deadline,
+            is_there,
+        );
+        let Some(decision) = decision.await else {
+            return true;
+        };
+        let is_open = decision.selected != Selected::Known
+            || decision.later.contains(&binding.spec.target_cluster);
+        let deleted = binding.metadata.deletion_timestamp.as_ref();
+        let age = deleted.map(|it| clock::now().duration_since(it.0).unsigned_abs());
+        // The binding may have been deleted while no hub ran.
+        let undecided = clock::monotonic().saturating_duration_since(decision.since);
+        is_open && undecided.min(age.unwrap_or_default()) < SUCCESSOR_WAIT
+    }
+}

@@ -1,0 +1,125 @@
+//! Recognizes a copy of the app that the binding has not placed, from the objects that the sync has read anyway.
+
+use kube::ResourceExt;
+use windlass_api::registry::keys;
+use windlass_render::deletion::is_workload;
+use windlass_render::found::{FoundCopy, MayReplace, shows_running_app};
+use windlass_render::revision::{Kept, Known, Record, Unknown, text_of};
+
+use crate::rules::inventory::id_of;
+use crate::rules::marks::{is_going, is_owned_by};
+use crate::rules::released::ReleaseRecord;
+use crate::rules::subset::covers;
+use crate::sync::facts::SyncContext;
+use crate::sync::item::{ItemAction, SyncItem};
+use crate::sync::replicas::available_replicas;
+
+/// What a sync does with such a copy.
+pub(crate) enum CopyVerdict {
+    TakeOver,
+    /// It stays until the hub gives the cluster its turn.
+    Wait(FoundCopy),
+    /// It stays until a person decides.
+    Keep(Kept),
+}
+
+/// None if there is no such copy.
+pub(crate) fn judge_found_copy(
+    items: &[SyncItem<'_>],
+    facts: &SyncContext,
+    known: &Known,
+) -> Option<CopyVerdict> {
+    let copy = FoundCopy {
+        record: find_record(items, facts, known).filter(|_| !facts.is_taken)?,
+        is_available: !items.iter().any(SyncItem::is_unavailable),
+    };
+    if known.accepted.as_ref() == Some(&copy.record)
+        || is_desired_version(&Record::parse(&copy.record), items, facts, known)
+    {
+        return Some(CopyVerdict::TakeOver);
+    }
+    let may_replace = facts.references.may_replace();
+    let is_lost = copy
+        .revision_of(&known.wanted.placement_uid)
+        .is_some_and(|it| {
+            !known.has_revision(&it)
+                || matches!(may_replace, MayReplace::UpToIndex(index) if it.index > index)
+        });
+    Some(match may_replace {
+        _ if is_lost => CopyVerdict::Keep(Kept {
+            why: Unknown::Version,
+            record: copy.record,
+        }),
+        MayReplace::Nothing => CopyVerdict::Wait(copy),
+        MayReplace::UpToIndex(_) | MayReplace::Anything => CopyVerdict::TakeOver,
+    })
+}
+
+/// The record of the copy: from the AppliedWork, from the objects that a leave has released, or else an empty one.
+fn find_record(items: &[SyncItem<'_>], facts: &SyncContext, known: &Known) -> Option<String> {
+    let applied = Record::read(&facts.work);
+    let revision = applied.revision.as_ref();
+    let is_others = revision.is_some_and(|it| it.is_of_other_binding(&known.wanted));
+    if !is_others && applied.digest.is_some() {
+        return None;
+    }
+    let is_sign = shows_running_app(items.iter().map(|it| it.manifest));
+    let signs = items.iter().filter(|it| is_sign(it.manifest));
+    let mut signs = signs
+        .filter_map(|it| Some((it, it.live.as_deref()?)))
+        .filter(|(_, live)| {
+            !is_going(live) && !live.annotations().contains_key(keys::RETAINED_SINCE)
+        });
+    if let Some(released) = signs
+        .clone()
+        .find_map(|(_, live)| ReleaseRecord::read(&live.metadata))
+    {
+        return Some(released.version);
+    }
+    if is_others {
+        let obsolete = facts.obsolete_entries(items.iter().map(SyncItem::id));
+        let is_renamed =
+            applied.digest.is_some() && obsolete.iter().any(|it| is_workload(&id_of(it)));
+        let runs = is_renamed || signs.next().is_some();
+        return text_of(&facts.work).filter(|_| runs).map(str::to_owned);
+    }
+    // An orphaned object looks like anybody's, so only a workload that serves counts.
+    let runs = signs.any(|(item, live)| {
+        is_workload(item.id())
+            && matches!(item.todo, ItemAction::Apply(_))
+            && !is_owned_by(live, &facts.work_uid)
+            && (!item.is_unavailable() || available_replicas(item) > Some(0))
+    });
+    runs.then(String::new)
+}
+
+fn is_desired_version(
+    record: &Record,
+    items: &[SyncItem<'_>],
+    facts: &SyncContext,
+    known: &Known,
+) -> bool {
+    let mut digests = known.equal.iter().chain([&facts.digest]);
+    let has_digest = record
+        .digest
+        .as_ref()
+        .is_some_and(|text| digests.any(|it| it.is(text)));
+    // A digest includes the counts of divided replicas, which a new binding doesn't know.
+    let needs_comparison = record.revision.as_ref().is_none_or(|it| {
+        facts.references.counts().is_some() && known.wanted.hash.starts_with(&it.hash)
+    });
+    has_digest || needs_comparison && !items.iter().any(changes_content)
+}
+
+/// Whether an apply would do more than to mark or scale an object.
+fn changes_content(item: &SyncItem<'_>) -> bool {
+    let is_content = |path: &str| {
+        !path.starts_with("/metadata/") && Some(path) != item.divided_replicas_pointer()
+    };
+    matches!(item.todo, ItemAction::Apply(_))
+        && !item.is_namespace()
+        && item.live.as_deref().is_none_or(|live| {
+            covers(&item.manifest_with_live_values(live), live)
+                .is_err_and(|all| all.iter().any(|it| is_content(&it.path)))
+        })
+}

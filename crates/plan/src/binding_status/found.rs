@@ -1,0 +1,100 @@
+//! The status of a binding whose cluster turns out to run the app already.
+
+use jiff::Timestamp;
+use windlass_api::Condition;
+use windlass_api::binding::BindingStatus;
+use windlass_api::conditions::{BindingReason, Stage, Status};
+use windlass_api::names::master_snapshot_index;
+use windlass_api::registry::{condition_types, reasons};
+use windlass_api::scoped::Binding;
+use windlass_render::found::{FoundCopy, MayReplace};
+use windlass_status::conditions::find;
+use windlass_status::ready::{Left, left};
+
+use super::refused::filled;
+use super::report::apply_or_diff_condition;
+use crate::content::Content;
+use crate::record::{PROVISIONAL, REPLACES, ROLLED_BACK};
+
+fn has_result(binding: &Binding) -> bool {
+    binding
+        .status
+        .as_ref()
+        .and_then(apply_or_diff_condition)
+        .is_some()
+}
+
+/// Name of the last snapshot that the binding itself has brought to its cluster.
+fn delivered_snapshot(binding: &Binding) -> Option<&str> {
+    let name = binding
+        .status
+        .as_ref()?
+        .observed_resource_snapshot_name
+        .as_deref();
+    name.filter(|_| left(binding) != Left::Nothing)
+}
+
+/// Whether the hub knows from a binding's own deliveries what its cluster has.
+pub(crate) fn has_delivered(binding: &Binding) -> bool {
+    has_result(binding) || delivered_snapshot(binding).is_some()
+}
+
+/// Whether the cluster may still decline the binding's version. The annotation stays longer, which saves a write.
+#[must_use]
+pub fn is_provisional(binding: &Binding) -> bool {
+    PROVISIONAL.is_set(binding) && !has_result(binding)
+}
+
+/// Which copies a binding's content may change that the binding has not placed.
+#[must_use]
+pub fn may_replace(binding: &Binding, content: &Content) -> MayReplace {
+    if is_provisional(binding) {
+        return MayReplace::Nothing;
+    }
+    // A replacement gets the version that served, also over a later one that has failed.
+    if ROLLED_BACK.is_set(binding) || REPLACES.is_set(binding) {
+        return MayReplace::Anything;
+    }
+    let delivered = delivered_snapshot(binding)
+        .and_then(|it| master_snapshot_index(&content.placement.name, it));
+    MayReplace::UpToIndex(content.index.max(delivered.unwrap_or_default()))
+}
+
+pub(crate) fn copy_found_condition(binding: &Binding) -> Option<&Condition> {
+    find(
+        binding.status.as_ref()?.conditions.as_deref()?,
+        condition_types::COPY_FOUND,
+    )
+}
+
+/// The copy on the cluster of a binding that has no version, or whose version the cluster has declined.
+#[must_use]
+pub fn waiting_copy(binding: &Binding) -> Option<FoundCopy> {
+    let (status, found) = (binding.status.as_ref()?, copy_found_condition(binding)?);
+    let is_declined =
+        is_provisional(binding) && found.observed_generation == binding.metadata.generation;
+    (is_declined || binding.spec.resource_snapshot_name.is_empty()).then(|| FoundCopy {
+        record: status.kept_version.clone().unwrap_or_default(),
+        is_available: found.reason == reasons::COPY_AVAILABLE,
+    })
+}
+
+/// The status that [`waiting_copy`] reads.
+#[must_use]
+pub fn status_with_copy(binding: &Binding, copy: &FoundCopy, now: Timestamp) -> BindingStatus {
+    let message = format!(
+        "Cluster {} already runs the app in another version, and keeps that until the rolling update or an update run \
+         reaches it",
+        binding.spec.target_cluster
+    );
+    let reason = match copy.is_available {
+        true => reasons::COPY_AVAILABLE,
+        false => reasons::COPY_UNAVAILABLE,
+    };
+    filled(binding, None, now, |report| {
+        let waits = BindingReason::RolloutNotStartedYet;
+        report.add_stage_condition(Stage::RolloutStarted, Status::False, waits, message.clone());
+        report.add_condition(condition_types::COPY_FOUND, Status::True, reason, message);
+        report.status.kept_version = Some(copy.record.clone()).filter(|it| !it.is_empty());
+    })
+}
