@@ -8,6 +8,7 @@ use std::sync::Arc;
 use kube_core::DynamicObject;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use windlass_api::conditions::ManifestReason;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::HOOK;
 use windlass_api::text;
@@ -253,7 +254,8 @@ pub fn objects_created_on_delete(manifests: &[Arc<Manifest>]) -> impl Iterator<I
         .map(|it| &it.object)
 }
 
-/// Checks the hooks of a version. A mistyped event must not turn a migration into an ordinary Job.
+/// Checks the hooks of a version. A mistyped event must not turn a migration into an ordinary Job, and a
+/// workload must not change without a migration that the hub refuses to place.
 ///
 /// # Errors
 /// What the user must change.
@@ -264,6 +266,13 @@ pub fn validate_hooks(manifests: &[Arc<Manifest>]) -> Result<(), String> {
             continue;
         };
         count += 1;
+        // Of two manifests for one hook, the first runs.
+        if let Some(problem) = &manifest.problem
+            && problem.reason != ManifestReason::Duplicated
+        {
+            let (id, why) = (&manifest.id, &problem.message);
+            return Err(format!("the hook {id} can't run: {why}"));
+        }
         if split_annotation_list(list).next().is_none()
             || split_annotation_list(list).any(|it| HookTrigger::parse(&it).is_none())
         {

@@ -86,11 +86,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::InstallNeverRecorded,
     },
     Expected {
-        name: "excluded-hooks-update-all-at-once",
-        rules: &[Rule::TooManyUnavailable],
-        situation: Situation::HooksExcluded,
-    },
-    Expected {
         name: "restore-downgrades-evicted-cluster",
         rules: &[Rule::Downgraded],
         situation: Situation::EvictedAfterBackup,
@@ -139,11 +134,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "inherited-object-is-pruned-first",
         rules: &[Rule::SharedObjectLost],
         situation: Situation::InheritedObjectPruned,
-    },
-    Expected {
-        name: "excluded-hook-is-skipped",
-        rules: &[Rule::HookSkipped],
-        situation: Situation::HooksExcluded,
     },
     Expected {
         name: "deleted-run-counts-as-success",

@@ -37,6 +37,7 @@ impl Hooks {
         if !scene.wish.has(Feature::Hooks) {
             return;
         }
+        verdicts.count(Situation::HooksExcluded, scene.hub.excludes_jobs());
         for cluster in scene.wish.members.keys() {
             let image = |copies: &Copies| copies.get(cluster).map(|it| it.version.image);
             if scene.sight == Sight::Edit(cluster) {
