@@ -38,7 +38,7 @@ use crate::sync::new_namespaces::SyncInterruption;
 use crate::sync::outcome::{Desired, Outcome};
 use crate::sync::prune::{dropped_kinds, prune};
 use crate::sync::reclaim::Reclaimer;
-use crate::sync::record::{ensure_work_not_deleted, needs_writes, record_result, write_ahead};
+use crate::sync::record::{ensure_work_is_current, needs_writes, record_result, write_ahead};
 use crate::sync::replace_jobs::JobReplacer;
 use crate::sync::report_only::report_diff;
 use crate::sync::share::SharedNamespaceUpdater;
@@ -233,7 +233,7 @@ impl WorkSync<'_> {
         // Any write would replace the record which shows that the hub has not counted the replicas.
         let awaits_count =
             replicas::keep_uncounted_replicas(&mut items, &facts) && facts.has_found_copy;
-        ensure_work_not_deleted(works, &items, &facts).await?;
+        ensure_work_is_current(works, &items, &facts).await?;
         if (needs_writes(&items, &facts)
             || hooks.as_ref().is_some_and(|it| it.needs_writes(&facts)))
             && let Some(refused) = self.outcome_if_locked_out(AccessIntent::Write).await?

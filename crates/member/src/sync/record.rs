@@ -4,6 +4,7 @@ use kube::ResourceExt;
 use windlass_api::extension::work::AppliedVersion;
 use windlass_api::work::{AppliedResourceMeta, AppliedWorkStatus, Origin};
 use windlass_cluster::ApiError;
+use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::ManifestId;
 use windlass_render::revision::version_of;
 use windlass_status::defaults::EffectiveApply;
@@ -19,7 +20,10 @@ use crate::sync::item::{ItemAction, SyncItem};
 /// may see that before the deletion. If it restored the owner references then, the cluster would delete the
 /// objects with the AppliedWork. Likewise, after a restore of the cluster, the hub may see that objects are missing
 /// before it sees that their AppliedWork is. An object that must be recorded first needs no check: that write fails.
-pub(crate) async fn ensure_work_not_deleted(
+///
+/// A restore also makes the objects of an earlier version look like drift. Their repair must not skip the hooks that
+/// the restored AppliedWork has not seen.
+pub(crate) async fn ensure_work_is_current(
     works: &AppliedWorkStore,
     items: &[SyncItem<'_>],
     facts: &SyncContext,
@@ -28,17 +32,24 @@ pub(crate) async fn ensure_work_not_deleted(
         ItemAction::Apply(basis) => basis.disowned || basis.absent && basis.note.is_none(),
         _ => false,
     };
-    if !items.iter().any(gets_owner_again) {
+    let relies_on_hooks = !facts.hooks.is_empty()
+        && items
+            .iter()
+            .any(|it| matches!(it.todo, ItemAction::Apply(_)))
+        && !facts.is_attempt_unrecorded();
+    if !relies_on_hooks && !items.iter().any(gets_owner_again) {
         return Ok(());
     }
     let work = works.read(facts.work_name()).await?;
-    let is_there = work.is_some_and(|work| {
-        work.uid().as_ref() == Some(&facts.work_uid) && work.metadata.deletion_timestamp.is_none()
+    let is_current = work.is_some_and(|work| {
+        work.uid().as_ref() == Some(&facts.work_uid)
+            && work.metadata.deletion_timestamp.is_none()
+            && HookRecord::of(&work) == HookRecord::of(&facts.work)
     });
-    match is_there {
+    match is_current {
         true => Ok(()),
         false => Err(ApiError::Conflict(format!(
-            "AppliedWork {} is being deleted",
+            "AppliedWork {} has changed, or is being deleted",
             facts.work_name()
         ))),
     }

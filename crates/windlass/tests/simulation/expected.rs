@@ -71,11 +71,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RunningCopyRebound,
     },
     Expected {
-        name: "restored-member-skips-hook",
-        rules: &[Rule::HookSkipped],
-        situation: Situation::HookAfterRestore,
-    },
-    Expected {
         name: "restored-report-starts-failover",
         rules: &[Rule::FailoverWithoutCause],
         situation: Situation::UnhealthyInBackup,
