@@ -64,7 +64,14 @@ pub struct Discovery {
     fetch: Arc<Mutex<LastDiscoveryRequest>>,
 }
 
-type KnownKinds = HashMap<GroupVersionKind, KnownKind>;
+/// A kind, with what the released [`KnownKind`] has no field for.
+#[derive(Clone, PartialEq)]
+struct ServedKind {
+    kind: KnownKind,
+    has_status: bool,
+}
+
+type KnownKinds = HashMap<GroupVersionKind, ServedKind>;
 
 #[derive(Clone, Default)]
 struct DiscoveredKinds {
@@ -85,11 +92,19 @@ struct LastDiscoveryRequest {
 }
 
 /// The kinds of one group version.
-type GroupVersionKinds = Result<Vec<KnownKind>, ApiError>;
+type GroupVersionKinds = Result<Vec<ServedKind>, ApiError>;
 
 impl DiscoveredKinds {
+    fn get(&self, kind: &GroupVersionKind) -> Option<KnownKind> {
+        self.known.get(kind).map(|it| it.kind.clone())
+    }
+
     fn all(&self) -> AllKinds {
-        let known = self.known.values().filter(|kind| kind.preferred);
+        let known = self
+            .known
+            .values()
+            .map(|it| &it.kind)
+            .filter(|kind| kind.preferred);
         let mut preferred: Vec<KnownKind> = known.cloned().collect();
         preferred.stable_sort_by(|a, b| {
             (&a.resource.group, &a.resource.kind).cmp(&(&b.resource.group, &b.resource.kind))
@@ -140,7 +155,7 @@ impl Discovery {
         let found = if self.read(|kinds| kinds.fetched) {
             self.known(kind)
         } else {
-            self.fetch_all(&mut asked).await?.known.get(kind).cloned()
+            self.fetch_all(&mut asked).await?.get(kind)
         };
         if found.is_some() {
             return Ok(found);
@@ -149,7 +164,24 @@ impl Discovery {
             .fetch_version(&mut asked, &kind.group, &kind.version)
             .await?;
         let of_kind = |known: &KnownKind| known.resource.kind == kind.kind;
-        Ok(self.known(kind).or_else(|| kinds.into_iter().find(of_kind)))
+        Ok(self
+            .known(kind)
+            .or_else(|| kinds.into_iter().map(|it| it.kind).find(of_kind)))
+    }
+
+    /// Whether a known kind has a status subresource. This sends no request once the kinds are fetched.
+    ///
+    /// # Errors
+    /// The server did not answer.
+    #[doc(hidden)]
+    pub async fn has_status(&self, kind: &GroupVersionKind) -> Result<bool, ApiError> {
+        let has_it =
+            |kinds: &DiscoveredKinds| kinds.known.get(kind).is_some_and(|it| it.has_status);
+        let mut asked = self.fetch.lock().await;
+        match self.read(|kinds| kinds.fetched.then(|| has_it(kinds))) {
+            Some(known) => Ok(known),
+            None => Ok(has_it(&self.fetch_all(&mut asked).await?)),
+        }
     }
 
     /// Every kind in its preferred version, by group and kind. Deleted kinds are included until [`Self::invalidate`].
@@ -212,7 +244,7 @@ impl Discovery {
     /// Looks up a kind in the last answer, without a request.
     #[must_use]
     pub fn known(&self, kind: &GroupVersionKind) -> Option<KnownKind> {
-        self.read(|kinds| kinds.known.get(kind).cloned())
+        self.read(|kinds| kinds.get(kind))
     }
 
     fn read<T>(&self, f: impl FnOnce(&DiscoveredKinds) -> T) -> T {
@@ -272,19 +304,19 @@ impl Discovery {
         let root = if group.is_empty() { "/api" } else { "/apis" };
         let path = format!("{root}/{}", gv.api_version());
         let answer = match self.get(&path, "application/json").await {
-            Ok(list) => decode(&list).map(|list| kinds_of_group_version(&gv, list)),
+            Ok(list) => decode(&list).map(|list| kinds_of_group_version(&gv, &list)),
             Err(ApiError::NotFound(_)) => Ok(Vec::new()),
             Err(error) => Err(error),
         };
         asked
             .versions
             .insert(key, (clock::monotonic(), answer.clone()));
-        for kind in answer.iter().flatten() {
+        for served in answer.iter().flatten() {
             self.write(|kinds| {
-                if !kinds.known.contains_key(&gvk(&kind.resource)) {
+                if !kinds.known.contains_key(&gvk(&served.kind.resource)) {
                     // This answer does not show which of its versions is preferred.
                     kinds.complete = false;
-                    insert(Arc::make_mut(&mut kinds.known), kind.clone());
+                    insert(Arc::make_mut(&mut kinds.known), served.clone());
                     self.generation.fetch_add(1, Ordering::AcqRel);
                 }
             });
@@ -302,11 +334,15 @@ impl Discovery {
     }
 }
 
-fn kinds_of_group_version(gv: &GroupVersion, list: APIResourceList) -> Vec<KnownKind> {
-    let resources = list.resources.into_iter();
-    resources
+fn kinds_of_group_version(gv: &GroupVersion, list: &APIResourceList) -> Vec<ServedKind> {
+    let resources = || list.resources.iter();
+    resources()
         .filter(|resource| !resource.name.contains('/'))
-        .map(|of| known_kind(gv, &of.kind, &of.name, of.namespaced, &of.verbs))
+        .map(|of| ServedKind {
+            kind: known_kind(gv, &of.kind, &of.name, of.namespaced, &of.verbs),
+            has_status: resources()
+                .any(|it| it.name.strip_suffix("/status") == Some(of.name.as_str())),
+        })
         .collect()
 }
 
@@ -334,9 +370,9 @@ fn gvk(resource: &ApiResource) -> GroupVersionKind {
 }
 
 /// If there are two resources of one kind, the one that can be watched is the main one.
-fn insert(known: &mut KnownKinds, kind: KnownKind) {
-    let key = gvk(&kind.resource);
-    if kind.watchable || !known.contains_key(&key) {
-        known.insert(key, kind);
+fn insert(known: &mut KnownKinds, served: ServedKind) {
+    let key = gvk(&served.kind.resource);
+    if served.kind.watchable || !known.contains_key(&key) {
+        known.insert(key, served);
     }
 }

@@ -122,6 +122,18 @@ pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
     }
 }
 
+/// Whether an object is a custom resource whose status no controller has written. Some CRDs, such as those of Flux,
+/// give it a default with a negative generation.
+#[doc(hidden)]
+#[must_use]
+pub fn lacks_status(id: &ManifestId, live: &DynamicObject) -> bool {
+    let mut fields = live.data["status"].as_object().into_iter().flatten();
+    health::is_custom(&id.group)
+        && fields.all(|(name, value)| {
+            name == "observedGeneration" && value.as_i64().is_some_and(|it| it < 1)
+        })
+}
+
 /// Copies only the fields that determine a custom resource's health, because the whole object may be large.
 fn health_fields(id: &ManifestId, live: &DynamicObject) -> Value {
     let metadata = &live.metadata;

@@ -522,3 +522,22 @@ fn gateway_api_object_is_available_when_its_controller_has_accepted_it() {
         }
     }
 }
+
+#[test]
+fn only_a_custom_resource_that_no_controller_has_seen_lacks_a_status() {
+    for (group, status, expected) in [
+        ("example.com", json!(null), true),
+        ("example.com", json!({}), true),
+        ("example.com", json!({"observedGeneration": -1}), true),
+        ("example.com", json!({"observedGeneration": 1}), false),
+        ("example.com", json!({"phase": "Running"}), false),
+        ("networking.k8s.io", json!({}), false),
+    ] {
+        let id = ManifestId {
+            group: group.to_owned(),
+            ..ManifestId::default()
+        };
+        let live = serde_json::from_value(json!({"metadata": {}, "status": status})).unwrap();
+        assert_eq!(lacks_status(&id, &live), expected, "{group} {status}");
+    }
+}

@@ -117,6 +117,14 @@ pub fn classify(facts: &Facts<'_>, now: Timestamp) -> Readiness {
     }
 }
 
+/// The condition of a binding that is available, but still waits for the first status of a custom resource.
+#[doc(hidden)]
+#[must_use]
+pub fn pending_status(binding: &Binding) -> Option<&Condition> {
+    let all = binding.status.as_ref()?.conditions.as_deref()?;
+    conditions::find(all, condition_types::STATUS_PENDING)
+}
+
 /// The condition of a binding whose hooks have not succeeded.
 #[doc(hidden)]
 #[must_use]
@@ -211,7 +219,10 @@ fn is_true(condition: &Condition) -> bool {
     conditions::status(condition) == Status::True
 }
 
-fn is_untrackable(available: &Condition) -> bool {
+/// Whether the condition Available says that some objects can't be tracked.
+#[doc(hidden)]
+#[must_use]
+pub fn is_untrackable(available: &Condition) -> bool {
     available.reason == reasons::WORK_NOT_TRACKABLE
         || BindingReason::parse(&available.reason)
             == Some(BindingReason::NotAllWorkAreAvailabilityTrackable)

@@ -78,6 +78,7 @@ pub(super) struct InquiryLog {
     pub replicas: Option<ReplicaReport>,
     pub hooks: Option<HookReport>,
     pub missing: Vec<ManifestId>,
+    pub without_status: Option<ManifestId>,
     pub found: Option<FoundCopy>,
 }
 
@@ -307,6 +308,10 @@ impl Demand for HubAnswerReferences {
 
     fn related(&self) -> &[ManifestId] {
         &self.related
+    }
+
+    fn report_without_status(&self, object: Option<ManifestId>) {
+        self.needs.lock().without_status = object;
     }
 
     fn report_missing(&self, missing: Vec<ManifestId>) {

@@ -210,6 +210,7 @@ impl AgentSyncEngine {
         (report.question, report.data, report.replicas) = (question, needs.data, needs.replicas);
         report.hooks = needs.hooks;
         report.missing = needs.missing;
+        report.without_status = needs.without_status;
         report.found = needs.found;
         report.deleted_claims.clone_from(&progress.deleted_claims);
         report.running = loaded.version().and_then(|version| {

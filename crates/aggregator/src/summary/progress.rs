@@ -6,6 +6,7 @@
 //! | the binding has no version yet | Waiting |
 //! | it reports a failure for its version, even if that is not the latest | Failing |
 //! | it lacks the latest version | Waiting |
+//! | it waits for the first status of a custom resource | Updating |
 //! | its version is available, or the differences are reported | Updated |
 //! | otherwise | Updating |
 
@@ -19,7 +20,7 @@ use windlass_status::Digest;
 use windlass_status::conditions::{find, status};
 use windlass_status::freshness::{self, Freshness};
 use windlass_status::processing::is_timeout;
-use windlass_status::ready::{failed_hook, is_failure, unfinished_hook};
+use windlass_status::ready::{failed_hook, is_failure, pending_status, unfinished_hook};
 
 use crate::view::Mode;
 
@@ -110,7 +111,9 @@ impl<'a> Report<'a> {
         }
         match (is_latest, open, unmet) {
             (false, ..) => Progress::Waiting,
-            (true, None, _) => Progress::Updated,
+            (true, None, _) => pending_status(self.binding).map_or(Progress::Updated, |it| {
+                Progress::Updating(it.message.clone())
+            }),
             (true, Some(_), None) => Progress::Updating(String::new()),
             (true, Some(_), Some((stage, found))) => {
                 Progress::Updating(self.detail_message(stage, found))

@@ -100,6 +100,9 @@ entries! {
             REPLICAS_AVAILABLE = "ReplicasAvailable", Condition;
             /// The version has been available, and `Available` is not True now.
             WAS_AVAILABLE = "WasAvailable", Condition;
+            /// Present while the hub [waits for the first status](readiness.md#custom-resources-without-a-status) of a
+            /// custom resource. It is Unknown with KubeFleet's agent, which doesn't say whether there is one.
+            STATUS_PENDING = "StatusPending", Condition;
             /// The expression `failed` of a [health rule](health-rules.md) is true for an object. The reason is
             /// `FinalFailure` if the rule has `failedIsFinal`.
             HEALTH_RULE_FAILED = "HealthRuleFailed", Condition;

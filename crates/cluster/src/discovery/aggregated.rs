@@ -9,7 +9,7 @@ use kube::core::GroupVersion;
 use parking_lot::Mutex;
 use serde::Deserialize;
 
-use super::{DiscoveredKinds, KnownKind, KnownKinds, insert, known_kind};
+use super::{DiscoveredKinds, KnownKinds, ServedKind, insert, known_kind};
 use crate::error::ApiError;
 use crate::exchange::decode;
 
@@ -85,12 +85,12 @@ fn decode_kinds(answers: &[String; 2]) -> Result<(KnownKinds, Vec<GroupVersion>)
             if version.freshness.as_deref() == Some("Stale") && version.resources.is_empty() {
                 silent.push(gv.clone());
             }
-            for mut kind in version.resources.iter().filter_map(|it| kind_of(&gv, it)) {
+            for mut served in version.resources.iter().filter_map(|it| kind_of(&gv, it)) {
                 let preferred = version_of
-                    .entry(kind.resource.kind.clone())
+                    .entry(served.kind.resource.kind.clone())
                     .or_insert_with(|| gv.version.clone());
-                kind.preferred = *preferred == gv.version;
-                insert(&mut known, kind);
+                served.kind.preferred = *preferred == gv.version;
+                insert(&mut known, served);
             }
         }
     }
@@ -108,16 +108,15 @@ fn decode_groups(answer: &str) -> Result<APIGroupDiscoveryList, ApiError> {
     decode(answer)
 }
 
-fn kind_of(gv: &GroupVersion, resource: &APIResourceDiscovery) -> Option<KnownKind> {
+fn kind_of(gv: &GroupVersion, resource: &APIResourceDiscovery) -> Option<ServedKind> {
     let kind = resource.response_kind.as_ref()?.kind.as_deref()?;
     let namespaced = resource.scope.as_deref() == Some("Namespaced");
-    Some(known_kind(
-        gv,
-        kind,
-        resource.resource.as_deref()?,
-        namespaced,
-        &resource.verbs,
-    ))
+    let plural = resource.resource.as_deref()?;
+    let mut subresources = resource.subresources.iter();
+    Some(ServedKind {
+        kind: known_kind(gv, kind, plural, namespaced, &resource.verbs),
+        has_status: subresources.any(|it| it.subresource.as_deref() == Some("status")),
+    })
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_addons::placed::{CLUSTER_UNREACHABLE, Outcome, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, is_summary};
-use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE};
 use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::cause::Cause;
@@ -323,7 +323,15 @@ fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> P
             "ClusterResourcePlacement {name} has not reported on this render yet."
         ));
     }
-    blocked_state(placement).unwrap_or_else(|| summarize_conditions(&name, conditions))
+    let placed =
+        blocked_state(placement).unwrap_or_else(|| summarize_conditions(&name, conditions));
+    match (placed, Readiness::reported(placement)) {
+        // Only Ready shows the wait for the first status of a custom resource.
+        (Placed::Available(_), Some(ready)) if ready.reason == PROGRESSING => Placed::Progressing(
+            format!("ClusterResourcePlacement {name}: {}", ready.message),
+        ),
+        (placed, _) => placed,
+    }
 }
 
 /// Under External, the condition of a cluster whose version has failed before it was sent.

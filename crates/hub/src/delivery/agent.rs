@@ -226,6 +226,10 @@ impl Delivery {
             replicas: report.replicas.unwrap_or_default(),
             hooks: report.hooks,
             missing: report.missing,
+            // An agent can write anything.
+            without_status: report
+                .without_status
+                .filter(|id| sending.manifests.iter().any(|it| it.id == *id)),
         };
         self.report_outcome(binding, sending, outcome, &observed)
             .await

@@ -1,6 +1,7 @@
 //! Delivery to clusters with an agent. Only the transport differs from push mode; the binding's status has the same
 //! form.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use kube::ResourceExt;
@@ -10,6 +11,7 @@ use windlass_api::work::RemovalMode;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
+use windlass_plan::binding_status::first_status::{AwaitedStatus, defines_status};
 use windlass_plan::binding_status::report::{RemovalWait, Report};
 use windlass_plan::content::Content;
 use windlass_plan::shares;
@@ -20,10 +22,11 @@ use windlass_plan::works::withheld::is_refused;
 use windlass_plan::{removal, report_back};
 use windlass_render::data::RemainingObjectsState;
 use windlass_render::deletion::Hold;
-use windlass_render::manifest::Manifest;
+use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::report::ManifestOutcome;
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
+use windlass_status::health::is_custom;
 
 use super::references::DropTrigger;
 use super::retain::{DeletionVerdicts, is_retention, report_deletions};
@@ -105,10 +108,14 @@ impl Delivery {
                     false => self.pull.current(cluster, &vetted.desired),
                 };
                 let (about, is_complete) = (About::Given(digest, content), reading.is_complete);
+                let awaited = self.first_with_status_subresource(manifests).await?;
+                let mut pending = None;
                 let fill = |report: &mut Report<'_>| {
                     report.reading(reading, &refused_outcomes(manifests));
                     report.check_against_works(differing.iter().map(|work| &**work));
                     report.leftovers(&verdicts.leftovers);
+                    pending =
+                        report.await_status(awaited.map(AwaitedStatus::Unreported), placement);
                     sending.rules.add_pull_condition(report, manifests);
                     report.set_observed_replicas(
                         manifests,
@@ -131,10 +138,29 @@ impl Delivery {
                     Some(Ok((_, Some(again)))) => Next::After(again),
                     Some(Ok((_, None))) | None => Next::Event,
                 };
-                Ok(next.sooner(late).sooner(verdicts.retry))
+                Ok(next.sooner(late).sooner(pending).sooner(verdicts.retry))
             }
             Err(error) => self.handle_work_write_error(binding, digest, error).await,
         }
+    }
+
+    /// The first custom resource whose kind has a status, according to a CRD among the manifests or on the hub.
+    async fn first_with_status_subresource<'m>(
+        &self,
+        manifests: &'m [Arc<Manifest>],
+    ) -> Result<Option<&'m ManifestId>, ApiError> {
+        let mut seen = HashSet::new();
+        for manifest in manifests {
+            let id = &manifest.id;
+            if is_custom(&id.group)
+                && seen.insert(id.gvk())
+                && (defines_status(manifests, id)
+                    || Box::pin(self.discovery.has_status(&id.gvk())).await?)
+            {
+                return Ok(Some(id));
+            }
+        }
+        Ok(None)
     }
 
     /// Reports that the hub's API server has rejected a Work. Other errors are only retried.

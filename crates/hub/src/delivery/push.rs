@@ -9,6 +9,7 @@ use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
 use windlass_member::{Desired, Outcome};
 use windlass_plan::binding_status::clock::About;
+use windlass_plan::binding_status::first_status::AwaitedStatus;
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::planner::protection::is_protected;
 use windlass_plan::{report_back, shares};
@@ -27,6 +28,7 @@ pub(super) struct SyncObservations {
     pub replicas: ReplicaReport,
     pub hooks: Option<HookReport>,
     pub missing: Vec<ManifestId>,
+    pub without_status: Option<ManifestId>,
 }
 
 impl Delivery {
@@ -82,6 +84,7 @@ impl Delivery {
             replicas: references.take_replica_report(),
             hooks: references.take_hook_report(),
             missing: references.take_missing_objects(),
+            without_status: references.take_without_status(),
         };
         let binding = self
             .record_data(binding, references.take_data_report().as_ref())
@@ -127,6 +130,7 @@ impl Delivery {
             replicas,
             hooks,
             missing,
+            without_status,
         } = observed;
         if let Some(error) = &outcome.error {
             return self.report_error(binding, sending, error).await;
@@ -146,6 +150,7 @@ impl Delivery {
             }
             _ => None,
         };
+        let mut pending = None;
         let late = self
             .write_status(binding, About::Given(digest, content), |report| {
                 match &outcome.unsupported {
@@ -162,6 +167,8 @@ impl Delivery {
                         rules.add_push_conditions(report, manifests);
                         hooks.iter().for_each(|it| report.set_hook_status(it));
                         report.set_resources_missing(missing);
+                        let awaited = without_status.as_ref().map(AwaitedStatus::Missing);
+                        pending = report.await_status(awaited, sending.placement);
                         if class_of(sending.placement).is_some() || !replicas.divided.is_empty() {
                             report.set_observed_replicas(&sending.manifests, replicas, diagnoses);
                         }
@@ -176,6 +183,6 @@ impl Delivery {
             None => None,
         };
         let moments = outcome.retry.into_iter().chain(again).chain(late);
-        Ok(Next::Event.sooner(moments.min()))
+        Ok(Next::Event.sooner(moments.min()).sooner(pending))
     }
 }

@@ -61,6 +61,7 @@ pub(super) struct HubReferenceLookup {
     hooks: Mutex<Option<HookReport>>,
     related: Vec<ManifestId>,
     missing: Mutex<Vec<ManifestId>>,
+    without_status: Mutex<Option<ManifestId>>,
     found: Mutex<Option<FoundCopy>>,
 }
 
@@ -120,6 +121,7 @@ impl Delivery {
             hooks: Mutex::default(),
             related: Vec::new(),
             missing: Mutex::default(),
+            without_status: Mutex::default(),
             found: Mutex::default(),
         }
     }
@@ -140,6 +142,10 @@ impl HubReferenceLookup {
 
     pub(super) fn take_missing_objects(&self) -> Vec<ManifestId> {
         std::mem::take(&mut self.missing.lock())
+    }
+
+    pub(super) fn take_without_status(&self) -> Option<ManifestId> {
+        self.without_status.lock().take()
     }
 
     /// What the apply engine has reported about the placement's data, if it got that far.
@@ -362,6 +368,10 @@ impl Demand for HubReferenceLookup {
 
     fn related(&self) -> &[ManifestId] {
         &self.related
+    }
+
+    fn report_without_status(&self, object: Option<ManifestId>) {
+        *self.without_status.lock() = object;
     }
 
     fn report_missing(&self, missing: Vec<ManifestId>) {

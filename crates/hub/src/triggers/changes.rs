@@ -9,12 +9,14 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Change;
 use windlass_plan::binding_status::clock::{is_under_way, timeout_of};
+use windlass_plan::binding_status::first_status::period_of;
 use windlass_plan::binding_status::report::ignored;
 use windlass_plan::owner::placement_of;
 use windlass_plan::planner::protection::{is_protected, level};
 use windlass_plan::removal::{allows_recreation, is_confirmed, skips_delete_hooks};
 use windlass_plan::report_back;
 use windlass_status::freshness::is_unreported;
+use windlass_status::ready::pending_status;
 
 use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::ScopedCache;
@@ -37,7 +39,7 @@ pub(super) fn affected_bindings(
         };
     };
     // Delivery depends on these parts of a placement: reports of statuses, protection, confirmed deletions, the
-    // class, and the timeout.
+    // class, the timeout, and the time for a first status.
     let is_deleted = |placement: &Placement| placement.metadata.deletion_timestamp.is_some();
     let is_freed = is_deleted(new) && is_confirmed(old) != is_confirmed(new);
     // An agent must stop repairing while protection holds the deletion.
@@ -55,9 +57,9 @@ pub(super) fn affected_bindings(
     {
         return of(&|_| true);
     }
-    match timeout_of(old) == timeout_of(new) {
+    match timeout_of(old) == timeout_of(new) && period_of(old) == period_of(new) {
         true => Vec::new(),
-        false => of(&may_have_processing_clock),
+        false => of(&|it| may_have_processing_clock(it) || pending_status(it).is_some()),
     }
 }
 

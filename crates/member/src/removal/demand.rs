@@ -192,6 +192,10 @@ pub trait Demand: Send + Sync {
     /// Reports which of those the cluster lacks, too.
     #[doc(hidden)]
     fn report_missing(&self, _missing: Vec<ManifestId>) {}
+
+    /// Reports the first custom resource that waits for its first status.
+    #[doc(hidden)]
+    fn report_without_status(&self, _object: Option<ManifestId>) {}
 }
 
 /// The references for a caller that knows only one placement.

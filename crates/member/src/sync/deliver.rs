@@ -25,7 +25,8 @@ use crate::sync::autoscalers::watch_autoscalers;
 use crate::sync::data::{cancel_retention, find_data_holdings};
 use crate::sync::facts::SyncContext;
 use crate::sync::follow::{
-    evaluate_health_rules, track_availability, watch_kinds, watch_unlabelled_objects,
+    evaluate_health_rules, first_without_status, track_availability, watch_kinds,
+    watch_unlabelled_objects,
 };
 use crate::sync::found::{CopyVerdict, judge_found_copy};
 use crate::sync::generated::fill_generated_values;
@@ -338,6 +339,8 @@ impl WorkSync<'_> {
             }
             hooks.return_to_items(&mut items);
         }
+        let without_status = first_without_status(&connection.discovery, &items).await?;
+        facts.references.report_without_status(without_status);
         let related = related::read_related_objects(connection, &watchers.unmarked, facts).await;
         let again = watch_unlabelled_objects(watchers, &items, &related, facts).await;
         let mut outcome = Outcome {

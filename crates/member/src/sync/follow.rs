@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::availability::{Availability, UNOBSERVED, holds};
+use windlass_cluster::{ApiError, Discovery};
+use windlass_render::availability::{Availability, UNOBSERVED, holds, lacks_status};
 use windlass_render::cause::Workload;
+use windlass_render::manifest::ManifestId;
 
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{COMPARE_INTERVAL, SyncItem, WAIT};
@@ -66,6 +68,25 @@ pub(crate) fn evaluate_health_rules(watches: &Watches, work: &str, items: &mut [
             item.retry = item.retry.into_iter().chain(left).min();
         }
     }
+}
+
+/// The first custom resource that has no status although its kind has one, and that no rule judges.
+pub(crate) async fn first_without_status(
+    discovery: &Discovery,
+    items: &[SyncItem<'_>],
+) -> Result<Option<ManifestId>, ApiError> {
+    for item in items {
+        if item
+            .live
+            .as_deref()
+            .is_some_and(|live| lacks_status(item.id(), live))
+            && item.outcome().available == Some(Availability::NotTrackable)
+            && Box::pin(discovery.has_status(&item.id().gvk())).await?
+        {
+            return Ok(Some(item.id().clone()));
+        }
+    }
+    Ok(None)
 }
 
 /// Polls unavailable objects whose kinds can't be watched, and starts the search for the causes.

@@ -138,7 +138,8 @@ mod tests {
             (waits(), says("Ready", "True", "1 of 2", "12:00"), ChangeImpact::State),
             (waits(), says("Stalled", "True", "1 of 2", "12:00"), ChangeImpact::State),
             (silent(), waits(), ChangeImpact::State),
-            (silent(), says("Synced", "False", "", "12:00"), ChangeImpact::Nothing),
+            (silent(), says("Synced", "False", "", "12:00"), ChangeImpact::State),
+            (says("Synced", "True", "", "12:00"), says("Synced", "False", "", "12:00"), ChangeImpact::Nothing),
         ];
         for (old, new, expected) in rows {
             let row = format!("{old} to {new}");

@@ -19,7 +19,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
-use windlass_render::availability::{assess, has_earlier_pods, has_outdated_status};
+use windlass_render::availability::{assess, has_earlier_pods, has_outdated_status, lacks_status};
 use windlass_render::cause::Workload;
 use windlass_render::deletion::{is_container, is_crd};
 use windlass_render::hooks;
@@ -70,6 +70,7 @@ impl Scope {
             owners: Arc::new(|object| works_of(object).map(str::to_owned).collect()),
             stands_otherwise: |id, was, is| {
                 assess(id, was) != assess(id, is)
+                    || lacks_status(id, was) != lacks_status(id, is)
                     || Workload::of(id, was) != Workload::of(id, is)
                     || has_earlier_pods(id, was) != has_earlier_pods(id, is)
                     || annotation(is, keys::HOOK_RUN).is_some()

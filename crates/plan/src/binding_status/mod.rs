@@ -6,6 +6,8 @@ mod differences;
 #[doc(hidden)]
 pub mod extensions;
 #[doc(hidden)]
+pub mod first_status;
+#[doc(hidden)]
 pub mod found;
 pub mod health_rules;
 mod hooks;

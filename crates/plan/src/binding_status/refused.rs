@@ -88,6 +88,7 @@ pub(super) fn rebuild(
             Stage::Available.as_str(),
             WORKLOAD_FAILING,
             condition_types::HOOKS_SUCCEEDED,
+            condition_types::STATUS_PENDING,
         ];
         conditions.retain(|condition| !outdated.contains(&condition.type_.as_str()));
     }

@@ -3,8 +3,8 @@
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use windlass_api::Condition;
-use windlass_api::conditions::BindingReason;
-use windlass_api::registry::reasons;
+use windlass_api::conditions::{BindingReason, Status};
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::run::{FailureKind, FailureThreshold, OnExceeded};
 use windlass_status::defaults::Amount;
 use windlass_status::ready::Readiness;
@@ -29,6 +29,11 @@ pub enum ClusterUpdateState {
     Going(Option<Timestamp>),
 }
 
+/// Whether a custom resource is known to lack its first status.
+fn is_status_missing(why: &Condition) -> bool {
+    why.type_ == condition_types::STATUS_PENDING && why.status == Status::True.as_str()
+}
+
 /// Assesses a cluster that has had the run's version since `since` and was reachable. Without a threshold, nothing
 /// counts as failed.
 pub fn assess_cluster_update(
@@ -38,7 +43,11 @@ pub fn assess_cluster_update(
     now: Timestamp,
 ) -> ClusterUpdateState {
     let kind = match binding.readiness {
-        // A cluster whose availability can't be tracked counts as done at once.
+        // This wait ends by itself, so it is no failure.
+        Readiness::Ready if binding.why.is_some_and(is_status_missing) => {
+            return ClusterUpdateState::Going(None);
+        }
+        // Any other cluster whose availability can't be tracked counts as done at once.
         Readiness::Ready | Readiness::ReadyAt(_) => return ClusterUpdateState::Done,
         Readiness::Unreachable => return ClusterUpdateState::Going(None),
         Readiness::InProgress => FailureKind::Unavailable,

@@ -16,7 +16,7 @@ use windlass_gates::{Class, Problem};
 use windlass_render::data::is_only_retaining_data;
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::freshness::lag;
-use windlass_status::ready::{Facts, Readiness, classify};
+use windlass_status::ready::{Facts, Readiness, classify, pending_status};
 
 use super::auto_run_record::{AutoRunRecord, RecordedVersion, key_of};
 use super::decided::Decided;
@@ -242,6 +242,7 @@ fn is_ready(observed: &ObservedState, binding: &Binding) -> bool {
     };
     binding.spec.state == BindingState::Bound
         && lag(binding) == 0
+        && pending_status(binding).is_none()
         && !Assignment::of(&binding.spec).apply.reports_diff()
         && matches!(
             classify(&facts, observed.now),

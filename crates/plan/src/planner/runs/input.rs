@@ -209,9 +209,7 @@ fn cluster_unavailability(
     stored: &StoredBinding<'_>,
     binding: &RunBinding<'_>,
 ) -> Option<ClusterUnavailability> {
-    let bad = binding
-        .why
-        .filter(|it| it.status != Status::Unknown.as_str());
+    let bad = binding.why.filter(|it| it.status == Status::False.as_str());
     let since = match binding.readiness {
         Readiness::Ready | Readiness::ReadyAt(_) => return None,
         Readiness::Unreachable => bad

@@ -14,7 +14,7 @@ use windlass_rollout::run::{
 use windlass_status::freshness::Freshness;
 use windlass_status::health_rules;
 use windlass_status::processing::reachable_since;
-use windlass_status::ready::Readiness;
+use windlass_status::ready::{Readiness, pending_status};
 use windlass_status::runs::find;
 
 use super::facts::{
@@ -238,6 +238,7 @@ pub(crate) fn to_run_binding<'a>(
             _ => Readiness::InProgress,
         },
         why: first_unmet_condition(binding, fresh)
-            .map(|it| health_rules::failure_behind(binding, it)),
+            .map(|it| health_rules::failure_behind(binding, it))
+            .or_else(|| pending_status(binding).filter(|it| fresh.covers(it))),
     }
 }

@@ -60,6 +60,10 @@ pub struct AgentReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<ManifestId>,
+    /// The first custom resource that has no status although its kind has one.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_status: Option<ManifestId>,
     /// The copy that the desired state may not replace.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -80,6 +84,7 @@ impl AgentReport {
             replicas: None,
             hooks: None,
             missing: Vec::new(),
+            without_status: None,
             found: None,
         }
     }

@@ -1,0 +1,134 @@
+//! The wait for the first status of a custom resource (docs/reference/readiness.md#custom-resources-without-a-status).
+//! Delivery removes the condition when the time is over, so its readers need no clock.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::{SignedDuration, Timestamp};
+use windlass_api::Condition;
+use windlass_api::conditions::{Stage, Status};
+use windlass_api::registry::condition_types::STATUS_PENDING;
+use windlass_api::scoped::Placement;
+use windlass_render::deletion::is_crd;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_status::conditions::{find, time};
+use windlass_status::defaults::EffectiveRolling;
+use windlass_status::ready::is_untrackable;
+
+use super::report::Report;
+
+/// A period can be longer than any timer.
+const LONGEST_DELAY: SignedDuration = SignedDuration::from_hours(24);
+
+/// A custom resource whose kind has a status.
+#[derive(Clone, Copy)]
+pub enum AwaitedStatus<'a> {
+    /// It has none yet.
+    Missing(&'a ManifestId),
+    /// KubeFleet's agent doesn't say whether it has one.
+    Unreported(&'a ManifestId),
+}
+
+/// How long a placement waits for a first status.
+#[must_use]
+pub fn period_of(placement: &Placement) -> SignedDuration {
+    let strategy = placement.spec.strategy.as_ref();
+    EffectiveRolling::of(strategy.and_then(|it| it.rolling_update.as_ref())).unavailable_period
+}
+
+/// Whether a CRD among the manifests gives the object's kind a status subresource.
+#[must_use]
+pub fn defines_status(manifests: &[Arc<Manifest>], id: &ManifestId) -> bool {
+    let crds = manifests.iter().filter(|it| is_crd(&it.id));
+    crds.map(|crd| &crd.object["spec"])
+        .filter(|spec| spec["group"] == id.group && spec["names"]["kind"] == id.kind)
+        .flat_map(|spec| spec["versions"].as_array().into_iter().flatten())
+        .any(|it| it["name"] == id.version && it["subresources"]["status"].is_object())
+}
+
+fn is_available_untracked(conditions: &[Condition]) -> bool {
+    find(conditions, Stage::Available.as_str()).is_some_and(is_untrackable)
+}
+
+impl Report<'_> {
+    /// Adds the condition while the wait lasts, and returns when to check again. Call this once Available is set.
+    #[doc(hidden)]
+    pub fn await_status(
+        &mut self,
+        awaited: Option<AwaitedStatus<'_>>,
+        placement: &Placement,
+    ) -> Option<Duration> {
+        let conditions = self.status.conditions.as_deref()?;
+        let (status, what) = match awaited.filter(|_| is_available_untracked(conditions))? {
+            AwaitedStatus::Missing(id) => (
+                Status::True,
+                format!("{id} has no status yet; check that its controller runs"),
+            ),
+            AwaitedStatus::Unreported(id) => (
+                Status::Unknown,
+                format!("KubeFleet's agent doesn't report the status of {id}"),
+            ),
+        };
+        let since = match find(self.previous, STATUS_PENDING) {
+            Some(pending) => pending.last_transition_time.0,
+            // The wait is over, or an earlier release has accepted this version.
+            None if is_available_untracked(self.previous) => return None,
+            None => time(self.now).0,
+        };
+        let period = period_of(placement);
+        let until = since.checked_add(period).unwrap_or(Timestamp::MAX);
+        if until <= self.now {
+            return None;
+        }
+        let seconds = period.as_secs();
+        let message =
+            format!("{what}. It counts as ready after {seconds} s (unavailablePeriodSeconds)");
+        self.add_condition(STATUS_PENDING, status, STATUS_PENDING, message);
+        Some(
+            until
+                .duration_since(self.now)
+                .min(LONGEST_DELAY)
+                .unsigned_abs(),
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_api::conditions::BindingReason::{
+        AllWorkAreAvailable as TRACKED, NotAllWorkAreAvailabilityTrackable as UNTRACKED,
+    };
+    use windlass_api::scoped::Binding;
+    use windlass_status::digest::Digest;
+    use windlass_status::ready::pending_status;
+
+    use super::*;
+    use crate::binding_status::refused::filled;
+
+    #[test]
+    fn each_version_waits_once_and_an_accepted_one_does_not() {
+        let (id, mut binding) = (ManifestId::default(), Binding::default());
+        let missing = Some(AwaitedStatus::Missing(&id));
+        for (what, second, version, reason, awaited, expected) in [
+            ("an earlier release", 0, "a", UNTRACKED, None, None),
+            ("the upgrade", 1, "a", UNTRACKED, missing, None),
+            ("a new version", 10, "b", UNTRACKED, missing, Some(60)),
+            ("a restart", 30, "b", UNTRACKED, missing, Some(40)),
+            ("another version", 40, "c", UNTRACKED, missing, Some(60)),
+            ("the end", 100, "c", UNTRACKED, missing, None),
+            ("a later restart", 101, "c", UNTRACKED, missing, None),
+            ("a status", 110, "c", TRACKED, None, None),
+            ("created again", 120, "c", UNTRACKED, missing, Some(60)),
+            ("a status of any form", 121, "c", UNTRACKED, None, None),
+        ] {
+            let about = Some((Digest::of_bytes(version.as_bytes()), version));
+            let (now, mut left) = (Timestamp::from_second(second).unwrap(), None);
+            binding.status = Some(filled(&binding, about, now, |report| {
+                report.add_stage_condition(Stage::Available, Status::True, reason, "");
+                left = report.await_status(awaited, &Placement::default());
+            }));
+            assert_eq!(left, expected.map(Duration::from_secs), "{what}");
+            assert_eq!(pending_status(&binding).is_some(), left.is_some(), "{what}");
+        }
+    }
+}
