@@ -1,10 +1,10 @@
 //! Reads the status of an update run.
 
-use windlass_api::Condition;
 use windlass_api::conditions::RunCondition;
 use windlass_api::registry::reasons;
 use windlass_api::run::{ClusterStatus, StageStatus, TaskStatus, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
+use windlass_api::{Condition, text};
 
 use crate::conditions;
 
@@ -23,6 +23,27 @@ pub fn clusters_in(status: &UpdateRunStatus) -> impl Iterator<Item = &ClusterSta
 /// Like [`clusters_in`], for the stored status of a run.
 pub fn clusters(run: &UpdateRun) -> impl Iterator<Item = &ClusterStatus> {
     run.status.iter().flat_map(clusters_in)
+}
+
+/// The clusters from which a run removes the placement, or has removed it.
+#[doc(hidden)]
+pub fn emptied_clusters(status: &UpdateRunStatus) -> impl Iterator<Item = &str> {
+    let all = status
+        .deletion_stage_status
+        .iter()
+        .flat_map(|it| &it.clusters);
+    all.filter(|it| !is(&it.conditions, RunCondition::Skipped))
+        .map(|it| it.cluster_name.as_str())
+}
+
+/// [`emptied_clusters`] as in "2 clusters: east, west"; none if there are none.
+#[doc(hidden)]
+#[must_use]
+pub fn describe_emptied_clusters(status: &UpdateRunStatus) -> Option<String> {
+    const NAMED: usize = 20;
+    let names = Vec::from_iter(emptied_clusters(status));
+    let count = text::count(names.len(), "cluster");
+    (!names.is_empty()).then(|| format!("{count}: {}", text::some_of(names, NAMED)))
 }
 
 /// The tasks before a stage, and then those after it.

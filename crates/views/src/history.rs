@@ -13,6 +13,7 @@ use windlass_api::{Time, labels, text};
 use windlass_plan::images::{self, Images};
 use windlass_render::manifest::Manifest;
 use windlass_status::decisions::paused_condition;
+use windlass_status::runs::emptied_clusters;
 
 use crate::run::state::Phase;
 use crate::run::view;
@@ -62,6 +63,9 @@ struct HistoryRun {
     since: Option<Time>,
     message: String,
     notes: Vec<String>,
+    /// The clusters of its deletion stage.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    removes_from: Vec<String>,
 }
 
 /// The objects of a version, by their names in messages. Those of envelopes count one by one.
@@ -193,15 +197,17 @@ impl HistoryVersion {
             .stable_sort_by(|a, b| text::natural_order(a, b));
         let own = runs
             .iter()
-            .map(view::of)
-            .filter(|it| it.index == Some(self.index.to_string()));
-        self.runs.extend(own.map(|view| {
+            .map(|run| (run, view::of(run)))
+            .filter(|(_, view)| view.index == Some(self.index.to_string()));
+        self.runs.extend(own.map(|(run, view)| {
+            let emptied = run.status.iter().flat_map(emptied_clusters);
             HistoryRun {
                 notes: view
                     .notes_for_approvers()
                     .into_iter()
                     .map(str::to_owned)
                     .collect(),
+                removes_from: emptied.map(str::to_owned).collect(),
                 name: view.run,
                 state: view.state,
                 since: view.since,
@@ -245,7 +251,10 @@ impl HistoryVersion {
                 run.name, run.message
             ));
             // The row has the images of the first run. A later one may change them through overrides.
-            let notes = run.notes.iter().filter(|_| at > 0 || most > NAMED);
+            let notes = run
+                .notes
+                .iter()
+                .filter(|_| at > 0 || most > NAMED || !run.removes_from.is_empty());
             lines.extend(notes.map(|note| format!("- {note}")));
         }
         lines

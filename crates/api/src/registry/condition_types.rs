@@ -184,7 +184,7 @@ entries! {
             VALID = "Valid", Condition;
         }
         on "an update run" by "the hub" {
-            /// The message names the images that the run changes.
+            /// The message names the clusters that the run empties, and the images that it changes.
             CHANGES = "Changes", Condition;
             /// True while a newer version waits for its own run.
             NEWER_VERSION = "NewerVersion", Condition;

@@ -333,7 +333,7 @@ entries! {
             OVERRIDE_COPIES = "windlass.dev/override-copies", Annotation(Json);
         }
         on "an approval request" by "the hub" {
-            /// The images that its run changes.
+            /// The clusters that its run empties, and the images that it changes.
             CHANGES = "windlass.dev/changes", Annotation(Text);
         }
         on "an eviction" by "the hub" {

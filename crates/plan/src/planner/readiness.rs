@@ -41,6 +41,7 @@ use super::gates::division_report;
 use super::gates::report::Report;
 use super::observed_state::{ObservedState, Writes};
 use super::output::{PlacementPlan, RunsPlan};
+use super::removals::removals_by_runs_message;
 use super::summary;
 use crate::legacy;
 use crate::selection::error::SelectError;
@@ -70,14 +71,19 @@ pub(super) fn readiness_of_plan(
     gates: &Report,
     status: &PlacementStatus,
 ) -> Readiness {
-    compute_readiness(
+    let mut readiness = compute_readiness(
         observed,
         &plan.latest,
         &plan.bindings.held,
         &plan.runs,
         gates,
         status,
-    )
+    );
+    if let Some(removals) = removals_by_runs_message(observed) {
+        let message = format!("{}. {removals}.", readiness.message.trim_end_matches('.'));
+        readiness = Readiness::new(readiness.state, &readiness.reason, &message);
+    }
+    readiness
 }
 
 fn compute_readiness(

@@ -3,10 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kube_core::ResourceExt;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::scoped::Binding;
 use windlass_api::work::RemovalMode;
 use windlass_api::{labels, text};
+use windlass_status::runs::{emptied_clusters, has_started_rollback};
 
 use super::observed_state::ObservedState;
 use super::protection::protects_all;
@@ -38,6 +40,36 @@ pub(super) fn removal_messages(observed: &ObservedState) -> Vec<String> {
         .filter(|(_, waits)| !waits.is_empty())
         .map(|(what, waits)| format!("the placement {what} from {}", format_cluster_waits(&waits)))
         .collect()
+}
+
+/// Under External, says which run will empty which deselected clusters; none if no run will empty any.
+pub(super) fn removals_by_runs_message(observed: &ObservedState) -> Option<String> {
+    if !observed.is_external() || protects_all(&observed.placement) {
+        return None;
+    }
+    let waiting = bindings_being_removed(observed)
+        .into_iter()
+        .filter(|it| it.metadata.deletion_timestamp.is_none());
+    let mut left = BTreeSet::from_iter(waiting.map(|it| it.spec.target_cluster.as_str()));
+    let mut sentences = Vec::new();
+    let mut announce = |run: &str, clusters: Vec<&str>| {
+        if !clusters.is_empty() {
+            let clusters = text::some_of(clusters, EXPLAINED);
+            sentences.push(format!("{run} will remove the app from {clusters}"));
+        }
+    };
+    for run in observed
+        .runs
+        .iter()
+        .map(|open| &open.run)
+        .filter(|run| !has_started_rollback(run))
+    {
+        let own = run.status.iter().flat_map(emptied_clusters);
+        let own = own.filter(|it| left.remove(it)).collect();
+        announce(&format!("Update run {}", run.name_any()), own);
+    }
+    announce("The next update run", Vec::from_iter(left));
+    (!sentences.is_empty()).then(|| sentences.join(". "))
 }
 
 /// The bindings whose objects are deleted. If the cluster is selected again, its new binding takes them over.
@@ -112,7 +144,6 @@ fn format_cluster_waits(waits: &BTreeMap<&str, String>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use kube_core::ResourceExt;
     use std::sync::Arc;
     use windlass_api::binding::BindingState;
 

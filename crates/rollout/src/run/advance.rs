@@ -9,7 +9,9 @@ use windlass_api::registry::{condition_types, reasons};
 use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::{names, text};
-use windlass_status::runs::{clusters_in, find_custom_condition, index_used};
+use windlass_status::runs::{
+    clusters_in, describe_emptied_clusters, find_custom_condition, index_used,
+};
 
 use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile, RunVerdict};
@@ -378,6 +380,9 @@ fn success_summary(status: &UpdateRunStatus) -> String {
         if count > 0 {
             message += &format!(", {count} {what}");
         }
+    }
+    if let Some(emptied) = describe_emptied_clusters(status) {
+        message += &format!("; the app was removed from {emptied}");
     }
     message
 }

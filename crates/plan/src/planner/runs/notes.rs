@@ -1,5 +1,5 @@
-//! What a run tells the people who approve it or get its notifications: which images change, and whether a newer
-//! version waits. A rollback also says whether gates apply to it.
+//! What a run tells the people who approve it or get its notifications: which clusters lose the app, which images
+//! change, and whether a newer version waits. A rollback also says whether gates apply to it.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -13,7 +13,9 @@ use windlass_render::Cluster;
 use windlass_rollout::run::{ConditionStamp, has_nothing_to_go_back_to};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions;
-use windlass_status::runs::{clusters_in, find_custom_condition, index_used, stages, tasks};
+use windlass_status::runs::{
+    clusters_in, describe_emptied_clusters, find_custom_condition, index_used, stages, tasks,
+};
 
 use super::gates::GatedRun;
 use crate::images::{self, Images};
@@ -23,14 +25,33 @@ use crate::planner::gates::is_rollback;
 use crate::planner::wanted;
 use crate::snapshots::annotation;
 
-/// Adds the changed images to the first status of a run that has a class or an approval. `overrides` are those of the
-/// run.
-pub(super) fn report_image_changes(
+/// Adds what a run changes to its first status. `overrides` are those of the run.
+pub(super) fn report_changes(
     context: &PlanContext<'_>,
     run: &UpdateRun,
     overrides: &Resolved,
     status: &mut UpdateRunStatus,
 ) {
+    let emptied = describe_emptied_clusters(status).map(|it| format!("Removes the app from {it}"));
+    let images = describe_image_changes(context, run, overrides, status);
+    let sentences = Vec::from_iter(emptied.into_iter().chain(images));
+    if !sentences.is_empty() {
+        ConditionStamp::of(run, context.observed.now).set_custom_condition(
+            status,
+            condition_types::CHANGES,
+            reasons::IMAGES,
+            &sentences.join(". "),
+        );
+    }
+}
+
+/// None if the images are unknown, or the run has neither a class nor an approval.
+fn describe_image_changes(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+    overrides: &Resolved,
+    status: &UpdateRunStatus,
+) -> Option<String> {
     let is_read = class_of(&*context.observed.placement).is_some()
         || stages(status)
             .flat_map(tasks)
@@ -41,9 +62,7 @@ pub(super) fn report_image_changes(
         .filter(|_| is_read);
     let snapshot =
         index.and_then(|it| Some(master_snapshot(&run.spec.placement_name, it.parse().ok()?)));
-    let Some(new) = snapshot.and_then(|it| snapshot_images(context, &it)) else {
-        return;
-    };
+    let new = snapshot_images(context, &snapshot?)?;
     let (mut all, mut is_known) = (BTreeSet::new(), true);
     for (snapshot, before, after) in distinct_cluster_baselines(context, overrides, status) {
         let old = snapshot.map_or_else(|| Some(Images::new()), |it| snapshot_images(context, it));
@@ -57,12 +76,7 @@ pub(super) fn report_image_changes(
     if !is_known && !new.is_empty() {
         message += "; the hub has no record of the earlier images";
     }
-    ConditionStamp::of(run, context.observed.now).set_custom_condition(
-        status,
-        condition_types::CHANGES,
-        reasons::IMAGES,
-        &message,
-    );
+    Some(message)
 }
 
 /// The distinct starting points of the run's clusters. Each has a cluster's snapshot, and the images that overrides set

@@ -145,7 +145,7 @@ impl<'a> RunPlanner<'a> {
         let mut result = init(&view, observed.now);
         if let Init::Status(status) = &mut result {
             only_back::skip_earlier_clusters(self.context, run, status);
-            notes::report_image_changes(self.context, run, overrides, status);
+            notes::report_changes(self.context, run, overrides, status);
         }
         result
     }

@@ -7,7 +7,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::text;
 
 use crate::planner::observed_state::{ObservedState, Writes};
-use crate::planner::removals::removal_messages;
+use crate::planner::removals::{removal_messages, removals_by_runs_message};
 use crate::removal::is_selected;
 use crate::selection::held::format_first_names;
 
@@ -51,10 +51,11 @@ pub(super) fn scheduling_notes(observed: &ObservedState) -> Vec<String> {
                 )
             })
             .collect();
+        notes.extend(removals_by_runs_message(observed));
         if !left.is_empty() {
             notes.push(format!(
-                "clusters that are no longer selected keep their resources until you delete their bindings, which \
-                 deletes the resources and their data: {}",
+                "clusters that are no longer selected keep their resources until an update run removes them, or \
+                 until you delete their bindings, which deletes the resources and their data: {}",
                  text::some_of(left, LEFT_NAMED)
             ));
         }

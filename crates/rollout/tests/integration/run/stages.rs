@@ -323,7 +323,10 @@ fn run_with_only_empty_stages_still_removes_clusters() {
     fleet.bindings.retain(|binding| !binding.deleting);
     fleet.pass();
     assert_eq!(fleet.says(Succeeded), "True UpdateRunSucceeded");
-    assert_eq!(fleet.message(Succeeded), "0 clusters updated");
+    assert_eq!(
+        fleet.message(Succeeded),
+        "0 clusters updated; the app was removed from 2 clusters: x, y"
+    );
 }
 
 #[test]
