@@ -11,6 +11,7 @@
 
 use jiff::Timestamp;
 use windlass_api::cause::Cause;
+use windlass_api::class::GateCondition;
 use windlass_api::conditions::{BindingReason, Reason, Stage, Status};
 use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{condition_types, reasons};
@@ -125,6 +126,22 @@ impl Readiness {
         Some(Self::new(state, &ready.reason, &ready.message))
     }
 
+    /// Adds the [`class_warnings`] that the message lacks. A table cuts a long message, so they come first unless the
+    /// placement waits for something.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_class_warnings(mut self, status: &PlacementStatus) -> Self {
+        for warning in class_warnings(status).map(|it| &it.message) {
+            let message = match self.state {
+                _ if self.message.contains(warning) => continue,
+                State::Ready => format!("{warning}. {}", self.message),
+                _ => format!("{}. {warning}.", self.message.trim_end_matches('.')),
+            };
+            self.message = text::shortened(&message, MESSAGE_LIMIT);
+        }
+        self
+    }
+
     /// Whether a problem on a cluster keeps the rollout from finishing.
     #[must_use]
     pub fn is_blocked(&self) -> bool {
@@ -161,6 +178,21 @@ impl Readiness {
         let at = chain.count();
         list.splice(at..at, new);
     }
+}
+
+/// The conditions that say that the placement's class, or a part of it, doesn't apply.
+#[doc(hidden)]
+pub fn class_warnings(status: &PlacementStatus) -> impl Iterator<Item = &Condition> {
+    const TYPES: [&str; 3] = [
+        GateCondition::ClassReady.as_str(),
+        GateCondition::ClassApplied.as_str(),
+        condition_types::HEALTH_RULES_APPLIED,
+    ];
+    const REASONS: [&str; 2] = [reasons::NO_DIVIDED_WORKLOAD, reasons::NO_REPLICA_RULES];
+    status.conditions.iter().flatten().filter(|it| {
+        conditions::status(it) == Status::False
+            && (TYPES.contains(&&*it.type_) || REASONS.contains(&&*it.reason))
+    })
 }
 
 /// Whether a condition is one that [`Readiness::report`] sets.

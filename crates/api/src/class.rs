@@ -373,7 +373,7 @@ words! {
         WindowOpen = "WindowOpen",
         /// No cluster waits for a dependency.
         DependenciesReady = "DependenciesReady",
-        /// Present, and False, only while the checks or the automatic runs of the class can't apply.
+        /// Present, and False, only while a part of the class can't apply to the placement.
         ClassApplied = "ClassApplied",
     }
 }

@@ -7,11 +7,12 @@ mod gates;
 mod replicas;
 mod tolerance;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kube::Client;
 use tokio::sync::watch;
-use windlass_aggregator::readiness::{Readiness, State};
+use windlass_aggregator::readiness::{Readiness, State, class_warnings};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::class::GateReason;
 use windlass_api::registry::condition_types;
@@ -125,7 +126,7 @@ async fn wait_until_ready_or_stalled(
     );
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;
     wait::for_cache_sync(&cache, "watching the placement", until, None).await?;
-    let mut rechecks = 0;
+    let (mut rechecks, mut warned) = (0, BTreeSet::new());
     loop {
         changes.mark_unchanged();
         let placement = objects::current(&cache, key)?
@@ -151,6 +152,12 @@ async fn wait_until_ready_or_stalled(
         if needs_attention(&found) && found.message != last.message {
             eprintln!("{}: {}", naming::placement_text(key), line(&found.message));
         }
+        for warning in current_class_warnings(&placement) {
+            let is_printed = needs_attention(&found) && found.message.contains(warning);
+            if warned.insert(warning.to_owned()) && !is_printed {
+                warn(key, warning);
+            }
+        }
         // A corrected class, annotation or total changes no generation, so give the hub a moment to see it.
         let is_stall = gates::is_stalled_by_gate(&found)
             || replicas::is_stalled_by_division(&placement, &found);
@@ -160,23 +167,36 @@ async fn wait_until_ready_or_stalled(
             pause = RECHECK.0;
         } else if last.state != State::Reconciling {
             cache.stop();
-            let conditions = placement
-                .status
-                .as_ref()
-                .and_then(|it| it.conditions.as_deref());
-            if let Some(missing) = find(
-                conditions.unwrap_or_default(),
-                condition_types::RESOURCES_MISSING,
-            ) {
-                eprintln!(
-                    "warning: {}: {}",
-                    naming::placement_text(key),
-                    line(&missing.message)
-                );
-            }
+            warn_about_missing_resources(&placement);
             return Ok(());
         }
         drop(tokio::time::timeout(pause, changes.changed()).await);
+    }
+}
+
+/// Why the class, or a part of it, doesn't apply to the placement's current generation.
+pub fn current_class_warnings(placement: &Placement) -> impl Iterator<Item = &str> {
+    let all = placement.status.iter().flat_map(class_warnings);
+    all.filter(|it| it.observed_generation >= placement.metadata.generation)
+        .map(|it| it.message.as_str())
+}
+
+/// Prints a warning about a placement.
+pub fn warn(key: &ObjectKey, message: &str) {
+    eprintln!(
+        "warning: {}: {}",
+        naming::placement_text(key),
+        line(message)
+    );
+}
+
+fn warn_about_missing_resources(placement: &Placement) {
+    let status = placement.status.as_ref();
+    let conditions = status
+        .and_then(|it| it.conditions.as_deref())
+        .unwrap_or_default();
+    if let Some(missing) = find(conditions, condition_types::RESOURCES_MISSING) {
+        warn(&ObjectKey::of(placement), &missing.message);
     }
 }
 

@@ -344,7 +344,7 @@ impl PlacementWithEntries {
     }
 }
 
-/// The state of the whole placement, and why it is not ready.
+/// The state of the whole placement, and why it is not ready or its class doesn't apply.
 fn placement_badge(placement: &Placement) -> (Badge, Option<String>) {
     if placement.metadata.deletion_timestamp.is_some() {
         let message = of_placement(placement).map(|condition| condition.message.clone());
@@ -354,7 +354,11 @@ fn placement_badge(placement: &Placement) -> (Badge, Option<String>) {
     let status = placement.status.as_ref().unwrap_or(&none);
     // Prefer the hub's verdict, which covers undelivered versions. With --status-form=kubefleet, there is none.
     let found = Readiness::reported(placement).unwrap_or_else(|| Readiness::of(placement, status));
+    let found = found.with_class_warnings(status);
     let badge = match found.state {
+        readiness::State::Ready if readiness::class_warnings(status).next().is_some() => {
+            Badge(Tone::Waiting, "Ready")
+        }
         readiness::State::Ready => return (Badge(Tone::Good, "Ready"), None),
         readiness::State::Stalled => Badge(Tone::Bad, "Stalled"),
         readiness::State::Reconciling if found.is_blocked() => Badge(Tone::Bad, "Blocked"),

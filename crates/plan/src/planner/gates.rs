@@ -11,6 +11,7 @@ mod read;
 pub(super) mod report;
 pub(super) mod runs;
 mod source;
+mod unused;
 pub(super) mod windows;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,6 +33,8 @@ pub use self::read::clusters_with_a_version;
 use self::report::Report;
 pub use self::runs::{check_name, has_verdict, is_rollback, metric_check_name};
 pub use self::source::{GateSource, PreviousPlan};
+#[doc(hidden)]
+pub use self::unused::parts_that_need_runs;
 use super::observed_state::ObservedState;
 use super::scheduled_copies;
 use crate::binding_status::extensions::BindingExtensions;

@@ -83,7 +83,7 @@ pub(super) fn readiness_of_plan(
         let message = format!("{}. {removals}.", readiness.message.trim_end_matches('.'));
         readiness = Readiness::new(readiness.state, &readiness.reason, &message);
     }
-    readiness
+    readiness.with_class_warnings(status)
 }
 
 fn compute_readiness(

@@ -10,21 +10,20 @@ use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Scope;
 use windlass_api::{Condition, text};
-use windlass_gates::{Class, Problem};
+use windlass_gates::Problem;
 use windlass_status::conditions::{NewCondition, remove, set};
 
 use super::Gates;
 use super::division_report::DivisionReport;
 use super::hold::BlockingGates;
 use super::move_report::MoveReport;
+use super::unused::{UnusedClassParts, class_applies_message};
 use crate::planner::observed_state::ObservedState;
 
 /// Maximum number of clusters that a message names.
 const NAMED: usize = 3;
 /// Maximum length of a message, in bytes.
 const LONGEST: usize = 1024;
-
-const USE_EXTERNAL: &str = "to use all of it, set spec.strategy.type to External";
 
 /// The state of one gate.
 #[derive(Clone, Debug)]
@@ -69,7 +68,7 @@ pub struct Report {
     pub class: Option<GateNote>,
     pub auto_run: Option<GateNote>,
     /// The part of the class that can't apply.
-    unused: Option<GateNote>,
+    unused: Option<UnusedClassParts>,
     /// The pause, while it lasts.
     pause: Option<GateNote>,
     /// Who has ended the last pause.
@@ -109,13 +108,7 @@ impl Report {
             ),
             Err(problem) => GateNote::of_problem(problem),
         });
-        self.unused = gates.class().and_then(|class| {
-            let (name, unused) = (class.name(), unused_class_settings(class, observed)?);
-            let message = format!(
-                "PlacementClass {name} can't apply {unused} to a rolling update; {USE_EXTERNAL}"
-            );
-            Some(GateNote::new(GateReason::StrategyNotExternal, &message))
-        });
+        self.unused = UnusedClassParts::of(observed, gates);
         let decided = &gates.decided;
         if decided.is_paused() {
             let message = format!(
@@ -189,7 +182,6 @@ impl Report {
         let mut is_set = self.write_decisions(observed, list);
         for (type_, note) in [
             (GateCondition::ClassReady, &self.class),
-            (GateCondition::ClassApplied, &self.unused),
             (GateCondition::AutoRun, &self.auto_run),
             (GateCondition::WindowOpen, &self.window),
             (GateCondition::DependenciesReady, &self.dependencies),
@@ -212,6 +204,13 @@ impl Report {
                 observed_generation: observed.placement.metadata.generation,
             };
             is_set |= set(list, new, observed.now);
+        }
+        match &self.unused {
+            Some(unused) => {
+                let new = unused.condition(observed.placement.metadata.generation);
+                is_set |= set(list, new, observed.now);
+            }
+            None => drop(remove(list, GateCondition::ClassApplied.as_str())),
         }
         for type_ in [MoveCondition::Failover, MoveCondition::Rebalance] {
             match self
@@ -266,31 +265,6 @@ impl Report {
             is_set |= set(list, new, observed.now);
         }
         is_set
-    }
-}
-
-/// The parts of a class that need strategy External, if the placement has another one.
-fn unused_class_settings(class: &Class, observed: &ObservedState) -> Option<&'static str> {
-    let spec = Some(class.spec()).filter(|_| !observed.is_external())?;
-    match (spec.auto_run.is_some(), spec.checks.is_empty()) {
-        (true, false) => Some("its autoRun and checks"),
-        (true, true) => Some("its autoRun"),
-        (false, false) => Some("its checks"),
-        (false, true) => class
-            .windows()
-            .stages()
-            .next()
-            .map(|_| "the stages of its windows (all must be open at once)"),
-    }
-}
-
-fn class_applies_message(class: &Class, observed: &ObservedState) -> String {
-    let name = class.name();
-    match unused_class_settings(class, observed) {
-        None => format!("PlacementClass {name} applies"),
-        Some(unused) => {
-            format!("PlacementClass {name} applies, except for {unused}; {USE_EXTERNAL}")
-        }
     }
 }
 
