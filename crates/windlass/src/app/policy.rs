@@ -6,7 +6,7 @@ use windlass_api::registry::keys;
 
 use super::labels;
 
-#[derive(clap::Args, Default)]
+#[derive(clap::Args, Clone, Default)]
 pub struct PolicyFlags {
     /// The labels of the clusters, such as env=prod,tier!=edge. A new placement without this flag uses all clusters.
     #[arg(long, value_name = "SELECTOR", value_parser = labels::parse_selector)]
@@ -23,7 +23,7 @@ pub struct PolicyFlags {
     /// The type of the strategy. With External, update runs roll out each version.
     #[arg(long, value_name = "TYPE", value_parser = ["RollingUpdate", "External"])]
     pub(super) strategy: Option<String>,
-    /// The PlacementClass.
+    /// The PlacementClass. A new placement gets strategy External if the class needs that.
     #[arg(long, value_name = "NAME")]
     pub(super) class: Option<String>,
     /// Let objects without data be deleted and created again when an immutable field changes.
@@ -35,6 +35,23 @@ pub struct PolicyFlags {
 }
 
 impl PolicyFlags {
+    /// Whether the user has chosen the type of the strategy.
+    pub fn names_strategy(&self) -> bool {
+        self.strategy.is_some()
+            || self
+                .set
+                .iter()
+                .any(|it| it.starts_with("spec.strategy.type="))
+    }
+
+    /// These flags, and `--strategy External`.
+    pub fn with_external(&self) -> Self {
+        Self {
+            strategy: Some("External".to_owned()),
+            ..self.clone()
+        }
+    }
+
     /// Writes the flags, except for `--set`, into the manifest of a placement.
     pub fn apply(&self, placement: &mut Value) {
         let spec = &mut placement["spec"];

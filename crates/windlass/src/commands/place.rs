@@ -3,6 +3,7 @@
 //! The objects go into envelopes, so none of them takes effect on the hub. The placement lists the envelopes' digests,
 //! so it changes to the new version in one write ([`windlass_plan::selection::listed`]).
 
+mod class;
 mod dropped;
 mod store;
 
@@ -11,6 +12,7 @@ use std::path::PathBuf;
 use kube::Client;
 use prometheus::Registry;
 use serde_json::Value;
+use windlass_api::class::class_of;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
@@ -23,7 +25,8 @@ use windlass_hub::ApiFilter;
 use windlass_views::naming::placement_text;
 use windlass_views::table::line;
 
-use self::store::StoredApp;
+use self::class::PlacementDraft;
+use self::store::{AppWriteOutcome, StoredApp};
 use crate::app::objects::{AppObjects, NamespaceFlags};
 use crate::app::policy::PolicyFlags;
 use crate::app::version::AppVersion;
@@ -107,8 +110,10 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
         let registry = Registry::new();
         let client = read_only_hub(&files, &registry, is_namespaced).await?;
         let existing = objects::existing(&client, &key).await?;
-        let (manifest, _) = version.build_placement(existing.as_ref(), &args.policy)?;
-        let (plan, warnings) = plan(&client, &version, manifest, filter).await?;
+        let mut draft = PlacementDraft::new(&version, existing.as_ref(), &args.policy)?;
+        draft.fit_to_class(&client).await?;
+        draft.warn_if_unchecked();
+        let (plan, warnings) = plan(&client, &version, draft.manifest, filter).await?;
         let shown = PlanPrintOptions {
             format: args.output,
             all: false,
@@ -123,9 +128,10 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
 }
 
 fn print_manifests(args: &PlaceArgs, version: &AppVersion) -> Result<(), Failure> {
-    let (manifest, _) = version.build_placement(None, &args.policy)?;
+    let draft = PlacementDraft::new(version, None, &args.policy)?;
+    draft.warn_if_unchecked();
     let mut text = String::new();
-    for object in version.envelopes.iter().chain([&manifest]) {
+    for object in version.envelopes.iter().chain([&draft.manifest]) {
         text = text + "---\n" + &yaml::write(object)?;
     }
     if version
@@ -178,8 +184,11 @@ async fn place(
     filter: &ApiFilter,
 ) -> Result<(), Failure> {
     let (client, key) = (hub.client(), &version.key);
-    let stored = StoredApp::read(hub, version).await?;
-    let (manifest, wanted) = version.build_placement(stored.placement.as_ref(), &args.policy)?;
+    let mut stored = StoredApp::read(hub, version).await?;
+    let mut draft = PlacementDraft::new(version, stored.placement.as_ref(), &args.policy)?;
+    draft.fit_to_class(client).await?;
+    let created = Box::pin(draft.fit_to_status(hub, &stored)).await?;
+    let (manifest, wanted) = (draft.manifest, draft.wanted);
     if let Some(existing) = stored.placement.as_ref().filter(|_| !args.prune) {
         let mut losses =
             dropped::dropped_workloads_and_data(client, existing, &stored, version).await?;
@@ -189,15 +198,19 @@ async fn place(
         }
         dropped::confirm(&losses).await?;
     }
-    let (name, outcome) = (
-        placement_text(key),
-        stored.write(hub, version, wanted).await?,
-    );
+    let (name, has_class) = (placement_text(key), class_of(&wanted).is_some());
+    let outcome = created.as_ref().map(|_| AppWriteOutcome::Created);
+    stored.placement = created.or(stored.placement);
+    let written = stored.write(hub, version, wanted).await?;
+    let outcome = outcome.unwrap_or(written);
     stdio::print_line(&format!(
         "{name} {outcome}: {}",
         text::count(version.objects().count(), "object")
     ));
     if args.no_wait {
+        if has_class {
+            class::print_warnings(client, key).await?;
+        }
         stdio::print_line(&format!(
             "To follow the rollout, run: windlass wait {key}{}",
             suggest::flags()

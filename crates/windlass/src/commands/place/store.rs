@@ -189,7 +189,7 @@ impl StoredApp {
 }
 
 /// Gives the placement its new spec. The hub's own writes in the meantime are no conflict, but another spec is.
-async fn update_placement(
+pub async fn update_placement(
     hub: &Writer,
     read: &Placement,
     mut wanted: Placement,
