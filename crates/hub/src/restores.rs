@@ -4,9 +4,11 @@
 //! would downgrade clusters. A restore that undoes a decision also undoes the status of its placement. So placements
 //! wait until their own watch works again, and the process ends if one of them has gone back.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
@@ -14,6 +16,9 @@ use windlass_cluster::cache::OnChange;
 use windlass_cluster::version;
 
 use crate::caches::scoped::ScopedCache;
+
+/// How many deleted placements are remembered.
+const MAX_DELETED: usize = 4096;
 
 /// Whether a restore was seen. Clones share their state.
 #[derive(Clone, Default)]
@@ -23,16 +28,31 @@ pub(crate) struct RestoreDetector {
 }
 
 impl RestoreDetector {
-    /// Looks for placements that have gone back to an earlier state, and passes all changes on to `next`.
+    /// Looks for placements that have gone back to an earlier state, also from before a deletion, and passes all
+    /// changes on to `next`.
     pub fn wrap_handler(&self, next: OnChange<Placement>) -> OnChange<Placement> {
         let is_seen = self.is_seen.clone();
+        let deleted = Mutex::new(VecDeque::<(ObjectKey, Option<u64>)>::new());
         Arc::new(move |change| {
-            if let (Some(old), Some(new)) = (&change.old, &change.new)
-                && old.metadata.uid == new.metadata.uid
-                && version(&**new).is_some_and(|new| Some(new) < version(&**old))
-            {
-                is_seen.send_replace(true);
+            let mut deleted = deleted.lock();
+            let last = match &change.old {
+                Some(old) => version(&**old),
+                None => deleted
+                    .iter()
+                    .rfind(|(key, _)| *key == change.key)
+                    .and_then(|(_, last)| *last),
+            };
+            if let Some(new) = &change.new {
+                if version(&**new).is_some_and(|new| Some(new) < last) {
+                    is_seen.send_replace(true);
+                }
+            } else {
+                if deleted.len() == MAX_DELETED {
+                    deleted.pop_front();
+                }
+                deleted.push_back((change.key.clone(), last));
             }
+            drop(deleted);
             next(change);
         })
     }
