@@ -58,6 +58,8 @@ struct LastHeartbeat {
     /// The UID and generation of the object that it answered.
     object: (Option<String>, Option<i64>),
     facts: AgentClusterFacts,
+    /// The resourceVersion of the object afterwards.
+    version: Option<u64>,
     at: Instant,
     next: Instant,
 }
@@ -217,8 +219,11 @@ impl MembershipController {
         let is_listing = facts.usage.is_none() && facts.refusal.is_none();
         let asked = (object.metadata.uid.clone(), object.metadata.generation);
         if let Some(sent) = self.sent.as_ref().filter(|sent| sent.object == asked) {
-            let has_news =
-                facts.has_urgent_change(&sent.facts) || report::is_report_missing(object);
+            // A restore of the hub has brought back an earlier report.
+            let is_undone = windlass_cluster::version(object) < sent.version;
+            let has_news = is_undone
+                || facts.has_urgent_change(&sent.facts)
+                || report::is_report_missing(object);
             let due = if has_news {
                 sent.next.min(sent.at + SPACING)
             } else {
@@ -244,6 +249,12 @@ impl MembershipController {
         self.sent = Some(LastHeartbeat {
             object: asked,
             facts,
+            version: self
+                .parts
+                .instructions
+                .get()
+                .as_deref()
+                .and_then(windlass_cluster::version),
             at,
             next,
         });

@@ -11,7 +11,7 @@ use kube::{Api, Client, Resource, ResourceExt};
 use windlass_api::pull::InternalMemberCluster;
 use windlass_api::{ObjectKey, Time, labels, names};
 use windlass_cluster::cache::OnChange;
-use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, clock};
+use windlass_cluster::{Cache, CacheOptions, CacheSet, Change, Index, clock, version};
 use windlass_plan::cluster::MEMBER_AGENT;
 use windlass_plan::works::meta::{WorkMeta, parent_of, trim};
 
@@ -219,6 +219,10 @@ fn internal_cluster_options(
                     time: clock::now(),
                 };
                 let mut last_heartbeat = last_heartbeat.entry(cluster.to_owned()).or_default();
+                // A restore has brought this heartbeat back, so it is no sign of life.
+                if version(&**agent) < change.old.as_deref().and_then(version) {
+                    *last_heartbeat = Heartbeats::default();
+                }
                 last_heartbeat.observe_report(heartbeat(agent), now);
             }
             trigger(change);
@@ -227,7 +231,8 @@ fn internal_cluster_options(
     }
 }
 
-fn heartbeat(agent: &InternalMemberCluster) -> Option<Time> {
+/// The time of the last heartbeat, by the agent's clock.
+pub(crate) fn heartbeat(agent: &InternalMemberCluster) -> Option<Time> {
     let agents = agent.status.as_ref()?.agent_status.as_deref()?;
     let agent = agents.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;
     agent.last_received_heartbeat.clone()
