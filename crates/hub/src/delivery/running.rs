@@ -10,7 +10,7 @@ use windlass_api::names::master_snapshot;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::running::correct;
-use windlass_plan::works::meta::WorkMeta;
+use windlass_plan::works::meta::{WorkMeta, is_untouched};
 use windlass_render::revision::Revision;
 use windlass_status::conditions::{find, is_true, status};
 use windlass_status::defaults::EffectiveApply;
@@ -88,6 +88,8 @@ fn applied_index(work: &WorkMeta, uid: &str) -> Option<u64> {
     let applied = find(&work.status.as_ref()?.conditions, Stage::Applied.as_str())?;
     let is_applied = status(applied) == Status::True
         && applied.observed_generation == work.metadata.generation
+        // A removal shrinks a Work, and leaves its index.
+        && is_untouched(work)
         && work.mark(labels::PLACEMENT_UID) == Some(uid);
     let index = work.mark(labels::PARENT_SNAPSHOT_INDEX)?.parse().ok();
     index.filter(|_| is_applied)

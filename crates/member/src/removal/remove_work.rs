@@ -158,9 +158,14 @@ impl WorkRemover<'_> {
                 dropped: removed.retention_report(true),
             });
             if !removed.gone.is_empty() {
+                // What is left, such as retained data, is no complete version.
+                let mut version = version_of(&work);
+                if let Some(version) = version.as_mut().filter(|it| it.revision.is_some()) {
+                    version.digest = None;
+                }
                 // The inventory then lists only what is left, so the next step needs fewer requests.
                 self.works
-                    .put_status(&work, left.into_status(), version_of(&work))
+                    .put_status(&work, left.into_status(), version)
                     .await?;
             }
             let removal = Removal::Waiting {
