@@ -10,6 +10,7 @@ use windlass_cluster::{ApiError, Gate};
 use windlass_render::availability::HealthRules;
 use windlass_render::cause::Diagnoses;
 use windlass_render::deletion::is_crd;
+use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::{Parent, whose};
 use windlass_render::revision::{Kept, Known, Record, Revision};
@@ -158,6 +159,38 @@ impl Member {
             let revision = record.digest.and(record.revision);
             revision.filter(|revision| revision.placement_uid == uid)
         })
+    }
+
+    /// As [`Self::applied_revision`], for a version whose delivery has begun and not ended.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn partial_revision(&self, parent: &Parent, uid: &str) -> Option<Revision> {
+        let names = [parent.usual_name(), parent.hashed_name()];
+        names.into_iter().find_map(|name| {
+            let record = Record::read(&*self.works.cached(&name)?);
+            record
+                .revision
+                .filter(|it| record.digest.is_none() && it.placement_uid == uid)
+        })
+    }
+
+    /// Whether the cache shows that the cluster has no version of the placement with that UID.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lacks_placement(&self, parent: &Parent, uid: &str) -> bool {
+        [parent.usual_name(), parent.hashed_name()]
+            .iter()
+            .all(|name| {
+                let Some(work) = self.works.cached(name) else {
+                    return !self.works.may_exist(name);
+                };
+                let record = Record::read(&work);
+                match record.revision {
+                    Some(revision) => revision.placement_uid != uid,
+                    // KubeFleet's agent records no version either, but it runs no hooks.
+                    None => record.digest.is_none() && HookRecord::of(&work).is_some(),
+                }
+            })
     }
 
     /// The known failure causes of the workloads that were unavailable in the last delivery of a Work.

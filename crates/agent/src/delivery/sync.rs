@@ -213,11 +213,15 @@ impl AgentSyncEngine {
         report.without_status = needs.without_status;
         report.found = needs.found;
         report.deleted_claims.clone_from(&progress.deleted_claims);
-        report.running = loaded.version().and_then(|version| {
-            let uid = &version.known.wanted.placement_uid;
-            self.member
-                .applied_revision(&loaded.desired_state.parent, uid)
-        });
+        if let Some(version) = loaded.version() {
+            let (parent, uid) = (
+                &loaded.desired_state.parent,
+                &version.known.wanted.placement_uid,
+            );
+            report.running = self.member.applied_revision(parent, uid);
+            let partial = self.member.partial_revision(parent, uid);
+            report.partial = partial.filter(|_| report.hooks.is_some());
+        }
         let next = match attempt.next {
             // The answer triggers the next step of a removal.
             Next::Backoff(None) if is_open => Next::Event,

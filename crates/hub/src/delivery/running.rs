@@ -9,7 +9,8 @@ use windlass_api::labels;
 use windlass_api::names::master_snapshot;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
-use windlass_plan::binding_status::running::correct;
+use windlass_plan::binding_status::report::is_blocked_by_pre_hook;
+use windlass_plan::binding_status::running::{RecordedIndex, correct};
 use windlass_plan::works::meta::{WorkMeta, is_untouched};
 use windlass_render::revision::Revision;
 use windlass_status::conditions::{find, is_true, status};
@@ -19,16 +20,62 @@ use super::{Delivery, placement_key_of};
 use crate::members::DeliveryKind;
 
 impl Delivery {
-    /// Sets the version that the cluster still runs in a status, if the desired version was not sent.
+    /// Sets the version that the cluster still runs in a status, if the desired one was not sent or waits for a hook.
     pub(super) fn set_running_version(&self, binding: &Binding, status: &mut BindingStatus) {
         let conditions = status.conditions.as_deref().unwrap_or_default();
-        let is_left_alone = !is_true(conditions, Stage::WorkSynchronized.as_str())
+        let is_sent = is_true(conditions, Stage::WorkSynchronized.as_str());
+        let is_left_alone = (!is_sent || is_blocked_by_pre_hook(status))
             && status.kept_version.is_none()
             && binding.metadata.deletion_timestamp.is_none()
             && !EffectiveApply::of(binding.spec.apply_strategy.as_ref()).reports_diff();
-        if is_left_alone && let Some(recorded) = self.recorded_index(binding) {
+        if !is_left_alone {
+            return;
+        }
+        let complete = self.recorded_index(binding);
+        if let Some(recorded) = complete.filter(|_| !is_sent) {
             correct(binding, status, recorded);
         }
+        if let Some(recorded) = self.applied_work_index(binding, complete) {
+            let placement = placement_key_of(binding);
+            recorded.write_to(
+                status,
+                &placement.name,
+                &self.world.groups_of(&placement).hashes(),
+            );
+        }
+    }
+
+    /// What the cluster's AppliedWork records, if the hub knows. `complete` is from [`Self::recorded_index`].
+    fn applied_work_index(
+        &self,
+        binding: &Binding,
+        complete: Option<u64>,
+    ) -> Option<RecordedIndex> {
+        let (placement, cluster) = (placement_key_of(binding), &binding.spec.target_cluster);
+        let partial = match self.members.delivery_kind(&*self.world.cluster(cluster)?) {
+            DeliveryKind::KubeFleetAgent => return None,
+            _ if complete.is_some() => return complete.map(RecordedIndex::Complete),
+            DeliveryKind::Push => {
+                let uid = self.world.placements.get(&placement)?.uid()?;
+                let (member, parent) = (
+                    self.members.get(cluster)?,
+                    self.parent_of(cluster, placement.clone()),
+                );
+                if member.lacks_placement(&parent, &uid) {
+                    return Some(RecordedIndex::Nothing);
+                }
+                member.partial_revision(&parent, &uid)?
+            }
+            DeliveryKind::WindlassAgent => {
+                let works = self.world.pull.works_of(cluster, &placement);
+                works.iter().find_map(|work| work.report()?.ok()?.partial)?
+            }
+        };
+        // The record of an earlier binding may be what its removal has left.
+        let is_own = binding.uid()?.starts_with(&partial.binding);
+        let hashes = self.world.groups_of(&placement).hashes();
+        let is_known = hashes.get(&partial.index)?.starts_with(&partial.hash);
+        (is_own && is_known).then_some(RecordedIndex::Partial(partial.index))
     }
 
     /// Names the version on the cluster of a binding that has none yet. It may be there from a binding that was

@@ -18,6 +18,21 @@ use crate::render::Refusal;
 /// The end of the message if nothing is sent to the cluster.
 pub const UNCHANGED: &str = "nothing was changed on the cluster";
 
+const UNPROVEN: &str = "The previous version may not have been available";
+const UNTRACKED: &str = "Its health is not tracked until the new version can be built.";
+
+/// Takes back that the previous version was available, because the cluster no longer has that one.
+pub(super) fn retract_previous_availability(status: &mut BindingStatus) {
+    for condition in status.conditions.iter_mut().flatten() {
+        if condition.type_ == Stage::Available.as_str() && status_of(condition) == Status::Unknown {
+            BindingReason::NotAllWorkAreAvailable
+                .as_str()
+                .clone_into(&mut condition.reason);
+            condition.message = format!("{UNPROVEN}. {UNTRACKED}");
+        }
+    }
+}
+
 /// Why the cluster does not run what the binding asks for now, according to the binding's status.
 pub fn why(binding: &Binding) -> Option<&str> {
     let conditions = binding.status.as_ref()?.conditions.as_deref()?;
@@ -146,14 +161,12 @@ impl Report<'_> {
     fn record_previous_availability(&mut self, refused: Option<BindingReason>) {
         let (reason, was) = match (left(self.binding), refused) {
             (Left::Available, Some(refused)) => (refused, "The previous version was available"),
-            (Left::Available, None) | (Left::Unavailable, _) => (
-                BindingReason::NotAllWorkAreAvailable,
-                "The previous version may not have been available",
-            ),
+            (Left::Available, None) | (Left::Unavailable, _) => {
+                (BindingReason::NotAllWorkAreAvailable, UNPROVEN)
+            }
             (Left::Nothing, _) => return,
         };
-        let message =
-            format!("{was}. Its health is not tracked until the new version can be built.");
+        let message = format!("{was}. {UNTRACKED}");
         self.add_stage_condition(Stage::Available, Status::Unknown, reason, message);
     }
 }

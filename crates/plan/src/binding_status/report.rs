@@ -302,7 +302,9 @@ impl Report<'_> {
 }
 
 /// Whether a pre hook keeps the version that a status is about from the cluster.
-pub(crate) fn is_blocked_by_pre_hook(of: &BindingStatus) -> bool {
+#[doc(hidden)]
+#[must_use]
+pub fn is_blocked_by_pre_hook(of: &BindingStatus) -> bool {
     let conditions = of.conditions.as_deref().unwrap_or_default();
     let is_false =
         |type_| find(conditions, type_).is_some_and(|it| it.status == Status::False.as_str());

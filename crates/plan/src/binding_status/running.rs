@@ -7,6 +7,8 @@
 //! | the cluster has reported on what the binding asks for | that one |
 //! | otherwise | the last one that the cluster reported on; none if it never did |
 
+use std::collections::BTreeMap;
+
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingStatus;
 use windlass_api::scoped::Binding;
@@ -15,7 +17,8 @@ use windlass_render::revision::Record;
 use windlass_status::freshness::Freshness;
 
 use super::kept::{has_other_placement, kept_record};
-use super::report::apply_or_diff_condition;
+use super::refused::retract_previous_availability;
+use super::report::{apply_or_diff_condition, is_blocked_by_pre_hook};
 use crate::snapshots::Groups;
 
 /// Index of the resource snapshot that a binding's cluster runs.
@@ -67,12 +70,52 @@ pub fn correct(binding: &Binding, status: &mut BindingStatus, recorded: u64) {
     }
 }
 
+/// What the AppliedWork of a placement records, as an index of its snapshots.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RecordedIndex {
+    Nothing,
+    /// Its delivery has begun. Any part of it may be applied.
+    Partial(u64),
+    Complete(u64),
+}
+
+impl RecordedIndex {
+    /// Corrects the status of a cluster that doesn't get its binding's version, and has other content than it last
+    /// reported: it was restored, or a crash has lost the report. `hashes` are those of the snapshots.
+    pub fn write_to(
+        self,
+        status: &mut BindingStatus,
+        placement: &str,
+        hashes: &BTreeMap<u64, String>,
+    ) {
+        let name = status.observed_resource_snapshot_name.as_ref();
+        let reported = name.and_then(|it| names::master_snapshot_index(placement, it));
+        let recorded = match self {
+            Self::Nothing => None,
+            // A status that names a later version must also say that not everything is applied.
+            Self::Partial(index) if reported < Some(index) && !is_blocked_by_pre_hook(status) => {
+                return;
+            }
+            Self::Partial(index) | Self::Complete(index) => Some(index),
+        };
+        // The record keeps its index while the content stays the same.
+        let hash = |index: Option<u64>| index.map(|it| hashes.get(&it));
+        if hash(reported) != hash(recorded) {
+            status.observed_resource_snapshot_name =
+                recorded.map(|it| names::master_snapshot(placement, it));
+            retract_previous_availability(status);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use jiff::Timestamp;
     use windlass_api::conditions::{BindingReason, Stage, Status};
     use windlass_render::revision::{Kept, Unknown};
     use windlass_status::digest::Digest;
+    use windlass_status::ready::{Left, left};
 
     use super::*;
     use crate::binding_status::refused::filled;
@@ -177,6 +220,31 @@ mod tests {
             index("web", &binding, Freshness::of(&binding, Some(digest))),
             Some(0)
         );
+    }
+
+    #[test]
+    fn cluster_that_has_lost_its_version_neither_names_it_nor_counts_as_available() {
+        let hashes = BTreeMap::from(
+            [(0, "a"), (1, "b"), (2, "b"), (3, "c")].map(|(at, it)| (at, it.to_owned())),
+        );
+        // Index 2 was available, and index 4 can't be built.
+        for (recorded, expected, counts) in [
+            (RecordedIndex::Complete(2), Some(2), Left::Available),
+            (RecordedIndex::Complete(1), Some(2), Left::Available),
+            (RecordedIndex::Partial(3), Some(2), Left::Available),
+            (RecordedIndex::Complete(0), Some(0), Left::Unavailable),
+            (RecordedIndex::Partial(0), Some(0), Left::Unavailable),
+            (RecordedIndex::Nothing, None, Left::Unavailable),
+        ] {
+            let mut binding = Binding::default();
+            report(&mut binding, 2, arrived);
+            report(&mut binding, 4, |it| {
+                it.refused(&Refusal::Content(String::new()))
+            });
+            recorded.write_to(binding.status.as_mut().unwrap(), "web", &hashes);
+            let found = (index("web", &binding, Freshness::All), left(&binding));
+            assert_eq!(found, (expected, counts), "{recorded:?}");
+        }
     }
 
     #[test]

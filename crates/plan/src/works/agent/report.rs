@@ -44,6 +44,10 @@ pub struct AgentReport {
     /// The version that is applied completely.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub running: Option<Revision>,
+    /// In a report with hooks: the version whose delivery has begun and not ended.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partial: Option<Revision>,
     /// What the attempt has learned about the placement's data.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -80,6 +84,7 @@ impl AgentReport {
             question: None,
             deleted_claims: Vec::new(),
             running: None,
+            partial: None,
             data: None,
             replicas: None,
             hooks: None,
