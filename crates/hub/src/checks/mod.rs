@@ -5,7 +5,7 @@
 //! | is not one that its run asks for, or has failed | | |
 //! | has `spec.skippedBy` | | once |
 //! | has a stage that is not measured, or no usable class | | |
-//! | is from before this leader, and a cluster has not confirmed its version yet | | |
+//! | has a cluster whose report is from before this leader, and is not confirmed yet | | |
 //! | is not due | | if it is new, or if its definition has changed |
 //! | is due | one for each distinct query | one |
 //!
@@ -26,18 +26,21 @@ use dashmap::DashMap;
 use jiff::Timestamp;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::class::{CheckPhase, MetricCheckStatus};
+use windlass_api::class::{CheckPhase, MetricCheckStatus, Outcome};
 use windlass_api::scoped::{MetricCheck, UpdateRun};
-use windlass_cluster::clock::{self, Instant};
+use windlass_cluster::clock;
 use windlass_cluster::providers::Providers;
 use windlass_cluster::{ApiError, Writer};
 use windlass_gates::check::{Check, CheckVariableValues, Reading, StageCoverage, skipped};
 use windlass_status::conditions::time;
 
 use self::prometheus::{ClusterQuery, PrometheusClients, QueryReply};
-use self::subject::{CheckTarget, NotMeasuredReason, class_for, run_for};
+use self::subject::{
+    CheckTarget, NotMeasuredReason, class_for, may_serve_earlier_version, run_for,
+};
 use crate::caches::classes::BY_CLASS;
 use crate::endpoint::EndpointSecrets;
+use crate::heartbeat::Moment;
 use crate::members::Members;
 use crate::observe::checks::{CheckMetrics, CheckSeries};
 use crate::queues::CheckQueueKey;
@@ -62,7 +65,7 @@ pub(crate) struct CheckActor {
     servers: PrometheusClients,
     metrics: CheckMetrics,
     rounds: Arc<DashMap<ObjectKey, LastMeasurement>>,
-    leads_since: Arc<OnceLock<(Timestamp, Instant)>>,
+    leads_since: Arc<OnceLock<Moment>>,
 }
 
 /// The last measurement that this process has taken for a check.
@@ -83,6 +86,8 @@ struct MeasurementResult {
     /// Why clusters were not asked about.
     errors: Vec<Reading>,
     replies: Vec<QueryReply>,
+    /// A cluster whose good values may be those of an earlier version. Bad ones still count.
+    unavailable: Option<String>,
 }
 
 impl MeasurementResult {
@@ -94,6 +99,18 @@ impl MeasurementResult {
         } in &self.replies
         {
             readings.extend(answers.iter().map(|it| (cluster.clone(), it.clone())));
+        }
+        if self.unavailable.is_some() {
+            let mut trial = status.clone();
+            check.record(&mut trial, &readings, ended);
+            if trial
+                .measurements
+                .last()
+                .is_some_and(|it| it.outcome == Outcome::Pass)
+            {
+                let why = "the version is not available there, so good values don't count";
+                readings.push((self.unavailable.clone(), Err(why.to_owned())));
+            }
         }
         check.record(status, &readings, ended);
         let cluster = status
@@ -131,8 +148,7 @@ impl CheckActor {
 
     /// Processes the queue until it is closed.
     pub async fn run_worker(self) {
-        self.leads_since
-            .get_or_init(|| (clock::now(), clock::monotonic()));
+        self.leads_since();
         let queue = self.world.queues.checks.clone();
         worker::run_worker(queue, "check", |key| self.process(key)).await;
     }
@@ -194,17 +210,18 @@ impl CheckActor {
         }
     }
 
-    /// When this process began to lead, if the stage was available by then. The hub may have been restored since, and
-    /// the clusters may run a later version.
-    fn inherited_stage_since(&self, subject: &CheckTarget<'_>) -> Option<Instant> {
-        let (time, instant) = self.leads_since.get()?;
-        (subject.coverage.since() < *time).then_some(*instant)
+    /// When this process began to lead. The hub may have been restored before, and the clusters may run a later version.
+    fn leads_since(&self) -> Moment {
+        *self.leads_since.get_or_init(|| Moment {
+            instant: clock::monotonic(),
+            time: clock::now(),
+        })
     }
 
     fn awaits_version_confirmation(&self, subject: &CheckTarget<'_>) -> bool {
-        let since = self.inherited_stage_since(subject);
-        since.is_some_and(|since| clock::monotonic() < since + STARTING)
-            && !subject.are_versions_confirmed(&self.world)
+        let since = self.leads_since();
+        clock::monotonic() < since.instant + STARTING
+            && !subject.are_versions_confirmed(&self.world, since.time)
     }
 
     /// Either writes the status, or takes a measurement that is due.
@@ -263,17 +280,20 @@ impl CheckActor {
         let (mut measured, mut questions, mut known) =
             (MeasurementResult::default(), Vec::new(), HashSet::new());
         let is_per_cluster = subject.check.is_per_cluster();
-        let is_inherited = self.inherited_stage_since(subject).is_some();
+        let leads_since = self.leads_since().time;
         let labels = subject.placement_labels(&self.world);
         for binding in subject.bindings_to_measure(clock::precise_now()) {
             let name = binding.spec.target_cluster.as_str();
-            if let Some(why) = subject.version_uncertainty(&self.world, binding, is_inherited) {
+            if let Some(why) = subject.version_uncertainty(&self.world, binding, leads_since) {
                 measured.errors.push((Some(name.to_owned()), Err(why)));
                 continue;
             }
             let Some(member) = self.world.cluster(name) else {
                 continue;
             };
+            if may_serve_earlier_version(binding) {
+                measured.unavailable.get_or_insert_with(|| name.to_owned());
+            }
             let values = CheckVariableValues {
                 placement: &subject.placement,
                 placement_labels: &labels,

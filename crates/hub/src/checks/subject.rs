@@ -5,17 +5,18 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
-use windlass_api::ObjectKey;
 use windlass_api::class::{CheckPhase, class_of};
-use windlass_api::conditions::RunCondition;
+use windlass_api::conditions::{RunCondition, Stage, Status};
 use windlass_api::health::unhealthy_state;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::run::{ClusterStatus, StageStatus};
 use windlass_api::scoped::{Binding, MetricCheck, UpdateRun};
+use windlass_api::{Condition, ObjectKey};
 use windlass_cluster::clock;
 use windlass_gates::Class;
 use windlass_gates::check::{Check, STUCK_AFTER, StageCoverage};
 use windlass_plan::binding_status::kept::kept_record;
+use windlass_plan::binding_status::report::is_blocked_by_pre_hook;
 use windlass_plan::cluster::is_push;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::gates::metric_check_name;
@@ -24,7 +25,7 @@ use windlass_plan::record::FAILED_OVER;
 use windlass_plan::removal::selected;
 use windlass_rollout::run::{available_since, measured_stages};
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs;
+use windlass_status::{conditions, runs};
 
 use crate::caches::classes::run_of;
 use crate::members::Members;
@@ -138,12 +139,12 @@ impl<'a> CheckTarget<'a> {
         labels
     }
 
-    /// Why the metrics of a cluster may be those of another version. `is_inherited`: an earlier leader has updated it.
+    /// Why the metrics of a cluster may be those of another version.
     pub fn version_uncertainty(
         &self,
         world: &World,
         binding: &Binding,
-        is_inherited: bool,
+        leads_since: Timestamp,
     ) -> Option<String> {
         if kept_record(binding).is_some() {
             return Some(format!(
@@ -152,7 +153,14 @@ impl<'a> CheckTarget<'a> {
                 self.placement
             ));
         }
-        (is_inherited && VersionConfirmation::of(world, binding) == VersionConfirmation::Awaited).then(|| {
+        let running = binding
+            .status
+            .as_ref()
+            .and_then(|it| it.observed_resource_snapshot_name.as_ref());
+        if running.is_none() && available_condition(binding).is_none() {
+            return Some("it has not reported that it runs the version".to_owned());
+        }
+        (self.confirmation(world, binding, leads_since) == VersionConfirmation::Awaited).then(|| {
             "it has not answered since this hub started, so its version is unknown; bring it back, or skip the check \
              with windlass run skip RUN CHECK"
                 .to_owned()
@@ -160,11 +168,46 @@ impl<'a> CheckTarget<'a> {
     }
 
     /// Whether all clusters have told this process which version they run.
-    pub fn are_versions_confirmed(&self, world: &World) -> bool {
+    pub fn are_versions_confirmed(&self, world: &World, leads_since: Timestamp) -> bool {
         self.clusters.iter().all(|(binding, _)| {
-            VersionConfirmation::of(world, binding) == VersionConfirmation::Settled
+            self.confirmation(world, binding, leads_since) == VersionConfirmation::Settled
         })
     }
+
+    /// A report from before this leader may come from a backup, even if the run is new.
+    fn confirmation(
+        &self,
+        world: &World,
+        binding: &Binding,
+        leads_since: Timestamp,
+    ) -> VersionConfirmation {
+        let name = &binding.spec.target_cluster;
+        let is_inherited = self.coverage.since() < leads_since
+            || available_condition(binding)
+                .is_some_and(|it| it.last_transition_time.0 < leads_since);
+        match world.cluster(name).filter(|_| is_inherited) {
+            Some(cluster) if !is_push(&cluster) => match world.pull.last_heartbeat(name).at() {
+                Some(_) => VersionConfirmation::Unobtainable,
+                None => VersionConfirmation::Awaited,
+            },
+            Some(_) if !world.confirmed.is_confirmed(binding) => VersionConfirmation::Awaited,
+            _ => VersionConfirmation::Settled,
+        }
+    }
+}
+
+fn available_condition(binding: &Binding) -> Option<&Condition> {
+    let all = binding.status.as_ref()?.conditions.as_deref()?;
+    conditions::find(all, Stage::Available.as_str())
+}
+
+/// Whether the Pods that serve may be those of an earlier version, as while a restored cluster is repaired.
+pub(super) fn may_serve_earlier_version(binding: &Binding) -> bool {
+    let is_unavailable =
+        available_condition(binding).is_some_and(|it| conditions::status(it) == Status::False);
+    // A run doesn't wait for a cluster that has failed over.
+    !FAILED_OVER.is_set(binding)
+        && (is_unavailable || binding.status.as_ref().is_some_and(is_blocked_by_pre_hook))
 }
 
 /// Whether a cluster has told this process which version it runs.
@@ -173,18 +216,8 @@ enum VersionConfirmation {
     /// It has, or it has left the fleet.
     Settled,
     Awaited,
-    /// Its agent only reports changes, so its silence proves nothing.
+    /// Its agent is alive, but only reports changes.
     Unobtainable,
-}
-
-impl VersionConfirmation {
-    fn of(world: &World, binding: &Binding) -> Self {
-        match world.cluster(&binding.spec.target_cluster) {
-            Some(cluster) if !is_push(&cluster) => Self::Unobtainable,
-            Some(_) if !world.confirmed.is_confirmed(binding) => Self::Awaited,
-            _ => Self::Settled,
-        }
-    }
 }
 
 /// The clusters that have a run's version, that the placement still selects, and whose work no other has taken over.
