@@ -23,6 +23,7 @@ mod division;
 mod empty_selection;
 mod evictions;
 mod failover;
+mod first_status;
 mod fleet;
 mod gates_cli;
 mod health;
@@ -54,6 +55,7 @@ mod retention;
 mod retention_views;
 mod rollout;
 mod runs;
+mod safety_settings;
 mod serving;
 mod stuck;
 mod tenants;
@@ -79,6 +81,7 @@ fn main() -> std::process::ExitCode {
         empty_selection::tests(),
         evictions::tests(),
         failover::tests(),
+        first_status::tests(),
         fleet::tests(),
         gates_cli::tests(),
         health::tests(),
@@ -109,6 +112,7 @@ fn main() -> std::process::ExitCode {
         retention_views::tests(),
         rollout::tests(),
         runs::tests(),
+        safety_settings::tests(),
         serving::tests(),
         stuck::tests(),
         tenants::tests(),

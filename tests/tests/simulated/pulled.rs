@@ -12,6 +12,10 @@ pub(crate) fn tests() -> Vec<Group> {
         // `agent` is about KubeFleet's agent.
         pulled(crate::deletions::tests(), &["agent"]),
         pulled(crate::failover::tests(), &[]),
+        pulled(
+            crate::first_status::tests(),
+            &["kubefleets_agent_waits_for_the_period"],
+        ),
         pulled(crate::fleet::tests(), &[]),
         pulled(crate::health::tests(), &[]),
         pulled(crate::health_rules::tests(), &[]),

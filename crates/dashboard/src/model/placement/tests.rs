@@ -210,3 +210,19 @@ fn cluster_with_outdated_overrides_is_shown_as_behind() {
         [("c", Unknown), ("a", Behind), ("b", Ready)]
     );
 }
+
+#[test]
+fn ready_placement_shows_what_does_not_apply_of_its_class() {
+    for (words, warns) in [
+        ("Ready ClassReady", false),
+        ("Ready ClassApplied=False", true),
+        ("Ready HealthRulesApplied=False", true),
+    ] {
+        let status = serde_json::from_value(json!({"conditions": conditions(words)})).unwrap();
+        let (badge, why) = placement_badge(&Placement {
+            status,
+            ..Placement::default()
+        });
+        assert_eq!((badge.1, why.is_some()), ("Ready", warns), "{words}");
+    }
+}
