@@ -22,6 +22,7 @@ mod pull;
 mod push;
 mod references;
 mod remove;
+mod replaced;
 mod retain;
 mod running;
 mod send;
@@ -179,6 +180,7 @@ impl Delivery {
         binding: Arc<Binding>,
         share: ByteReservation,
     ) -> Result<Next, ApiError> {
+        let binding = self.reset_if_cluster_replaced(binding).await?;
         if binding.metadata.deletion_timestamp.is_some() {
             drop(share);
             return self.remove(&binding).await;

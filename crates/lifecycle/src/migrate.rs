@@ -258,9 +258,7 @@ async fn start_push(
         MigrationMode::Pull => Duration::ZERO,
     };
     made.commit_or_roll_back(&joining, stored, patience).await?;
-    let known = |cluster: &mut MemberCluster| {
-        update::annotate(cluster, labels::CLUSTER_UID, &candidate.uid)
-    };
+    let known = |cluster: &mut MemberCluster| candidate.record_identity(cluster);
     update::edit_with_retry(hub, None, name, known)
         .await
         .context("storing the cluster's identity")?;

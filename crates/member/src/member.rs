@@ -204,6 +204,13 @@ impl Member {
         self.watchers.placed.health_rules().set(work, rules);
     }
 
+    /// The UID of the cluster's namespace `kube-system`, once a check of the ownership lock has read it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cluster_uid(&self) -> Option<String> {
+        self.lock_client.cached_cluster_uid()
+    }
+
     /// When the cluster last answered a delivery or a removal; none before the first time.
     #[must_use]
     pub fn last_contact(&self) -> Option<Instant> {

@@ -99,6 +99,8 @@ pub mod record;
 pub mod related;
 pub mod removal;
 pub mod render;
+#[doc(hidden)]
+pub mod replaced;
 pub mod report_back;
 pub mod selection;
 pub mod shares;

@@ -22,7 +22,7 @@ use windlass_api::{division, labels, moves};
 
 pub use self::values::{
     AbandonMarker, AnnotationValue, CopiedOverride, EvictionTaintState, Labels, LastGoodVersion,
-    ParsedShares, PinnedLabels, UnreadableShares,
+    ParsedShares, PinnedLabels, ReportingCluster, UnreadableShares,
 };
 #[doc(hidden)]
 pub use self::values::{ContentHistory, InheritedStage, Provisional, RollbackMarker};
@@ -75,6 +75,8 @@ schema! {
     PREVIOUS_VERSION, previous_version: ClusterVersion = keys::PREVIOUS_VERSION;
     /// The last version before the current one that was available on its cluster.
     LAST_AVAILABLE, last_available: ClusterVersion = keys::LAST_AVAILABLE;
+    /// Which of the clusters that have had this name its status and its record describe.
+    REPORTER, reporter: ReportingCluster = keys::REPORTER;
     /// The content of the earlier versions that were available on its cluster.
     AVAILABLE_DIGESTS, available_digests: ContentHistory = keys::AVAILABLE_DIGESTS;
     /// In a rolling update with gates: the version that it can return to outside a window.

@@ -139,6 +139,9 @@ entries! {
         on "a MemberCluster" by "`join` or the hub" {
             /// `push`: the hub applies the objects. Absent: an agent pulls them.
             DELIVERY = "windlass.dev/delivery", Annotation(Enum);
+            /// When the cluster [took the name](../operations/clusters.md#replace-a-cluster) from another one. A new
+            /// value discards all reports so far.
+            CLUSTER_SINCE = "windlass.dev/cluster-since", Annotation(Time);
         }
         on "a MemberCluster, its InternalMemberCluster, the Secret with its credentials, or its agent's ServiceAccount"
         by "`join` or the hub" {
@@ -275,6 +278,9 @@ entries! {
             /// The last version before its current one that was available on its cluster. A version without replicas
             /// there doesn't count.
             LAST_AVAILABLE = "windlass.dev/last-available", Annotation(Json);
+            /// If its cluster has replaced another one: the `windlass.dev/cluster-since` that its reports belong to,
+            /// and when the hub discarded the earlier ones.
+            REPORTER = "windlass.dev/reporter", Annotation(Json);
             /// Short digests of up to 16 earlier versions that were available on its cluster, separated by commas. A
             /// rollback to one of them [passes the gates](classes.md#what-passes-a-gate).
             AVAILABLE_DIGESTS = "windlass.dev/available-digests", Annotation(List);

@@ -379,7 +379,9 @@ impl Delivery {
         references: &dyn Demand,
     ) -> Result<AgentResponse, ApiError> {
         let key = ObjectKey::of(binding);
-        let report = head.and_then(|head| current_report(head, &binding.spec.target_cluster));
+        let cluster = &binding.spec.target_cluster;
+        let report = head.and_then(|head| current_report(head, cluster));
+        let report = report.filter(|_| !self.members.awaits_new_agent(cluster));
         let (Some(head), Some(report)) = (head, report) else {
             return Ok(self
                 .pull

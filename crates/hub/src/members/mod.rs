@@ -21,6 +21,7 @@ mod probe;
 pub mod profile;
 pub mod profiles;
 pub mod pull;
+mod replaced;
 mod serving;
 pub mod status;
 mod tokens;
@@ -108,6 +109,7 @@ pub struct Members {
     elsewhere: Arc<DashMap<String, Option<Elsewhere>>>,
     /// By cluster: the UID of its MemberCluster, and whether its agent runs on the hub's own cluster.
     agent_places: Arc<DashMap<String, (Option<String>, bool)>>,
+    identities: Arc<DashMap<String, replaced::SeenIdentity>>,
     /// Set once a list has filled `agent_places`.
     agents_located: Arc<OnceCell<()>>,
     /// When this process saw its first ResourcePlacement.
@@ -171,6 +173,7 @@ impl Members {
             identity: Arc::default(),
             elsewhere: Arc::default(),
             agent_places: Arc::default(),
+            identities: Arc::default(),
             agents_located: Arc::default(),
             namespaces_asked: Arc::default(),
             healthy: gauge(
@@ -270,6 +273,7 @@ impl Members {
             self.awaiting_contact.remove(name);
             self.world.triggers.on_cluster_contact(name);
             self.agent_places.remove(name);
+            self.identities.remove(name);
             self.world.queues.failovers.set_lacks_nodes(name, false);
             return self.clear_orphaned_namespace(name).await;
         };
@@ -334,6 +338,8 @@ impl Members {
                 tracing::warn!(error = error.message(), "can't renew the token; will retry");
             }
         }
+        let uid = connection.as_ref().and_then(|it| it.member.cluster_uid());
+        let cluster = self.track_identity(cluster, uid).await?;
         let facts = self.collect_status_facts(&cluster, connection.as_ref(), invalid);
         if let Some(status) = self.desired_push_status(&cluster, connection.as_ref(), &facts) {
             self.put_status(&cluster, status).await?;

@@ -9,13 +9,14 @@ use windlass_api::member::MemberCluster;
 use windlass_api::pull::Work;
 use windlass_api::work::AppliedWork;
 use windlass_api::{labels, names};
-use windlass_client::kubernetes::ApiErrorContext;
+use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
-use windlass_cluster::{ApiError, Writer, parse_stored_kubeconfig};
+use windlass_cluster::{ApiError, Writer, clock, parse_stored_kubeconfig};
 use windlass_hub::members::status::Endpoint as Stored;
 use windlass_member::claim::{self, Claim};
 use windlass_member::credentials::{Endpoint, KUBECONFIG_KEY};
+use windlass_plan::replaced::mark_replaced;
 use windlass_plan::works::agent::DeliveryKind;
 
 use super::{FIELD_MANAGER, endpoint};
@@ -101,6 +102,15 @@ impl JoinCandidate {
         }
         candidate.refuse_replacement(name, replace)?;
         Ok(candidate)
+    }
+
+    /// Makes a MemberCluster stand for this cluster. Returns whether that has changed it.
+    pub(crate) fn record_identity(&self, cluster: &mut MemberCluster) -> bool {
+        let is_new = update::annotate(cluster, labels::CLUSTER_UID, &self.uid);
+        if is_new && self.replaces.is_some() {
+            mark_replaced(cluster, clock::precise_now());
+        }
+        is_new
     }
 
     /// Checks a cluster on which no agent for `known` is installed. If the hub knows no UID, AppliedWorks are the only

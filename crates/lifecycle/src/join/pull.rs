@@ -32,10 +32,11 @@ use windlass_api::names::{AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE};
 use windlass_client::kubernetes::update;
 use windlass_client::stdio::{self, print_line};
 use windlass_client::{Failure, suggest};
-use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::Files;
+use windlass_cluster::{Writer, clock};
 use windlass_hub::members::pull::account;
 use windlass_plan::cluster::is_push;
+use windlass_plan::replaced::mark_replaced;
 
 use self::arrival::AgentJoinWaiter;
 pub use self::arrival::read_pod_problem;
@@ -237,14 +238,15 @@ impl<'a> AgentInstaller<'a> {
 
     /// Records in a MemberCluster which cluster it is.
     pub fn record_cluster_identity(&self, cluster: &mut MemberCluster) {
-        match self.member_uid() {
-            Some(uid) => {
-                update::annotate(cluster, labels::CLUSTER_UID, uid);
+        match &self.target {
+            Some(target) => {
+                target.candidate.record_identity(cluster);
                 cluster
                     .annotations_mut()
                     .remove(labels::REPLACED_CLUSTER_UID);
             }
             None if self.replaces_other_cluster() => {
+                mark_replaced(cluster, clock::precise_now());
                 if let Some(old) = cluster.annotations_mut().remove(labels::CLUSTER_UID) {
                     update::annotate(cluster, labels::REPLACED_CLUSTER_UID, &old);
                 }

@@ -64,7 +64,7 @@ pub async fn register(
     let edit = |cluster: &mut MemberCluster| {
         let before = cluster.clone();
         update::annotate(cluster, labels::DELIVERY, labels::DELIVERY_PUSH);
-        update::annotate(cluster, labels::CLUSTER_UID, &candidate.uid);
+        candidate.record_identity(cluster);
         if let Some(former) = former {
             former.restore(cluster);
         }

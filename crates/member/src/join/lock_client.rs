@@ -110,6 +110,11 @@ impl OwnershipLockClient {
         Ok(uid.and_then(Option::as_deref))
     }
 
+    /// The result of [`Self::cluster_uid`], if that has one already.
+    pub fn cached_cluster_uid(&self) -> Option<String> {
+        self.cluster_uid.get()?.clone()
+    }
+
     /// Reads the ownership lock, and signs or contests it if the intended step requires that.
     async fn reconcile_lock(
         &self,

@@ -27,6 +27,7 @@ use super::observed_state::{ObservedState, Writes};
 use super::open::{OpenEvictions, OpenRun};
 use crate::overrides::resolved::Resolved;
 use crate::packing::Places;
+use crate::replaced::discard_outdated_reports;
 use crate::snapshots::Groups;
 
 /// The inputs of one placement's observed state, from caches or from lists. No method has a default, so that no source
@@ -132,6 +133,7 @@ pub fn read<S: ObservedStateSource>(
     observed.evictions = read_open_evictions(&observed, source);
     let (clusters, extent) = source.clusters(&observed);
     observed.clusters = clusters;
+    discard_outdated_reports(&mut observed.bindings, &observed.clusters);
     (observed, extent)
 }
 
@@ -140,6 +142,7 @@ pub fn refresh_observed_state(observed: &mut ObservedState, source: &impl Observ
     observed.groups = source.groups();
     observed.policies = source.policies();
     observed.bindings = source.bindings();
+    discard_outdated_reports(&mut observed.bindings, &observed.clusters);
     observed.unreachable = source.unreachable(&observed.bindings);
     observed.unanswered = source.unanswered(&observed.bindings);
     add_snapshots_of_runs(observed, source.runs());

@@ -24,6 +24,7 @@ use crate::record::{
     AbandonMarker, BindingRecord, Labels, LastGoodVersion, PinnedLabels, RollbackMarker,
 };
 use crate::removal::wants_abandon;
+use crate::replaced::reporter_of;
 
 /// The bindings to create, replace and delete.
 pub(crate) fn plan_binding_writes(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> BindingPlan {
@@ -280,7 +281,11 @@ impl<'a> NextBinding<'a> {
         }
     }
 
-    fn into_new_binding(self) -> Binding {
+    fn into_new_binding(mut self) -> Binding {
+        self.record.reporter = self
+            .context
+            .member(&self.cluster.name)
+            .and_then(reporter_of);
         let key = self.context.observed.key();
         let mut binding =
             Binding::new(&self.cluster.binding_name, self.spec).within(&key.namespace);

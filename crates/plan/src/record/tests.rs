@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 25] = [
+const STORED: [(&str, &str); 26] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -25,6 +25,10 @@ const STORED: [(&str, &str); 25] = [
     (
         "windlass.dev/last-available",
         r#"{"resourceSnapshotName":"web-0-snapshot"}"#,
+    ),
+    (
+        "windlass.dev/reporter",
+        r#"{"clusterSince":"2026-01-02T03:04:05.6Z","resetAt":"2026-01-02T03:04:06Z"}"#,
     ),
     (
         "windlass.dev/available-digests",

@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use windlass_api::binding::BindingState;
 use windlass_api::division::Shares;
-use windlass_api::labels;
 use windlass_api::moves::{MoveReason, Replacement};
 use windlass_api::overrides::ResourceOverrideSnapshotSpec;
 use windlass_api::run::ClusterVersion;
+use windlass_api::{Time, labels};
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 
@@ -43,6 +43,7 @@ stored_as_json!(
     ClusterVersion,
     PinnedLabels,
     Replacement,
+    ReportingCluster,
     InheritedStage,
     Vec<CopiedOverride>
 );
@@ -165,6 +166,17 @@ impl AnnotationValue for ContentHistory {
     fn text(&self) -> String {
         self.0.join(",")
     }
+}
+
+/// A cluster that has taken its name from another one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ReportingCluster {
+    /// The annotation of its MemberCluster. That is by another clock, so only equality counts.
+    pub cluster_since: String,
+    /// When the hub discarded the other cluster's reports; none if the binding never had any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reset_at: Option<Time>,
 }
 
 /// Whether a cluster had taints when it was evicted.

@@ -7,7 +7,8 @@ use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_status::runs::clusters_in;
 
 use super::reconcile::RunReconcile;
-use super::walk::{RunParticipation, is_started};
+use super::view::is_bound_to;
+use super::walk::{RunParticipation, finished_at, is_done, is_started};
 use super::{back, stamp};
 
 /// Adds the replacements to the stages that have not succeeded. The run updates and checks them there.
@@ -17,7 +18,33 @@ pub(super) fn add_to_unfinished_stages(reconcile: &RunReconcile<'_>, status: &mu
     for stage in stages.filter(|it| !stamp::is(&it.conditions, RunCondition::Succeeded)) {
         insert_replacements(reconcile, stage, &mut listed, &|_| true);
         reopen_recovered_clusters(reconcile, stage);
+        reopen_reused_names(reconcile, stage);
     }
+}
+
+/// Takes back the success of a cluster whose name another one has taken since. That one must prove the version itself.
+fn reopen_reused_names(reconcile: &RunReconcile<'_>, stage: &mut StageStatus) {
+    for entry in &mut stage.clusters {
+        let since = reconcile.clusters.get(&entry.cluster_name).reports_since;
+        if since.is_some()
+            && is_done(entry)
+            && finished_at(entry) <= since
+            && let RunParticipation::Bound(binding) =
+                reconcile.clusters.participation(&entry.cluster_name)
+            && is_bound_to(binding.spec, reconcile.assignment(entry))
+        {
+            stamp::remove_condition(&mut entry.conditions, RunCondition::Succeeded);
+            restart_timeout(reconcile, entry);
+        }
+    }
+}
+
+/// Keeps the time so far from counting against a cluster that was started.
+fn restart_timeout(reconcile: &RunReconcile<'_>, entry: &mut ClusterStatus) {
+    let (list, reason) = (&mut entry.conditions, RunReason::ClusterUnreachable);
+    reconcile
+        .stamp
+        .set(list, RunCondition::InReach, Status::False, reason, "");
 }
 
 /// Takes back the clusters that were skipped after a failover, and can do their work again.
@@ -32,12 +59,8 @@ fn reopen_recovered_clusters(reconcile: &RunReconcile<'_>, stage: &mut StageStat
             )
         {
             stamp::remove_condition(&mut entry.conditions, RunCondition::Skipped);
-            // The outage must not count against the cluster's time.
             if is_started(entry) {
-                let (list, reason) = (&mut entry.conditions, RunReason::ClusterUnreachable);
-                reconcile
-                    .stamp
-                    .set(list, RunCondition::InReach, Status::False, reason, "");
+                restart_timeout(reconcile, entry);
             }
         }
     }

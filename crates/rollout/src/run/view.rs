@@ -95,6 +95,8 @@ pub struct RunCluster {
     pub is_failing: bool,
     /// Set if it is not available. If the run has finished it, it holds the run.
     pub unavailable: Option<ClusterUnavailability>,
+    /// Until this time, its name stood for another cluster.
+    pub reports_since: Option<Timestamp>,
     /// Another cluster has taken over its work. The run skips it.
     pub is_replaced: bool,
     /// The entry for that other cluster, if the run doesn't have one yet.
@@ -124,6 +126,7 @@ impl RunCluster {
         keeps_unknown_version: false,
         is_failing: false,
         unavailable: None,
+        reports_since: None,
         is_replaced: false,
         replacement: None,
         is_updated_replacement: false,

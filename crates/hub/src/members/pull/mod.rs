@@ -72,7 +72,9 @@ impl Members {
         }
         let turn = self.preparing.acquire().await;
         let cluster = self.ensure_finalizer_and_labels(cluster).await?;
-        let cluster = &*self.record_uid(cluster).await?;
+        let cluster = self.record_uid(cluster).await?;
+        let uid = cluster.annotations().get(labels::CLUSTER_UID).cloned();
+        let cluster = &*self.track_identity(cluster, uid).await?;
         let prepared = self.ensure_agent_objects(cluster).await;
         drop(turn);
         let not_ready = match prepared {
@@ -85,6 +87,7 @@ impl Members {
         let (silent, check) = self.check_heartbeats(&name, cluster);
         let internal = self.world.pull.agent(&name);
         let report = internal.as_deref().and_then(|agent| agent.status.as_ref());
+        let report = report.filter(|_| !self.awaits_new_agent(&name));
         self.token_series
             .set(&name, report.and_then(status::token_lifetime));
         let agent = self.agent_state(&name);

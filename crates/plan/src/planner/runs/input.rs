@@ -110,6 +110,12 @@ impl RunClusterReader<'_> {
         self.add_versions(stored, cluster);
         cluster.keeps_unknown_version |= kept_record(stored.binding).is_some();
         cluster.is_failing |= is_failing(stored, binding);
+        let reset_at = stored
+            .record
+            .reporter
+            .as_ref()
+            .and_then(|it| it.reset_at.as_ref());
+        cluster.reports_since = cluster.reports_since.max(reset_at.map(|it| it.0));
         cluster.lacks_replicas |= stored.has_any_zero_share();
         cluster.is_absent |= context.is_down_with_replicas_moved(stored);
         cluster.is_draining |= context.are_replicas_still_needed(stored);
