@@ -34,6 +34,15 @@ pub struct FoundCopy {
 }
 
 impl FoundCopy {
+    /// Its version, unless that was only attempted. A record from Works has neither a digest nor a binding.
+    #[must_use]
+    pub fn applied_revision(&self) -> Option<Revision> {
+        let Record {
+            digest, revision, ..
+        } = Record::parse(&self.record);
+        revision.filter(|it| digest.is_some() || it.binding.is_empty())
+    }
+
     /// Its version, if that came from this placement.
     #[must_use]
     pub fn revision_of(&self, placement_uid: &str) -> Option<Revision> {

@@ -32,7 +32,7 @@ impl Delivery {
     ) -> Result<Next, ApiError> {
         let placement = placement_key_of(binding);
         let hashes = self.world.groups_of(&placement).hashes();
-        let revision = Record::parse(&copy.record).revision;
+        let revision = copy.applied_revision();
         let known = revision.filter(|it| {
             hashes
                 .get(&it.index)

@@ -93,6 +93,8 @@ pub(super) enum VersionOrigin {
     Run(RunOrigin),
     /// From another binding of its scheduled copy, or from the last run that succeeded.
     Inherited,
+    /// The cluster has it from an earlier binding.
+    Adopted,
 }
 
 /// Which way a run moves its clusters.
@@ -134,7 +136,7 @@ impl<'a> ClusterPlan<'a> {
         let is_stopped =
             |it| can_be_called_off(it, context.observed.strategy()) || is_only_retaining_data(it);
         let ending = context.deleting_bindings(&name);
-        if !ending.iter().copied().all(is_stopped) {
+        if !ending.iter().copied().all(is_stopped) && context.predecessor(&name).is_none() {
             return None;
         }
         // Creating the same binding twice causes a conflict, and not a duplicate.
@@ -170,6 +172,11 @@ impl<'a> ClusterPlan<'a> {
         update
             .map(|update| update.permit.version())
             .or(self.version_before_plan())
+    }
+
+    /// Whether it runs a copy for which its binding has no version.
+    pub fn has_found_copy(&self) -> bool {
+        self.stored.is_some_and(|it| it.found.is_some())
     }
 
     pub fn assign_version(&mut self, permit: Permit, origin: VersionOrigin) {
@@ -228,6 +235,7 @@ impl<'a> ClusterPlan<'a> {
                 BindingState::Unscheduled
             }
             _ if self.update.is_some() => BindingState::Bound,
+            (_, Some(BindingState::Bound)) if self.has_found_copy() => BindingState::Scheduled,
             (role, Some(state)) if !role.is_decided() || *state != BindingState::Unscheduled => {
                 state.clone()
             }

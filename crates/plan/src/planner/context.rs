@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
+use windlass_api::binding::BindingState;
 use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::Rebalance;
@@ -27,6 +28,7 @@ use super::replicas;
 use super::scheduled_copies::{self, CopyHealth};
 use super::stored::StoredBinding;
 use super::version::{ResolvedVersion, VersionResolver};
+use crate::binding_status::kept::kept_record;
 use crate::record::Labels;
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
@@ -191,6 +193,26 @@ impl<'a> PlanContext<'a> {
     /// The bindings of a cluster that are being deleted.
     pub(super) fn deleting_bindings(&self, cluster: &str) -> &[&'a Binding] {
         self.ending.get(cluster).map_or(&[], Vec::as_slice)
+    }
+
+    /// The binding of a cluster that somebody has deleted by mistake, if a successor may take its version over.
+    pub(super) fn predecessor(&self, cluster: &str) -> Option<&StoredBinding<'a>> {
+        let mut deleting = self.deleting_bindings(cluster).iter();
+        let binding = deleting.find(|it| it.spec.state == BindingState::Bound)?;
+        let uid = binding.metadata.uid.as_ref()?;
+        let stored = self
+            .stored
+            .iter()
+            .find(|it| it.binding.metadata.uid.as_ref() == Some(uid))?;
+        // Another tool that writes bindings also decides about the next one.
+        let is_hubs_choice = !self.observed.is_external()
+            || stored.record.update_run.is_some()
+            || stored.record.provisional.is_some()
+            || self.gates.class.is_some();
+        // An earlier placement had other content under the same names.
+        let is_own = binding.creation_timestamp() >= self.observed.placement.creation_timestamp();
+        let is_known = stored.version.as_ref()?.content.is_some() && kept_record(binding).is_none();
+        (is_hubs_choice && is_own && is_known).then_some(stored)
     }
 
     /// The bindings that are neither unscheduled nor being deleted.

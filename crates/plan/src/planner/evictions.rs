@@ -25,6 +25,7 @@ use super::gates::Gates;
 use super::observed_state::ObservedState;
 use super::open::OpenEvictions;
 use super::replicas;
+use crate::binding_status::found::waiting_copy;
 use crate::record::{EVICTING, shares_of};
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
@@ -174,12 +175,16 @@ fn eviction_binding_view<'a>(
     let reports_diff = EffectiveApply::of(spec.apply_strategy.as_ref()).reports_diff();
     let fresh = Freshness::of(binding, digest);
     let reported = freshness::condition(binding, fresh, Stage::DiffReported).is_some();
+    let has_found_copy = waiting_copy(binding).is_some();
     EvictionBinding {
         uid,
         cluster: &spec.target_cluster,
-        state: spec.state.clone(),
+        state: match spec.state {
+            BindingState::Scheduled if has_found_copy => BindingState::Bound,
+            _ => spec.state.clone(),
+        },
         previously_bound: spec.state == BindingState::Unscheduled
-            && !spec.resource_snapshot_name.is_empty(),
+            && (has_found_copy || !spec.resource_snapshot_name.is_empty()),
         // The watch may not have reported the hub's own deletions yet.
         deleting: binding.metadata.deletion_timestamp.is_some()
             || observed.evictions.evicted.contains(uid),

@@ -16,6 +16,7 @@ mod entry;
 pub mod evictions;
 mod evidence;
 pub mod forecast;
+mod found;
 pub mod gates;
 mod health_rules;
 pub mod history;

@@ -2,8 +2,8 @@
 //!
 //! | the cluster | gets |
 //! |---|---|
-//! | has no version | that of the others, so that a pause stops neither repairs nor new clusters |
-//! | has one, and a user has rolled back | the target of the rollback; if that is later than its own, only after `--to`, and when its gates open |
+//! | lacks the app | that of the others, so that a pause stops neither repairs nor new clusters |
+//! | has a version, and a user has rolled back | the target of the rollback; if that is later than its own, only after `--to`, and when its gates open |
 //! | has one, and the hub has gone back to a version that other clusters still run | that version |
 //! | otherwise | nothing |
 
@@ -191,6 +191,17 @@ impl<'a> PausedRollout<'a> {
             )
         };
         let (version, change) = match cluster.version_after_plan() {
+            None if cluster.has_found_copy() => {
+                let (runs, target) = (
+                    cluster.stored?.found_index(context.observed),
+                    self.target.as_ref()?,
+                );
+                let model = self.model.filter(|_| runs > target.index)?;
+                (
+                    rolled_back(&inherited_version(context, model, name, None)?)?,
+                    RolloutChange::Rollback,
+                )
+            }
             None => {
                 let same = inherited_version(context, self.model?, name, None)?;
                 (rolled_back(&same).unwrap_or(same), RolloutChange::CatchUp)

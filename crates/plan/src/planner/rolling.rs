@@ -22,8 +22,10 @@ use super::gates::hold::{RolloutChange, RolloutHold};
 use super::paused::PausedRollout;
 use super::protection::is_kept_if_deselected;
 use super::version::ResolvedVersion;
+use crate::binding_status::found::copy_found_condition;
 use crate::binding_status::kept;
-use crate::record::LastGoodVersion;
+use crate::binding_status::refused::is_refused;
+use crate::record::{LastGoodVersion, Provisional};
 
 pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let observed = context.observed;
@@ -124,7 +126,9 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             true => change,
             false => RolloutChange::Settings,
         };
-        let (permit, waits) = if !cluster.request_change(RolloutChange::Settings) {
+        let (permit, waits) = if awaits_first_report(context, cluster)
+            || !cluster.request_change(RolloutChange::Settings)
+        {
             (None, UpdateWaitReason::ForHub)
         } else if !matches!(
             cluster.role,
@@ -150,16 +154,39 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
         RolloutBinding {
             name: &cluster.binding_name,
             cluster: &cluster.name,
-            state: cluster.state(),
+            state: match cluster.state() {
+                BindingState::Scheduled if cluster.has_found_copy() => BindingState::Bound,
+                state => state,
+            },
             deleting: !cluster.has_binding_after_plan()
                 || cluster.role == RoleInPlacement::Evicting,
             waits: self.waits != UpdateWaitReason::No,
             on_target: self.gap == VersionDifference::None,
             settings_only: self.gap == VersionDifference::Settings,
             readiness: readiness(cluster),
-            previously_bound: cluster.version_after_plan().is_some(),
+            previously_bound: has_app(cluster),
         }
     }
+}
+
+fn has_app(cluster: &ClusterPlan<'_>) -> bool {
+    cluster.version_after_plan().is_some() || cluster.has_found_copy()
+}
+
+/// Whether a binding has adopted a running copy, and is about to learn whether that is available.
+fn awaits_first_report(context: &PlanContext<'_>, cluster: &ClusterPlan<'_>) -> bool {
+    if let Some(update) = &cluster.update {
+        return matches!(update.origin, VersionOrigin::Adopted);
+    }
+    let Some((stored, has)) = cluster.stored.zip(cluster.version_before_plan()) else {
+        return false;
+    };
+    let is_new = match copy_found_condition(stored.binding) {
+        Some(_) => stored.record.provisional == Some(Provisional::Recover),
+        None => stored.record.lost_uid.is_some() && stored.binding.status.is_none(),
+    };
+    // No report comes while a changed label waits for its turn.
+    is_new && has.effect == context.observed.overrides.effect(&stored.binding.spec)
 }
 
 fn version_difference(cluster: &ClusterPlan<'_>, latest: &ResolvedVersion) -> VersionDifference {
@@ -198,8 +225,7 @@ fn version_of_lost_binding(
     context: &PlanContext<'_>,
     cluster: &ClusterPlan<'_>,
 ) -> Option<ResolvedVersion> {
-    let is_needed =
-        cluster.version_after_plan().is_none() && cluster.holds.iter().any(RolloutHold::is_window);
+    let is_needed = !has_app(cluster) && cluster.holds.iter().any(RolloutHold::is_window);
     let snapshot = cluster
         .record
         .lost_snapshot
@@ -251,8 +277,17 @@ fn readiness(cluster: &ClusterPlan<'_>) -> Readiness {
     if lag(stored.binding) > 1 && cluster.state() == BindingState::Unscheduled {
         return Readiness::Unreachable;
     }
+    if stored.found.as_ref().is_some_and(|it| it.is_available)
+        && stored.served.readiness != ready::Readiness::Unreachable
+    {
+        return Readiness::Ready;
+    }
     let reported = kept::readiness(stored.binding, stored.served.readiness);
     match Readiness::of(reported, stored.reports_diff()) {
+        // That the hub has lost a snapshot says nothing against the copy that runs.
+        Readiness::Failed if stored.digest.is_none() && is_refused(stored.binding) => {
+            Readiness::InProgress
+        }
         // A cluster that has only drifted probably still serves traffic. Unlike a failed one, it must wait for its
         // turn.
         Readiness::Failed => match ready::only_drifted(stored.binding) {
@@ -278,9 +313,7 @@ fn plan_within_budget(context: &PlanContext<'_>, turns: &[UpdateCandidate<'_, '_
         Some(PlacementType::PickN | PlacementType::PickFixed) => with_role(RoleInPlacement::Absent),
     };
     // A cluster whose first version waits for a gate must not use up the budget of the others, unless it replaces one.
-    let gated = count(&|turn| {
-        turn.waits == UpdateWaitReason::ForGate && turn.cluster.version_after_plan().is_none()
-    });
+    let gated = count(&|turn| turn.waits == UpdateWaitReason::ForGate && !has_app(turn.cluster));
     let uncounted = absent + gated.saturating_sub(with_role(RoleInPlacement::Deselected));
     let strategy = context.observed.strategy();
     let config = strategy.and_then(|strategy| strategy.rolling_update.as_ref());

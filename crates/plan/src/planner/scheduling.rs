@@ -79,7 +79,10 @@ pub(crate) fn set_roles_from_schedule(
                 }
                 RoleInPlacement::Selected
             }
-            None if context.is_leaving(stored.cluster) || stored.version.is_none() => {
+            None if context.is_leaving(stored.cluster)
+                || !stored.has_copy()
+                || stored.version.is_none() && context.observed.is_external() =>
+            {
                 RoleInPlacement::Removed
             }
             None => {

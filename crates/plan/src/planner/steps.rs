@@ -6,7 +6,7 @@
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::{
-    auto_run, decisions, division, evictions, holds, lag, moves, rolling, runs, scheduling,
+    auto_run, decisions, division, evictions, found, holds, lag, moves, rolling, runs, scheduling,
 };
 
 pub(crate) type PlannerStep = for<'a> fn(&'a PlanContext<'a>, &mut PlanDraft<'a>);
@@ -20,6 +20,8 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
         holds::add_cluster_holds,
         // Fails over, returns and rebalances: adds copies, sets them aside, and removes them.
         moves::plan_moves,
+        // Gives a binding the version that its cluster already runs.
+        found::restore_records,
         // Under strategy RollingUpdate, gives clusters the latest version, and removes deselected ones.
         rolling::advance_rolling_update,
     ],

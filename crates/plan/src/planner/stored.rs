@@ -6,6 +6,8 @@ use jiff::SignedDuration;
 use windlass_api::division::Share;
 use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, UpdateRun};
+use windlass_render::found::FoundCopy;
+use windlass_render::revision::{Record, ReplicaCountsRevision};
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 use windlass_status::freshness::lag;
@@ -13,9 +15,11 @@ use windlass_status::ready::{Facts, Readiness, classify};
 
 use super::observed_state::ObservedState;
 use super::version::{ResolvedVersion, VersionResolver};
+use crate::binding_status::found::waiting_copy;
 use crate::binding_status::replicas::{Reported, WorkloadReplicaStatus};
 use crate::binding_status::report::is_blocked_by_pre_hook;
 use crate::binding_status::{proven, refused};
+use crate::overrides::resolved::Lists;
 use crate::record::{BindingRecord, ContentHistory, LastGoodVersion, PinnedLabels};
 use crate::shares;
 
@@ -24,8 +28,10 @@ pub(crate) struct StoredBinding<'a> {
     pub name: &'a str,
     pub cluster: &'a str,
     pub record: BindingRecord,
-    /// The version that the cluster was given; none until its first rollout.
+    /// The version that the cluster was given; none until its first rollout, or if it has declined that.
     pub version: Option<ResolvedVersion>,
+    /// The copy that its cluster runs although it has no version.
+    pub found: Option<FoundCopy>,
     /// The digest that a current status refers to: of that version, and of the cluster's counts.
     pub digest: Option<Digest>,
     pub served: ServingState<'a>,
@@ -65,9 +71,12 @@ impl<'a> StoredBinding<'a> {
         binding: &'a Arc<Binding>,
         extension: &BindingExtension,
     ) -> Self {
+        let found = waiting_copy(binding);
         let (record, version) = (
             BindingRecord::of(binding),
-            versions.resolve_binding(binding),
+            versions
+                .resolve_binding(binding)
+                .filter(|_| found.is_none()),
         );
         let content = version.as_ref().and_then(|version| version.content);
         let digest =
@@ -79,6 +88,7 @@ impl<'a> StoredBinding<'a> {
             cluster: &binding.spec.target_cluster,
             record,
             version,
+            found,
             digest,
             served: ServingState {
                 snapshot: status.and_then(|it| it.observed_resource_snapshot_name.as_deref()),
@@ -132,6 +142,32 @@ impl<'a> StoredBinding<'a> {
             history.add(content);
         }
         history
+    }
+
+    /// Whether its cluster has the app, as far as the hub knows.
+    pub const fn has_copy(&self) -> bool {
+        self.version.is_some() || self.found.is_some()
+    }
+
+    /// The index of the copy that was found, if it is of this placement.
+    pub fn found_index(&self, observed: &ObservedState) -> Option<u64> {
+        Some(self.found.as_ref()?.revision_of(&observed.uid())?.index)
+    }
+
+    /// Whether the record of that copy fits a version. Works have no digest, and that of a divided app includes counts.
+    /// The index then stands for the version, unless there are overrides.
+    pub fn may_run(&self, observed: &ObservedState, version: &ResolvedVersion) -> bool {
+        let Some(FoundCopy { record, .. }) = &self.found else {
+            return false;
+        };
+        let digest = Record::parse(record).digest;
+        if let Some(digest) = digest.filter(|_| ReplicaCountsRevision::of(record).is_none()) {
+            return version.content.is_some_and(|it| it.is(&digest));
+        }
+        let group = observed.groups.by_name(&version.snapshot);
+        group.is_some_and(|(index, _)| Some(index) == self.found_index(observed))
+            && version.overrides == Lists::default()
+            && observed.overrides.lists(&self.binding.spec) == Lists::default()
     }
 
     pub fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {

@@ -142,8 +142,11 @@ impl<'a> LastSucceededVersion<'a> {
 
     /// The clusters of a catch-up run: those that have other content, and the first ones of a stage.
     pub fn bindings_needing_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
-        self.bindings_for_runs().filter(|it| {
-            self.is_outdated(it) && !self.has_same_content(it) || self.is_first_in_stage(it)
+        self.bindings_for_runs().filter(|it| match it.found {
+            Some(_) => it.found_index(self.context.observed) <= Some(self.version.index),
+            None => {
+                self.is_outdated(it) && !self.has_same_content(it) || self.is_first_in_stage(it)
+            }
         })
     }
 

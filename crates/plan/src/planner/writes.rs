@@ -19,9 +19,11 @@ use super::draft::PlanDraft;
 use super::gates::hold::{RolloutChange, RolloutHold};
 use super::protection::is_protected;
 use super::stored::StoredBinding;
+use crate::binding_status::found::{has_delivered, is_provisional};
 use crate::overrides::copies;
 use crate::record::{
-    AbandonMarker, BindingRecord, Labels, LastGoodVersion, PinnedLabels, RollbackMarker,
+    AbandonMarker, BindingRecord, Labels, LastGoodVersion, PinnedLabels, Provisional,
+    RollbackMarker,
 };
 use crate::removal::wants_abandon;
 use crate::replaced::reporter_of;
@@ -82,6 +84,9 @@ impl<'a> NextBinding<'a> {
             next.spec.scheduling_policy_snapshot_name = context.policy_snapshot.to_owned();
             next.spec.cluster_decision = decision.clone();
         }
+        if cluster.has_found_copy() {
+            next.clear_declined_version();
+        }
         if let Some(update) = &cluster.update {
             next.assign_version(update);
         }
@@ -99,9 +104,29 @@ impl<'a> NextBinding<'a> {
         next
     }
 
+    fn clear_declined_version(&mut self) {
+        self.spec.resource_snapshot_name.clear();
+        self.spec.cluster_resource_override_snapshots = None;
+        self.spec.resource_override_snapshots = None;
+        self.record.lost_snapshot = None;
+    }
+
+    /// Whether a version is meant for an empty cluster. A run gives each cluster its turn, and a move must not wait.
+    fn assumes_empty_cluster(&self, update: &VersionUpdate) -> bool {
+        match (&update.origin, self.cluster.stored) {
+            _ if self.cluster.has_found_copy() || self.record.is_moving() => false,
+            (VersionOrigin::Run(_) | VersionOrigin::Adopted, _) => false,
+            (_, None) => true,
+            (VersionOrigin::RollingUpdate(_), Some(stored)) => !has_delivered(stored.binding),
+            (VersionOrigin::Inherited, Some(stored)) => {
+                stored.version.is_none() || is_provisional(stored.binding)
+            }
+        }
+    }
+
     /// Gives the binding a version, and records where it came from.
     fn assign_version(&mut self, update: &VersionUpdate) {
-        let (version, stored) = (update.permit.version(), self.cluster.stored);
+        let version = update.permit.version();
         let has_apply = Assignment::of(&self.spec).apply == version.apply;
         let apply = self.spec.apply_strategy.take().filter(|_| has_apply);
         version.assignment().write_to(&mut self.spec);
@@ -110,6 +135,16 @@ impl<'a> NextBinding<'a> {
         if apply.is_some() {
             self.spec.apply_strategy = apply;
         }
+        if !matches!(update.origin, VersionOrigin::Adopted) {
+            self.record_update(update);
+        }
+    }
+
+    fn record_update(&mut self, update: &VersionUpdate) {
+        let (version, stored) = (update.permit.version(), self.cluster.stored);
+        self.record.provisional = self
+            .assumes_empty_cluster(update)
+            .then_some(Provisional::Install);
         let is_new = !self
             .cluster
             .version_before_plan()
@@ -134,7 +169,7 @@ impl<'a> NextBinding<'a> {
             VersionOrigin::RollingUpdate(_) if !is_new => {}
             VersionOrigin::RollingUpdate(change) => self.record_last_good_version(*change),
             VersionOrigin::Run(run) => self.record_run(run),
-            VersionOrigin::Inherited => {
+            VersionOrigin::Inherited | VersionOrigin::Adopted => {
                 self.record.update_run = None;
                 if is_rolling
                     && self.cluster.version_before_plan().is_none()
@@ -176,7 +211,7 @@ impl<'a> NextBinding<'a> {
                 .map(|(index, _)| index)
         };
         match (&update.origin, self.cluster.version_before_plan()) {
-            (_, None) => false,
+            (VersionOrigin::Adopted, _) | (VersionOrigin::Inherited, None) => false,
             (VersionOrigin::RollingUpdate(change), _) => *change == RolloutChange::Rollback,
             (VersionOrigin::Run(run), _) => run.direction != RunDirection::Forward,
             (VersionOrigin::Inherited, Some(had)) => index(&update.permit.version().snapshot)

@@ -72,12 +72,14 @@ impl<'a> Admission<'a> {
     /// | `Revert` | the same | a usable class |
     /// | `Undo` | a run asks; its status has the version that it took from the cluster | nothing |
     /// | `NewCopy` | a move has added the cluster, and it has no version | nothing |
+    /// | `Adopt` | its deleted binding has the version, or the cluster records it | nothing |
     /// | `Replacement` | it has no version, and gets that of a lost binding, or the last success | the class, dependencies |
     /// | `Follow` | another cluster has the snapshot | those, and windows |
     /// | `CatchUp` | under strategy External, the last success has passed its stage, or a run asks | all gates but a pause |
     /// | `Update` | none | all gates |
     ///
-    /// Without its proof, a change waits for all gates. Under strategy External, it then needs a run.
+    /// Without its proof, a change waits for all gates. Under strategy External, it then needs a run. A cluster on
+    /// which a copy was found gets none of the shortcuts of an empty one.
     ///
     /// # Errors
     /// What the cluster waits for.
@@ -133,6 +135,16 @@ impl<'a> Admission<'a> {
             RolloutChange::Rollback | RolloutChange::Revert => {
                 has.is_some_and(|it| it.has_content_of(version))
                     || stored.is_some_and(|it| evidence.proves_rollback(it, version))
+            }
+            RolloutChange::Adopt => match stored {
+                Some(stored) => stored.may_run(self.context.observed, version),
+                None => self
+                    .context
+                    .predecessor(&cluster.name)
+                    .is_some_and(|it| it.version.as_ref() == Some(version)),
+            },
+            RolloutChange::Replacement | RolloutChange::CatchUp if cluster.has_found_copy() => {
+                false
             }
             RolloutChange::Undo => self.run.is_some(),
             RolloutChange::NewCopy => has.is_none() && record.replaces.is_some(),

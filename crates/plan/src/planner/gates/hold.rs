@@ -32,6 +32,8 @@ pub enum RolloutChange {
     Undo,
     /// A move has added it, and it gets the version of the copy that it replaces.
     NewCopy,
+    /// Its binding gets the version that it already has from an earlier binding.
+    Adopt,
     /// Its binding changes, but none of its objects.
     Settings,
     /// It loses the placement.
@@ -105,7 +107,10 @@ impl RolloutHold {
         use RolloutChange::{
             CatchUp, Follow, NewTarget, Removal, Replacement, Rollback, Settings, Update,
         };
-        if matches!(change, RolloutChange::Undo | RolloutChange::NewCopy) {
+        if matches!(
+            change,
+            RolloutChange::Undo | RolloutChange::NewCopy | RolloutChange::Adopt
+        ) {
             return false;
         }
         let is_forward = matches!(change, Update | CatchUp | Follow);

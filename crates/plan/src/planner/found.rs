@@ -1,0 +1,142 @@
+//! The step for clusters that run the app although their binding has no version
+//! (docs/reference/restores.md#copies-without-a-record). It changes nothing on them.
+//!
+//! | the hub has | the binding gets |
+//! |---|---|
+//! | the cluster's last binding, which somebody has deleted | its version and its record |
+//! | the version that delivery has found there | that version |
+//! | neither | no version, until its turn in a rolling update or a run |
+
+use std::cell::LazyCell;
+use std::collections::HashSet;
+
+use windlass_status::runs::{clusters, index_used};
+
+use super::cluster::admission::Admission;
+use super::cluster::{ClusterPlan, VersionOrigin};
+use super::context::PlanContext;
+use super::draft::PlanDraft;
+use super::gates::hold::RolloutChange;
+use super::inherited_version::translate_version;
+use super::stored::StoredBinding;
+use super::summary::is_in_progress;
+use super::version::ResolvedVersion;
+use crate::binding_status::found::is_provisional;
+use crate::overrides::resolved::Lists;
+use crate::record::{BindingRecord, Provisional};
+
+pub(super) fn restore_records<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
+    let (admission, known) = (
+        Admission::new(context),
+        LazyCell::new(|| distinct_versions(context)),
+    );
+    for cluster in draft
+        .clusters
+        .iter_mut()
+        .filter(|it| it.version_after_plan().is_none())
+    {
+        let version = match cluster.stored {
+            None => inherit_record(context, cluster),
+            Some(stored) if stored.found.is_some() => recover_version(context, cluster, &known),
+            Some(_) => None,
+        };
+        if let Some(permit) =
+            version.and_then(|it| cluster.request_version(&admission, it, RolloutChange::Adopt))
+        {
+            cluster.assign_version(permit, VersionOrigin::Adopted);
+        }
+    }
+}
+
+/// Gives a new binding the record of its predecessor, and returns that one's version.
+fn inherit_record(
+    context: &PlanContext<'_>,
+    cluster: &mut ClusterPlan<'_>,
+) -> Option<ResolvedVersion> {
+    let old = context.predecessor(&cluster.name)?;
+    let mut record = old.record.clone();
+    // Moves and evictions have already decided without the deleted binding.
+    record.clear_move_state();
+    cluster.record = BindingRecord {
+        stage_of: old.record.stage_of.clone(),
+        evicting: None,
+        evicted: None,
+        lost_uid: old.binding.metadata.uid.clone(),
+        provisional: record.provisional.filter(|_| is_provisional(old.binding)),
+        ..record
+    };
+    old.version.clone()
+}
+
+/// The version of a cluster's copy. The hub tries only one, because the cluster may decline that, too.
+fn recover_version(
+    context: &PlanContext<'_>,
+    cluster: &mut ClusterPlan<'_>,
+    known: &[ClusterVersionRef<'_>],
+) -> Option<ResolvedVersion> {
+    let stored = cluster.stored?;
+    let revision = stored.found.as_ref()?.applied_revision()?;
+    let record = &mut cluster.record;
+    // The copy can't be scaled without a version, so no share is kept free for it.
+    record.replicas = None;
+    if record.provisional == Some(Provisional::Recover)
+        || !cluster.role.is_selected()
+        || is_left_to_run(context, stored, revision.index)
+    {
+        return None;
+    }
+    let (_, group) = context
+        .observed
+        .groups
+        .iter()
+        .find(|(index, _)| **index == revision.index)?;
+    let has_hash = group.is_complete() && group.hash()?.starts_with(&revision.hash);
+    let snapshot = group.name().filter(|_| has_hash)?;
+    let current = context
+        .versions
+        .with_current_settings(&snapshot, &stored.binding.spec);
+    let mut plain = current.assignment();
+    let none = Lists::default();
+    plain.overrides = none.as_snapshots();
+    let plain = context.versions.with_current_labels(stored.cluster, plain);
+    let others = known.iter().filter(|it| it.version.snapshot == snapshot);
+    let others = others
+        .filter_map(|it| translate_version(context, it.cluster, it.version, stored.cluster, None));
+    let mut candidates = [current, plain].into_iter().chain(others);
+    let version = candidates.find(|it| stored.may_run(context.observed, it))?;
+    record.provisional = Some(Provisional::Recover);
+    record.overrides_may = version.effect;
+    Some(version)
+}
+
+/// A run would take a new version for somebody else's change, or would take the cluster back from it.
+fn is_left_to_run(context: &PlanContext<'_>, stored: &StoredBinding<'_>, index: u64) -> bool {
+    context.observed.runs.iter().any(|open| {
+        let entry = clusters(&open.run).find(|it| it.cluster_name == stored.cluster);
+        entry.is_some_and(|it| {
+            // The run may start the cluster in this plan, with the version that it has declined.
+            !stored.binding.spec.resource_snapshot_name.is_empty()
+                || is_in_progress(it)
+                || index_used(&open.run) < Some(index)
+        })
+    })
+}
+
+struct ClusterVersionRef<'a> {
+    cluster: &'a str,
+    version: &'a ResolvedVersion,
+}
+
+/// The versions that the other clusters have or had, each with one of these clusters.
+fn distinct_versions<'a>(context: &'a PlanContext<'a>) -> Vec<ClusterVersionRef<'a>> {
+    let (mut all, mut seen) = (Vec::new(), HashSet::new());
+    for stored in &context.stored {
+        let cluster = stored.cluster;
+        for version in stored.version.iter().chain(&stored.last_available) {
+            if seen.insert((&version.snapshot, version.overrides.keys())) {
+                all.push(ClusterVersionRef { cluster, version });
+            }
+        }
+    }
+    all
+}
