@@ -131,6 +131,26 @@ pub(super) fn cluster_views(observed: &ObservedState) -> impl Iterator<Item = Cl
     })
 }
 
+/// As [`cluster_views`], without the taints of the clusters that have the placement. A taint only keeps a placement
+/// from arriving. It counts again once the hub has begun to remove the placement, so a drained cluster stays empty.
+fn views_for_selection(observed: &ObservedState) -> Vec<ClusterView<'_>> {
+    let placed = placed_clusters(observed);
+    let mut clusters = Vec::from_iter(cluster_views(observed));
+    for cluster in clusters.iter_mut().filter(|it| placed.contains(it.name)) {
+        cluster.taints = &[];
+    }
+    clusters
+}
+
+/// The clusters with a binding whose objects are not being removed.
+fn placed_clusters(observed: &ObservedState) -> BTreeSet<&str> {
+    let stays = |it: &&Arc<Binding>| {
+        it.metadata.deletion_timestamp.is_none() || it.spec.state != BindingState::Unscheduled
+    };
+    let bindings = observed.bindings.iter().filter(stays);
+    bindings.map(|it| &*it.spec.target_cluster).collect()
+}
+
 /// Keeps the scheduler from choosing a cluster. It still counts for topology domains and property scores.
 pub(super) const fn mark_unschedulable(cluster: &mut ClusterView<'_>) {
     cluster.membership.joined = false;
@@ -183,7 +203,7 @@ fn schedule_with_retained_data(
         let mut known = observed.policies.iter();
         name == policy_snapshot || !name.is_empty() && known.all(|it| it.name_any() != *name)
     };
-    let mut clusters: Vec<ClusterView<'_>> = cluster_views(observed).collect();
+    let mut clusters = views_for_selection(observed);
     let followers = follower_copies(observed, &clusters, &is_current);
     // The policy may reject the copies of an app with volumes, but no better cluster displaces them.
     let fixed = followers.iter().filter(|it| it.has_volumes);

@@ -19,7 +19,7 @@ pub async fn run(args: CordonArgs) -> Result<(), Failure> {
     let hub = connect::hub(args.hub.files(), "windlass-cordon").await?;
     cordon(&hub, &args.name, "cordoned").await?;
     print_line(&format!(
-        "Existing placements stay until you change their policy. To allow new ones again: windlass uncordon {}{}",
+        "Existing placements stay, and are still updated. To allow new ones again: windlass uncordon {}{}",
         args.name,
         suggest::flags()
     ));
