@@ -25,7 +25,7 @@ pub use self::values::{
     ParsedShares, PinnedLabels, ReportingCluster, UnreadableShares,
 };
 #[doc(hidden)]
-pub use self::values::{ContentHistory, InheritedStage, Provisional, RollbackMarker};
+pub use self::values::{Choice, ContentHistory, InheritedStage, Provisional, RollbackMarker};
 use crate::effect::Effect;
 
 /// Declares a [`RecordField`] for each row, and [`BindingRecord`] with a field for each.
@@ -113,6 +113,8 @@ schema! {
     /// The eviction that waits until other clusters have its replicas.
     EVICTING, evicting: String = division::EVICTING;
 
+    /// Why its cluster was chosen. Earlier releases wrote none.
+    CHOSEN_BY, chosen_by: Choice = keys::CHOSEN_BY;
     /// An eviction deletes it.
     EVICTED, evicted: EvictionTaintState = labels::EVICTED;
     /// Its state before it was deselected. KubeFleet reads this.

@@ -155,7 +155,10 @@ impl<'a> ClusterPlan<'a> {
             role: RoleInPlacement::Selected,
             decision: Some(decision),
             update: None,
-            record: BindingRecord::default(),
+            record: BindingRecord {
+                chosen_by: Some(context.policy.choice.clone()),
+                ..BindingRecord::default()
+            },
             holds: Vec::new(),
             waits_for: Vec::new(),
         })

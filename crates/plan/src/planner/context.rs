@@ -18,6 +18,7 @@ use windlass_gates::{Class, Failover};
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::index_used;
 
+use super::choice::CurrentPolicy;
 use super::gates::Gates;
 use super::gates::auto_run_record::{AutoRunRecord, RecordedVersion};
 use super::gates::hold::RolloutHold;
@@ -74,6 +75,7 @@ pub(crate) struct PlanContext<'a> {
     pub latest: &'a LatestSnapshot,
     /// Name of the latest policy snapshot.
     pub policy_snapshot: &'a str,
+    pub(super) policy: CurrentPolicy<'a>,
     pub(super) windows: WindowStates<'a>,
     latest_version: OnceCell<RecordedVersion>,
     /// The request for a rebalance, if it is valid.
@@ -127,6 +129,7 @@ impl<'a> PlanContext<'a> {
             others: input.others,
             latest,
             policy_snapshot,
+            policy: CurrentPolicy::of(active, policy_snapshot),
             windows: WindowStates::new(active, input.gates),
             latest_version: OnceCell::new(),
             rebalance: Rebalance::of(&active.placement).and_then(Result::ok),

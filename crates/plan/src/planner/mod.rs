@@ -6,6 +6,7 @@
 
 mod auto_run;
 pub mod bindings;
+mod choice;
 pub(crate) mod cluster;
 pub(crate) mod context;
 mod data_affinity;
@@ -50,6 +51,7 @@ pub(crate) mod steps;
 pub(crate) mod stored;
 mod succeeded;
 mod summary;
+mod surplus;
 #[cfg(test)]
 mod tests;
 pub mod tried;

@@ -315,12 +315,13 @@ fn plan_within_budget(context: &PlanContext<'_>, turns: &[UpdateCandidate<'_, '_
     // A cluster whose first version waits for a gate must not use up the budget of the others, unless it replaces one.
     let gated = count(&|turn| turn.waits == UpdateWaitReason::ForGate && !has_app(turn.cluster));
     let uncounted = absent + gated.saturating_sub(with_role(RoleInPlacement::Deselected));
+    // PickN may keep more copies than it asks for, and must not update them all at once.
+    let wanted = target_count(policy, &bindings).max(with_role(RoleInPlacement::Selected));
     let strategy = context.observed.strategy();
     let config = strategy.and_then(|strategy| strategy.rolling_update.as_ref());
     let view = RollingView {
         bindings: &bindings,
-        target: (target_count(policy, &bindings) + with_role(RoleInPlacement::Extra))
-            .saturating_sub(uncounted),
+        target: (wanted + with_role(RoleInPlacement::Extra)).saturating_sub(uncounted),
         max_unavailable: config.and_then(|config| config.max_unavailable.as_ref()),
         max_surge: config.and_then(|config| config.max_surge.as_ref()),
     };

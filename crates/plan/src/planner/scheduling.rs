@@ -14,10 +14,12 @@ use windlass_scheduler::{
     ClusterView, ExistingBinding, Schedule, SchedulingView, may_become_eligible, schedule,
 };
 
+use super::choice::{ChosenUnder, CurrentPolicy};
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::observed_state::ObservedState;
+use super::surplus::{self, Contender};
 use super::{data_affinity, scheduled_copies};
 use crate::record::{FAILED_OVER, replacement_of};
 
@@ -25,16 +27,28 @@ use crate::record::{FAILED_OVER, replacement_of};
 /// are deleted. Otherwise anybody who can edit the placement could stop a cluster from leaving.
 pub(super) fn assign_roles<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     if context.observed.unselected.is_none() {
-        draft.schedule =
-            schedule_with_retained_data(context.observed, context.whole, context.policy_snapshot);
+        let chosen = choose_clusters(context.observed, context.whole, &context.policy);
+        draft.schedule = chosen.schedule;
         if let Some(others) = context.others {
             others.add_to_schedule(&mut draft.schedule);
         }
-        return set_roles_from_schedule(context, &draft.schedule.selected, &mut draft.clusters);
+        set_roles_from_schedule(context, &draft.schedule.selected, &mut draft.clusters);
+        return record_choices(&context.policy, chosen.has_surplus, &mut draft.clusters);
     }
     for cluster in draft.clusters.iter_mut() {
         if cluster.has_binding_after_plan() && context.is_leaving(&cluster.name) {
             cluster.role = RoleInPlacement::Removed;
+        }
+    }
+}
+
+/// Updates the records of the selected clusters. A binding of an earlier release gets one only with a new decision, so
+/// an upgrade writes nothing.
+fn record_choices(policy: &CurrentPolicy<'_>, has_surplus: bool, clusters: &mut ClusterPlans<'_>) {
+    for cluster in clusters.iter_mut().filter(|it| it.role.is_selected()) {
+        let choice = &mut cluster.record.chosen_by;
+        if choice.is_some() || cluster.decision.is_some() || has_surplus {
+            *choice = Some(policy.confirm(choice.take(), has_surplus));
         }
     }
 }
@@ -76,6 +90,7 @@ pub(crate) fn set_roles_from_schedule(
                 cluster.decision = is_outdated.then(|| decision.clone());
                 if was_deselected {
                     (record.previous_state, record.evicted) = (None, None);
+                    record.chosen_by = Some(context.policy.choice.clone());
                 }
                 RoleInPlacement::Selected
             }
@@ -186,23 +201,23 @@ pub(super) fn schedule_with_policy(
 /// Selects the clusters. `policy_snapshot` names the latest policy snapshot.
 #[must_use]
 pub fn select(whole: &ObservedState, policy_snapshot: &str) -> Schedule {
-    schedule_with_retained_data(&whole.with_active_bindings_only(), whole, policy_snapshot)
+    let policy = CurrentPolicy::of(whole, policy_snapshot);
+    choose_clusters(&whole.with_active_bindings_only(), whole, &policy).schedule
+}
+
+struct ChosenClusters {
+    schedule: Schedule,
+    /// Whether more copies stay than the policy asks for.
+    has_surplus: bool,
 }
 
 /// Only `whole` has the bindings that only retain objects. They break ties.
-fn schedule_with_retained_data(
+fn choose_clusters(
     observed: &ObservedState,
     whole: &ObservedState,
-    policy_snapshot: &str,
-) -> Schedule {
-    // A binding may refer to a policy snapshot that does not exist, for example after a restore. That alone is no
-    // reason to select another cluster. In normal operation the hub keeps every policy snapshot that a binding refers
-    // to.
-    let is_current = |binding: &Binding| {
-        let name = &binding.spec.scheduling_policy_snapshot_name;
-        let mut known = observed.policies.iter();
-        name == policy_snapshot || !name.is_empty() && known.all(|it| it.name_any() != *name)
-    };
+    current: &CurrentPolicy<'_>,
+) -> ChosenClusters {
+    let is_current = |binding: &Binding| current.chosen_under(binding) == ChosenUnder::Current;
     let mut clusters = views_for_selection(observed);
     let followers = follower_copies(observed, &clusters, &is_current);
     // The policy may reject the copies of an app with volumes, but no better cluster displaces them.
@@ -219,7 +234,7 @@ fn schedule_with_retained_data(
             current_policy: is_current(binding) || fixed.contains(&*binding.spec.target_cluster),
             score: binding.spec.cluster_decision.cluster_score,
         })
-        .chain(lost_bindings(observed, policy_snapshot))
+        .chain(lost_bindings(observed, &current.choice.snapshot))
         .collect();
     existing.retain(|binding| !hidden.contains(binding.cluster));
     let is_hidden = |cluster: &&mut ClusterView<'_>| hidden.contains(cluster.name);
@@ -227,15 +242,73 @@ fn schedule_with_retained_data(
         .iter_mut()
         .filter(is_hidden)
         .for_each(mark_unschedulable);
+    let contenders = contenders(observed, current, &clusters, &existing, &followers);
+    let surplus = surplus::resolve(&current.choice, contenders, &mut existing);
+    let raised = surplus.as_ref().map(|it| PlacementPolicy {
+        number_of_clusters: i32::try_from(it.copies).ok(),
+        ..observed.policy().cloned().unwrap_or_default()
+    });
+    let policy = raised.as_ref().or(observed.policy());
     let mut schedule = data_affinity::schedule_with_data_affinity(whole, &existing, |existing| {
-        schedule_with_policy(observed, observed.policy(), &clusters, existing)
+        schedule_with_policy(observed, policy, &clusters, existing)
     });
     if !followers.is_empty() {
         let unselected = &mut schedule.unselected;
         unselected.retain(|it| !hidden.contains(it.cluster_name.as_str()));
         select_follower_copies(&mut schedule.selected, &followers);
     }
-    schedule
+    if let Some(surplus) = &surplus {
+        schedule.message = surplus.message(observed);
+    }
+    let has_surplus = surplus.is_some();
+    ChosenClusters {
+        schedule,
+        has_surplus,
+    }
+}
+
+/// The scheduled copies that the policy allows, if PickN has too many bindings.
+fn contenders<'a>(
+    observed: &'a ObservedState,
+    current: &CurrentPolicy<'_>,
+    clusters: &[ClusterView<'_>],
+    existing: &[ExistingBinding<'_>],
+    followers: &[FollowerCopy<'a>],
+) -> Vec<Contender<'a>> {
+    if current.choice.number.is_none_or(|it| existing.len() <= it) {
+        return Vec::new();
+    }
+    let mut allowed = allowed_clusters(observed, clusters, existing);
+    let contender = |leader: &'a Arc<Binding>| {
+        let own = followers
+            .iter()
+            .filter(|it| it.leader == leader.spec.target_cluster);
+        Contender::of(current, leader, &Vec::from_iter(own.map(|it| it.binding)))
+    };
+    let bindings = observed.bindings.iter();
+    bindings
+        .filter(|it| scheduled_copies::is_copy(it) && allowed.remove(&it.spec.target_cluster))
+        .map(contender)
+        .collect()
+}
+
+/// The clusters of these bindings that the policy would keep if their number didn't matter.
+fn allowed_clusters(
+    observed: &ObservedState,
+    clusters: &[ClusterView<'_>],
+    existing: &[ExistingBinding<'_>],
+) -> BTreeSet<String> {
+    let names: BTreeSet<&str> = existing.iter().map(|it| it.cluster).collect();
+    let own = Vec::from_iter(
+        clusters
+            .iter()
+            .filter(|it| names.contains(it.name))
+            .copied(),
+    );
+    let mut all = observed.policy().cloned().unwrap_or_default();
+    all.placement_type = Some(PlacementType::PickAll);
+    let allowed = schedule_with_policy(observed, Some(&all), &own, existing).selected;
+    allowed.into_iter().map(|it| it.cluster_name).collect()
 }
 
 /// The state that the scheduler sees. If N decreases, it drops Scheduled bindings first.
@@ -275,13 +348,7 @@ fn follower_copies<'a>(
     let copies: Vec<_> = copies
         .map(|it| existing_binding_for(&it.spec.target_cluster, is_current(it)))
         .collect();
-    let names: BTreeSet<&str> = copies.iter().map(|it| it.cluster).collect();
-    let own = clusters.iter().filter(|it| names.contains(it.name));
-    let mut all = observed.policy().cloned().unwrap_or_default();
-    all.placement_type = Some(PlacementType::PickAll);
-    let own: Vec<_> = own.copied().collect();
-    let fitting = schedule_with_policy(observed, Some(&all), &own, &copies).selected;
-    let fitting: BTreeSet<&str> = fitting.iter().map(|it| &*it.cluster_name).collect();
+    let fitting = allowed_clusters(observed, clusters, &copies);
     let best = match copies.iter().all(|it| it.current_policy) {
         true => Vec::new(),
         false => schedule_with_policy(observed, observed.policy(), clusters, &copies).selected,

@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 26] = [
+const STORED: [(&str, &str); 27] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -58,6 +58,10 @@ const STORED: [(&str, &str); 26] = [
         r#"{"serial":3,"workloads":{"Deployment.apps/web/web":{"count":4,"from":2,"total":9}}}"#,
     ),
     ("windlass.dev/evicting", "drain-east"),
+    (
+        "windlass.dev/chosen-by",
+        r#"{"hash":"5feceb66ffc86f38","number":2,"placement":"u","snapshot":"web-1","surplus":true}"#,
+    ),
     ("windlass.dev/evicted", "Untainted"),
     ("kubernetes-fleet.io/previous-binding-state", "Bound"),
     ("windlass.dev/delete-strategy", "Abandon"),

@@ -40,6 +40,7 @@ macro_rules! stored_as_json {
     )*};
 }
 stored_as_json!(
+    Choice,
     ClusterVersion,
     PinnedLabels,
     Replacement,
@@ -177,6 +178,24 @@ pub struct ReportingCluster {
     /// When the hub discarded the other cluster's reports; none if the binding never had any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reset_at: Option<Time>,
+}
+
+/// Why a cluster was chosen. Unlike a policy snapshot, this survives every restore that brings the binding back.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Choice {
+    /// The policy snapshot that `hash` is about. An earlier release may have given the binding another one since.
+    pub(crate) snapshot: String,
+    pub(crate) hash: String,
+    /// With PickN, the UID of the placement that first chose the cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) placement: Option<String>,
+    /// With PickN, how many clusters it asked for at that time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) number: Option<usize>,
+    /// It is one of too many copies that all stay.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) surplus: bool,
 }
 
 /// Whether a cluster had taints when it was evicted.

@@ -1,0 +1,71 @@
+//! Which policy has chosen the cluster of a binding.
+
+use kube_core::ResourceExt;
+use windlass_api::scoped::Binding;
+use windlass_api::text;
+use windlass_status::kubefleet::policy_hash;
+
+use super::observed_state::ObservedState;
+use super::scheduled_copies::is_pick_n;
+use crate::record::{CHOSEN_BY, Choice};
+
+/// How much of a policy's hash each binding stores.
+const HASH_LENGTH: usize = 16;
+
+/// The policy behind a binding.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ChosenUnder {
+    Current,
+    /// The hub has seen the edit that replaced it.
+    Earlier,
+    /// It differs from the current one, and a restore has lost its snapshot.
+    Lost,
+}
+
+/// The placement's policy now.
+pub(super) struct CurrentPolicy<'a> {
+    observed: &'a ObservedState,
+    /// The record for a cluster that it adds.
+    pub choice: Choice,
+}
+
+impl<'a> CurrentPolicy<'a> {
+    pub fn of(observed: &'a ObservedState, snapshot: &str) -> Self {
+        let policy = observed.policy();
+        let number = policy.filter(|_| is_pick_n(observed));
+        let number = number.and_then(|it| usize::try_from(it.number_of_clusters?).ok());
+        let choice = Choice {
+            snapshot: snapshot.to_owned(),
+            hash: text::start(&policy_hash(policy).to_string(), HASH_LENGTH).to_owned(),
+            placement: number.map(|_| observed.uid()),
+            number,
+            surplus: false,
+        };
+        Self { observed, choice }
+    }
+
+    /// After a restore, a binding may name a snapshot that doesn't exist, or that has another policy. Only its record
+    /// can then show an edit. Without one, a missing snapshot is no reason to select another cluster.
+    pub fn chosen_under(&self, binding: &Binding) -> ChosenUnder {
+        let name = &binding.spec.scheduling_policy_snapshot_name;
+        let mut known = self.observed.policies.iter();
+        let is_earlier = *name != self.choice.snapshot
+            && (name.is_empty() || known.any(|it| it.name_any() == *name));
+        match CHOSEN_BY.get(binding).filter(|it| it.snapshot == *name) {
+            Some(it) if it.hash == self.choice.hash => ChosenUnder::Current,
+            _ if is_earlier => ChosenUnder::Earlier,
+            Some(_) => ChosenUnder::Lost,
+            None => ChosenUnder::Current,
+        }
+    }
+
+    /// The record for a cluster that it keeps.
+    pub fn confirm(&self, first: Option<Choice>, surplus: bool) -> Choice {
+        Choice {
+            snapshot: self.choice.snapshot.clone(),
+            hash: self.choice.hash.clone(),
+            surplus,
+            ..first.unwrap_or_default()
+        }
+    }
+}
