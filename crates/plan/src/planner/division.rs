@@ -38,6 +38,7 @@ use self::counts::{ClusterAllocation, DivisionRole, ReplicaCount};
 use self::divided_versions::DividedVersions;
 use self::parties::DivisionParticipant;
 use self::summary::{DivisionFindings, WorkloadDivisionStatus};
+use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::division_report::{DivisionReport, Reason};
@@ -74,6 +75,39 @@ pub(super) fn divide_replicas<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
         };
         DivisionReport::new(Reason::CountsKept, why)
     };
+}
+
+/// Whether the replicas of deselected clusters can't move any further until another cluster gets its first version.
+pub(super) fn needs_new_cluster(context: &PlanContext<'_>, clusters: &ClusterPlans<'_>) -> bool {
+    let is_new = |it: &ClusterPlan<'_>| it.role.is_selected() && it.version_after_plan().is_none();
+    if !clusters
+        .iter()
+        .any(|it| it.role == RoleInPlacement::Draining)
+        || !clusters.iter().any(is_new)
+    {
+        return false;
+    }
+    let rules = context
+        .gates
+        .class()
+        .and_then(|it| Rules::new(it.spec().replicas.as_ref()?).ok());
+    let Some((rules, all)) = rules.zip(replicas::workloads_to_divide(context.gates)) else {
+        return false;
+    };
+    let parties = parties::of(context, clusters, Some(&rules));
+    let versions = DividedVersions::new(context, &all.divided, &parties);
+    let mut division = ReplicaDivision::new(context, all, &[], &parties, versions);
+    all.divided.iter().all(|workload| {
+        division.divide(workload);
+        let (key, mut next) = (&workload.key, parties.iter().zip(&division.next));
+        next.all(|(party, next)| {
+            let stored = party.stored_replica_count(key);
+            let is_awaited = party.role == DivisionRole::Active
+                && stored.is_some_and(|it| it.pending() > 0)
+                && party.replica_availability(context, key).room.is_none();
+            !is_awaited && next.get(key).map(|it| it.count) == stored.map(|it| it.all)
+        })
+    })
 }
 
 fn divide_workloads(

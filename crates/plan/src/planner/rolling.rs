@@ -15,8 +15,9 @@ use windlass_status::freshness::lag;
 use windlass_status::ready;
 
 use super::cluster::admission::{Admission, Permit};
-use super::cluster::{ClusterPlan, RoleInPlacement, VersionOrigin};
+use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement, VersionOrigin};
 use super::context::PlanContext;
+use super::division;
 use super::draft::PlanDraft;
 use super::gates::hold::{RolloutChange, RolloutHold};
 use super::paused::PausedRollout;
@@ -35,17 +36,20 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
     let takes_part = |cluster: &&mut ClusterPlan<'_>| match cluster.role {
         RoleInPlacement::Removed | RoleInPlacement::Draining => false,
         // Protection keeps these bindings, so they must not use the surge budget of their replacements.
-        RoleInPlacement::Deselected => !cluster
-            .stored
-            .is_some_and(|it| is_kept_if_deselected(&observed.placement, it.binding)),
+        RoleInPlacement::Deselected => !is_protected(context, cluster),
         _ => true,
     };
+    let draining = DrainingClusters::of(context, &draft.clusters);
     let clusters = draft.clusters.iter_mut().filter(takes_part);
     let (paused, admission) = (PausedRollout::of(context), Admission::new(context));
     let turns = Vec::from_iter(
         clusters.map(|cluster| UpdateCandidate::of(context, &admission, paused.as_ref(), cluster)),
     );
-    let plan = plan_within_budget(context, &turns);
+    let mut plan = plan_within_budget(context, &turns, &draining.bindings);
+    if draining.is_stalled && plan.bind.is_empty() {
+        // The replicas need more clusters than `maxSurge` allows. They must not stop, so that budget gives way.
+        plan.bind = plan_within_budget(context, &turns, &[]).bind;
+    }
     draft.wake_at = plan.wake_at;
     let updated: HashSet<&String> = plan.update.iter().chain(&plan.bind).collect();
     let (removed, held): (HashSet<_>, HashSet<_>) =
@@ -63,6 +67,58 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
             turn.cluster.role = RoleInPlacement::Removed;
         }
     }
+}
+
+/// The clusters that keep the app until others run their replicas.
+struct DrainingClusters<'a> {
+    /// They count for the budgets, like clusters that can't change.
+    bindings: Vec<RolloutBinding<'a>>,
+    /// Whether no cluster will make room for a new one.
+    is_stalled: bool,
+}
+
+impl<'a> DrainingClusters<'a> {
+    fn of(context: &PlanContext<'_>, clusters: &ClusterPlans<'a>) -> Self {
+        // As with any removal, nothing waits for a cluster that doesn't answer.
+        let mut reachable = clusters
+            .iter()
+            .filter(|it| !context.observed.unreachable.contains(&it.name));
+        let counted = |cluster: &ClusterPlan<'a>| {
+            let stored = cluster
+                .stored
+                .filter(|_| cluster.role == RoleInPlacement::Draining)?;
+            Some(RolloutBinding {
+                name: stored.name,
+                cluster: stored.cluster,
+                state: BindingState::Bound,
+                deleting: stored.is_deleting(),
+                waits: true,
+                on_target: false,
+                settings_only: false,
+                readiness: readiness(cluster),
+                previously_bound: true,
+            })
+        };
+        let bindings = Vec::from_iter(reachable.clone().filter_map(counted));
+        let is_leaving = |it: &ClusterPlan<'_>| match it.role {
+            RoleInPlacement::Deselected => !is_protected(context, it),
+            role => role == RoleInPlacement::Undecided,
+        };
+        let is_stalled =
+            !reachable.any(is_leaving) && division::needs_new_cluster(context, clusters);
+        Self {
+            bindings,
+            is_stalled,
+        }
+    }
+}
+
+/// Whether protection keeps the binding of a deselected cluster.
+fn is_protected(context: &PlanContext<'_>, cluster: &ClusterPlan<'_>) -> bool {
+    let placement = &context.observed.placement;
+    cluster
+        .stored
+        .is_some_and(|it| is_kept_if_deselected(placement, it.binding))
 }
 
 /// A cluster, and what its turn would give it.
@@ -299,7 +355,11 @@ fn readiness(cluster: &ClusterPlan<'_>) -> Readiness {
     }
 }
 
-fn plan_within_budget(context: &PlanContext<'_>, turns: &[UpdateCandidate<'_, '_>]) -> RollingPlan {
+fn plan_within_budget(
+    context: &PlanContext<'_>,
+    turns: &[UpdateCandidate<'_, '_>],
+    draining: &[RolloutBinding<'_>],
+) -> RollingPlan {
     let count = |counts: &dyn Fn(&UpdateCandidate<'_, '_>) -> bool| {
         turns.iter().filter(|it| counts(it)).count()
     };
@@ -320,7 +380,7 @@ fn plan_within_budget(context: &PlanContext<'_>, turns: &[UpdateCandidate<'_, '_
     let strategy = context.observed.strategy();
     let config = strategy.and_then(|strategy| strategy.rolling_update.as_ref());
     let view = RollingView {
-        bindings: &bindings,
+        bindings: &[&bindings[..], draining].concat(),
         target: (wanted + with_role(RoleInPlacement::Extra)).saturating_sub(uncounted),
         max_unavailable: config.and_then(|config| config.max_unavailable.as_ref()),
         max_surge: config.and_then(|config| config.max_surge.as_ref()),
