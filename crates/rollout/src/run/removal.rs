@@ -78,9 +78,7 @@ fn remove_bindings(
         .filter(|cluster| is_unfinished(cluster))
     {
         let own = reconcile.clusters.get(&cluster.cluster_name);
-        if own.is_protected {
-            let message =
-                "The placement no longer selects the cluster, but protection keeps its resources";
+        if let Some(message) = why_it_stays(reconcile, &cluster.cluster_name) {
             let reason = RunReason::ClusterNotSelected;
             let list = &mut cluster.conditions;
             reconcile
@@ -123,6 +121,21 @@ fn remove_bindings(
             .extend(left.map(|binding| binding.name.to_owned()));
     }
     found
+}
+
+/// Why this run can't remove a cluster.
+fn why_it_stays(reconcile: &RunReconcile<'_>, cluster: &str) -> Option<&'static str> {
+    let own = reconcile.clusters.get(cluster);
+    if own.is_protected {
+        return Some(
+            "The placement no longer selects the cluster, but protection keeps its resources",
+        );
+    }
+    // The stages are over, so this run gives no further cluster a version. Waiting would hold the next one back.
+    let is_left = own.is_draining
+        && reconcile.clusters.input.needs_new_cluster
+        && !reconcile.view.selected.contains(cluster);
+    is_left.then_some("The cluster stays until the next update run, because its replicas need a cluster that joined later")
 }
 
 /// Finishes the entry of a cluster that has no binding left to delete.

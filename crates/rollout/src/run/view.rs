@@ -51,6 +51,8 @@ pub struct RunInput<'a> {
     pub gates: RunGates,
     /// The run is only for some of the selected clusters, so the others have not joined later.
     pub is_partial: bool,
+    /// The replicas of draining clusters can move only to clusters that have no version yet.
+    pub needs_new_cluster: bool,
     /// The threshold of the placement's class.
     #[doc(hidden)]
     pub threshold: Option<FailureThreshold>,

@@ -24,6 +24,7 @@ use crate::binding_status::kept::kept_record;
 use crate::overrides::pinned;
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
+use crate::planner::division;
 use crate::planner::gates::auto_run_record::{is_automatic, is_catch_up};
 use crate::planner::gates::hold::RolloutChange;
 use crate::planner::stored::StoredBinding;
@@ -50,6 +51,7 @@ pub(super) fn build_run_input<'a>(
         is_partial: is_catch_up(run),
         is_rollback: goes_back && (is_automatic(run) || is_ours.contains(&true)),
         has_new_content: gated.is_some(),
+        needs_new_cluster: division::needs_new_cluster(context, plans),
         abort: abort_reason(context, run),
         threshold: of_class.and_then(|it| it.failure_threshold.clone()),
         ..RunInput::default()
