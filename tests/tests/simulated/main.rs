@@ -26,6 +26,7 @@ mod failover;
 mod first_status;
 mod fleet;
 mod gates_cli;
+mod going_back;
 mod health;
 mod health_rules;
 mod hooks;
@@ -84,6 +85,7 @@ fn main() -> std::process::ExitCode {
         first_status::tests(),
         fleet::tests(),
         gates_cli::tests(),
+        going_back::tests(),
         health::tests(),
         health_rules::tests(),
         hooks::tests(),

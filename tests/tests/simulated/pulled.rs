@@ -17,6 +17,7 @@ pub(crate) fn tests() -> Vec<Group> {
             &["kubefleets_agent_waits_for_the_period"],
         ),
         pulled(crate::fleet::tests(), &[]),
+        pulled(crate::going_back::tests(), &[]),
         pulled(crate::health::tests(), &[]),
         pulled(crate::health_rules::tests(), &[]),
         pulled(

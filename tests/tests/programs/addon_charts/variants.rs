@@ -21,6 +21,10 @@ data:
   random: {{ randAlpha 8 | quote }}
   {{- if eq .Values.text "TODO" }}{{ fail "text is not set" }}{{ end }}
   more: {{ toJson .Values.more | quote }}
+{{- if .Values.extra }}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: extra}}
+{{- end }}
 {{- if .Values.claim }}
 ---
 {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data},
@@ -207,11 +211,16 @@ pub fn rollback_restores_each_clusters_values(bed: &Bed) {
     let addon = bed.addon("back", "varied");
     set_values(bed, addon, ["a", "b"]);
     label(bed, addon, MEMBERS[1], "prod");
-    addon.install("1.0.0", &rules(addon, &json!({"text": "old"})));
-    addon.install("1.0.0", &rules(addon, &json!({"text": "new"})));
+    for (text, extra) in [("old", false), ("new", true)] {
+        let mut spec = rules(addon, &json!({"text": text, "extra": extra}));
+        spec["clusterValues"][0]["values"]["extra"] = json!(true);
+        addon.install("1.0.0", &spec);
+    }
     texts_are(addon, ["a", "new"]);
+    addon.members_get("configmap extra", "{.kind}", ["ConfigMap"; 2]);
     addon.roll_back();
     texts_are(addon, ["a", "old"]);
+    addon.members_get("configmap extra", "{.kind}", ["ConfigMap", ""]);
 }
 
 pub fn helm_runs_per_variant_and_not_per_cluster(bed: &Bed) {
