@@ -201,7 +201,7 @@ impl MembershipController {
             .as_ref()
             .is_some_and(|it| it.namespaces.is_some());
         if has_reported || object.annotations().contains_key(keys::REPORT_NAMESPACES) {
-            self.collector.watch_namespaces();
+            self.collector.watch_namespaces().await;
         }
         if self.sent.is_none() {
             drop(tokio::time::timeout(LIST_WAIT, self.collector.wait_listed()).await);

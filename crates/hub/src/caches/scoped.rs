@@ -219,6 +219,10 @@ impl<K: Scoped> ScopedCache<K> {
             .observe_deleted(object);
     }
 
+    pub(crate) fn has_namespaced(&self) -> bool {
+        !self.namespaced.is_empty()
+    }
+
     fn cache_for_scope(&self, key: &ObjectKey) -> &Cache<K> {
         match Scope::of_namespace(Some(&key.namespace)) {
             Scope::Cluster => &self.cluster,

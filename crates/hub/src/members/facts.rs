@@ -105,7 +105,9 @@ impl Members {
             }
             (None, _) => Credentials::Valid(connection.lifetime.and_then(TokenLifetime::expiry)),
         };
-        let usage = connection.collector.usage();
+        // The scheduler takes the usage for the first report of all properties.
+        let is_complete = connection.collector.is_custom_listed();
+        let usage = connection.collector.usage().filter(|_| is_complete);
         let collection = match state.healthy {
             Some(true) if usage.is_some() => Collection::Done,
             // While the cluster is silent, keep its last known properties. Another condition reports the silence.

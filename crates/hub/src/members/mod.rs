@@ -337,6 +337,9 @@ impl Members {
             if let Err(error) = self.renew_token_if_due(&cluster, connection).await {
                 tracing::warn!(error = error.message(), "can't renew the token; will retry");
             }
+            if self.wants_namespaces(&cluster) {
+                connection.collector.watch_namespaces().await;
+            }
         }
         let uid = connection.as_ref().and_then(|it| it.member.cluster_uid());
         let cluster = self.track_identity(cluster, uid).await?;
@@ -369,7 +372,12 @@ impl Members {
             if let Some(custom) = collector.custom() {
                 status::add_custom_properties(cluster, &mut next, &custom, clock::now());
             }
-            self.add_nodes_and_namespaces(cluster, &mut next, collector);
+            collector.hosting_state().write_to_status(
+                next.conditions.get_or_insert_default(),
+                &mut next.namespaces,
+                cluster.metadata.generation,
+                clock::now(),
+            );
         }
         self.set_serving_condition(cluster, &mut next);
         self.status_with_ownership_lock(cluster, status::status_if_changed(cluster, next))

@@ -6,19 +6,26 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
+use windlass_api::registry::condition_types;
 use windlass_cluster::clock;
-use windlass_member::properties::Collector;
+use windlass_member::properties::HostingState;
 use windlass_scheduler::{NAMESPACES_COLLECTED, Namespaces};
-use windlass_status::conditions::find;
+use windlass_status::conditions::{find, is_true};
 
 use super::status::conditions_of;
 use super::{DeliveryKind, Members};
 
-/// How long the first ResourcePlacement waits for the reports. A cluster without one counts as having every namespace.
+/// How long the first ResourcePlacement waits for the reports.
 const FIRST_REPORTS: Duration = Duration::from_secs(5);
+/// How long after it has become healthy an agent may still send its first list. An earlier release doesn't announce
+/// the list, and may never send one.
+const AGENT_REPORT: Duration = Duration::from_secs(10);
 
 fn has_reported_namespaces(cluster: &MemberCluster) -> bool {
-    find(conditions_of(cluster), NAMESPACES_COLLECTED).is_some()
+    matches!(
+        cluster.status.as_ref().map(Namespaces::of),
+        Some(Namespaces::Known(_))
+    )
 }
 
 impl Members {
@@ -48,9 +55,11 @@ impl Members {
         cluster: &MemberCluster,
         namespace: &str,
     ) -> bool {
-        let reported = cluster.status.as_ref().map(Namespaces::of);
-        matches!(reported, Some(Namespaces::Known(all)) if !all.contains_key(namespace))
-            && self.reports_promptly(cluster)
+        let is_lacking = match cluster.status.as_ref().map(Namespaces::of) {
+            Some(Namespaces::Known(all)) => !all.contains_key(namespace),
+            other => other == Some(Namespaces::Missing),
+        };
+        is_lacking && self.reports_promptly(cluster)
     }
 
     /// KubeFleet's agent reports only with its heartbeats.
@@ -62,28 +71,33 @@ impl Members {
 
     /// A list that was once reported must stay up to date.
     pub(super) fn wants_namespaces(&self, cluster: &MemberCluster) -> bool {
-        self.namespaces_asked.get().is_some() || has_reported_namespaces(cluster)
+        self.world.placements.has_namespaced()
+            || find(conditions_of(cluster), NAMESPACES_COLLECTED).is_some()
     }
 
-    /// Adds the state of the nodes to a status, and the namespaces if a placement needs them.
-    pub(super) fn add_nodes_and_namespaces(
+    /// Announces the first list of namespaces for an agent of ours that has not done so. Returns when that ends.
+    pub(super) fn expect_agent_namespaces(
         &self,
         cluster: &MemberCluster,
         next: &mut MemberClusterStatus,
-        collector: &Collector,
-    ) {
-        if self.wants_namespaces(cluster) {
-            collector.watch_namespaces();
+    ) -> Option<Duration> {
+        let conditions = next.conditions.as_mut()?;
+        if find(conditions, NAMESPACES_COLLECTED).is_some()
+            || !self.wants_namespaces(cluster)
+            || self.delivery_kind(cluster) != DeliveryKind::WindlassAgent
+        {
+            return None;
         }
-        let (conditions, generation) = (
-            next.conditions.get_or_insert_default(),
-            cluster.metadata.generation,
-        );
-        collector.hosting_state().write_to_status(
-            conditions,
-            &mut next.namespaces,
-            generation,
-            clock::now(),
-        );
+        let since = find(conditions, condition_types::HEALTHY)?
+            .last_transition_time
+            .0;
+        let left = AGENT_REPORT.saturating_sub(clock::now().duration_since(since).unsigned_abs());
+        let left = Some(left).filter(|it| !it.is_zero());
+        if left.is_some() || !is_true(conditions, condition_types::HEALTHY) {
+            let stored = find(conditions_of(cluster), NAMESPACES_COLLECTED);
+            let since = stored.map_or(since, |it| it.last_transition_time.0);
+            HostingState::announce_namespaces(conditions, cluster.metadata.generation, since);
+        }
+        left
     }
 }

@@ -23,6 +23,8 @@ const PAGE: u32 = 200;
 const FORBIDDEN: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(3600));
 /// How often the cause of a failing watch is checked. This sends no request.
 const RECHECK: Duration = Duration::from_secs(5);
+/// How long a report waits for the first list of namespaces.
+const FIRST_LIST: Duration = Duration::from_secs(1);
 
 type PropertiesChangedFn = Arc<dyn Fn() + Send + Sync>;
 
@@ -73,10 +75,14 @@ impl Collector {
         }
     }
 
-    /// Also watches the namespaces from now on.
+    /// Also watches the namespaces from now on. The first call waits a moment for their list, which saves the report
+    /// that it is pending.
     #[doc(hidden)]
-    pub fn watch_namespaces(&self) {
-        self.namespaces.get_or_init(|| {
+    pub async fn watch_namespaces(&self) {
+        if self.namespaces.get().is_some() {
+            return;
+        }
+        let cache = self.namespaces.get_or_init(|| {
             let changed = Arc::clone(&self.changed);
             let options = CacheOptions {
                 trim: Some(NamespaceName::trim),
@@ -92,6 +98,7 @@ impl Collector {
             let all = watcher::Config::default().page_size(PAGE);
             Cache::start("namespaces", Api::all(self.client.clone()), all, options)
         });
+        drop(tokio::time::timeout(FIRST_LIST, cache.wait_synced_or_failed()).await);
     }
 
     /// The state of the nodes, and the namespaces if they are watched.
@@ -111,7 +118,8 @@ impl Collector {
                     .filter_map(|it| it.name_if_active().cloned())
                     .collect(),
             ),
-            _ => ObservedNamespaces::Unknown,
+            Some(_) => ObservedNamespaces::Pending,
+            None => ObservedNamespaces::Unknown,
         };
         HostingState {
             are_nodes_down: nodes.map(|all| !all.is_empty() && all.iter().all(|it| it.is_down())),
@@ -159,6 +167,14 @@ impl Collector {
         );
         let is_known = cache.is_synced() && !cache.is_unreadable(&key);
         is_known.then(|| Custom::of(cache.get(&key).as_deref()))
+    }
+
+    /// Whether the list of the custom properties has arrived or failed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_custom_listed(&self) -> bool {
+        let cache = self.custom.lock();
+        cache.is_synced() || cache.failure().is_some()
     }
 
     /// Waits until each first list has arrived or failed.

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::conditions::Status;
 use windlass_api::registry::{condition_types, reasons};
-use windlass_status::conditions::{NewCondition, remove, set};
+use windlass_status::conditions::{NewCondition, find, remove, set};
 
 /// A cluster with more namespaces reports none. A part of the list would keep placements off the cluster.
 pub(super) const MOST_NAMESPACES: usize = 2000;
@@ -23,12 +23,32 @@ pub struct HostingState {
 pub(super) enum ObservedNamespaces {
     #[default]
     Unknown,
+    /// They are watched, but not listed yet.
+    Pending,
     /// They may not be listed, or are too many.
     Withheld,
     Known(BTreeSet<String>),
 }
 
 impl HostingState {
+    /// Says that a list of namespaces will come, unless one was reported. The scheduler then waits for it.
+    pub fn announce_namespaces(
+        conditions: &mut Vec<Condition>,
+        observed_generation: Option<i64>,
+        now: Timestamp,
+    ) {
+        let pending = NewCondition {
+            type_: condition_types::NAMESPACE_COLLECTION_SUCCEEDED,
+            status: Status::Unknown,
+            reason: reasons::NAMESPACES_WATCHED,
+            message: "The cluster's namespaces are not listed yet".to_owned(),
+            observed_generation,
+        };
+        if find(conditions, pending.type_).is_none() {
+            set(conditions, pending, now);
+        }
+    }
+
     /// Writes the facts into the fields of a status.
     pub fn write_to_status(
         &self,
@@ -57,6 +77,9 @@ impl HostingState {
         };
         match &self.namespaces {
             ObservedNamespaces::Unknown => {}
+            ObservedNamespaces::Pending => {
+                Self::announce_namespaces(conditions, observed_generation, now)
+            }
             ObservedNamespaces::Withheld => {
                 remove(conditions, condition_types::NAMESPACE_COLLECTION_SUCCEEDED);
                 *namespaces = None;

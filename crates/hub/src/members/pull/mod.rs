@@ -118,11 +118,26 @@ impl Members {
             heartbeat_every,
             is_settled: agent.known_since.is_settled(now, heartbeat_every),
         };
-        let status = status::desired(cluster, &facts, clock::now());
-        let status = status
+        let recheck = self.write_pull_status(cluster, &facts).await?;
+        Ok(if retry {
+            Next::Backoff(None)
+        } else {
+            Next::After(check).sooner(recheck)
+        })
+    }
+
+    /// Writes the status if it has changed. Returns when it changes without a new report.
+    async fn write_pull_status(
+        &self,
+        cluster: &MemberCluster,
+        facts: &Facts<'_>,
+    ) -> Result<Option<Duration>, ApiError> {
+        let mut recheck = None;
+        let status = status::desired(cluster, facts, clock::now())
             .or_else(|| cluster.status.clone())
             .and_then(|mut status| {
                 self.set_serving_condition(cluster, &mut status);
+                recheck = self.expect_agent_namespaces(cluster, &mut status);
                 super::status::status_if_changed(cluster, status)
             });
         match self.status_with_own_cluster(cluster, status) {
@@ -131,11 +146,7 @@ impl Members {
             }
             None => skipped(Skipped::Cluster),
         }
-        Ok(if retry {
-            Next::Backoff(None)
-        } else {
-            Next::After(check)
-        })
+        Ok(recheck)
     }
 
     /// How much longer an agent may take to join. While the agents of other clusters keep joining, it is probably about
@@ -179,16 +190,19 @@ impl Members {
         // KubeFleet's agent ignores the UIDs, so they alone are not worth a write.
         let needs_uids = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent
             || cluster.annotations().contains_key(labels::CLUSTER_UID);
-        let asks_for_namespaces = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent
-            && self.wants_namespaces(cluster);
+        // A new agent must find the request before its first report, which shows what kind it is.
+        let ask = |it: &mut InternalMemberCluster| {
+            let (key, value) = (keys::REPORT_NAMESPACES.to_owned(), "true".to_owned());
+            self.wants_namespaces(cluster) && it.annotations_mut().insert(key, value).is_none()
+        };
+        ask(&mut wanted);
+        let is_ours = self.delivery_kind(cluster) == DeliveryKind::WindlassAgent;
         self.ensure_object(
             &pull.internal,
             wanted,
             |live, wanted: &InternalMemberCluster| {
                 let has_new_uids = self.set_cluster_uids(cluster, live) && needs_uids;
-                let (key, value) = (keys::REPORT_NAMESPACES.to_owned(), "true".to_owned());
-                let has_new_request =
-                    asks_for_namespaces && live.annotations_mut().insert(key, value).is_none();
+                let has_new_request = is_ours && ask(live);
                 std::mem::replace(&mut live.spec, wanted.spec.clone()) != wanted.spec
                     || has_new_uids
                     || has_new_request
