@@ -21,9 +21,13 @@ use kube_core::ResourceExt;
 use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ClusterSelectorTerm, PlacementPolicy};
+use windlass_api::registry::condition_types::CLUSTER_PROPERTY_COLLECTION_SUCCEEDED;
 use windlass_api::values;
 use windlass_scheduler::{ClusterView, Membership, NAMESPACES_COLLECTED};
 use windlass_status::conditions::find;
+
+use crate::cluster::is_push;
+use crate::works::agent::AgentKind;
 
 /// The changes of a cluster that can affect where resources are placed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,7 +57,8 @@ impl ClusterChange {
                 || old.metadata.deletion_timestamp != new.metadata.deletion_timestamp
                 || unhealthy_state(old) != unhealthy_state(new)
                 || membership_differs(old, new),
-            to_properties: properties_differ(old, new),
+            to_properties: properties_differ(old, new)
+                || awaits_properties(old) != awaits_properties(new),
             to_namespaced: reported_namespaces(old) != reported_namespaces(new),
         }
     }
@@ -109,7 +114,19 @@ fn reported_namespaces(cluster: &MemberCluster) -> Option<(bool, Option<Vec<&Str
         .filter(|reported| *reported != (false, None))
 }
 
-fn uses_properties(policy: &PlacementPolicy) -> bool {
+/// Whether the first report of a cluster's properties is still to come. Windlass reports them, or why it can't.
+/// KubeFleet's agent may never do either.
+pub(crate) fn awaits_properties(cluster: &MemberCluster) -> bool {
+    cluster.status.as_ref().is_some_and(|status| {
+        let conditions = status.conditions.as_deref().unwrap_or_default();
+        status.resource_usage.is_none()
+            && find(conditions, CLUSTER_PROPERTY_COLLECTION_SUCCEEDED).is_none()
+            && (is_push(cluster)
+                || AgentKind::of(status.agent_status.as_deref()) == Some(AgentKind::Windlass))
+    })
+}
+
+pub(crate) fn uses_properties(policy: &PlacementPolicy) -> bool {
     let Some(affinity) = policy
         .affinity
         .as_ref()

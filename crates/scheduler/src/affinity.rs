@@ -49,7 +49,8 @@ impl<'a> AffinityTerm<'a> {
         {
             return Ok(false);
         }
-        for test in &self.tests {
+        // Before its first report, no policy adds a cluster. None may drop it for the properties that it lacks, either.
+        for test in self.tests.iter().filter(|_| cluster.membership.reported) {
             if !test.matches_cluster(cluster)? {
                 return Ok(false);
             }

@@ -40,7 +40,9 @@ impl fmt::Display for Ineligible {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Leaving => "cluster is leaving the fleet",
-            Self::AgentNotOnline => "cluster's member agent has not come online yet",
+            Self::AgentNotOnline => {
+                "cluster's member agent has not come online yet, or its first report is incomplete"
+            }
             Self::NoRecentHeartbeat => "cluster has not sent a heartbeat within the last 5 minutes",
             Self::NotJoined => "cluster has not joined the fleet",
             Self::HealthNotReported => "cluster has not reported its health yet",

@@ -21,6 +21,7 @@ use super::draft::PlanDraft;
 use super::observed_state::ObservedState;
 use super::surplus::{self, Contender};
 use super::{data_affinity, scheduled_copies};
+use crate::cluster_change::{awaits_properties, uses_properties};
 use crate::record::{FAILED_OVER, replacement_of};
 
 /// If it is unknown what the placement selects, its clusters keep what they run. Only the bindings of leaving clusters
@@ -138,8 +139,10 @@ pub fn ineligible(observed: &ObservedState) -> BTreeSet<String> {
 
 /// The clusters of an observed state, with their latest heartbeats.
 pub(super) fn cluster_views(observed: &ObservedState) -> impl Iterator<Item = ClusterView<'_>> {
-    observed.clusters.iter().map(|cluster| {
-        let mut cluster = ClusterView::of(cluster);
+    let needs_properties = observed.policy().is_some_and(uses_properties);
+    observed.clusters.iter().map(move |member| {
+        let mut cluster = ClusterView::of(member);
+        cluster.membership.reported &= !(needs_properties && awaits_properties(member));
         let last_heartbeat = observed.heartbeats.get(cluster.name).copied();
         cluster.membership.last_heartbeat = cluster.membership.last_heartbeat.max(last_heartbeat);
         cluster
