@@ -31,11 +31,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::JoinedNewStage,
     },
     Expected {
-        name: "policy-edit-empties-cordoned-cluster",
-        rules: &[Rule::UnaskedRemoval],
-        situation: Situation::LeavesCordonedCluster,
-    },
-    Expected {
         name: "rejoin-keeps-removed-fields",
         rules: &[Rule::Leftover],
         situation: Situation::LeftoverOfReleasedCopy,
@@ -44,11 +39,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "deleted-bindings-update-all-at-once",
         rules: &[Rule::TooManyUnavailable],
         situation: Situation::RunningCopyRebound,
-    },
-    Expected {
-        name: "rebuild-abandons-claim",
-        rules: &[Rule::DataAbandoned],
-        situation: Situation::SurplusWithData,
     },
     Expected {
         name: "flag-hands-claim-to-stranger",
@@ -111,11 +101,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RestoreUnnoticed,
     },
     Expected {
-        name: "rebuild-moves-running-app",
-        rules: &[Rule::UnaskedRemoval],
-        situation: Situation::SurplusWithWorkload,
-    },
-    Expected {
         name: "rebuilt-hub-updates-all-at-once",
         rules: &[Rule::TooManyUnavailable],
         situation: Situation::RebuiltWithoutSnapshot,
@@ -144,11 +129,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "restored-report-passes-check",
         rules: &[Rule::CheckNotPassed],
         situation: Situation::ForgottenVersionMeasured,
-    },
-    Expected {
-        name: "rebuilt-hub-ignores-policy-edit",
-        rules: &[Rule::FalseReady],
-        situation: Situation::EditedDuringRebuild,
     },
     Expected {
         name: "deselected-run-succeeds-unmeasured",
@@ -181,19 +161,9 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::SuccessorUninitialized,
     },
     Expected {
-        name: "run-waits-for-cluster-that-it-lacks",
-        rules: &[Rule::NoWayOut],
-        situation: Situation::RunLacksNewCluster,
-    },
-    Expected {
         name: "unnoticed-restore-turns-ready",
         rules: &[Rule::FalseReady],
         situation: Situation::RestoreUnnoticed,
-    },
-    Expected {
-        name: "divided-app-exceeds-surge",
-        rules: &[Rule::TooManyCopies],
-        situation: Situation::DeselectedReplicasWait,
     },
     Expected {
         name: "restored-hub-hides-retention",

@@ -88,7 +88,8 @@ fn patch(world: &World, server: &str, path: &str, change: &Value) {
 
 fn bind(world: &World, member: usize, change: &Value) {
     let (first, name) = (binding(world, 1).object, MEMBERS[member - 1]);
-    let metadata = json!({ "name": name, "labels": first["metadata"]["labels"], "annotations": change["annotations"] });
+    let metadata = json!({ "name": name, "namespace": first["metadata"]["namespace"],
+        "labels": first["metadata"]["labels"], "annotations": change["annotations"] });
     let mut copy = json!({ "apiVersion": first["apiVersion"], "kind": first["kind"], "metadata": metadata, "spec": first["spec"] });
     copy["spec"]["targetCluster"] = json!(name);
     world.stage.fleet.server(HUB).put(&collection(&copy), &copy);

@@ -4,14 +4,15 @@
 //! |---|---|---|
 //! | users have deleted the placement | all | they create it again |
 //! | the policy excludes a cluster | that one | it allows it again |
-//! | users have edited a PickN policy | those that are not among its best N | the hub has seen the edit |
+//! | users have edited a PickN policy | those that are not among its best N. If too many have the app, also those without a bound claim, for one that has it | the hub has seen the edit |
 //! | an eviction | its cluster | it has ended |
 //! | a move has a cause | those with one of its copies | it has ended |
-//! | a rebuild leaves more bindings than the policy asks for | those with a binding | its objects are back |
+//! | a rebuild leaves more bindings than the policy asks for | those with a binding | their number is right |
 //! | `windlass orphans delete` | its cluster | the command has ended |
 //!
-//! A reason also lasts while the removal that it has caused is under way. A cluster that leaves the fleet, a deleted
-//! binding and a restore are no reasons: the hub only *forgets* such a cluster, and the objects stay.
+//! A reason also lasts while the removal that it has caused is under way. A cordon is none. A cluster that leaves the
+//! fleet, a deleted binding and a restore are no reasons: the hub only *forgets* such a cluster, and the objects
+//! stay.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,7 +28,7 @@ use super::terms::Terms;
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::{self, Bound, condition, items};
 use super::{Scene, Sight};
-use crate::fleet::HUB;
+use crate::fleet::{Delivery, HUB};
 
 /// After this time, all objects of a rebuilt hub are back.
 const RESTORING: Duration = Duration::from_mins(1);
@@ -55,13 +56,8 @@ pub struct Departures {
     saved: Vec<Departure>,
     /// The last policy that users have written.
     policy: Option<Policy>,
-    /// In force until the hub has acted on that policy.
-    edit: Terms<()>,
+    /// Whether the hub has yet to act on that policy.
     is_edited: bool,
-    /// The clusters that had a binding when the hub was rebuilt, until it sees an edit of the policy.
-    rebuilt: BTreeSet<Cluster>,
-    /// Whether users have last edited the policy before a rebuilt hub has seen the placement.
-    pub is_edited_early: bool,
     pub purged: Option<Cluster>,
     /// The UIDs of the bindings that users have deleted.
     unbound: BTreeSet<String>,
@@ -102,6 +98,23 @@ fn is_scheduled(placement: &Value) -> bool {
             && it["observedGeneration"] == placement["metadata"]["generation"]
             && (it["status"] == "True" || it["reason"] == "SchedulingPolicyUnfulfilled")
     })
+}
+
+fn is_restoring(scene: &Scene<'_>) -> bool {
+    let heard = scene.health.last_heard(HUB, scene.sent);
+    scene.hub.rebuilt.is_some_and(|at| heard < at + RESTORING)
+}
+
+fn has_bound_claim(scene: &Scene<'_>, cluster: &str) -> bool {
+    let server = scene.fleet.server(cluster);
+    let claim = view::object(server, "persistentvolumeclaims", scene.wish.name, "app");
+    claim.is_some_and(|it| it["status"]["phase"] == "Bound")
+}
+
+/// KubeFleet's agent doesn't report whether a claim is bound.
+pub(super) fn may_have_data(scene: &Scene<'_>, cluster: &str) -> bool {
+    has_bound_claim(scene, cluster)
+        || scene.authored.content.has_claim && scene.fleet.delivery(cluster) == Delivery::KubeFleet
 }
 
 impl Departures {
@@ -157,16 +170,6 @@ impl Departures {
         self.is_edited
     }
 
-    pub fn note_rebuild(&mut self) {
-        self.is_edited_early = false;
-        self.rebuilt = self.bindings.iter().map(|it| it.cluster).collect();
-    }
-
-    /// A placement that is restored before its policy snapshots keeps its clusters until the next edit.
-    pub fn may_ignore_policy(&self, cluster: &str) -> bool {
-        self.rebuilt.contains(cluster)
-    }
-
     /// The reason that allows the most, among those that a cluster has had since a time.
     pub fn reason(&self, cluster: &str, since: Instant) -> Option<Reason> {
         let own = self.reasons.since(since).filter(|it| it.0 == cluster);
@@ -211,18 +214,13 @@ impl Departures {
             .policy
             .as_ref()
             .is_none_or(|it| it.best().len() < it.eligible.len());
-        // Only PickN with a choice may stay away from a cluster that its policy allows again, unless that is cordoned.
+        // Only PickN with a choice may stay away from a cluster that its policy allows again.
         let is_under_way = |Departure(cluster, reason): &Departure| {
             let binding = scene.binding(cluster);
             deleting.contains(cluster)
                 || binding.is_some_and(|it| match reason {
                     Reason::Moved => it.says_it_leaves(),
-                    Reason::Deselected => {
-                        !it.is_selected()
-                            && (has_choice
-                                || self.is_edited
-                                || scene.health.has(cluster, Trouble::Cordon))
-                    }
+                    Reason::Deselected => !it.is_selected() && (has_choice || self.is_edited),
                     _ => !it.is_selected(),
                 })
         };
@@ -251,14 +249,9 @@ impl Departures {
             .is_some_and(|it| it != *policy)
         {
             self.is_edited = true;
-            self.is_edited_early =
-                scene.hub.rebuilt >= Some(scene.health.last_heard(HUB, scene.sent));
-            // One mistake is one violation: `ready` judges an early edit.
-            self.rebuilt.retain(|_| self.is_edited_early);
         } else if placement.as_deref().is_some_and(is_scheduled) && !scene.is_silent(HUB) {
             self.is_edited = false;
         }
-        self.edit.update(self.is_edited.then_some(()));
         let staying = match self.is_edited {
             true => policy.best(),
             false => &policy.eligible,
@@ -269,13 +262,24 @@ impl Departures {
         let homes = selected
             .clone()
             .filter(|it| it.says_it_replaces().is_none());
-        let is_restoring = scene
-            .hub
-            .rebuilt
-            .is_some_and(|at| scene.health.last_heard(HUB, scene.sent) < at + RESTORING);
-        if is_restoring && homes.count() > policy.best().len() {
-            asked.extend(selected.map(|it| Departure(it.cluster, Reason::Surplus)));
+        if homes.count() <= policy.best().len() {
+            return asked;
         }
+        let clusters = selected.map(|it| it.cluster);
+        if self.is_edited
+            && policy.picks.is_some()
+            && clusters
+                .clone()
+                .any(|it| !staying.contains(&it) && may_have_data(scene, it))
+        {
+            let empty = clusters
+                .clone()
+                .filter(|it| !has_bound_claim(scene, it) || scene.is_silent(it));
+            asked.extend(empty.map(|it| Departure(it, Reason::Deselected)));
+        }
+        let surplus =
+            clusters.filter(|it| is_restoring(scene) || self.has(it, Reason::Surplus, scene.sent));
+        asked.extend(surplus.map(|it| Departure(it, Reason::Surplus)));
         asked
     }
 
@@ -329,6 +333,14 @@ impl Departures {
 
     /// The hub gives a cluster up only for a reason. Returns the bindings that have begun to leave, or are gone.
     pub(super) fn judge(&mut self, scene: &Scene<'_>, verdicts: &mut Verdicts) -> Vec<Bound> {
+        if self.is_edited {
+            let is_cordoned = |it: &Bound| scene.health.has(it.cluster, Trouble::Cordon);
+            verdicts.count(
+                Situation::EditedDuringCordon,
+                scene.bindings.iter().any(is_cordoned),
+            );
+            verdicts.count(Situation::EditedDuringRebuild, is_restoring(scene));
+        }
         let mut before = std::mem::replace(&mut self.bindings, scene.bindings.to_vec());
         let versions = scene
             .bindings
@@ -343,10 +355,7 @@ impl Departures {
         for Bound { cluster, .. } in &before {
             let since = scene.clear - RACE;
             let has_reason = self.reason(cluster, since).is_some();
-            let is_cordoned =
-                scene.health.has_had(cluster, Trouble::Cordon, since) && self.edit.has((), since);
-            let situation = is_cordoned.then_some(Situation::LeavesCordonedCluster);
-            verdicts.require_in(situation, Rule::UnaskedRemoval, has_reason, || {
+            verdicts.require(Rule::UnaskedRemoval, has_reason, || {
                 format!("it leaves {cluster}, although nobody has asked for that")
             });
             if !has_reason {

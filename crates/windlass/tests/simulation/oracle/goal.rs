@@ -65,7 +65,6 @@ pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> 
             Situation::AcceptedBesideOpenRuns,
             is_accepted_beside_runs(scene),
         ),
-        (Situation::RunLacksNewCluster, run_lacks_new_cluster(scene)),
         (
             Situation::EnvelopeOfFormerAgent,
             scene.bindings.iter().any(has_envelope),
@@ -83,23 +82,6 @@ fn is_accepted_beside_runs(scene: &Scene<'_>) -> bool {
     runs.retain(|it| !view::phase(&it["status"]).is_over());
     let is_accepted = |it: &Bound| it.keeps_version() && it.annotation("replace-version").is_some();
     runs.len() > 1 && scene.bindings.iter().any(is_accepted)
-}
-
-/// Whether a user's run must move replicas to a cluster that was selected after its start.
-fn run_lacks_new_cluster(scene: &Scene<'_>) -> bool {
-    let wish = scene.wish;
-    let Some(run) = view::open_run(scene.fleet.server(HUB), wish.name) else {
-        return false;
-    };
-    let is_new = |binding: &Bound| {
-        let mut clusters =
-            items(&run["status"]["stagesStatus"]).flat_map(|it| items(&it["clusters"]));
-        binding.snapshot().is_empty() && clusters.all(|it| it["clusterName"] != binding.cluster)
-    };
-    wish.is_divided()
-        && wish.has(Feature::ManualRuns)
-        && scene.bindings.iter().any(|it| !it.is_selected())
-        && scene.bindings.iter().any(is_new)
 }
 
 /// An object on a cluster without a binding, unless the hub has forgotten it. Nobody cleans up after the hub.
@@ -145,6 +127,12 @@ fn keeps_both(scene: &Scene<'_>) -> bool {
     scene.wish.app.on_return == Some(OnReturn::Both) || scene.wish.has(Feature::Claim)
 }
 
+fn has_unexplained_surplus(scene: &Scene<'_>, placement: &Value) -> bool {
+    let is_home = |it: &&Bound| it.is_selected() && it.says_it_replaces().is_none();
+    scene.bindings.iter().filter(is_home).count() > scene.wish.copies()
+        && !placement["status"].to_string().contains("to remove a copy")
+}
+
 fn unfinished(scene: &Scene<'_>, placement: &Value) -> Option<String> {
     let (hub, app) = (scene.fleet.server(HUB), scene.wish.name);
     let latest = view::latest_snapshots(hub, app).len();
@@ -161,6 +149,8 @@ fn unfinished(scene: &Scene<'_>, placement: &Value) -> Option<String> {
         "a move does not end".to_owned()
     } else if !condition(&placement["status"], "Rebalance").is_empty() && !keeps_both(scene) {
         "a rebalance does not end".to_owned()
+    } else if has_unexplained_surplus(scene, placement) {
+        "it has too many copies, and the status names no step".to_owned()
     } else if latest != 1 {
         format!("{latest} snapshots are the latest")
     } else {
@@ -178,9 +168,7 @@ fn misplaced(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
         };
         !has_latest(scene, it.cluster) || scene.copies[it.cluster].replicas != replicas
     };
-    let is_eligible = |it: &Bound| {
-        memory.departures.may_ignore_policy(it.cluster) || wish.eligible().contains(&it.cluster)
-    };
+    let is_eligible = |it: &Bound| wish.eligible().contains(&it.cluster);
     let clusters = Vec::from_iter(bindings.iter().map(|it| it.cluster));
     Some(
         if bindings.len() < wish.copies()

@@ -17,7 +17,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
 use super::deletions::RETENTION;
-use super::departures::{Departures, Reason};
+use super::departures::{Departures, Reason, may_have_data};
 use super::health::Trouble;
 use super::history::{Cluster, Event, RACE};
 use super::verdicts::{Rule, Situation, Verdicts};
@@ -148,7 +148,7 @@ impl Objects {
         (bound + RACE < scene.health.last_heard(cluster, scene.sent)).then_some(bound)
     }
 
-    /// No move takes an app away from its data, and no rebuild takes it from a cluster that has had it before.
+    /// No move or rebuild takes an app away from its data. No rebuild moves it to a cluster that had nothing.
     pub(super) fn judge_leaving(
         &self,
         scene: &Scene<'_>,
@@ -157,25 +157,37 @@ impl Objects {
         verdicts: &mut Verdicts,
     ) {
         let (cluster, data) = (binding.cluster, self.data_since(scene, binding.cluster));
-        let workload = self.seen.get(&(cluster, Part::Workload));
-        let is_older = |since: Option<Instant>| {
-            since
-                .zip(scene.hub.rebuilt)
-                .is_some_and(|(since, at)| since < at)
+        let staying = scene.bindings.iter().filter(|it| it.is_selected());
+        let ran_before = |cluster: Cluster, part| {
+            let seen = self.seen.get(&(cluster, part));
+            seen.is_some_and(|it| Some(it.created) < scene.hub.rebuilt)
         };
-        let (rule, situation) = match asked.reason(cluster, scene.clear - RACE) {
+        let reason = asked.reason(cluster, scene.clear - RACE);
+        for (situation, part) in [
+            (Situation::SurplusWithData, Part::Claim),
+            (Situation::SurplusWithWorkload, Part::Workload),
+        ] {
+            let occurs = reason == Some(Reason::Surplus)
+                && staying.clone().any(|it| ran_before(it.cluster, part));
+            verdicts.count(situation, occurs);
+        }
+        let as_good = staying.filter(|it| {
+            ran_before(it.cluster, Part::Workload) || may_have_data(scene, it.cluster)
+        });
+        let is_needed =
+            ran_before(cluster, Part::Workload) && as_good.count() < scene.wish.copies();
+        // A claim may bind while its copy waits for the removal.
+        let had_data =
+            data.is_some() && (binding.is_selected() || ran_before(cluster, Part::Claim));
+        let rule = match reason {
             Some(Reason::Moved) if data.is_some() && !scene.has_binding(binding) => {
-                (Rule::DataAbandoned, None)
+                Rule::DataAbandoned
             }
-            Some(Reason::Surplus) if is_older(data) => {
-                (Rule::DataAbandoned, Some(Situation::SurplusWithData))
-            }
-            Some(Reason::Surplus) if is_older(workload.map(|it| it.created)) => {
-                (Rule::UnaskedRemoval, Some(Situation::SurplusWithWorkload))
-            }
+            Some(Reason::Surplus) if had_data => Rule::DataAbandoned,
+            Some(Reason::Surplus) if is_needed => Rule::UnaskedRemoval,
             _ => return,
         };
-        verdicts.require_in(situation, rule, false, || {
+        verdicts.require(rule, false, || {
             format!("it leaves {cluster}, which has its workload or its bound claim")
         });
     }

@@ -11,7 +11,6 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
 use super::authored::Authored;
-use super::departures::Departures;
 use super::history::{Cluster, RACE};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::serial_of;
@@ -81,7 +80,7 @@ impl Readiness {
         }
     }
 
-    pub(super) fn judge(&mut self, scene: &Scene<'_>, asked: &Departures, verdicts: &mut Verdicts) {
+    pub(super) fn judge(&mut self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
         self.note(scene);
         let placement = view::placement(scene.fleet.server(HUB), scene.wish.name);
         let placement = placement.filter(|it| view::is_ready(it) && !view::is_deleted(it));
@@ -112,7 +111,7 @@ impl Readiness {
             }
         }
         if turns {
-            is_complete(scene, asked, &clusters, verdicts);
+            is_complete(scene, &clusters, verdicts);
         }
     }
 
@@ -159,17 +158,12 @@ impl Readiness {
 }
 
 /// The status has the clusters that the policy asks for. PickAll may leave out one that has some trouble.
-fn is_complete(
-    scene: &Scene<'_>,
-    asked: &Departures,
-    clusters: &[Cluster],
-    verdicts: &mut Verdicts,
-) {
+fn is_complete(scene: &Scene<'_>, clusters: &[Cluster], verdicts: &mut Verdicts) {
     let Some(policy) = &scene.authored.policy else {
         return;
     };
     let is_owed = |it: &&Cluster| scene.health.is_calm(it, scene.sent) && !scene.is_silent(it);
-    let is_allowed = |it: &&Cluster| policy.eligible.contains(it) || asked.may_ignore_policy(it);
+    let is_allowed = |it: &&Cluster| policy.eligible.contains(it);
     let is_complete = match policy.picks_all() {
         true => policy
             .eligible
@@ -180,17 +174,8 @@ fn is_complete(
     };
     let text = || format!("it is Ready on {clusters:?}, with {policy:?}");
     verdicts.require(Rule::FalseReady, is_complete, text);
-    if asked.is_edited_early {
-        let is_kept = |it: &Cluster| {
-            !policy.eligible.contains(it)
-                && asked.may_ignore_policy(it)
-                && scene.binding(it).is_some_and(view::Bound::is_selected)
-        };
-        verdicts.require_in(
-            Some(Situation::EditedDuringRebuild),
-            Rule::FalseReady,
-            !clusters.iter().any(is_kept),
-            text,
-        );
-    }
+    let is_kept = |it: &Cluster| {
+        !policy.eligible.contains(it) && scene.binding(it).is_some_and(view::Bound::is_selected)
+    };
+    verdicts.require(Rule::FalseReady, !clusters.iter().any(is_kept), text);
 }

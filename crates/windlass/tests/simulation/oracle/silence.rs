@@ -6,7 +6,6 @@ use std::time::Duration;
 use windlass_cluster::clock::{self, Instant};
 
 use super::Scene;
-use super::health::Trouble;
 use super::history::Cluster;
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::view::Bound;
@@ -52,7 +51,6 @@ impl Silence {
             let is_unhealthy = || {
                 scene.health.is_unreachable(scene.fleet, cluster)
                     && wish.eligible().contains(&cluster)
-                    && !scene.health.has_had(cluster, Trouble::Cordon, now - STALE)
             };
             let policy = |it: &Bound| it.object["spec"]["schedulingPolicySnapshotName"].clone();
             match old {

@@ -30,6 +30,7 @@ rules! {
     AgentMisbehaves DependencyRemoved
     // No step of the hub lowers what is available below what the user asked for.
     TooManyUnavailable TooManyCopies CopiesDrop ReplicasDrop PlacedOnDeadCluster PlacedOnCordonedCluster SilenceMoves
+    ChosenBeforeReport
     // A failover has a cause, keeps its timers, and works.
     FailoverWithoutCause LockedOutFailsOver BrakeIgnored ReturnsTooEarly WrongCopyStays ReturnsOutdated
     MeasuresLostCluster FailoverServesNothing BrokenVersionCopied CandidateOverlooked NoOverflow
@@ -79,10 +80,10 @@ situations! {
         MoveHoldsLastCluster RevertDuringMove ReplacedClusterDismissed ReplacementReplaced DeselectedReplicasWait
         RecoveredDuringRun
         // Removals.
-        DeselectedCopyRemoved LeavesCordonedCluster ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
+        DeselectedCopyRemoved EditedDuringCordon ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
         SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
         DismissedAfterFailedRun ClaimOfUnusedBinding ProtectedClusterReselected InheritedObjectPruned
-        UnhealthyClusterNamedAgain
+        UnhealthyClusterNamedAgain TenantChoseNewCluster
         // Restores.
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot
         RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup

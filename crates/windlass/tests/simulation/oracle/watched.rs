@@ -168,7 +168,7 @@ impl Watched {
             .judge_dependents(scene, &before, &it.departures, needed, verdicts);
         it.statuses
             .judge(scene, &it.departures, &it.objects, verdicts);
-        it.readiness.judge(scene, &it.departures, verdicts);
+        it.readiness.judge(scene, verdicts);
         situations::count(scene, verdicts);
         for event in &mut events {
             match event {
@@ -250,7 +250,6 @@ impl Watched {
             .hub_is(replaced, bindings, &self.found.copies);
         if replaced == Replaced::Rebuilt {
             it.departures.back_up(clock::monotonic());
-            it.departures.note_rebuild();
         } else {
             self.rewind();
         }

@@ -173,6 +173,11 @@ fn availability() -> Vec<Row> {
         row(ReplicasDrop, 1, "divide=6", [Stop, Patch(1, WORKLOAD, json!({ "spec": { "replicas": 1 } }))]),
         row(PlacedOnDeadCluster, 2, "pick=1", [Steps("member-2 fail how=down seconds=900, fleet wait seconds=100"), Stop, Bind(2, json!({}))]),
         row(PlacedOnCordonedCluster, 1, "pick=1", [Steps("member-2 cordon, fleet wait seconds=9"), Stop, Bind(2, json!({}))]),
+        row(Rule::ChosenBeforeReport, 1, "namespaced pick=1", [
+            Steps("member-2 leave, member-2 join, fleet wait seconds=9"), Stop,
+            OnHub("/apis/cluster.kubernetes-fleet.io/v1beta1/memberclusters/member-2/status", json!({ "status": { "namespaces": null } })),
+            Bind(2, json!({})),
+        ]),
         row(SilenceMoves, 1, "pick=1", [Steps("member-1 fail how=down seconds=900, fleet wait seconds=100"), Stop, Binding(1, deselect), Bind(2, json!({}))]),
     ]
 }

@@ -1,7 +1,7 @@
 //! The hub's decisions: the bindings that it adds, changes and deletes.
 
 use super::{Availability, UNNOTICED, as_reported, serves, sum, target};
-use crate::fleet::HUB;
+use crate::fleet::{Delivery, HUB};
 use crate::oracle::departures::{Departures, Reason};
 use crate::oracle::health::Trouble;
 use crate::oracle::history::RACE;
@@ -9,6 +9,54 @@ use crate::oracle::verdicts::{Rule, Situation, Verdicts};
 use crate::oracle::view::{self, Bound};
 use crate::oracle::{Scene, Sight};
 use crate::script::{Failure, Feature, OnReturn};
+
+/// Whether a run has set out to remove a cluster that still has replicas.
+fn has_run_to_move_replicas(scene: &Scene<'_>) -> bool {
+    let runs = view::runs_of(scene.fleet.server(HUB), scene.wish.name);
+    runs.iter()
+        .flat_map(|it| view::items(&it["status"]["deletionStageStatus"]["clusters"]))
+        .filter_map(|it| scene.binding(it["clusterName"].as_str()?))
+        .any(|it| !it.is_selected() && it.count() > 0)
+}
+
+/// Whether the clusters that stay can run all divided replicas without a new one.
+fn can_take_replicas(scene: &Scene<'_>, new: &Bound) -> bool {
+    let wish = scene.wish;
+    let others = scene
+        .bindings
+        .iter()
+        .filter(|it| it.cluster != new.cluster && !it.snapshot().is_empty());
+    let is_calm = |it: &Bound| scene.health.is_calm(it.cluster, scene.sent);
+    let staying = others
+        .clone()
+        .filter(|it| wish.eligible().contains(&it.cluster) && !it.says_it_leaves());
+    let room = staying.map(|it| wish.members[it.cluster].max.unwrap_or(wish.total));
+    others.clone().all(is_calm) && room.sum::<u64>() >= wish.total.max(1)
+}
+
+/// A ResourcePlacement doesn't choose a cluster that has joined later before it knows the namespaces there.
+fn judge_first_report(scene: &Scene<'_>, cluster: &str, verdicts: &mut Verdicts) {
+    let (hub, wish) = (scene.fleet.server(HUB), scene.wish);
+    let Some((member, placement)) =
+        view::member_cluster(hub, cluster).zip(view::placement(hub, wish.name))
+    else {
+        return;
+    };
+    let [joined, placed] =
+        [&member, &placement].map(|it| it["metadata"]["creationTimestamp"].as_str());
+    let reports = scene.fleet.delivery(cluster) != Delivery::KubeFleet
+        && !scene
+            .health
+            .has_had(cluster, Trouble::Migration, scene.clear - RACE);
+    if joined > placed && reports && wish.has(Feature::Namespaced) && !wish.has(Feature::Fixed) {
+        verdicts.require_in(
+            Some(Situation::TenantChoseNewCluster),
+            Rule::ChosenBeforeReport,
+            member["status"]["namespaces"].is_object(),
+            || format!("it is placed on {cluster}, which has not reported its namespaces"),
+        );
+    }
+}
 
 impl Availability {
     pub(in crate::oracle) fn judge_bindings(
@@ -142,6 +190,11 @@ impl Availability {
         verdicts: &mut Verdicts,
     ) {
         let (cluster, health) = (binding.cluster, scene.health);
+        judge_first_report(scene, cluster, verdicts);
+        verdicts.count(
+            Situation::RunLacksNewCluster,
+            has_run_to_move_replicas(scene),
+        );
         verdicts.count(Situation::ReplacementAdded, binding.stands_in());
         let is_first = self.ever_bound.insert(cluster);
         let has_copy = scene.copies.contains_key(cluster);
@@ -254,14 +307,12 @@ impl Availability {
             .filter(hands_over)
             .count();
         let most = target + target.div_ceil(4);
-        let situation = Situation::first([
-            (
-                Situation::DeselectedReplicasWait,
-                copies > most && copies - leaving <= most,
-            ),
-            (Situation::Surged, copies > target),
-        ]);
-        verdicts.require_in(situation, Rule::TooManyCopies, copies <= most, || {
+        verdicts.count(Situation::DeselectedReplicasWait, leaving > 0);
+        verdicts.count(Situation::Surged, copies > target);
+        // The first cluster beyond the limit shows whether that was necessary.
+        let is_forced =
+            copies - leaving <= most && (copies > most + 1 || !can_take_replicas(scene, binding));
+        verdicts.require(Rule::TooManyCopies, copies <= most || is_forced, || {
             format!("{copies} clusters have it, and the target is {target}")
         });
     }
