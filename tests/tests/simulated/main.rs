@@ -13,6 +13,7 @@ mod bad_input;
 mod brake;
 mod causes;
 mod checks;
+mod choice;
 mod classes;
 mod clusters;
 mod commands;
@@ -72,6 +73,7 @@ fn main() -> std::process::ExitCode {
         brake::tests(),
         causes::tests(),
         checks::tests(),
+        choice::tests(),
         classes::tests(),
         clusters::tests(),
         commands::tests(),

@@ -5,6 +5,7 @@
 )]
 
 mod attempts;
+mod choice;
 mod failback;
 mod failover;
 mod holds;

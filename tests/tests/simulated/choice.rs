@@ -1,0 +1,136 @@
+//! A cordon, a new cluster or a restore changes no placement's clusters.
+
+use serde_json::{Value, json};
+use windlass_tests::manifests::{Placement, namespace, placement};
+use windlass_tests::place::{App, NAMESPACE, config_map, deployment, has_all};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
+
+const CLUSTERS: &str = "{.status.placementStatuses[*].clusterName}";
+const PICK_ONE: &str = "placementType: PickN, numberOfClusters: 1";
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! {
+        an_edit_leaves_the_app_on_a_cordoned_cluster_and_a_drain_removes_it,
+        a_tenant_gets_a_new_cluster_only_with_its_namespace,
+        two_copies_with_claims_stay_until_one_is_drained,
+    };
+    vec![list.build()]
+}
+
+fn an_edit_leaves_the_app_on_a_cordoned_cluster_and_a_drain_removes_it() {
+    let fleet = fleets::in_virtual_time::joined("choice-cordon", &["member-1"]);
+    for (name, policy) in [("all", "placementType: PickAll"), ("one", PICK_ONE)] {
+        let app = App::new(&fleet, name);
+        let with = |more: &str| placement(name, &format!("policy: {{{policy}{more}}}"));
+        fleet.apply(
+            "hub",
+            &app.text(&[NAMESPACE, &deployment("web", "", ""), &with("")]),
+        );
+        app.wait();
+        let uid = || app.on("member-1", "deploy web", "{.metadata.uid}");
+        let before = uid();
+        app.run("windlass cordon member-1").unwrap();
+        let edit = with(", tolerations: [{key: gpu, operator: Exists}]");
+        app.write(&[&edit]);
+        let plan = app.run("windlass plan -f $NS.yaml").unwrap();
+        assert!(!plan.contains("dropped"), "{plan}");
+        fleet.apply("hub", &edit);
+        app.wait();
+        assert_eq!(
+            fleet.get("hub", &format!("crp {name}"), CLUSTERS),
+            "member-1"
+        );
+        assert_eq!(uid(), before);
+        app.run("windlass drain member-1").unwrap();
+        drop(fleet.settled(|line| !line.contains("memberclusters")));
+        assert_eq!(uid(), "");
+        app.run("windlass uncordon member-1").unwrap();
+    }
+}
+
+fn a_tenant_gets_a_new_cluster_only_with_its_namespace() {
+    let mut fleet = fleets::in_virtual_time::with_crds("choice-tenant", 4);
+    fleet.start_hub();
+    fleets::join(&fleet, &["member-1"]);
+    let home = Placement::new("team").select_scope("team", "NamespaceOnly");
+    fleet.apply("hub", &namespace("team"));
+    fleet.apply("hub", &home.on(&["member-1"]).yaml());
+    let app = App::new(&fleet, "team");
+    app.wait();
+    app.write(&[&config_map("settings", "blue")]);
+    app.run("windlass place app -n team -f team.yaml --timeout 60s")
+        .unwrap();
+    fleet.join("member-2");
+    fleet.join_pull("member-3", &[]);
+    fleet.kill_hub();
+    fleet.join("member-4");
+    fleet.start_hub();
+    for member in ["member-2", "member-3", "member-4"] {
+        eventually("it has reported its namespaces", || {
+            fleet.condition(
+                &format!("cluster {member}"),
+                "NamespaceCollectionSucceeded",
+                "status",
+            ) == "True"
+        });
+    }
+    App::new(&fleet, "team/app").wait();
+    let clusters = || fleet.get("hub", "rp app -n team", CLUSTERS);
+    assert_eq!(clusters(), "member-1");
+    fleet.apply("member-3", &namespace("team"));
+    eventually("it follows its namespace", || {
+        clusters() == "member-1 member-3"
+    });
+}
+
+/// Places an app with a claim, and binds that on the cluster that gets it.
+fn place_with_claim(fleet: &Fleet, member: &str) {
+    let app = App::new(fleet, "db");
+    let claim =
+        "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: db},
+        spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}";
+    let spec = placement("db", &format!("policy: {{{PICK_ONE}}}"));
+    fleet.apply("hub", &app.text(&[NAMESPACE, claim, &spec]));
+    eventually("the claim arrives", || {
+        !app.on(member, "pvc data", "{.metadata.uid}").is_empty()
+    });
+    for patch in [
+        r#"-p {"spec":{"volumeName":"v"}}"#,
+        r#"--subresource=status -p {"status":{"phase":"Bound"}}"#,
+    ] {
+        app.kubectl(member, &format!("patch pvc data --type=merge {patch}"));
+    }
+    app.wait();
+}
+
+fn two_copies_with_claims_stay_until_one_is_drained() {
+    let mut fleet = fleets::in_virtual_time::joined("choice-surplus", &["member-1", "member-2"]);
+    fleet.control("backup", "hub");
+    App::new(&fleet, "db")
+        .run("windlass cordon member-2")
+        .unwrap();
+    place_with_claim(&fleet, "member-1");
+    let mut saved: Value = fleet.kubectl("hub", "get crb -o json").parse().unwrap();
+    let binding = &mut saved["items"][0];
+    let old = binding["metadata"].take();
+    binding["metadata"] =
+        json!({"name": old["name"], "labels": old["labels"], "annotations": old["annotations"]});
+    fleet.kill_hub();
+    fleet.control("restore", "hub");
+    fleet.start_hub();
+    place_with_claim(&fleet, "member-2");
+    fleet
+        .try_kubectl("hub", "create -f -", Some(&binding.to_string()))
+        .unwrap();
+    let app = App::new(&fleet, "db");
+    app.says("each of member-1, member-2 has a bound claim");
+    app.wait();
+    has_all(
+        &app.run("windlass status db").unwrap(),
+        &["to remove a copy"],
+    );
+    app.run("windlass drain member-2").unwrap();
+    app.wait();
+    assert_eq!(fleet.get("hub", "crp db", CLUSTERS), "member-1");
+    assert_eq!(app.on("member-1", "pvc data", "{.status.phase}"), "Bound");
+}
