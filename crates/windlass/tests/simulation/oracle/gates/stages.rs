@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Case;
-use crate::oracle::history::{Assigned, Cluster, Event, Origin, Past, Phase, Run};
+use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Past, Phase, Run};
 use crate::oracle::rules::SOAK;
 use crate::oracle::verdicts::{Rule, Situation};
 use crate::script::Feature;
@@ -77,7 +77,18 @@ impl Case<'_> {
         if !self.wish.has(Feature::Soak) {
             return;
         }
-        let changes = self.past.changes_by(run);
+        // A replacement may bring the run's version along.
+        let moved = self.past.assignments().filter(|(at, it)| {
+            it.by == Assigner::Move
+                && it.before.is_none()
+                && *at >= self.past.created(run)
+                && it.replaces.is_some()
+                && run
+                    .clusters
+                    .get(it.cluster)
+                    .is_some_and(|turn| turn.version == it.version)
+        });
+        let changes = self.past.changes_by(run).chain(moved);
         let ends = changes
             .filter(|(_, it)| self.was_canary(run, it.cluster))
             .map(|(at, it)| {
