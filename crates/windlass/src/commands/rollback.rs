@@ -1,14 +1,17 @@
 //! `windlass rollback`: brings back an earlier version, with an update run or in a paused rolling update.
 
 use kube::ResourceExt;
-use windlass_api::class::AUTO_RUN_RECORD;
-use windlass_api::registry::keys;
-use windlass_api::scoped::Placement;
+use windlass_api::class::{AUTO_RUN_RECORD, GateCondition, class_of, dependencies_of};
+use windlass_api::conditions::Status;
+use windlass_api::registry::{condition_types, keys};
+use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
 use windlass_client::rollback::{Request, Rollback, UnderWay, create, plan, rolling};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, decisions, runs};
 use windlass_cluster::Writer;
+use windlass_status::conditions;
+use windlass_status::runs::find_custom_condition;
 use windlass_views::placement::is_external;
 use windlass_views::run::state::Phase;
 use windlass_views::run::{has_ended, is_under_way, view};
@@ -72,11 +75,7 @@ pub async fn run(mut args: RollbackArgs) -> Result<(), Failure> {
         decisions::expedite_rollback(&hub, &run).await?;
         print_line("It skips all waiting times and approvals");
     }
-    if placement.annotations().contains_key(AUTO_RUN_RECORD)
-        && is_paused_for(&hub, &key, &run).await
-    {
-        print_line(&paused_message(&key, &flags));
-    }
+    report_start(&hub, &placement, &run, &flags).await;
     print_line(&format!("To follow it: windlass run watch {name}{flags}"));
     Ok(())
 }
@@ -118,16 +117,55 @@ async fn create_run(
     Ok(name)
 }
 
-/// The hub decides about the pause before the run's first step.
-async fn is_paused_for(hub: &Writer, placement: &ObjectKey, run: &ObjectKey) -> bool {
+/// Says whether gates apply to the run, and whether the placement is paused. The hub decides both in the run's first step.
+async fn report_start(hub: &Writer, placement: &Placement, run: &ObjectKey, flags: &str) {
+    let may_pause = placement.annotations().contains_key(AUTO_RUN_RECORD);
+    if !may_pause && class_of(placement).is_none() && dependencies_of(placement).next().is_none() {
+        return;
+    }
     let has_begun = async || {
         let run = runs::read(hub, run).await.ok()?;
         (has_ended(&run) || is_under_way(&run) && view::of(&run).state != Phase::Starting)
-            .then_some(())
+            .then_some(run)
     };
-    decisions::poll_for_confirmation(has_begun).await;
-    let placement = decisions::wait_for_placement(hub, placement, |_| true).await;
-    placement.is_some_and(|it| decisions::is_paused(&it))
+    let begun = decisions::poll_for_confirmation(has_begun).await;
+    if let Some(message) = begun.and_then(|it| gated_run_message(&it, flags)) {
+        print_line(&message);
+    }
+    let key = ObjectKey::of(placement);
+    let now = decisions::wait_for_placement(hub, &key, |_| true).await;
+    if may_pause && now.is_some_and(|it| decisions::is_paused(&it)) {
+        print_line(&paused_message(&key, flags));
+    }
+}
+
+fn gated_run_message(run: &UpdateRun, flags: &str) -> Option<String> {
+    let why = find_custom_condition(run.status.as_ref()?, condition_types::GATES_APPLY)?;
+    Some(format!(
+        "{}. The run waits for them. To pass a closed window: windlass run skip {} --windows{flags}",
+        why.message,
+        run.name_any()
+    ))
+}
+
+/// Names a closed gate of a rolling update.
+fn closed_gate_message(placement: &Placement, flags: &str) -> Option<String> {
+    let all = placement.status.as_ref()?.conditions.as_deref()?;
+    let gates = [
+        GateCondition::ClassReady,
+        GateCondition::WindowOpen,
+        GateCondition::DependenciesReady,
+    ];
+    let mut found = gates
+        .iter()
+        .filter_map(|it| conditions::find(all, it.as_str()));
+    let closed = found.find(|it| conditions::status(it) == Status::False)?;
+    Some(format!(
+        "Clusters that have never run this version with these overrides wait for their gates. {}. To pass a closed \
+         window: windlass run skip {} --windows{flags}",
+        closed.message,
+        placement.name_any()
+    ))
 }
 
 fn paused_message(placement: &ObjectKey, flags: &str) -> String {
@@ -162,12 +200,18 @@ async fn roll_back_rolling_update(
         true => format!("to the overrides that index {to} had before"),
         false => format!("from index {} to {to}", text::list(&rolling.from)),
     };
-    let is_confirmed = decisions::confirm_pause(hub, key, true).await.is_some();
+    let confirmed = decisions::confirm_pause(hub, key, true).await;
     print_line(&format!(
         "placement {key} rolls back {way}\n{}\n{follow}",
         paused_message(key, flags)
     ));
-    if !is_confirmed {
+    if let Some(message) = confirmed
+        .as_ref()
+        .and_then(|it| closed_gate_message(it, flags))
+    {
+        print_line(&message);
+    }
+    if confirmed.is_none() {
         print_line(UNCONFIRMED);
     }
     Ok(())
