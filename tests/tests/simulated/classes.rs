@@ -1,5 +1,6 @@
 //! Placement classes: automatic runs, windows and dependencies. Each scenario has its own app.
 
+mod admission;
 mod auto_runs;
 mod decisions;
 mod dependencies;
@@ -53,6 +54,19 @@ pub(crate) fn tests() -> Vec<Group> {
         windows::evicted_cluster_is_replaced_during_a_freeze,
         restarts::restored_placement_gets_its_version_without_a_run,
     };
+    let admission = scenarios! { || set_up(fleets::in_virtual_time::joined("classes", &MEMBERS));
+        admission::widened_policy_waits_for_the_approval_of_the_new_stage,
+        admission::success_in_a_stage_outlasts_its_runs_and_its_name,
+        admission::relabelled_cluster_takes_no_success_into_its_new_stage,
+        admission::record_without_stages_counts_for_those_that_run_the_version,
+        admission::version_that_fails_in_a_new_stage_reaches_no_further_cluster,
+        admission::rollback_to_a_draft_waits_for_the_end_of_a_freeze,
+        admission::rollback_passes_a_freeze_with_what_has_succeeded_in_the_stage,
+        admission::revert_waits_only_in_the_stage_that_never_ran_the_version,
+        admission::rollback_with_a_new_override_waits_during_a_freeze,
+        admission::annotation_alone_makes_no_run_a_rollback,
+        admission::rolling_update_goes_back_at_once_only_where_the_version_was_available,
+    };
     // A hub process can crash at a write, and has threads for several runs at once.
     let processes = scenarios! { || set_up(fleets::joined("classes", &MEMBERS));
         restarts::each_version_gets_one_run_wherever_the_hub_dies,
@@ -70,7 +84,7 @@ pub(crate) fn tests() -> Vec<Group> {
         dependencies::app_reaches_each_cluster_after_its_dependency,
         decisions::rollback_of_a_rolling_update_restores_its_overrides,
     ]);
-    vec![timers.build(), processes.build()]
+    vec![timers.build(), admission.build(), processes.build()]
 }
 
 fn set_up(fleet: Fleet) -> Fleet {

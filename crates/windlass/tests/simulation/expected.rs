@@ -1,7 +1,7 @@
 //! The known bugs. A violation that an entry covers fails no seed. Each entry has a script of the same name, which must
 //! still fail in that way, so a fix forces the removal of its entry. The script then stays as a test.
 
-use crate::oracle::verdicts::{GATES_OF_A_VERSION, Rule, Situation, Violation};
+use crate::oracle::verdicts::{Rule, Situation, Violation};
 
 pub struct Expected {
     /// The name of its script, whose comment says what goes wrong.
@@ -25,11 +25,6 @@ pub fn is_expected(violation: &Violation) -> bool {
 }
 
 pub const EXPECTED: &[Expected] = &[
-    Expected {
-        name: "widen-skips-approval",
-        rules: &[Rule::StageSkipped],
-        situation: Situation::JoinedNewStage,
-    },
     Expected {
         name: "rejoin-keeps-removed-fields",
         rules: &[Rule::Leftover],
@@ -116,11 +111,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::InheritedObjectPruned,
     },
     Expected {
-        name: "deleted-run-counts-as-success",
-        rules: &[Rule::WrongVersion],
-        situation: Situation::FirstRunDeleted,
-    },
-    Expected {
         name: "rejoined-clusters-update-all-at-once",
         rules: &[Rule::TooManyUnavailable],
         situation: Situation::RunningCopyRebound,
@@ -129,11 +119,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "restored-report-passes-check",
         rules: &[Rule::CheckNotPassed],
         situation: Situation::ForgottenVersionMeasured,
-    },
-    Expected {
-        name: "deselected-run-succeeds-unmeasured",
-        rules: &[Rule::Unmeasured],
-        situation: Situation::UpdatedClustersDeselected,
     },
     Expected {
         name: "restored-member-passes-check",
@@ -149,16 +134,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "restored-hub-makes-agent-poll",
         rules: &[Rule::AgentMisbehaves],
         situation: Situation::RetainedAfterRestore,
-    },
-    Expected {
-        name: "overtaken-index-skips-checks",
-        rules: GATES_OF_A_VERSION,
-        situation: Situation::OvertakenIndexResumed,
-    },
-    Expected {
-        name: "replaced-run-goes-on",
-        rules: &[Rule::WithdrawnVersionSpreads],
-        situation: Situation::SuccessorUninitialized,
     },
     Expected {
         name: "unnoticed-restore-turns-ready",

@@ -35,8 +35,13 @@ pub fn cluster_that_joins_during_a_run_catches_up(fleet: &Fleet) {
     app.push("2");
     app.run("1/Open");
 
+    // No version has run in the stage canary.
     select(&[1, 2, 3]);
-    app.wait_for_versions("1 1 1");
+    eventually("the status names the cluster that waits", || {
+        app.condition("AutoRun", "message")
+            .ends_with("follows: member-1")
+    });
+    assert_eq!(app.versions(), "- 1 1");
     app.approve("1");
     // The stage prod has no cluster in the catch-up run, so it needs no approval.
     app.settle("2 2 2");
@@ -85,9 +90,10 @@ pub fn new_cluster_gets_the_apply_strategy_that_succeeded(fleet: &Fleet) {
     let app = App::new(fleet, "look");
     let select = |on, spec| app.place_on(on, "windlass.dev/class: approved", spec);
     select(
-        &[1],
+        &[2],
         "strategy: {type: External, applyStrategy: {type: ReportDiff}}",
     );
+    app.approve("0");
     app.run("0/True");
     select(&[1, 2], EXTERNAL);
     app.run("0/Open");

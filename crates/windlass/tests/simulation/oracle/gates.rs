@@ -8,6 +8,7 @@ mod checks;
 mod failures;
 mod intent;
 mod runs;
+mod shortcuts;
 mod stages;
 pub mod tests;
 
@@ -16,7 +17,7 @@ use super::history::{
 };
 use super::rules::Rules;
 use super::situations;
-use super::verdicts::{GATES_OF_A_VERSION, Rule, Situation, Verdicts};
+use super::verdicts::{Rule, Situation, Verdicts};
 use crate::script::{ClassState, Feature, Gate, OnExceeded};
 use crate::wish::{Version, Wish};
 
@@ -49,10 +50,6 @@ impl Case<'_> {
         holds: bool,
         otherwise: &str,
     ) {
-        let situation = match !holds && GATES_OF_A_VERSION.contains(&rule) && self.is_overtaken() {
-            true => Some(Situation::OvertakenIndexResumed),
-            false => situation,
-        };
         let text = || format!("{otherwise}: {:?}", self.entry.event);
         self.verdicts.require_in(situation, rule, holds, text);
     }
@@ -110,6 +107,7 @@ impl Case<'_> {
         let (is_open, is_staged) = (self.is_open(), self.wish.app.is_staged());
         let goes_back = if is_staged {
             self.is_rollback(assigned)
+                || self.is_overtaken() && self.is_earned(assigned.cluster, assigned.version)
         } else {
             self.is_return(assigned) || self.is_rolled_back_by_user(assigned)
         };
@@ -121,6 +119,7 @@ impl Case<'_> {
             !is_open && (goes_back || is_replacement),
         );
         if goes_back {
+            self.new_content_waits(assigned);
             self.goes_to_last_success(assigned);
             self.rollback_has_done_tasks(assigned);
             return self.rollback_is_prompt(assigned);
@@ -165,20 +164,7 @@ impl Case<'_> {
         self.require(Rule::WrongVersion, assigned.before.is_none(), why);
         let is_right = self.is_last_success(assigned);
         let why = "a new cluster gets another version than the last success";
-        let is_deleted = |(_, run): (Time, &Run)| {
-            let mut states = self.past.run(&run.uid);
-            run.phase == Phase::Deleted
-                && run.version == Some(assigned.version)
-                && self.has_lost_record(run)
-                && !states.any(|(_, it)| matches!(it.phase, Phase::Failed | Phase::RollingBack))
-        };
-        let is_unfinished = self.last_successes().is_empty() && self.past.runs().any(is_deleted);
-        self.require_in(
-            is_unfinished.then_some(Situation::FirstRunDeleted),
-            Rule::WrongVersion,
-            is_right,
-            why,
-        );
+        self.require(Rule::WrongVersion, is_right, why);
         if is_right && !is_replacement {
             self.has_passed_its_stage(assigned);
         }

@@ -100,6 +100,9 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
                 all.any(|(_, it)| it.replaces.is_some()),
             );
         }
+        Event::Deselected(cluster) => {
+            verdicts.count(Situation::UpdatedClustersDeselected, is_updated(*cluster));
+        }
         Event::Reselected(cluster) => {
             let is_down = past.failures(cluster, Time::MAX) == [Some(Failure::Down)];
             verdicts.count(Situation::UnhealthyClusterNamedAgain, is_down);
@@ -135,6 +138,18 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
             let is_taken_over =
                 turns.any(|(cluster, turn)| turn.stage != wish.members[cluster].stage);
             verdicts.count(Situation::StageTakenOver, is_taken_over);
+            let is_first = past
+                .runs()
+                .all(|(_, it)| it.uid == run.uid && !it.phase.is_over());
+            verdicts.count(
+                Situation::FirstRunDeleted,
+                is_first && run.phase == Phase::Deleted,
+            );
+            let is_successor = open().is_some_and(|it| it.uid != run.uid);
+            verdicts.count(
+                Situation::SuccessorUninitialized,
+                is_successor && run.phase == Phase::Created,
+            );
         }
         _ => {}
     }

@@ -64,7 +64,7 @@ situations! {
         CanaryLostBeforeApproval CanaryCrashed UpdatedClusterDismissed OperatorLags
         OperatorDoubts FailedByCluster Superseded Replaced RunDeleted FirstRunDeleted Aborted RetryFailed
         VersionWithdrawn OvertakenRunResumed OvertakenIndexResumed Returned UpdatedClustersDeselected
-        RollbackWithoutWorkload SuccessorUninitialized RunLacksNewCluster
+        RollbackWithoutWorkload RollbackWithNewContent SuccessorUninitialized RunLacksNewCluster
         // Decisions and edits.
         EditAfterRollback RevertAfterRollback RevertAfterFailure RollbackWithWaitingTime ChangedWhilePaused
         PublishedWhilePaused PublishedWhileStopped SyncedWhilePaused AppliedSlowly ClassDetached
@@ -90,14 +90,6 @@ situations! {
         ForgottenVersionMeasured EditedDuringRebuild RestoredMemberMeasured RolledBackAfterRebuild
         RetainedAfterRestore KeptVersionLosesNodes RollbackMeetsKeptVersion AcceptedBesideOpenRuns;
 }
-
-/// The rules that a run breaks if the hub takes it for a rollback.
-pub const GATES_OF_A_VERSION: &[Rule] = &[
-    Rule::CheckNotPassed,
-    Rule::MeasuredTooLate,
-    Rule::Unmeasured,
-    Rule::WindowClosed,
-];
 
 impl Situation {
     /// The first situation that occurs.

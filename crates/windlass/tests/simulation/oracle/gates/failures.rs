@@ -181,6 +181,7 @@ impl Case<'_> {
             .any(|(_, it)| self.can_go_back(it))
             && self.wish.app.on_exceeded == Some(OnExceeded::Rollback)
             && self.wish.has(Feature::AutoRuns)
+            && !run.origin.goes_back()
             && (run.origin == Origin::NewVersion || self.has_usable_class())
         {
             let is_unbound = |(at, it): (Time, &Assigned)| {

@@ -254,7 +254,12 @@ impl Case<'_> {
                 .all(|(_, it)| !it.origin.goes_back() && it.phase != Phase::Deleted)
             && self.has_usable_class();
         let successes = self.last_successes();
-        if is_plain && !successes.is_empty() {
+        // It doesn't take the last success into a stage in which that has never run.
+        if is_plain
+            && successes
+                .iter()
+                .any(|it| self.is_earned(assigned.cluster, *it))
+        {
             let is_right = successes
                 .iter()
                 .any(|it| it.image == assigned.version.image);
@@ -308,7 +313,7 @@ impl Case<'_> {
         }) && self
             .past
             .run(uid)
-            .all(|(_, it)| !it.is_stopped && !it.is_stuck);
+            .all(|(_, it)| !it.is_stopped && !it.is_stuck && !self.is_gated_rollback(it));
         let Some(hurried) = hurried.filter(|_| is_calm) else {
             return;
         };

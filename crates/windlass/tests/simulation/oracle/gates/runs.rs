@@ -46,6 +46,10 @@ impl Case<'_> {
             Phase::RollingBack | Phase::Failed if before.phase != Phase::RollingBack => {
                 self.failed(run, created);
             }
+            Phase::Succeeded if run.origin.goes_back() && self.has_brought_new_content(run) => {
+                self.gates_are_open(run, None)
+            }
+            Phase::Succeeded if self.is_overtaken() && !self.has_brought_new_content(run) => {}
             Phase::Succeeded if !run.origin.goes_back() => {
                 let died = self
                     .past
@@ -96,6 +100,11 @@ impl Case<'_> {
         let Some(turn) = turn else { return };
         let is_overtaken = run.origin == Origin::User && assigned.before > Some(assigned.version);
         self.count(Situation::OvertakenRunResumed, is_overtaken);
+        self.count(Situation::OvertakenIndexResumed, self.is_overtaken());
+        self.count(
+            Situation::JoinedNewStage,
+            run.origin == Origin::CatchUp && assigned.before.is_none(),
+        );
         self.gates_are_open(run, Some(turn.stage));
         self.is_measured_in_time(run, assigned);
         self.has_done_tasks(run, turn.stage);

@@ -457,6 +457,10 @@ pub const BROKEN_HISTORIES: &[Broken] = &[
     broken(Rule::FailsWithoutCause, STAGED, &[DONE, NEXT, "34 ready 1 2, 35 evict 1, 36 stay 1, 60 run b 2 Failed"]),
     broken(Rule::FailsWithoutCause, STAGED, &[DONE, NEXT, "34 keep 1 true, 40 keep 1 false, 41 ready 1 2, 200 run b 2 Failed"]),
     broken(Rule::CheckNotPassed, STAGED, &[DONE, NEXT, "40 NoData 2, 41 unbind 1, 50 bind 2 2 b, 60 run b 2 Succeeded"]),
+    broken(Rule::WindowClosed, "", &[HALF, "11 bind 3 2, 540 roll-back, 540 pause, 550 bind 3 1"]),
+    broken(Rule::CheckNotPassed, STAGED, &[
+        DONE, "50 run rollback 2 Created, 51 run rollback 2 Active, 52 bind 1 2 rollback, 53 ready 1 2, 54 run rollback 2 Succeeded",
+    ]),
     broken(Rule::WindowClosed, "", &[HALF, "11 skip, 540 image 3, 550 bind 1 3"]),
     broken(Rule::NotRolledBack, STAGED, &[DONE, NEXT, "34 ready 1 2, 40 Bad 2, 50 Bad 2, 51 run b 2 RollingBack, 60 run b 2 Failed"]),
     broken(Rule::NotRolledBack, STAGED, &[DONE, "26 rebuild", NEXT, "34 ready 1 2, 40 Bad 2, 50 Bad 2, 51 run b 2 Failed"]),
