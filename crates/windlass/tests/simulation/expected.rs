@@ -41,11 +41,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::ExcludedClaimInherited,
     },
     Expected {
-        name: "reselected-cluster-names-removed-version",
-        rules: &[Rule::StatusStale],
-        situation: Situation::ReselectedAfterRemoval,
-    },
-    Expected {
         name: "rejoined-cluster-shrinks-first",
         rules: &[Rule::ReplicasDrop],
         situation: Situation::RunningCopyRebound,
@@ -54,16 +49,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "restored-hub-downgrades-new-cluster",
         rules: &[Rule::Downgraded],
         situation: Situation::RunningCopyRebound,
-    },
-    Expected {
-        name: "restored-report-starts-failover",
-        rules: &[Rule::FailoverWithoutCause],
-        situation: Situation::UnhealthyInBackup,
-    },
-    Expected {
-        name: "unrecorded-install-has-no-index",
-        rules: &[Rule::StatusSilent],
-        situation: Situation::InstallNeverRecorded,
     },
     Expected {
         name: "restore-downgrades-evicted-cluster",
@@ -91,19 +76,9 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::EnvelopeOfFormerAgent,
     },
     Expected {
-        name: "unnoticed-restore-fails-run",
-        rules: &[Rule::FailsWithoutCause],
-        situation: Situation::RestoreUnnoticed,
-    },
-    Expected {
         name: "rebuilt-hub-updates-all-at-once",
         rules: &[Rule::TooManyUnavailable],
         situation: Situation::RebuiltWithoutSnapshot,
-    },
-    Expected {
-        name: "unbuilt-version-hides-restore",
-        rules: &[Rule::StatusStale],
-        situation: Situation::RestoredWhileUnbuilt,
     },
     Expected {
         name: "inherited-object-is-pruned-first",
@@ -116,16 +91,6 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RunningCopyRebound,
     },
     Expected {
-        name: "restored-report-passes-check",
-        rules: &[Rule::CheckNotPassed],
-        situation: Situation::ForgottenVersionMeasured,
-    },
-    Expected {
-        name: "restored-member-passes-check",
-        rules: &[Rule::CheckNotPassed, Rule::Unmeasured],
-        situation: Situation::RestoredMemberMeasured,
-    },
-    Expected {
         name: "deleted-binding-stops-scaling",
         rules: &[Rule::NoOverflow],
         situation: Situation::RunningCopyRebound,
@@ -134,11 +99,6 @@ pub const EXPECTED: &[Expected] = &[
         name: "restored-hub-makes-agent-poll",
         rules: &[Rule::AgentMisbehaves],
         situation: Situation::RetainedAfterRestore,
-    },
-    Expected {
-        name: "unnoticed-restore-turns-ready",
-        rules: &[Rule::FalseReady],
-        situation: Situation::RestoreUnnoticed,
     },
     Expected {
         name: "restored-hub-hides-retention",

@@ -319,7 +319,6 @@ impl Oracle {
             self.record_for_all(&mut state, &Event::Rebuilt);
         } else {
             state.around.hub.restored = now;
-            state.around.hub.is_unnoticed = replaced == Replaced::Unnoticed;
             state.around.hub.restored_from = state.around.backed_up;
         }
         drop(state);
@@ -339,6 +338,24 @@ impl Oracle {
         self.count(Situation::MemberRestored);
         self.add_to_all(&Event::MemberRestored(member));
         self.look(fleet, Sight::Edit(member));
+    }
+
+    /// Notes that an empty cluster has just got a member's address. For the apps, that is like a restore.
+    pub fn member_is_replaced(&self, fleet: &Fleet, member: Cluster) {
+        self.set(member, Trouble::Migration, true);
+        self.member_is_restored(fleet, member);
+        for watched in self.state.lock().apps.values_mut() {
+            watched.memory.statuses.replace_member(member);
+        }
+    }
+
+    /// Notes that a user has told the hub so.
+    pub fn name_is_taken(&self, member: Cluster) {
+        self.set(member, Trouble::Migration, false);
+        for watched in self.state.lock().apps.values_mut() {
+            watched.memory.statuses.announce_replacement(member);
+        }
+        self.add_to_all(&Event::NameTaken(member));
     }
 
     pub fn look(&self, fleet: &Fleet, sight: Sight) {

@@ -369,6 +369,8 @@ pub enum Incident {
     },
     /// Restores its API server from the last backup.
     Restore,
+    /// An empty cluster takes its address and its name, also after it has left.
+    Replace,
     /// Prometheus has a fault. Some faults concern only this cluster.
     Metrics {
         fault: MetricFault,

@@ -82,6 +82,8 @@ pub struct World {
     idle: Vec<String>,
     /// The members that were restored from a backup.
     restored: BTreeSet<&'static str>,
+    /// The members that are other clusters than the hub knows.
+    unannounced: BTreeSet<&'static str>,
     /// The members whose migration has not ended.
     migrating: BTreeSet<&'static str>,
 }
@@ -137,6 +139,7 @@ impl World {
             empty: None,
             idle: Vec::new(),
             restored: BTreeSet::new(),
+            unannounced: BTreeSet::new(),
             migrating: BTreeSet::new(),
             stage,
         }

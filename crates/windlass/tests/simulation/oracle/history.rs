@@ -74,6 +74,8 @@ pub enum Event {
     HubDied,
     /// The cluster's API server was restored from a backup.
     MemberRestored(Cluster),
+    /// A user has told the hub that another cluster has this name now.
+    NameTaken(Cluster),
     /// The hub's API server was restored under a hub process that goes on.
     RestoredUnnoticed,
     /// The hub's objects were restored one by one, without their statuses.

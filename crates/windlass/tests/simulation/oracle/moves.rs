@@ -306,15 +306,7 @@ fn has_cause(scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) -> bo
         Some(Failure::LockedOut) => Rule::LockedOutFailsOver,
         _ => Rule::FailoverWithoutCause,
     };
-    let heard = health.last_heard(cluster, at);
-    let was_unhealthy = scene
-        .hub
-        .restored_from
-        .is_some_and(|it| health.may_be_unhealthy(cluster, it));
-    let is_restored = scene.hub.restored.is_some_and(|it| it >= heard);
-    let situation =
-        Situation::first([(Situation::UnhealthyInBackup, is_restored && was_unhealthy)]);
-    verdicts.require_in(situation.filter(|_| !has_cause), rule, has_cause, || {
+    verdicts.require(rule, has_cause, || {
         format!("{cluster} fails over, although it has not been unhealthy for `after`")
     });
     let is_lost = health.has_had(cluster, Trouble::Lost, scene.clear - RACE);
@@ -328,6 +320,5 @@ fn has_cause(scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) -> bo
     verdicts.require(Rule::BrakeIgnored, !is_braked, || {
         format!("{cluster} fails over while the brake holds")
     });
-    // One mistake is one violation.
-    has_cause || situation.is_some()
+    has_cause
 }

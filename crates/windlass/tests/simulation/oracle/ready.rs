@@ -22,7 +22,7 @@ use crate::wish::Version;
 /// After this time, a status shows a change. The hub collects changes, and waits a little for an agent's answer.
 pub const NOTICED: Duration = Duration::from_secs(15);
 /// KubeFleet's agent looks at an available Work again after this time.
-const POLL: Duration = Duration::from_secs(22);
+pub const POLL: Duration = Duration::from_secs(22);
 
 /// What a cluster has while its Pods are ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -146,10 +146,7 @@ impl Readiness {
             // Until the threshold is over, the hub has nothing but the report from the backup.
             return;
         }
-        let situation = is_restored.then_some(match scene.hub.is_unnoticed && !is_right {
-            true => Situation::RestoreUnnoticed,
-            false => Situation::ReadyAfterRestore,
-        });
+        let situation = is_restored.then_some(Situation::ReadyAfterRestore);
         verdicts.require_in(situation, Rule::FalseReady, is_right, || {
             let (there, wanted) = (scene.copies.get(cluster), scene.authored);
             format!("it is Ready, and {cluster} has {there:?} instead of {wanted:?}")

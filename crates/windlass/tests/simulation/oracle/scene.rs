@@ -40,8 +40,6 @@ pub(super) struct HubSetUp {
     pub refilled: Option<jiff::Timestamp>,
     /// When the etcd backup that was last restored was taken.
     pub restored_from: Option<Instant>,
-    /// Whether the hub has kept running through that restore.
-    pub is_unnoticed: bool,
     pub flags: Flags,
 }
 

@@ -45,6 +45,15 @@ pub(super) fn count(scene: &Scene<'_>, verdicts: &mut Verdicts) {
         Situation::LockedOutForLong,
         is_locked_out && wish.app.on_return.is_some(),
     );
+    let was_unhealthy = |at| {
+        wish.members
+            .keys()
+            .any(|it| scene.health.may_be_unhealthy(it, at))
+    };
+    verdicts.count(
+        Situation::UnhealthyInBackup,
+        wish.app.on_return.is_some() && scene.hub.restored_from.is_some_and(was_unhealthy),
+    );
     let hangs = |cluster: &Cluster| {
         let job = view::object(
             scene.fleet.server(cluster),
@@ -107,6 +116,16 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
             let is_down = past.failures(cluster, Time::MAX) == [Some(Failure::Down)];
             verdicts.count(Situation::UnhealthyClusterNamedAgain, is_down);
         }
+        Event::MemberRestored(cluster) => {
+            verdicts.count(
+                Situation::RestoredMemberMeasured,
+                wish.app.has_checks() && is_updated(*cluster),
+            );
+        }
+        Event::NameTaken(cluster) => {
+            verdicts.count(Situation::NameTaken, true);
+            verdicts.count(Situation::NameTakenDuringRun, is_updated(*cluster));
+        }
         Event::RestoredUnnoticed => verdicts.count(Situation::RestoreUnnoticed, true),
         Event::Replaced => verdicts.count(Situation::SyncedWhilePaused, is_paused()),
         Event::FailedOver(cluster, false) => {
@@ -138,6 +157,17 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
             let is_taken_over =
                 turns.any(|(cluster, turn)| turn.stage != wish.members[cluster].stage);
             verdicts.count(Situation::StageTakenOver, is_taken_over);
+            let is_ahead = past.all().any(|it| match it.event {
+                Event::Forgotten(of, version) => run
+                    .clusters
+                    .get(of)
+                    .is_some_and(|it| it.version.image < version.image),
+                _ => false,
+            });
+            verdicts.count(
+                Situation::ForgottenVersionMeasured,
+                is_ahead && wish.app.has_checks(),
+            );
             let is_first = past
                 .runs()
                 .all(|(_, it)| it.uid == run.uid && !it.phase.is_over());

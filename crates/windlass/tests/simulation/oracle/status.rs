@@ -31,6 +31,8 @@ type Piece = (Part, u64);
 pub struct Statuses {
     /// What each cluster has ever had.
     ever: BTreeSet<(Cluster, Piece)>,
+    /// What the cluster had that each name stood for before.
+    predecessors: BTreeMap<Cluster, Predecessor>,
     /// Pairs of a cluster and a snapshot that it could apply only in part.
     partial: BTreeSet<(String, String)>,
     /// Since when the entry of each cluster has named another workload than it has.
@@ -39,6 +41,13 @@ pub struct Statuses {
     overdue: BTreeSet<Cluster>,
     /// The status and the transition time of each condition, by the placement's UID and the condition's type.
     conditions: BTreeMap<String, (String, String)>,
+}
+
+#[derive(Default)]
+struct Predecessor {
+    pieces: BTreeSet<Piece>,
+    /// When a user told the hub that it is replaced.
+    announced: Option<Instant>,
 }
 
 /// What a cluster's entry in the status claims.
@@ -54,6 +63,45 @@ impl Statuses {
     /// After a restore, conditions may go back in time.
     pub fn forget(&mut self) {
         self.conditions.clear();
+    }
+
+    pub fn replace_member(&mut self, member: Cluster) {
+        let old = self.predecessors.entry(member).or_default();
+        old.pieces
+            .extend(self.ever.iter().filter(|it| it.0 == member).map(|it| it.1));
+        old.announced = None;
+        self.ever.retain(|it| it.0 != member);
+    }
+
+    pub fn announce_replacement(&mut self, member: Cluster) {
+        self.predecessors.entry(member).or_default().announced = Some(clock::monotonic());
+    }
+
+    /// What a replaced cluster had counts only until the hub knows of that, even if the new one is silent.
+    fn has_had(&self, scene: &Scene<'_>, cluster: Cluster, piece: Piece) -> bool {
+        let counts = |it: &Predecessor| {
+            it.pieces.contains(&piece)
+                && (scene.is_silent(HUB)
+                    || it.announced.is_none_or(|at| scene.clear < at + NOTICED))
+        };
+        self.ever.contains(&(cluster, piece)) || self.predecessors.get(cluster).is_some_and(counts)
+    }
+
+    /// Counts the cases in which a cluster has lost the workload, and gets no delivery that would show it.
+    fn count_losses(&self, scene: &Scene<'_>, asked: &Departures, verdicts: &mut Verdicts) {
+        for binding in scene.bindings {
+            let cluster = binding.cluster;
+            if !scene.copies.contains_key(cluster) && self.ever.iter().any(|it| it.0 == cluster) {
+                verdicts.count(
+                    Situation::RestoredWhileUnbuilt,
+                    binding.is_unbuilt() && asked.may_keep_version(cluster),
+                );
+                verdicts.count(
+                    Situation::ReselectedAfterRemoval,
+                    scene.wish.has(Feature::Claim) && binding.snapshot().is_empty(),
+                );
+            }
+        }
     }
 
     fn claims<'a>(&self, scene: &Scene<'_>, placement: &'a Value) -> Vec<Claim<'a>> {
@@ -112,7 +160,8 @@ impl Statuses {
             is_waiting && !scene.copies.is_empty(),
         );
         let claims = self.claims(scene, &placement);
-        self.are_fresh(scene, asked, &claims, verdicts);
+        self.count_losses(scene, asked, verdicts);
+        self.are_fresh(scene, &claims, verdicts);
         for Claim {
             cluster,
             index,
@@ -120,7 +169,7 @@ impl Statuses {
             ..
         } in claims
         {
-            let has_had = pieces.iter().all(|it| self.ever.contains(&(cluster, *it)));
+            let has_had = pieces.iter().all(|it| self.has_had(scene, cluster, *it));
             let is_kept = scene
                 .binding(cluster)
                 .is_some_and(view::Bound::keeps_version);
@@ -139,13 +188,7 @@ impl Statuses {
         self.conditions_are_sound(&placement, verdicts);
     }
 
-    fn are_fresh(
-        &mut self,
-        scene: &Scene<'_>,
-        asked: &Departures,
-        claims: &[Claim<'_>],
-        verdicts: &mut Verdicts,
-    ) {
+    fn are_fresh(&mut self, scene: &Scene<'_>, claims: &[Claim<'_>], verdicts: &mut Verdicts) {
         self.overdue.retain(|it| self.stale.contains_key(it));
         let before = std::mem::take(&mut self.stale);
         for Claim {
@@ -170,8 +213,7 @@ impl Statuses {
             self.stale.insert(cluster, since);
             let is_due = since + NOTICED + report_lag(scene, cluster) < scene.sent
                 && self.overdue.insert(cluster);
-            let situation = why_stale(scene, asked, cluster);
-            verdicts.require_in(situation, Rule::StatusStale, !is_due, || {
+            verdicts.require(Rule::StatusStale, !is_due, || {
                 format!("the status says that {cluster} has index {index} with {named:?}, and it has had {there:?} for {:?}", since.elapsed())
             });
         }
@@ -209,13 +251,9 @@ impl Statuses {
     ) {
         // The hub can't know what runs on a cluster that doesn't answer.
         let claims = self.claims(scene, placement);
-        // `are_fresh` reports an entry whose whole workload is gone, or whose cluster the hub doesn't look at.
+        // `are_fresh` reports an entry whose whole workload is gone.
         let is_there = |it: &Claim<'_>| {
-            !self.stale.contains_key(it.cluster)
-                || scene.copies.contains_key(it.cluster)
-                    && !scene
-                        .binding(it.cluster)
-                        .is_some_and(view::Bound::is_unbuilt)
+            !self.stale.contains_key(it.cluster) || scene.copies.contains_key(it.cluster)
         };
         for claim in claims
             .iter()
@@ -227,16 +265,6 @@ impl Statuses {
         names_all_copies(scene, placement, verdicts);
         names_existing_versions(scene, placement, verdicts);
     }
-}
-
-/// What may keep the hub from seeing that a cluster's workload has changed.
-fn why_stale(scene: &Scene<'_>, asked: &Departures, cluster: Cluster) -> Option<Situation> {
-    let binding = scene.binding(cluster)?;
-    if binding.is_unbuilt() && asked.may_keep_version(cluster) {
-        return Some(Situation::RestoredWhileUnbuilt);
-    }
-    let is_new = scene.wish.has(Feature::Claim) && !binding.is_available();
-    (is_new && !scene.copies.contains_key(cluster)).then_some(Situation::ReselectedAfterRemoval)
 }
 
 /// What tells the versions of an app's object apart.

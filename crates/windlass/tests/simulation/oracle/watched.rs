@@ -60,7 +60,7 @@ pub struct Memory {
     pub objects: Objects,
     pub availability: Availability,
     hooks: Hooks,
-    statuses: Statuses,
+    pub statuses: Statuses,
     readiness: Readiness,
 }
 

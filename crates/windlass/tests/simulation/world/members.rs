@@ -8,7 +8,7 @@ use windlass_cluster::clock;
 use super::World;
 use super::prometheus::Glitch;
 use crate::apps::{annotate, label};
-use crate::fleet::{Delivery, MEMBER_CLUSTERS, join_kubefleet};
+use crate::fleet::{Delivery, MEMBER_CLUSTERS, join_kubefleet, merge};
 use crate::oracle::health::Trouble;
 use crate::oracle::rules::STAGES;
 use crate::oracle::verdicts::Situation;
@@ -16,6 +16,7 @@ use crate::oracle::view;
 use crate::script::Incident;
 
 const LOST: &str = "windlass.dev/lost";
+const CLUSTER_SINCE: &str = "windlass.dev/cluster-since";
 /// A cluster with a credential provider would keep it.
 const OWN_TOKEN: &str = "--short-lived-token=false";
 const IMAGE: &str = "--image=windlass:1";
@@ -57,6 +58,11 @@ impl World {
                 self.migrate(member).await;
             }
             Incident::Restore => self.restore_member(member).await?,
+            Incident::Replace if self.sharing.is_none() && !self.migrating.contains(member) => {
+                self.replace_member(member).await;
+                self.join(member, self.stage.fleet.delivery(member)).await;
+                self.label_members();
+            }
             Incident::Metrics { fault, seconds } => {
                 let until = clock::monotonic() + Duration::from_secs(seconds);
                 self.prometheus.state.lock().glitch = Some(Glitch {
@@ -65,7 +71,7 @@ impl World {
                     until,
                 });
             }
-            Incident::Leave | Incident::Migrate { .. } => return None,
+            Incident::Leave | Incident::Replace | Incident::Migrate { .. } => return None,
         }
         Some(())
     }
@@ -95,6 +101,7 @@ impl World {
         from != to
             && (from == Delivery::Push && to == Delivery::Agent || to == Delivery::Push)
             && !self.migrating.contains(member)
+            && !self.unannounced.contains(member)
             && view::member_cluster(self.hub(), member).is_some_and(|it| !view::is_deleted(&it))
     }
 
@@ -132,7 +139,7 @@ impl World {
     }
 
     /// Joins the clusters that are not in the fleet, or whose status asks for it. A backup may have outdated credentials.
-    pub(super) async fn join_missing(&self) {
+    pub(super) async fn join_missing(&mut self) {
         for member in self.stage.fleet.members() {
             let delivery = self.stage.fleet.delivery(member);
             let asks = view::member_cluster(self.hub(), member).is_none_or(|it| match delivery {
@@ -142,30 +149,49 @@ impl World {
                     .iter()
                     .any(|words| it["status"].to_string().contains(words)),
             });
-            if asks && !self.migrating.contains(member) {
+            if (asks || self.unannounced.contains(member)) && !self.migrating.contains(member) {
                 self.join(member, delivery).await;
             }
         }
         self.label_members();
     }
 
-    async fn join(&self, member: &'static str, delivery: Delivery) {
-        let command = format!("join {member} --quiet {}", self.credentials(member));
-        let command = match delivery {
-            Delivery::KubeFleet => {
-                return join_kubefleet(member, self.hub(), self.stage.fleet.server(member));
-            }
-            Delivery::Agent => format!("{command} --pull --no-wait {IMAGE}"),
-            Delivery::Push => format!("{command} {OWN_TOKEN}"),
+    async fn join(&mut self, member: &'static str, delivery: Delivery) {
+        let replaces = self.unannounced.contains(member);
+        let flags = if replaces {
+            "--quiet --replace"
+        } else {
+            "--quiet"
         };
+        let has_joined = match delivery {
+            Delivery::KubeFleet => {
+                join_kubefleet(member, self.hub(), self.stage.fleet.server(member));
+                let mark = json!({ "metadata": { "annotations": { CLUSTER_SINCE: clock::now().to_string() } } });
+                !replaces || merge(self.hub(), &format!("{MEMBER_CLUSTERS}/{member}"), &mark)
+            }
+            Delivery::Agent => {
+                self.run_join(member, &format!("{flags} --pull --no-wait {IMAGE}"))
+                    .await
+            }
+            Delivery::Push => self.run_join(member, &format!("{flags} {OWN_TOKEN}")).await,
+        };
+        if has_joined && self.unannounced.remove(member) {
+            self.stage.oracle.name_is_taken(member);
+        }
+    }
+
+    /// Returns whether the command has succeeded.
+    async fn run_join(&self, member: &'static str, flags: &str) -> bool {
+        let command = format!("join {member} {} {flags}", self.credentials(member));
+        let mut result = self.windlass(&command).await;
         // The hub may have been rebuilt while the cluster was leaving.
-        if self
-            .windlass(&command)
-            .await
+        if result
+            .as_ref()
             .is_err_and(|why| why.contains("--take-over"))
         {
-            drop(self.windlass(&format!("{command} --take-over")).await);
+            result = self.windlass(&format!("{command} --take-over")).await;
         }
         self.stage.net.conduct().locked_out.remove(member);
+        result.is_ok()
     }
 }

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 use windlass_cluster::clock;
-use windlass_sim::Backup;
+use windlass_sim::{Backup, Server};
 
 use super::World;
-use crate::apps::{collection, path};
+use crate::apps::{collection, gadget_definition, path};
 use crate::fleet::{Delivery, HUB, add_node};
 use crate::net::once_in;
 use crate::oracle::history::Event;
@@ -48,7 +48,7 @@ fn restored(object: &Value) -> Option<Value> {
 
 impl World {
     pub(super) fn back_up(&mut self) -> Option<()> {
-        self.migrating.is_empty().then(|| {
+        (self.migrating.is_empty() && self.unannounced.is_empty()).then(|| {
             let servers = self.stage.fleet.servers();
             self.saved = servers.map(|(name, it)| (name, it.backup())).collect();
             self.stage.oracle.backed_up();
@@ -79,6 +79,30 @@ impl World {
         add_node(self.stage.fleet.server(member));
         self.stage.net.kill_agent(member);
         Some(())
+    }
+
+    /// Puts a cluster in a member's place that has only what the apps expect to find.
+    pub(super) async fn replace_member(&mut self, member: &'static str) {
+        let new = Server::new();
+        add_node(&new);
+        for wish in self.stage.oracle.wishes() {
+            for (is_needed, object) in [
+                (wish.app.has_gadget(), gadget_definition()),
+                (wish.has(Feature::Namespaced), wish.namespace()),
+            ] {
+                if is_needed {
+                    new.put(&collection(&object), &object);
+                }
+            }
+        }
+        // A backup from before has the wrong credentials.
+        (self.saved, self.empty) = Default::default();
+        self.replace(member, &new.backup()).await;
+        self.stage
+            .oracle
+            .member_is_replaced(&self.stage.fleet, member);
+        self.stage.net.kill_agent(member);
+        self.unannounced.insert(member);
     }
 
     fn kubefleet_members(&self) -> Vec<&'static str> {

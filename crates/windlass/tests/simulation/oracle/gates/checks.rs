@@ -8,6 +8,7 @@ use crate::fleet::{Delivery, HUB};
 use crate::oracle::history::{
     Assigned, Assigner, Cluster, Entry, Event, Origin, RACE, Run, Sample, Time, Verdict,
 };
+use crate::oracle::ready::{NOTICED, POLL};
 use crate::oracle::rules::{Check, ERRORS, STAGES};
 use crate::oracle::verdicts::{Rule, Situation};
 use crate::script::{ClassState, Failure};
@@ -18,8 +19,6 @@ const REPLANNED: Duration = Duration::from_secs(20);
 const GRACE: Duration = Duration::from_secs(5);
 /// The hub stores times in whole seconds, and a query takes a moment.
 const ROUNDING: Duration = Duration::from_millis(1100);
-
-const TOO_FEW: &str = "has too few passes";
 
 /// The answers about one cluster that the hub may have counted, oldest first.
 type Series = Vec<(Time, Verdict)>;
@@ -73,52 +72,52 @@ impl<'a> Case<'a> {
         let needs_each = check.name == ERRORS;
         let clusters = if needs_each { remain } else { all.collect() };
         let judged = clusters.into_iter().map(|cluster| {
-            let series = self.series(run, check, cluster, changed);
+            let mut series = self.series(run, check, cluster, changed);
+            self.drop_inherited_passes(check, cluster, &mut series);
             let is_open = self.gate_is_open(check, &series, needs_fresh);
             is_open.map_err(|why| format!("check {} {why} on {cluster}", check.name))
         });
         let judged = judged.reduce(if needs_each { Result::and } else { Result::or });
         let why = judged.and_then(Result::err);
-        let lacks_passes = why.as_ref().is_some_and(|it| it.contains(TOO_FEW));
-        let situation = lacks_passes.then(|| self.why_too_few(run, stage));
-        self.require_in(
-            situation.flatten(),
+        self.require(
             Rule::CheckNotPassed,
             why.is_none(),
             why.as_deref().unwrap_or_default(),
         );
     }
 
-    /// Which passes the hub may have counted by mistake.
-    fn why_too_few(&self, run: &Run, stage: usize) -> Option<Situation> {
-        let (events, remaining) = (
-            || self.past.events_since(self.past.created(run)),
-            self.remaining(run, stage),
-        );
-        let others = events().filter_map(|event| match event {
-            Event::Sample(it) if it.verdict == Verdict::Good && remaining.contains(&it.cluster) => {
-                Some((it.cluster, it.version?))
-            }
-            _ => None,
+    /// Whether a member was restored so recently that nobody can have told the hub.
+    fn is_restore_unseen(&self, cluster: Cluster, at: Time) -> bool {
+        let earlier = || self.past.all().filter(|it| it.at <= at);
+        let Some(restore) = earlier().rfind(|it| it.event == Event::MemberRestored(cluster)) else {
+            return false;
+        };
+        let lag = match self.wish.members[cluster].delivery {
+            Delivery::KubeFleet => POLL,
+            _ => NOTICED,
+        };
+        let since = || earlier().filter(|it| it.at >= restore.at);
+        let is_disturbed = since().any(|it| match it.event {
+            Event::Failure(of, Some(how)) => of == cluster && how.is_silent(),
+            Event::Trouble(of) => of == cluster || of == HUB,
+            _ => false,
         });
-        let others =
-            Vec::from_iter(others.filter(|(cluster, it)| *it != run.clusters[cluster].version));
-        let is_forgotten = others.iter().any(|(cluster, it)| {
-            self.wish.members[cluster].delivery != Delivery::Push
-                && self.past.has(&Event::Forgotten(cluster, *it))
+        let is_repaired = since().any(|it| {
+            it.at > restore.at && it.at + RACE < at && matches!(it.event, Event::Deployed { cluster: of, is_ready: false, .. } if of == cluster)
         });
-        let is_restored = others
-            .iter()
-            .any(|(cluster, _)| self.is_restored_during(run, cluster));
-        Situation::first([
-            (Situation::ForgottenVersionMeasured, is_forgotten),
-            (Situation::RestoredMemberMeasured, is_restored),
-        ])
+        is_disturbed || !is_repaired && at <= restore.at + lag
     }
 
-    fn is_restored_during(&self, run: &Run, cluster: Cluster) -> bool {
-        let mut events = self.past.events_since(self.past.created(run));
-        events.any(|it| *it == Event::MemberRestored(cluster))
+    /// A cluster that takes a name before the check has passed starts without passes.
+    fn drop_inherited_passes(&self, check: &Check, cluster: Cluster, series: &mut Series) {
+        let mut known = self.past.all().filter(|it| it.at < self.entry.since);
+        let Some(taken) = known.rfind(|it| it.event == Event::NameTaken(cluster)) else {
+            return;
+        };
+        let inherited = series.partition_point(|(at, _)| *at < taken.at);
+        if (0..=inherited).all(|end| passes(check, &series[..end]) < check.passes) {
+            series.retain(|(at, verdict)| *at >= taken.at || *verdict != Verdict::Good);
+        }
     }
 
     /// The checks of a stage. If a run changes nothing in the stage that a check names, it measures the first that changes.
@@ -227,20 +226,16 @@ impl<'a> Case<'a> {
         };
         let is_measured = self.rules.checks.iter().all(|check| {
             let own = samples().filter(|(_, it)| it.check == check.name);
-            let good = own.filter(|(_, it)| {
-                shows_change(it) || it.verdict == Verdict::Good && is_changed(it.cluster)
+            let good = own.filter(|(entry, it)| {
+                shows_change(it)
+                    || it.verdict == Verdict::Good
+                        && (is_changed(it.cluster) || self.is_restore_unseen(it.cluster, entry.at))
             });
             // The queries of one measurement arrive together.
             BTreeSet::from_iter(good.map(|(entry, _)| entry.at)).len() as u64 >= check.passes
         });
-        let is_restored = samples().any(|(_, it)| {
-            it.verdict == Verdict::Good
-                && !shows_change(it)
-                && self.is_restored_during(run, it.cluster)
-        });
-        let situation = is_restored
-            .then_some(Situation::RestoredMemberMeasured)
-            .or_else(|| self.why_unmeasured(run))
+        let situation = self
+            .why_unmeasured(run)
             .or_else(|| self.unchanged_canary(run).filter(|_| !changes_image));
         self.require_in(
             situation,
@@ -350,7 +345,10 @@ impl<'a> Case<'a> {
             is_due && sample.check == check.name && sample.cluster == cluster
         });
         let counted = samples.filter(|(entry, sample)| match sample.verdict {
-            Verdict::Good => sample.version == Some(run.clusters[cluster].version),
+            Verdict::Good => {
+                sample.version == Some(run.clusters[cluster].version)
+                    || self.is_restore_unseen(cluster, entry.at)
+            }
             _ => entry.at > changed && !self.may_be_lost(entry),
         });
         counted
@@ -382,7 +380,7 @@ impl<'a> Case<'a> {
                 |at: Time| !needs_fresh || at + check.interval + GRACE + ROUNDING >= since;
             match series[..end].last() {
                 _ if failures(&series[..end]) > check.max_failures => Err("has failed"),
-                _ if passes(check, &series[..end]) < check.passes => Err(TOO_FEW),
+                _ if passes(check, &series[..end]) < check.passes => Err("has too few passes"),
                 Some((at, Verdict::Good)) if is_fresh(*at) => Ok(()),
                 _ => Err("has no fresh pass"),
             }

@@ -31,12 +31,7 @@ impl Case<'_> {
                 || !self.wish.is_placed
                 || self.has_lost_stage(run)
                 || states.any(|(_, it)| it.clusters.keys().any(is_struck)));
-        let mut recent = self
-            .past
-            .events_since(self.entry.at.saturating_sub(REPORTED));
-        let is_stale = !has_cause && recent.any(|it| *it == Event::RestoredUnnoticed);
         let situation = match self.wish.has(Feature::DoubtingOperator) && !run.blames_check {
-            _ if is_stale => Situation::RestoreUnnoticed,
             true => Situation::OperatorDoubts,
             false => Situation::FailedByCluster,
         };

@@ -200,6 +200,7 @@ impl Draw {
         let (member, shares) = (self.member(), self.has(Trait::Sharing));
         let incident = match self.random.below(14) {
             0 if !shares => Incident::Leave,
+            11 if !shares && self.once_in(2) => Incident::Replace,
             12 if !shares => Incident::Cordon,
             13 => return self.most_fail(),
             1 | 2 => Incident::Migrate {
