@@ -58,6 +58,7 @@ pub(crate) fn tests() -> Vec<Group> {
         agent_delivers_with_limited_rights,
         identity::cluster_joins_under_one_name_and_never_as_the_hubs_own,
         identity::replaced_cluster_loses_its_access,
+        identity::new_cluster_is_not_ready_before_its_own_agent_reports,
         identity::cluster_of_another_hub_requires_take_over,
         identity::kubefleet_agent_is_stopped_and_its_account_stays,
         leaving::leave_revokes_the_account_and_uninstalls_only_the_agent,

@@ -2,7 +2,7 @@
 
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
-use super::{APPS, change, condition, has, is_on, placement, secret_of, stored};
+use super::{APPS, change, condition, has, is_on, placement, secret_of, store, stored};
 
 const UID: &str = "{.metadata.annotations.windlass\\.dev/cluster-uid}";
 
@@ -10,6 +10,7 @@ pub fn tests() -> Group {
     let list = scenarios! {
         reusing_a_name_for_another_cluster_requires_replace,
         unreachable_cluster_can_be_replaced,
+        cluster_behind_edited_credentials_inherits_no_proof,
         join_checks_identity_even_without_a_recorded_uid,
         hub_rejects_credentials_that_belong_to_another_cluster,
     };
@@ -118,6 +119,27 @@ fn unreachable_cluster_can_be_replaced() {
             && is_on(&fleet, "app", &["member-1"])
             && condition(&fleet, "member-1", "Healthy", "status") == "True"
             && server == fleet.get("hub", "cluster member-1", address)
+    });
+}
+
+fn cluster_behind_edited_credentials_inherits_no_proof() {
+    let fleet = set_up("replace-edited");
+    let proof = "{.items[*].metadata.annotations.windlass\\.dev/last-available}";
+    let has_proof = || {
+        !fleet
+            .get("hub", "clusterresourcebindings", proof)
+            .is_empty()
+    };
+    change(&fleet, "1");
+    eventually("the first version is proven", has_proof);
+    fleet.apply(
+        "member-2",
+        &serde_json::json!(windlass_api::crd::applied_work().unwrap()).to_string(),
+    );
+    let other = std::fs::read_to_string(fleet.kubeconfig("member-2")).unwrap();
+    store(&fleet, "member-1", &yaml_serde::from_str(&other).unwrap());
+    eventually("the new cluster has the app, and no history", || {
+        has(&fleet, "member-2", "1") && !has_proof() && is_on(&fleet, "app", &["member-1"])
     });
 }
 

@@ -84,6 +84,33 @@ pub(super) fn replaced_cluster_loses_its_access() {
     });
 }
 
+pub(super) fn new_cluster_is_not_ready_before_its_own_agent_reports() {
+    let fleet = set_up("pull-new-cluster", 2);
+    install(&fleet, "join member-1 --pull");
+    let hub = fleet.kubeconfig("hub").display().to_string();
+    let wait =
+        |seconds| fleet.windlass(&["wait", "app", "--timeout", seconds, "--kubeconfig", &hub]);
+    wait("60s").unwrap();
+    run(
+        &fleet,
+        "join member-1 --pull --replace --no-wait",
+        "member-2",
+    )
+    .unwrap();
+    wait("1s").unwrap_err();
+    eventually("no status repeats the old cluster's reports", || {
+        let index = "{.status.placementStatuses[*].observedResourceIndex}";
+        fleet.get("hub", "crp app", index).is_empty()
+            && fleet.condition("crp app", "Ready", "status") != "True"
+            && fleet.condition("cluster member-1", "Healthy", "status") == "Unknown"
+    });
+    let _agent = fleet.spawn_agent_as("member-2", MEMBER, &ALONE, &[]);
+    wait("60s").unwrap();
+    for plane in [MEMBER, "member-2"] {
+        assert!(exists(&fleet, plane, "deployment web -n app"), "{plane}");
+    }
+}
+
 /// member-2 is the other hub. It needs no hub process, because only the commands matter here.
 pub(super) fn cluster_of_another_hub_requires_take_over() {
     let fleet = set_up("pull-two-hubs", 2);
