@@ -14,7 +14,8 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 
 use crate::record::{
-    LAST_AVAILABLE, LAST_GOOD_VERSION, LastGoodVersion, REPLACE_VERSION, REPORTER, ReportingCluster,
+    AVAILABLE_DIGESTS, LAST_AVAILABLE, LAST_GOOD_VERSION, LastGoodVersion, REPLACE_VERSION,
+    REPORTER, ReportingCluster,
 };
 
 /// Records that another cluster has the name from now on.
@@ -28,6 +29,13 @@ pub fn mark_replaced(cluster: &mut MemberCluster, now: Timestamp) {
 #[must_use]
 pub fn cluster_since(cluster: &MemberCluster) -> Option<&String> {
     cluster.annotations().get(keys::CLUSTER_SINCE)
+}
+
+/// Since when a name has certainly stood for this very cluster. Another one may have had it before a leave.
+#[must_use]
+pub(crate) fn named_since(cluster: &MemberCluster) -> Option<Timestamp> {
+    let replaced = cluster_since(cluster).and_then(|it| it.parse::<Timestamp>().ok());
+    replaced.max(cluster.creation_timestamp().map(|it| it.0))
 }
 
 /// What a new binding records about its cluster.
@@ -52,6 +60,7 @@ pub fn new_reporter(binding: &Binding, cluster: &MemberCluster) -> Option<Report
 pub fn discard_reports(binding: &mut Binding) {
     binding.status = None;
     LAST_AVAILABLE.set(binding, None);
+    AVAILABLE_DIGESTS.set(binding, None);
     // As for any first version, there is none to return to.
     LAST_GOOD_VERSION.set(binding, Some(&LastGoodVersion::Closed));
     REPLACE_VERSION.set(binding, None);

@@ -29,6 +29,7 @@ use super::version::ResolvedVersion;
 use crate::overrides::pinned;
 use crate::overrides::version::Version as OverrideVersion;
 use crate::record::Labels;
+use crate::replaced::named_since;
 
 /// Reads each record when it is first needed. An ordinary update needs none.
 pub(super) struct Evidence<'a> {
@@ -83,7 +84,12 @@ impl<'a> Evidence<'a> {
     pub fn proves_rollback(&self, stored: &StoredBinding<'_>, version: &ResolvedVersion) -> bool {
         let history = stored.earlier_content(&self.context.versions);
         let has_brought_it = |run: &EndedRun<'_>| {
-            let entry = run.finished.get(stored.cluster);
+            // A run knows only the cluster's name, which another cluster may have taken since.
+            let since = self.context.member(stored.cluster).and_then(named_since);
+            let entry = run.finished.get(stored.cluster).filter(|it| {
+                find(&it.conditions, RunCondition::Succeeded).map(|it| it.last_transition_time.0)
+                    >= since
+            });
             let given = entry.and_then(|it| {
                 self.context
                     .pinned_version_from_run(run.run, it, &run.labels)
@@ -92,8 +98,7 @@ impl<'a> Evidence<'a> {
         };
         version.content.is_some_and(|it| history.contains(it))
             || self.has_succeeded_in_stage(stored, version)
-            // A run knows only the cluster's name, which another cluster may have taken since.
-|| stored.record.last_available.is_some() && self.ended_runs().iter().any(has_brought_it)
+            || self.ended_runs().iter().any(has_brought_it)
     }
 
     pub fn has_succeeded_in_stage(
