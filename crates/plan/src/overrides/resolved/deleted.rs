@@ -9,6 +9,9 @@
 //! | is protected, or has deleteStrategy Abandon | was deleted a moment ago | its clusters wait |
 //! | is protected | was in a Namespace that is deleted | it still applies |
 //! | any | any | its deletion rolls out |
+//!
+//! A deselected cluster counts, because the same plan may select it again. But an override that only such clusters have
+//! doesn't return to the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,7 +34,7 @@ impl Resolved {
         let pending = self.pending.iter().map(|pending| &pending.version);
         let applying: BTreeSet<_> = pending.chain(&self.current).map(Version::parent).collect();
         let mut dropped = BTreeMap::new();
-        for snapshot in selected(bindings).flat_map(|binding| named_by(&binding.spec)) {
+        for snapshot in undeleted(bindings).flat_map(|binding| named_by(&binding.spec)) {
             let Some(parent) = parent_of_named(&snapshot).filter(|key| !applying.contains(key))
             else {
                 continue;
@@ -63,6 +66,10 @@ impl Resolved {
         (parent, snapshot): (&ObjectKey, &ObjectKey),
         bindings: &[Arc<Binding>],
     ) {
+        if !selected(bindings).any(|it| names_override(it, parent)) {
+            self.hold_clusters_using_override(parent, bindings);
+            return;
+        }
         let Some(version) = self.known.get(snapshot).cloned() else {
             self.hold_clusters_using_override(parent, bindings);
             self.remarks.push(format!(
@@ -89,14 +96,21 @@ impl Resolved {
     }
 
     fn hold_clusters_using_override(&mut self, parent: &ObjectKey, bindings: &[Arc<Binding>]) {
-        let names_it = |binding: &&Arc<Binding>| {
-            let named = named_by(&binding.spec);
-            named
-                .iter()
-                .any(|key| parent_of_named(key).as_ref() == Some(parent))
-        };
-        let naming = selected(bindings).filter(names_it);
+        let naming = undeleted(bindings).filter(|it| names_override(it, parent));
         self.waiting
             .extend(naming.map(|binding| binding.spec.target_cluster.clone()));
     }
+}
+
+fn undeleted(bindings: &[Arc<Binding>]) -> impl Iterator<Item = &Arc<Binding>> {
+    bindings
+        .iter()
+        .filter(|it| it.metadata.deletion_timestamp.is_none())
+}
+
+fn names_override(binding: &Binding, parent: &ObjectKey) -> bool {
+    let named = named_by(&binding.spec);
+    named
+        .iter()
+        .any(|key| parent_of_named(key).as_ref() == Some(parent))
 }
