@@ -408,11 +408,11 @@ fn retention_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
     retention_period_verdict(facts).filter(|_| facts.survey.has_bound_volumes())
 }
 
-/// An object whose retention runs is reported as retained, also while a rollout holds it.
+/// An object whose retention runs is reported as retained, also while a rollout or an undecided placement holds it.
 fn retain_or_hold(facts: &DeletionFacts<'_>, hold: Hold) -> Verdict {
     match (&hold, retention_period_verdict(facts)) {
         (
-            Hold::NotApplied | Hold::NotAvailable | Hold::Dependents,
+            Hold::NotApplied | Hold::NotAvailable | Hold::Dependents | Hold::Undecided(_),
             Some(retained @ Verdict::Hold(_)),
         ) => retained,
         _ => Verdict::Hold(hold),

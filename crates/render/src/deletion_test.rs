@@ -331,6 +331,27 @@ fn an_object_with_a_bound_claim_stays_until_its_retention_ends() {
 }
 
 #[test]
+fn an_undecided_placement_hides_no_deadline_but_prevents_the_deletion() {
+    let database = manifest("example.com/v1", "Database");
+    for (since, expected) in [
+        (None, "Undecided a"),
+        (Some(950), "Retained 1050"),
+        (Some(900), "Undecided a"),
+    ] {
+        let found = verdict(
+            &database,
+            Cause::Deselected,
+            &[Want::Undecided(key("a"))],
+            |facts| {
+                with_data(facts);
+                facts.object.retained_since = since.map(at);
+            },
+        );
+        assert_eq!(found, expected, "{since:?}");
+    }
+}
+
+#[test]
 fn a_namespace_gets_a_deadline_only_if_it_would_be_deleted() {
     let inside = || Contents::Retained("x".into());
     for (contents, has_data, serves_retained, expected) in [
