@@ -117,6 +117,8 @@ schema! {
     CHOSEN_BY, chosen_by: Choice = keys::CHOSEN_BY;
     /// An eviction deletes it.
     EVICTED, evicted: EvictionTaintState = labels::EVICTED;
+    /// With update runs: the name of the binding whose removal it has stopped.
+    STOPPED_REMOVAL, stopped_removal: String = keys::STOPPED_REMOVAL;
     /// Its state before it was deselected. KubeFleet reads this.
     PREVIOUS_STATE, previous_state: BindingState = labels::PREVIOUS_BINDING_STATE;
     /// Its objects stay if it is deleted after its placement.

@@ -25,7 +25,9 @@ use windlass_status::defaults::rollout_type;
 
 pub use self::causes::cause;
 pub use crate::compat::removal::*;
-use crate::record::{DELETE_STRATEGY, EVICTED, EvictionTaintState, MOVES_TO, PREVIOUS_STATE};
+use crate::record::{
+    DELETE_STRATEGY, EVICTED, EvictionTaintState, MOVES_TO, PREVIOUS_STATE, STOPPED_REMOVAL,
+};
 
 /// Whether a binding is neither unscheduled nor being deleted.
 #[must_use]
@@ -162,7 +164,7 @@ pub enum Unproven {
 /// | leaves | | | Leave |
 /// | stays | | being deleted, confirmed | Placement or Abandon, according to its deleteStrategy and `--cascade` |
 /// | stays | | being deleted | undecided |
-/// | stays | Unscheduled, before its first update run | exists | Abandon: what it has inherited changes only with a run |
+/// | stays | Unscheduled, before its first update run, and has stopped no removal | exists | Abandon: what it has inherited changes only with a run |
 /// | stays | Unscheduled | exists | Placement: the cluster is no longer selected |
 /// | stays | Unscheduled | does not exist | Placement or Abandon, as recorded on the binding |
 /// | stays | records Abandon | does not exist | Abandon |
@@ -213,6 +215,12 @@ fn awaits_first_run(placement: &Placement, binding: &Binding) -> bool {
     rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
         && binding.spec.resource_snapshot_name.is_empty()
         && !EVICTED.is_set(binding)
+        && !STOPPED_REMOVAL.is_set(binding)
+}
+
+/// Whether the hub has deleted a binding in order to remove its objects.
+pub(crate) fn removes_objects(placement: &Placement, deleted: &Binding) -> bool {
+    deleted.spec.state == BindingState::Unscheduled && !awaits_first_run(placement, deleted)
 }
 
 /// Whether the hub has confirmed that a user requested the placement's deletion.

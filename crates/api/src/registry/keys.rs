@@ -268,6 +268,9 @@ entries! {
             CHOSEN_BY = "windlass.dev/chosen-by", Annotation(Json);
             /// An eviction deletes it. `Tainted` or `Untainted`, like the cluster at that time.
             EVICTED = "windlass.dev/evicted", Annotation(Enum);
+            /// The binding whose removal it has stopped. If it is deselected before it gets a version, that removal
+            /// continues.
+            STOPPED_REMOVAL = "windlass.dev/stopped-removal", Annotation(Name);
             /// Digest of the effect that its overrides may have now, or `none`. If a label change would alter the
             /// effect, the cluster waits for its turn.
             OVERRIDES_MAY = "windlass.dev/overrides-may", Annotation(Digest);

@@ -20,7 +20,7 @@ use super::gates::hold::{RolloutChange, RolloutHold};
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::record::{BindingRecord, Labels};
-use crate::removal::can_be_called_off;
+use crate::removal::{can_be_called_off, removes_objects};
 
 /// Everything that a plan knows and decides about one cluster.
 pub(super) struct ClusterPlan<'a> {
@@ -139,6 +139,12 @@ impl<'a> ClusterPlan<'a> {
         if !ending.iter().copied().all(is_stopped) && context.predecessor(&name).is_none() {
             return None;
         }
+        let stopped_removal = ending
+            .iter()
+            .find(|it| {
+                context.observed.is_external() && removes_objects(&context.observed.placement, it)
+            })
+            .map(|it| it.name_any());
         // Creating the same binding twice causes a conflict, and not a duplicate.
         let mut seed = format!("{key}/{name}");
         let binding_name = loop {
@@ -157,6 +163,7 @@ impl<'a> ClusterPlan<'a> {
             update: None,
             record: BindingRecord {
                 chosen_by: Some(context.policy.choice.clone()),
+                stopped_removal,
                 ..BindingRecord::default()
             },
             holds: Vec::new(),

@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 27] = [
+const STORED: [(&str, &str); 28] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -63,6 +63,7 @@ const STORED: [(&str, &str); 27] = [
         r#"{"hash":"5feceb66ffc86f38","number":2,"placement":"u","snapshot":"web-1","surplus":true}"#,
     ),
     ("windlass.dev/evicted", "Untainted"),
+    ("windlass.dev/stopped-removal", "web-a-0a1b2c3d"),
     ("kubernetes-fleet.io/previous-binding-state", "Bound"),
     ("windlass.dev/delete-strategy", "Abandon"),
 ];
