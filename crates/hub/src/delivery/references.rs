@@ -206,7 +206,27 @@ impl HubReferenceLookup {
         self.delivery
             .ensure_placements_cached(&self.placement)
             .await?;
-        self.add_all_references(ids, all).await
+        self.add_all_references(ids, all).await?;
+        for (id, assessment) in ids.iter().zip(all).filter(|(_, it)| it.wants.is_empty()) {
+            assessment.keeps_inherited |= self.is_dropped_by_later_version(id).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether the cluster has yet to get the version that drops an object. It has such an object only by an ownership
+    /// transfer, and that version may bring its successor.
+    async fn is_dropped_by_later_version(&self, id: &ManifestId) -> Result<bool, ApiError> {
+        let DropTrigger::Version(content) = &self.occasion else {
+            return Ok(false);
+        };
+        let newest = self.delivery.world.groups_of(&self.placement).newest();
+        if newest.is_none_or(|it| it.index <= content.index) || find_manifest(content, id).is_some()
+        {
+            return Ok(false);
+        }
+        let contents = &self.delivery.contents;
+        let later = contents.last_version(&self.placement, id, |index, _| index > content.index);
+        Ok(later.await?.is_some())
     }
 
     /// Whether the last version of an object on the hub has an annotation that keeps it.

@@ -27,7 +27,7 @@ pub struct Assessment {
     pub wants: Vec<Want>,
     /// The object's last version on the hub had a keep annotation. That version may never have reached the cluster.
     pub is_kept: bool,
-    /// The placement does not place the object now, but must keep it after an ownership transfer: a later update run
+    /// The placement does not place the object now, but must keep it after an ownership transfer: a later version
     /// adds the object, or only a flag of the hub excludes it.
     pub keeps_inherited: bool,
     /// Whether the engine may act on the assessment.

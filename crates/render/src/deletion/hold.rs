@@ -60,7 +60,9 @@ impl Hold {
     pub fn explain(&self, id: &ManifestId) -> String {
         match self {
             Self::Immutable => format!("{id}, which is never deleted to change an immutable field"),
-            Self::Wanted => format!("{id}, which stays because the placement selects it again"),
+            Self::Wanted => format!(
+                "{id}, which stays because the placement selects it again, or in a later version"
+            ),
             Self::Undecided(placement) => format!(
                 "{id}, which stays until the hub knows whether placement {placement} wants it on this cluster"
             ),
