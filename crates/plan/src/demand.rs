@@ -1,10 +1,14 @@
 //! Whether a placement wants an object on a cluster. The hub asks every placement before it deletes the object
 //! ([`windlass_render::deletion`]).
 
+use std::collections::BTreeMap;
+
 use windlass_api::PLACEMENT_GROUP;
 use windlass_api::placement::{ResourceSelectorTerm, SelectionScope};
 use windlass_api::scoped::Placement;
 use windlass_render::manifest::ManifestId;
+
+use crate::selection::matcher::Choice;
 
 /// Whether the selectors of a placement can match an object, without reading the hub's objects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,6 +71,22 @@ pub fn reach(placement: &Placement, id: &ManifestId) -> Reach {
         }
     };
     selectors.iter().map(of_term).max().unwrap_or_default()
+}
+
+/// Whether a selector names an object's Namespace or kind, and accepts these labels.
+#[doc(hidden)]
+#[must_use]
+pub fn selects_directly(
+    placement: &Placement,
+    id: &ManifestId,
+    labels: &BTreeMap<String, String>,
+) -> bool {
+    let mut narrowed = placement.clone();
+    narrowed.spec.resource_selectors.retain(|term| {
+        let selector = term.label_selector.clone().filter(|_| !is_namespace(term));
+        selector.is_none_or(|it| Choice::Labels(it).picks(&id.name, labels))
+    });
+    reach(&narrowed, id) == Reach::Direct
 }
 
 fn is_namespace(term: &ResourceSelectorTerm) -> bool {

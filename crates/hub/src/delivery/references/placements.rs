@@ -10,10 +10,11 @@ use windlass_api::names::is_reserved_namespace;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
+use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, clock};
 use windlass_member::demand::Assessment;
 use windlass_plan::catalog::Catalog;
-use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach};
+use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach, selects_directly};
 use windlass_plan::owner::named_by;
 use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_plan::planner::status::selected_before;
@@ -24,7 +25,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
 use windlass_status::omissions::omitted_entries;
 
-use super::{DropTrigger, HubReferenceLookup, is_same_object};
+use super::{DropTrigger, HubReferenceLookup, find_manifest, is_same_object};
 use crate::caches::addons::addon_placement_name;
 use crate::decisions::ReconcileDecision;
 use crate::world::World;
@@ -153,6 +154,7 @@ impl HubReferenceLookup {
                 && contents
                     .is_excluded_by_flags(id, &key, &self.placement)
                     .await?
+                && (is_own || self.may_match_labels(placement, id).await?)
             {
                 assessment.keeps_inherited |= is_own;
                 reference.is_in_latest |= matches!(self.occasion, DropTrigger::Removal(_));
@@ -170,6 +172,42 @@ impl HubReferenceLookup {
             queues.enqueue_for_binding_status(key);
         }
         Ok(())
+    }
+
+    /// Whether a placement's label selectors may match an object that no watch shows. If the hub can't read it, the
+    /// labels of its last version count.
+    async fn may_match_labels(
+        &self,
+        placement: &Placement,
+        id: &ManifestId,
+    ) -> Result<bool, ApiError> {
+        if placement
+            .spec
+            .resource_selectors
+            .iter()
+            .all(|it| it.label_selector.is_none())
+        {
+            return Ok(true);
+        }
+        let (writer, contents) = (&self.delivery.writer, &self.delivery.contents);
+        if let Some(kind) = self.delivery.discovery.kind(&id.gvk()).await? {
+            let read = writer.get_dyn(&kind.resource, id.namespace.as_deref(), &id.name);
+            if let Some(live) = none_if_refused(read.await)?.flatten() {
+                return Ok(selects_directly(placement, id, live.labels()));
+            }
+        }
+        let Some(last) = contents
+            .last_version(&self.placement, id, |_, _| true)
+            .await?
+        else {
+            return Ok(true);
+        };
+        let content = contents.get_without_caching(&last.snapshot).await?;
+        let manifest = content.as_ref().and_then(|it| find_manifest(it, id));
+        Ok(manifest.is_none_or(|it| {
+            let labels = serde_json::from_value(it.object["metadata"]["labels"].clone());
+            selects_directly(placement, id, &labels.unwrap_or_default())
+        }))
     }
 
     fn cluster_pick_state(
