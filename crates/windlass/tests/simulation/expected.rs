@@ -26,19 +26,9 @@ pub fn is_expected(violation: &Violation) -> bool {
 
 pub const EXPECTED: &[Expected] = &[
     Expected {
-        name: "rejoin-keeps-removed-fields",
-        rules: &[Rule::Leftover],
-        situation: Situation::LeftoverOfReleasedCopy,
-    },
-    Expected {
         name: "deleted-bindings-update-all-at-once",
         rules: &[Rule::TooManyUnavailable],
         situation: Situation::RunningCopyRebound,
-    },
-    Expected {
-        name: "flag-hands-claim-to-stranger",
-        rules: &[Rule::SharedObjectLost],
-        situation: Situation::ExcludedClaimInherited,
     },
     Expected {
         name: "rejoined-cluster-shrinks-first",
@@ -61,29 +51,9 @@ pub const EXPECTED: &[Expected] = &[
         situation: Situation::RestoredBeforeFirstVersion,
     },
     Expected {
-        name: "reselected-cluster-loses-override",
-        rules: &[Rule::SharedObjectLost],
-        situation: Situation::ProtectedClusterReselected,
-    },
-    Expected {
-        name: "unused-binding-releases-claim",
-        rules: &[Rule::NoWayOut],
-        situation: Situation::ClaimOfUnusedBinding,
-    },
-    Expected {
-        name: "migrated-envelope-blocks-placement",
-        rules: &[Rule::NoWayOut],
-        situation: Situation::EnvelopeOfFormerAgent,
-    },
-    Expected {
         name: "rebuilt-hub-updates-all-at-once",
         rules: &[Rule::TooManyUnavailable],
         situation: Situation::RebuiltWithoutSnapshot,
-    },
-    Expected {
-        name: "inherited-object-is-pruned-first",
-        rules: &[Rule::SharedObjectLost],
-        situation: Situation::InheritedObjectPruned,
     },
     Expected {
         name: "rejoined-clusters-update-all-at-once",
@@ -94,15 +64,5 @@ pub const EXPECTED: &[Expected] = &[
         name: "deleted-binding-stops-scaling",
         rules: &[Rule::NoOverflow],
         situation: Situation::RunningCopyRebound,
-    },
-    Expected {
-        name: "restored-hub-makes-agent-poll",
-        rules: &[Rule::AgentMisbehaves],
-        situation: Situation::RetainedAfterRestore,
-    },
-    Expected {
-        name: "restored-hub-hides-retention",
-        rules: &[Rule::WrongRetention],
-        situation: Situation::RetainedAfterRestore,
     },
 ];

@@ -21,6 +21,7 @@ use windlass_cluster::simulated::{Process, Random, Wire};
 
 use crate::fleet::{Fleet, HUB, address};
 use crate::oracle::conduct::{Conduct, message_in};
+use crate::oracle::view::APPLIED_WORKS;
 use crate::script::Setting;
 
 type Error = Box<dyn std::error::Error + Send + Sync>;
@@ -431,6 +432,10 @@ impl Net {
         let who = if agent.is_some() { "agent: " } else { "" };
         let what = || format!("{who}{name} {} {}", parts.method, parts.uri);
         if let Some(member) = agent {
+            if parts.method == Method::DELETE {
+                let works = fleet.server(member).objects(APPLIED_WORKS);
+                self.conduct().note_merged_works(member, &works);
+            }
             self.conduct()
                 .agent_sends(member, name, &parts.method, &parts.uri);
         }

@@ -295,10 +295,6 @@ impl Oracle {
             .any(|it| health.is_recovering(it, now))
     }
 
-    pub fn was_restored(&self) -> bool {
-        self.state.lock().around.hub.restored.is_some()
-    }
-
     pub fn backed_up(&self) {
         let mut state = self.state.lock();
         state.around.backed_up = Some(clock::monotonic());
@@ -474,7 +470,11 @@ impl Oracle {
     }
 
     pub fn verdicts(&self) -> Verdicts {
-        self.state.lock().verdicts.clone()
+        let mut verdicts = self.state.lock().verdicts.clone();
+        for situation in &self.deletions.state().situations {
+            verdicts.count(*situation, true);
+        }
+        verdicts
     }
 }
 

@@ -3,6 +3,7 @@
 //! An order also allows it to delete its hooks, and to recreate the objects that have `allow-recreate`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
@@ -36,17 +37,6 @@ pub struct Request {
     pub uri: Uri,
 }
 
-impl Request {
-    pub fn reads_in(&self, server: &str, namespace: &str) -> bool {
-        self.server == server
-            && self.method == Method::GET
-            && self
-                .uri
-                .path()
-                .contains(&format!("/namespaces/{namespace}/"))
-    }
-}
-
 #[derive(Default)]
 pub struct Conduct {
     /// When the hub last answered that no placement wants each object.
@@ -55,6 +45,8 @@ pub struct Conduct {
     replaced: BTreeSet<Spot>,
     /// AppliedWorks whose removal the hub has ordered.
     removed: BTreeSet<Spot>,
+    /// AppliedWorks of envelopes that are empty, because their objects have moved to that of their placement.
+    merged: BTreeSet<Spot>,
     /// The last request of an agent that is neither a heartbeat nor a watch.
     pub last_request: Option<Request>,
     /// The members whose agent got 401 for its last request to the hub.
@@ -191,6 +183,25 @@ impl Conduct {
         };
     }
 
+    /// Finds the AppliedWorks of KubeFleet's agent that ours has merged. Call it before the agent deletes one.
+    pub fn note_merged_works(&mut self, member: &str, works: &[Arc<Value>]) {
+        self.merged.clear();
+        for work in works
+            .iter()
+            .filter(|it| items(&it["status"]["appliedResources"]).next().is_none())
+        {
+            let name = text(work, "/metadata/name");
+            let exists = |main: &str| works.iter().any(|it| text(it, "/metadata/name") == main);
+            if name
+                .split_once("-envelope-")
+                .is_some_and(|(main, _)| exists(main))
+            {
+                self.merged
+                    .insert(spot_of_path(member, &format!("/appliedworks/{name}")));
+            }
+        }
+    }
+
     /// Checks a request that the agent of a member is sending.
     pub fn agent_sends(&mut self, member: &str, server: &str, method: &Method, uri: &Uri) {
         let (now, what) = (clock::monotonic(), || format!("{server} {method} {uri}"));
@@ -208,9 +219,7 @@ impl Conduct {
         }
         let spot = spot_of_path(server, uri.path());
         let answered = self.answered.get(&spot);
-        // After a migration, the agent merges a placement's AppliedWorks into one. Other rules watch their objects.
-        let is_merged = spot.1 == "appliedworks" && spot.3.contains("-work-envelope-");
-        let has_cause = is_merged
+        let has_cause = self.merged.remove(&spot)
             || spot.2 == HUB_NAMESPACE
             || self.removed.contains(&spot)
             || self.replaced.contains(&spot)
@@ -275,5 +284,31 @@ fn answer_that_a_placement_wants_an_object_is_no_cause() {
             Vec::from_iter(conduct.answered.keys().map(|it| &it.3)),
             ["c"]
         );
+    });
+}
+
+#[test]
+fn applied_work_of_an_envelope_may_go_only_after_its_merge() {
+    use serde_json::json;
+    let work = |name: &str, objects: usize| {
+        Arc::new(
+            json!({"metadata": {"name": name}, "status": {"appliedResources": vec![0; objects]}}),
+        )
+    };
+    let uri = Uri::from_static("/appliedworks/app-work-envelope-1");
+    crate::fleet::runtime().block_on(async {
+        for (other, objects, has_cause) in [
+            ("app-work", 0, true),
+            ("app-work", 1, false),
+            ("db-work", 0, false),
+        ] {
+            let mut conduct = Conduct::default();
+            conduct.note_merged_works(
+                "member-1",
+                &[work(other, 1), work("app-work-envelope-1", objects)],
+            );
+            conduct.agent_sends("member-1", "member-1", &Method::DELETE, &uri);
+            assert_eq!(conduct.broken.is_none(), has_cause, "{other} {objects}");
+        }
     });
 }

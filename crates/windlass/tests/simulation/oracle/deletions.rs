@@ -20,6 +20,7 @@ pub use self::data::RETENTION;
 use self::finding::{Class, Finding};
 use self::model::{Demands, Flags, Model, Reason, Selected, Spot};
 use super::outages::Outages;
+use super::verdicts::Situation;
 use super::view::{APPLIED_WORKS, items};
 use crate::fleet::{Fleet, HUB};
 use crate::net::{Observer, Write};
@@ -75,6 +76,7 @@ pub struct State {
     /// The clusters that a protected placement has deselected, by the app's Namespace. True if it has selected one again.
     reselected: BTreeMap<Spot, bool>,
     pub findings: Vec<Finding>,
+    pub situations: BTreeSet<Situation>,
     /// The model's requirements over time, each with its start time.
     history: Vec<(Instant, Demands)>,
     pending: BTreeMap<&'static str, Vec<Pending>>,
@@ -145,8 +147,35 @@ impl State {
         self.model.refresh();
         self.has_excluded_claims |= self.model.flags == Flags::AllowFewKinds;
         self.note_reselections();
-        self.history
-            .push((clock::monotonic(), self.model.demands()));
+        let demands = self.model.demands();
+        self.note_situations(&demands);
+        self.history.push((clock::monotonic(), demands));
+    }
+
+    fn note_situations(&mut self, demands: &Demands) {
+        for (spot, seen) in &self.seen {
+            let is_dropped = demands.wants.keys().all(|want| want.1 != *spot);
+            let is_reselected =
+                self.reselected.get(&(spot.0, Key::namespace(&spot.1.app))) == Some(&true);
+            let all = [
+                (
+                    Situation::InheritedObjectPruned,
+                    is_dropped && seen.is_inherited && seen.is_undelivered,
+                ),
+                (
+                    Situation::ExcludedClaimInherited,
+                    is_dropped && seen.bound.is_some() && self.model.flags == Flags::AllowFewKinds,
+                ),
+                (
+                    Situation::ProtectedClusterReselected,
+                    is_reselected && self.model.pinned.contains(spot),
+                ),
+            ];
+            self.situations.extend(
+                all.into_iter()
+                    .filter_map(|(it, occurs)| occurs.then_some(it)),
+            );
+        }
     }
 
     fn note_reselections(&mut self) {

@@ -70,8 +70,6 @@ pub struct Departures {
     unproven: BTreeMap<Cluster, Option<String>>,
     /// The clusters that users have taken from the app, at the last look.
     vacant: BTreeSet<Cluster>,
-    /// Whether the last binding of each cluster has had a version.
-    has_had_version: BTreeMap<Cluster, bool>,
     bindings: Vec<Bound>,
 }
 
@@ -131,13 +129,6 @@ impl Departures {
 
     pub fn is_forgotten(&self, cluster: &str) -> bool {
         self.forgotten.contains(cluster)
-    }
-
-    /// The clusters whose last binding has gone without ever having a version.
-    pub fn never_delivered(&self) -> impl Iterator<Item = Cluster> {
-        let is_gone = |cluster| self.bindings.iter().all(|it| it.cluster != cluster);
-        let all = self.has_had_version.iter();
-        all.filter_map(move |(cluster, has)| (!has && is_gone(*cluster)).then_some(*cluster))
     }
 
     pub fn may_keep_version(&self, cluster: &str) -> bool {
@@ -342,11 +333,6 @@ impl Departures {
             verdicts.count(Situation::EditedDuringRebuild, is_restoring(scene));
         }
         let mut before = std::mem::replace(&mut self.bindings, scene.bindings.to_vec());
-        let versions = scene
-            .bindings
-            .iter()
-            .map(|it| (it.cluster, !it.snapshot().is_empty()));
-        self.has_had_version.extend(versions);
         before.retain(|old| {
             let now = scene.bindings.iter().find(|it| it.uid() == old.uid());
             let begins = now.is_none_or(|it| it.says_it_leaves() && !old.says_it_leaves());

@@ -45,35 +45,8 @@ pub(super) fn lack(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
 }
 
 /// What keeps an app from its desired state for good, if the oracle can tell.
-pub(super) fn dead_end(scene: &Scene<'_>, memory: &Memory) -> Option<Situation> {
-    let (wish, fleet) = (scene.wish, scene.fleet);
-    let has_envelope = |binding: &Bound| {
-        let mut works = view::applied_works(fleet.server(binding.cluster), wish.name);
-        fleet.delivery(binding.cluster) != Delivery::KubeFleet
-            && !binding.is_available()
-            && works.any(|it| view::name_of(&it).contains("-work-envelope-"))
-    };
-    let has_claim = |cluster: &Cluster| memory.objects.seen.contains_key(&(*cluster, Part::Claim));
-    let placement = view::placement(fleet.server(HUB), wish.name);
-    let is_done = placement.map_or(!wish.is_placed, |it| {
-        unfinished(scene, &it)
-            .or_else(|| misplaced(scene, memory))
-            .is_none()
-    });
-    Situation::first([
-        (
-            Situation::AcceptedBesideOpenRuns,
-            is_accepted_beside_runs(scene),
-        ),
-        (
-            Situation::EnvelopeOfFormerAgent,
-            scene.bindings.iter().any(has_envelope),
-        ),
-        (
-            Situation::ClaimOfUnusedBinding,
-            is_done && memory.departures.never_delivered().any(|it| has_claim(&it)),
-        ),
-    ])
+pub(super) fn dead_end(scene: &Scene<'_>) -> Option<Situation> {
+    is_accepted_beside_runs(scene).then_some(Situation::AcceptedBesideOpenRuns)
 }
 
 /// Whether a cluster keeps its version against a user's decision, while several runs are open.

@@ -85,8 +85,6 @@ pub struct Seen {
     is_owned: bool,
     /// Whether the hub has forgotten it at some time, or it was there before its placement.
     is_released: bool,
-    /// Whether the hub has not delivered all of it since then.
-    is_unknown: bool,
     /// Whether a user has accepted the hub's version of its cluster since it was created.
     is_accepted: bool,
     /// Whether users have deleted it on the hub while the cluster had it.
@@ -128,18 +126,13 @@ impl Objects {
     pub fn accept(&mut self, member: Cluster) {
         let own = self.seen.iter_mut().filter(|((of, _), _)| *of == member);
         for (_, it) in own {
-            (it.is_accepted, it.is_released, it.is_unknown) = (true, true, true);
+            (it.is_accepted, it.is_released) = (true, true);
         }
     }
 
     pub fn is_accepted(&self, cluster: Cluster) -> bool {
         let config = self.seen.get(&(cluster, Part::Config));
         config.is_some_and(|it| it.is_accepted && !it.is_owned)
-    }
-
-    pub fn is_unknown(&self, cluster: Cluster, part: Part) -> bool {
-        let seen = self.seen.get(&(cluster, part));
-        seen.is_some_and(|it| it.is_unknown)
     }
 
     /// Since when a cluster has a bound claim, if the hub must know that.
@@ -220,7 +213,7 @@ impl Objects {
         verdicts: &mut Verdicts,
     ) -> Vec<Event> {
         self.note_wishes(scene, asked);
-        let (found, mut events) = (self.on_clusters(scene, asked, offers), Vec::new());
+        let (found, mut events) = (self.on_clusters(scene, asked), Vec::new());
         for (place @ (cluster, part), old) in &self.seen {
             let offers = offers.of(cluster).iter().map(|it| part.within(it));
             let is_offered = |image| offers.clone().any(|it| it == image);
@@ -308,7 +301,6 @@ impl Objects {
         &self,
         scene: &Scene<'_>,
         asked: &Departures,
-        offers: &Offers,
     ) -> BTreeMap<(Cluster, Part), Seen> {
         let mut found = BTreeMap::new();
         let is_drawn = |part: &Part| match part {
@@ -334,9 +326,6 @@ impl Objects {
                         || self.lacking.contains(&part) && part.within(&self.authored).is_none(),
                     created: old.map_or_else(clock::monotonic, |it| it.created),
                     is_released: is_forgotten || old.map_or(!is_owned, |it| it.is_released),
-                    is_unknown: is_forgotten
-                        || old.map_or(!is_owned, |it| it.is_unknown)
-                            && !is_taken_back(scene, cluster, &object, part, offers),
                     bound: (object["status"]["phase"] == "Bound").then_some(bound),
                     uid,
                 };
@@ -368,16 +357,8 @@ impl Objects {
                 continue;
             }
             let is_over = since + RETENTION + Duration::from_secs(30) < clock::now();
-            let is_forgotten = !is_named
-                && !is_over
-                && scene.hub.restored.is_some()
-                && scene.fleet.delivery(cluster) == Delivery::Agent;
-            let situation = match is_forgotten {
-                true => Situation::RetainedAfterRestore,
-                false => Situation::DataRetained,
-            };
             verdicts.require_in(
-                Some(situation),
+                Some(Situation::DataRetained),
                 Rule::WrongRetention,
                 is_named && !is_over,
                 || {
@@ -405,23 +386,4 @@ fn is_rolled_back_after_rebuild(scene: &Scene<'_>, cluster: Cluster) -> bool {
     });
     made.zip(scene.hub.refilled)
         .is_some_and(|(made, refilled)| made <= refilled + RACE)
-}
-
-/// Whether the hub has delivered a version with an object and with all of its fields.
-fn is_taken_back(
-    scene: &Scene<'_>,
-    cluster: Cluster,
-    object: &Value,
-    part: Part,
-    offers: &Offers,
-) -> bool {
-    let is_available =
-        scene.binding(cluster).is_some_and(Bound::is_available) && !scene.is_silent(cluster);
-    is_available
-        && object["metadata"]["ownerReferences"].is_array()
-        && object["spec"]["template"]["metadata"]["labels"]["tuned"].is_null()
-        && offers
-            .of(cluster)
-            .last()
-            .is_some_and(|it| part.within(it).is_some())
 }

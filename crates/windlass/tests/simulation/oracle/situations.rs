@@ -7,6 +7,7 @@ use super::Scene;
 use super::history::{Cluster, Event, Past, Phase, Run, Time};
 use super::verdicts::{Situation, Verdicts};
 use super::view::{self, image_of};
+use crate::fleet::Delivery;
 use crate::script::{Failure, Feature};
 use crate::wish::Wish;
 
@@ -67,6 +68,41 @@ pub(super) fn count(scene: &Scene<'_>, verdicts: &mut Verdicts) {
         Situation::HookHangs,
         wish.has(Feature::Hooks) && wish.members.keys().any(hangs),
     );
+}
+
+/// Counts the states in which a cluster has objects that its binding has not delivered.
+pub(super) fn count_former_objects(scene: &Scene<'_>, verdicts: &mut Verdicts) {
+    let name = scene.wish.name;
+    for cluster in scene.wish.members.keys() {
+        let server = scene.fleet.server(cluster);
+        let has_mark = |resource, key: &str| {
+            view::object(server, resource, name, "app")
+                .is_some_and(|it| it["metadata"]["annotations"][key].is_string())
+        };
+        let is_retained = has_mark("persistentvolumeclaims", "windlass.dev/retained-since");
+        verdicts.count(
+            Situation::RetainedAfterRestore,
+            is_retained && scene.hub.restored.is_some(),
+        );
+        let Some(binding) = scene.binding(cluster) else {
+            continue;
+        };
+        verdicts.count(
+            Situation::ClaimOfUnusedBinding,
+            is_retained && binding.annotation("stopped-removal").is_some(),
+        );
+        verdicts.count(
+            Situation::LeftoverOfReleasedCopy,
+            scene.authored.content.config.is_none()
+                && has_mark("configmaps", "windlass.dev/released"),
+        );
+        verdicts.count(
+            Situation::EnvelopeOfFormerAgent,
+            scene.fleet.delivery(cluster) != Delivery::KubeFleet
+                && view::applied_works(server, name)
+                    .any(|it| view::name_of(&it).contains("-work-envelope-")),
+        );
+    }
 }
 
 pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: &mut Verdicts) {

@@ -301,14 +301,7 @@ impl Claim<'_> {
             if !is_left || part == Part::Config && objects.is_accepted(cluster) {
                 continue;
             }
-            let situation = match objects.is_unknown(cluster, part) {
-                true => Some(Situation::LeftoverOfReleasedCopy),
-                false => binding
-                    .annotation("rolled-back")
-                    .filter(|_| part == Part::Config)
-                    .map(|_| Situation::LeftoverOfRollback),
-            };
-            verdicts.require_in(situation, Rule::Leftover, false, || {
+            verdicts.require(Rule::Leftover, false, || {
                 format!("{cluster} has index {index}, and what that has dropped of the {part:?} is still there")
             });
         }

@@ -170,6 +170,7 @@ impl Watched {
             .judge(scene, &it.departures, &it.objects, verdicts);
         it.readiness.judge(scene, verdicts);
         situations::count(scene, verdicts);
+        situations::count_former_objects(scene, verdicts);
         for event in &mut events {
             match event {
                 Event::Assigned(assigned) if look.sight == Sight::Backup => {
@@ -229,7 +230,7 @@ impl Watched {
     }
 
     pub(super) fn dead_end(&self, look: &Look<'_>) -> Option<Situation> {
-        super::goal::dead_end(&self.found.scene(look, &self.wish), &self.memory)
+        super::goal::dead_end(&self.found.scene(look, &self.wish))
     }
 
     pub fn back_up(&mut self) {

@@ -39,10 +39,9 @@ use super::users::{REBALANCE, reference};
 use crate::apps::{annotate, path};
 use crate::fleet::delete;
 use crate::oracle::Sight;
-use crate::oracle::conduct::Request;
 use crate::oracle::history::{Event, Phase};
 use crate::oracle::rules::OPEN_FROM;
-use crate::oracle::verdicts::{Rule, Situation, Violation};
+use crate::oracle::verdicts::{Rule, Violation};
 use crate::oracle::view::{self, condition, find, name_of};
 use crate::script::{Act, ClassState, Feature, Name, Quality, Tuning};
 use crate::wish::Wish;
@@ -178,9 +177,8 @@ impl World {
             self.stage.oracle.judge_rest(&self.stage.fleet);
         }
         let of_agent = |why| Violation::new(Rule::AgentMisbehaves, why);
-        self.crew.rest().await.map_err(|it| Violation {
-            situation: self.why_agent_polls(&it),
-            ..of_agent(format!(
+        self.crew.rest().await.map_err(|it| {
+            of_agent(format!(
                 "at rest, the agent of {} sends {} {} {}",
                 it.member, it.server, it.method, it.uri
             ))
@@ -188,17 +186,6 @@ impl World {
         self.crew.conduct().map_err(of_agent)?;
         self.stage.oracle.retire();
         self.crew.repair_without_hub().await.map_err(of_agent)
-    }
-
-    /// Recognizes a request for the Namespace of a retained claim, after a restore of the hub.
-    fn why_agent_polls(&self, request: &Request) -> Option<Situation> {
-        let is_about = |wish: &Wish| {
-            let mut retaining = view::being_unbound(&self.stage.fleet, wish.name).into_iter();
-            wish.has(Feature::Claim) && retaining.any(|it| request.reads_in(it, wish.name))
-        };
-        let oracle = &self.stage.oracle;
-        (oracle.was_restored() && oracle.wishes().iter().any(is_about))
-            .then_some(Situation::RetainedAfterRestore)
     }
 
     async fn correct_mistakes(&mut self, name: Name) -> Option<()> {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::oracle::verdicts::{Rule, Situation, Violation};
+use crate::oracle::verdicts::{Rule, Violation};
 
 /// A way to lose an app. `docs/development/simulated-clusters.md` says which observation leads to each class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,15 +66,7 @@ impl Finding {
     }
 
     pub fn violation(&self) -> Violation {
-        Violation {
-            situation: match self.class {
-                Class::InheritedClaimLost => Some(Situation::ExcludedClaimInherited),
-                Class::ReselectedLosesOverrides => Some(Situation::ProtectedClusterReselected),
-                Class::InheritedPrunedFirst => Some(Situation::InheritedObjectPruned),
-                _ => None,
-            },
-            ..Violation::new(Rule::SharedObjectLost, self.to_string())
-        }
+        Violation::new(Rule::SharedObjectLost, self.to_string())
     }
 
     pub fn other(text: String) -> Self {
