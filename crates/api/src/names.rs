@@ -238,6 +238,27 @@ mod tests {
     use super::*;
 
     #[test]
+    fn works_of_parts_and_envelopes_lead_to_the_first_work() {
+        for (name, expected) in [
+            ("web-work", "web-work"),
+            ("web-0", "web-work"),
+            ("web-0-work", "web-0-work"),
+            ("web-work-envelope-0123456789abcdef", "web-work"),
+            ("web-1-envelope-0123456789abcdef", "web-work"),
+            (
+                "a.b-work-envelope-0123456789abcdef-h01234567",
+                "a.b-work-h01234567",
+            ),
+            (
+                "web-work-envelope-0123456789a-work",
+                "web-work-envelope-0123456789a-work",
+            ),
+        ] {
+            assert_eq!(main_work(name), expected);
+        }
+    }
+
+    #[test]
     fn binding_name_is_truncated_to_63_characters() {
         let name = binding(&"p".repeat(63), &"c".repeat(63), "12345678");
         assert_eq!(name.len(), 26 + 1 + 27 + 1 + 8);

@@ -2,6 +2,7 @@
 
 pub(crate) mod app;
 mod kubefleet;
+mod returned;
 
 use std::time::Duration;
 
@@ -37,7 +38,12 @@ pub(crate) fn tests() -> Vec<Group> {
     let several = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("retention-pick", &[MEMBER, "member-2"]) };
         pick_n_returns_to_the_cluster_with_the_data,
     };
-    vec![list.build(), several.build(), kubefleet::tests()]
+    vec![
+        list.build(),
+        several.build(),
+        kubefleet::tests(),
+        returned::tests(),
+    ]
 }
 
 fn set_up() -> Fleet {

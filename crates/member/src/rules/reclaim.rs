@@ -184,3 +184,73 @@ fn untouched_fields(released: &Fields, others: &Fields, manifest: &Value) -> Fie
     }
     untouched
 }
+
+#[cfg(test)]
+mod tests {
+    use windlass_render::revision::{Record, Revision};
+
+    use super::*;
+
+    fn released(live: &DynamicObject) -> DynamicObject {
+        let revision = Revision {
+            placement_uid: "own".into(),
+            ..Revision::default()
+        };
+        let marks = ReleaseMarks {
+            version: Some(Record::new(None, &revision).to_string()),
+            ..ReleaseMarks::default()
+        };
+        marks.released(live, "work")
+    }
+
+    fn config(keys: usize) -> DynamicObject {
+        let data: Value = (0..keys).map(|it| (format!("f:{it}"), json!({}))).collect();
+        let entry =
+            json!({"manager": FIELD_MANAGER, "operation": "Apply", "fieldsV1": {"f:data": data}});
+        let metadata = json!({"name": "c", "uid": "1", "managedFields": [entry]});
+        serde_json::from_value(
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}),
+        )
+        .unwrap()
+    }
+
+    #[test]
+    fn a_record_counts_only_for_its_object_and_its_placement() {
+        let mut live = released(&config(1));
+        assert_eq!(released(&live), live);
+        assert!(ReleaseRecord::of(&live.metadata, "own").is_some());
+        assert!(ReleaseRecord::of(&live.metadata, "other").is_none());
+        live.metadata.uid = Some("copy".into());
+        assert!(ReleaseRecord::of(&live.metadata, "own").is_none());
+    }
+
+    #[test]
+    fn a_record_omits_fields_that_would_not_fit() {
+        for (keys, fits) in [(5_000, true), (30_000, false)] {
+            let record = ReleaseRecord::read(&released(&config(keys)).metadata).unwrap();
+            assert_eq!(record.fields.contains_key("f:data"), fits);
+        }
+    }
+
+    #[test]
+    fn only_fields_that_nobody_has_touched_are_taken_back() {
+        let item = |fields: Value| json!({r#"k:{"name":"a"}"#: fields});
+        let all = item(json!({".": {}, "f:name": {}, "f:value": {}}));
+        let edited = item(json!({"f:value": {}}));
+        // Columns: the fields of others, the list in the manifest, and the result.
+        let rows = [
+            (json!({}), json!([]), all.clone()),
+            (json!({r#"k:{"name":"b"}"#: {}}), json!([]), all.clone()),
+            (edited.clone(), json!([]), json!({})),
+            (edited, json!([{"name": "a"}]), item(json!({"f:name": {}}))),
+        ];
+        for (others, manifest, expected) in rows {
+            let found = untouched_fields(
+                all.as_object().unwrap(),
+                others.as_object().unwrap(),
+                &manifest,
+            );
+            assert_eq!(Value::from(found), expected, "{others} {manifest}");
+        }
+    }
+}
