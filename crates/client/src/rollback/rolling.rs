@@ -111,6 +111,13 @@ fn override_transitions(steps: &[VersionTransition], index: u64) -> OverrideTran
             }
         }
     }
+    // If an override now selects fewer clusters, only the others have its new snapshot.
+    for (parent, [before, now]) in changes.iter_mut().filter(|(_, [_, now])| now.is_none()) {
+        let current = steps.iter().filter_map(|it| it.now.overrides.get(parent));
+        let later = current
+            .filter(|it| Some(snapshot_sort_key(it)) > before.as_ref().map(snapshot_sort_key));
+        *now = later.max_by_key(|it| snapshot_sort_key(it)).cloned();
+    }
     changes
 }
 
@@ -217,7 +224,13 @@ pub async fn plan(
     let newest = running.last().copied().unwrap_or_default();
     let mut undone = OverrideTransitions::new();
     if request.to.is_none() && !request.current_overrides {
-        let all = override_transitions(&steps, newest);
+        let mut all = override_transitions(&steps, newest);
+        // A further rollback must not undo the last one.
+        let restored = rollback_target_of(placement).unwrap_or_default().overrides;
+        all.retain(|_, [_, now]| {
+            now.as_ref()
+                .is_none_or(|it| !restored.contains(&it.to_string()))
+        });
         undone = last_change(hub, all.clone()).await?;
         if undone.is_empty() {
             refuse_removed_override(placement, &all)?;
