@@ -14,6 +14,8 @@ pub(crate) struct RollingUpdateBudget<'a> {
     available: BTreeSet<&'a str>,
     /// Available clusters that may get their new content at any moment, without another permission.
     withheld: BTreeSet<&'a str>,
+    /// How many of those already have the permission for the desired content.
+    withheld_on_target: usize,
     /// Clusters with a binding that is being deleted.
     leaving: BTreeSet<&'a str>,
     /// Clusters with a live binding that has, or may have, the resources.
@@ -48,6 +50,11 @@ impl<'a> RollingUpdateBudget<'a> {
         available.retain(|cluster| !leaving.contains(cluster));
         let mut withheld = clusters(&|b| serves(b, &[Withheld]));
         withheld.retain(|cluster| available.contains(cluster));
+        let withheld_on_target = view
+            .bindings
+            .iter()
+            .filter(|b| is_in_progress(b, now) && withheld.contains(b.cluster))
+            .count();
         let refused = clusters(&|b| {
             b.state == BindingState::Bound && !b.deleting && readiness_at(b, now) == Refused
         });
@@ -73,6 +80,7 @@ impl<'a> RollingUpdateBudget<'a> {
             additions: view.target.saturating_add(max_surge).saturating_sub(loads),
             available,
             withheld,
+            withheld_on_target,
             leaving,
             held,
             now,
@@ -119,6 +127,13 @@ impl<'a> RollingUpdateBudget<'a> {
             self.withheld.remove(cluster);
         }
         suffices
+    }
+
+    /// As [`Self::try_mark_unavailable`], for an update. If the hub withholds the running version, too, all clusters
+    /// are withheld. Those that get the new one change together once the hub can place it.
+    pub(crate) fn try_update_available(&mut self, cluster: &str) -> bool {
+        let staying = self.available.len().saturating_sub(self.withheld_on_target);
+        staying > self.min_available() && self.try_mark_unavailable(cluster)
     }
 
     /// Number of clusters that are available even if all withheld content is rolled out now.

@@ -199,7 +199,7 @@ fn update_within_budget<'a>(
                     ledger.try_use_not_ready_budget()
                 }
                 (7, Readiness::Ready | Readiness::DiffReported | Readiness::Withheld) => {
-                    ledger.try_mark_unavailable(binding.cluster)
+                    ledger.try_update_available(binding.cluster)
                 }
                 (8, Readiness::Unreachable | Readiness::ReadyAt(_)) => {
                     ledger.is_min_available_met()

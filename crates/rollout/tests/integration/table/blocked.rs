@@ -148,6 +148,16 @@ fn cluster_with_withheld_content_keeps_serving_but_uses_a_slot() {
         [&[], &[], &[], &["b", "c"]],
     );
     row(
+        "they also wait if their own version is withheld",
+        one(),
+        &[
+            current("a", Withheld),
+            old("b", Withheld),
+            old("c", Withheld),
+        ],
+        [&[], &[], &[], &["b", "c"]],
+    );
+    row(
         "within the budget the next may follow",
         limits(3, number(2), number(1)),
         &[current("a", Withheld), old("b", Ready), old("c", Ready)],
