@@ -24,45 +24,4 @@ pub fn is_expected(violation: &Violation) -> bool {
     entry_of(violation).is_some()
 }
 
-pub const EXPECTED: &[Expected] = &[
-    Expected {
-        name: "deleted-bindings-update-all-at-once",
-        rules: &[Rule::TooManyUnavailable],
-        situation: Situation::RunningCopyRebound,
-    },
-    Expected {
-        name: "rejoined-cluster-shrinks-first",
-        rules: &[Rule::ReplicasDrop],
-        situation: Situation::RunningCopyRebound,
-    },
-    Expected {
-        name: "restored-hub-downgrades-new-cluster",
-        rules: &[Rule::Downgraded],
-        situation: Situation::RunningCopyRebound,
-    },
-    Expected {
-        name: "restore-downgrades-evicted-cluster",
-        rules: &[Rule::Downgraded],
-        situation: Situation::EvictedAfterBackup,
-    },
-    Expected {
-        name: "restored-hub-shrinks-first",
-        rules: &[Rule::ReplicasDrop],
-        situation: Situation::RestoredBeforeFirstVersion,
-    },
-    Expected {
-        name: "rebuilt-hub-updates-all-at-once",
-        rules: &[Rule::TooManyUnavailable],
-        situation: Situation::RebuiltWithoutSnapshot,
-    },
-    Expected {
-        name: "rejoined-clusters-update-all-at-once",
-        rules: &[Rule::TooManyUnavailable],
-        situation: Situation::RunningCopyRebound,
-    },
-    Expected {
-        name: "deleted-binding-stops-scaling",
-        rules: &[Rule::NoOverflow],
-        situation: Situation::RunningCopyRebound,
-    },
-];
+pub const EXPECTED: &[Expected] = &[];

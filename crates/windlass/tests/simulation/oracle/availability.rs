@@ -358,6 +358,11 @@ impl Availability {
                 continue;
             }
             self.updating.insert(cluster);
+            verdicts.require(
+                Rule::WrongVersion,
+                !self.is_taken_for_empty(scene, cluster),
+                || format!("the copy on {cluster} changes without a run"),
+            );
             let updating = Vec::from_iter(self.updating.iter().copied().filter(counts));
             let running = scene.copies.values().filter(|it| it.runs).count();
             let holds = updating.len() < 2 || running + 1 >= self.least_target(scene);
@@ -366,6 +371,15 @@ impl Availability {
                 format!("it is updated on {updating:?} at once")
             });
         }
+    }
+
+    /// Whether a cluster that has the app gets the shortcut of an empty one, instead of a run or a move.
+    fn is_taken_for_empty(&self, scene: &Scene<'_>, cluster: Cluster) -> bool {
+        let is_shortcut = |it: &Bound| !it.snapshot().is_empty() && it.run().is_none();
+        scene.wish.app.is_staged()
+            && self.rebound.contains(cluster)
+            && !self.moved.contains(cluster)
+            && scene.binding(cluster).is_some_and(is_shortcut)
     }
 
     /// What may have misled the hub, if it updates these clusters at once.

@@ -57,7 +57,11 @@ impl Case<'_> {
     pub fn judge(mut self) -> Verdicts {
         situations::count_event(self.wish, self.past, &self.entry.event, &mut self.verdicts);
         match &self.entry.event {
-            Event::Assigned(assigned) if assigned.by != Assigner::Backup => self.assigned(assigned),
+            Event::Assigned(assigned)
+                if !matches!(assigned.by, Assigner::Backup | Assigner::Adoption) =>
+            {
+                self.assigned(assigned)
+            }
             Event::Run(run) => self.run(run),
             Event::Renumbered { cluster, run } => self.renumbered(cluster, run),
             Event::Deployed {

@@ -137,6 +137,8 @@ pub enum Assigner {
     Move,
     /// A user has restored the binding.
     Backup,
+    /// The binding had no version, and gets the one that its cluster runs.
+    Adoption,
     Other,
 }
 

@@ -106,7 +106,7 @@ impl Recorder {
     fn bound(&self, scene: &Scene<'_>, binding: &view::Bound) -> Option<Bound> {
         let (object, cluster) = (&binding.object, binding.cluster);
         let is_canary = scene.wish.members[cluster].stage == 0;
-        (!binding.snapshot().is_empty()).then(|| Bound {
+        (!binding.snapshot().is_empty() && !binding.is_declined()).then(|| Bound {
             cluster,
             version: self.version(binding.snapshot(), &object["spec"], is_canary),
             snapshot: binding.snapshot().to_owned(),
@@ -121,12 +121,22 @@ impl Recorder {
 
     fn bindings(&mut self, scene: &Scene<'_>) -> Vec<Event> {
         let (mut before, mut events) = (std::mem::take(&mut self.bindings), Vec::new());
+        let deleted = deleted_by_mistake(scene);
         for binding in scene.bindings {
             let Some(now) = self.bound(scene, binding) else {
                 continue;
             };
             let (uid, cluster) = (binding.uid(), now.cluster);
-            let old = before.remove(uid);
+            let mut predecessors = deleted
+                .iter()
+                .filter(|it| it.cluster == cluster && it.version() == binding.version());
+            let old = before
+                .remove(uid)
+                .or_else(|| predecessors.find_map(|it| before.remove(it.uid())));
+            let has_it = scene
+                .copies
+                .get(cluster)
+                .is_some_and(|it| it.version == now.version);
             let old = old.as_ref();
             events.extend(changes_of_role(old, &now));
             let is_other_run = old.is_none_or(|old| old.run != now.run);
@@ -136,6 +146,7 @@ impl Recorder {
             let by = match now.run.clone() {
                 Some(uid) if old.is_some() || is_open(&uid) => Assigner::Run(uid),
                 _ if follows => Assigner::Move,
+                _ if has_it && old.is_none() => Assigner::Adoption,
                 _ => Assigner::Other,
             };
             if old.is_none_or(|old| old.version != now.version) {
@@ -159,6 +170,12 @@ impl Recorder {
                 );
             }
             self.bindings.insert(uid.to_owned(), now);
+        }
+        for binding in deleted
+            .iter()
+            .filter(|it| scene.binding(it.cluster).is_none())
+        {
+            self.bindings.extend(before.remove_entry(binding.uid()));
         }
         let gone = before.into_values().map(|old| Event::Unbound(old.cluster));
         gone.chain(events).collect()
@@ -301,6 +318,15 @@ fn is_behind(scene: &Scene<'_>, cluster: Cluster, run: &Value) -> bool {
             .find_map(|name| name.rsplit('-').nth(1)?.parse::<u64>().ok())
     });
     has.is_some() && has < target
+}
+
+/// The deleted bindings whose clusters are still selected. A successor with the same version continues such a binding.
+fn deleted_by_mistake(scene: &Scene<'_>) -> Vec<view::Bound> {
+    let all = view::all_bindings(scene.fleet, scene.wish.name);
+    let deleted = all.filter(|it| view::is_deleted(&it.object) && it.is_selected());
+    deleted
+        .filter(|it| scene.wish.is_placed && !scene.health.has(it.cluster, Trouble::Absence))
+        .collect()
 }
 
 /// Whether a user has approved that a run skips its tasks.

@@ -391,7 +391,11 @@ impl Rest<'_> {
                 .copies
                 .get(it.cluster)
                 .is_some_and(|copy| copy.version == wish.version(it.cluster));
+            // The hub can't scale a copy before it has a version for it.
+            let waits_for_version =
+                it.snapshot().is_empty() && memory.availability.rebound().contains(it.cluster);
             is_full
+                && !waits_for_version
                 && has_latest
                 && !scene.is_silent(it.cluster)
                 && !it.keeps_version()
@@ -412,15 +416,8 @@ impl Rest<'_> {
             && scene.bindings.iter().any(has_room)
         {
             let serving: u64 = scene.copies.values().map(|it| it.available).sum();
-            let is_rebound = |it: &Bound| {
-                it.snapshot().is_empty() && memory.availability.rebound().contains(it.cluster)
-            };
-            let situation = match scene.bindings.iter().any(is_rebound) {
-                true => Situation::RunningCopyRebound,
-                false => Situation::ClusterFull,
-            };
             self.verdicts.require_in(
-                Some(situation),
+                Some(Situation::ClusterFull),
                 Rule::NoOverflow,
                 serving >= wish.total,
                 || {

@@ -87,7 +87,7 @@ situations! {
         // Restores.
         NameTaken NameTakenDuringRun
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot
-        RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup EvictedAfterBackup
+        RestoredWhileUnbuilt ReadyAfterRestore MemberRestored HookAfterRestore UnhealthyInBackup
         ForgottenVersionMeasured EditedDuringRebuild RestoredMemberMeasured RolledBackAfterRebuild
         RetainedAfterRestore KeptVersionLosesNodes RollbackMeetsKeptVersion AcceptedBesideOpenRuns;
 }

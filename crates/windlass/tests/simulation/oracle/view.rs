@@ -186,6 +186,13 @@ impl Bound {
             && available["observedGeneration"] == self.object["metadata"]["generation"]
     }
 
+    /// Whether it says that its cluster has declined its version.
+    pub fn is_declined(&self) -> bool {
+        let found = find(&self.object["status"], "CopyFound");
+        self.annotation("provisional").is_some()
+            && found["observedGeneration"] == self.object["metadata"]["generation"]
+    }
+
     /// Whether it says that the hub can't build what it asks for.
     pub fn is_unbuilt(&self) -> bool {
         ["Overridden", "WorkSynchronized"]

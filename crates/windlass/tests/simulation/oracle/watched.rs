@@ -198,7 +198,8 @@ impl Watched {
         }
         for binding in &mut self.found.bindings {
             let (cluster, says_so) = (binding.cluster, binding.says_it_keeps_version());
-            let has_cause = it.departures.may_keep_version(cluster);
+            let has_cause = it.departures.may_keep_version(cluster)
+                || it.availability.rebound().contains(cluster);
             verdicts.require(Rule::KeptWithoutCause, has_cause || !says_so, || {
                 format!("{cluster} keeps a version, although the hub has never lost its record")
             });

@@ -58,6 +58,23 @@ fn judge_first_report(scene: &Scene<'_>, cluster: &str, verdicts: &mut Verdicts)
     }
 }
 
+/// KubeFleet's agent applies a new Work without telling the hub what the cluster ran before.
+fn has_invisible_copy(scene: &Scene<'_>, binding: &Bound) -> bool {
+    let namespace = format!("fleet-member-{}", binding.cluster);
+    let has_work = || {
+        let works = scene
+            .fleet
+            .server(HUB)
+            .objects("works.placement.kubernetes-fleet.io");
+        works.iter().any(|it| {
+            it["metadata"]["namespace"] == namespace && view::parent_of(it) == scene.wish.name
+        })
+    };
+    scene.fleet.delivery(binding.cluster) == Delivery::KubeFleet
+        && scene.copies.contains_key(binding.cluster)
+        && !has_work()
+}
+
 impl Availability {
     pub(in crate::oracle) fn judge_bindings(
         &mut self,
@@ -139,6 +156,8 @@ impl Availability {
             }
             if old.is_none_or(|it| it.snapshot().is_empty()) && !now.snapshot().is_empty() {
                 self.surges(scene, asked, now, verdicts);
+                self.excused
+                    .extend(has_invisible_copy(scene, now).then_some(now.cluster));
             }
             self.moved.extend(
                 now.role
@@ -151,7 +170,17 @@ impl Availability {
 
     /// `before` lacks the bindings that users have taken away. Their replicas stay on the clusters.
     fn judge_counts(&mut self, scene: &Scene<'_>, before: &[Bound], verdicts: &mut Verdicts) {
-        let (old, new) = (sum(before), sum(scene.bindings));
+        // A count that the cluster has declined was never in force.
+        let declined = before.iter().filter(|old| {
+            old.is_declined()
+                && scene
+                    .binding(old.cluster)
+                    .is_some_and(|it| it.count() < old.count())
+        });
+        let (old, new) = (
+            sum(before) - declined.map(Bound::count).sum::<u64>(),
+            sum(scene.bindings),
+        );
         if new < old && scene.wish.has(Feature::Running) && !scene.bindings.is_empty() {
             // The class may allow fewer replicas than have run before.
             let most = |it: &Bound| match scene.wish.members[it.cluster].max {
@@ -198,6 +227,7 @@ impl Availability {
         verdicts.count(Situation::ReplacementAdded, binding.stands_in());
         let is_first = self.ever_bound.insert(cluster);
         let has_copy = scene.copies.contains_key(cluster);
+        verdicts.count(Situation::RunningCopyRebound, has_copy && !is_first);
         self.rebound
             .extend((has_copy && !is_first).then_some(cluster));
         // A binding that a user has deleted comes back on its cluster. The hub can't know whether a silent one has the app.
@@ -319,7 +349,8 @@ impl Availability {
 
     fn changed(&mut self, scene: &Scene<'_>, old: &Bound, now: &Bound, verdicts: &mut Verdicts) {
         let (wish, fails) = (scene.wish, now.is_failed_over() && !old.is_failed_over());
-        let is_new_version = old.snapshot() != now.snapshot() && !old.snapshot().is_empty();
+        let is_new_version =
+            old.snapshot() != now.snapshot() && (!old.snapshot().is_empty() || old.is_declined());
         let since = self.running_since.get(now.cluster);
         if is_new_version && since.is_none_or(|it| *it + RACE > scene.sent)
             || fails && !now.is_available()

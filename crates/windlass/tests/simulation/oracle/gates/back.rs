@@ -61,36 +61,15 @@ impl Case<'_> {
             is_forgotten(at) <= is_forgotten(asked) && !Past(&all[at..asked]).has(&Event::Rebuilt)
         });
         let last = all.iter().rposition(|it| gives(it, from)).unwrap_or(0);
-        let has_cause = self.is_reverted(cluster, from, to)
+        // A replacement gets the version that served, whatever its cluster has.
+        let replaces = matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by == Assigner::Move);
+        let has_cause = replaces
+            || self.is_reverted(cluster, from, to)
             || Past(&all[last..]).has(&Event::Accepted(cluster))
             || is_known && self.has_cause_at(asked);
         let why = "a workload goes back, although nobody has asked for that";
         self.count(Situation::WentBack, true);
-        let is_new = matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by != Assigner::Backup);
-        let situation = Situation::first([
-            (
-                Situation::RunningCopyRebound,
-                is_new && !is_known && given.is_some_and(is_forgotten),
-            ),
-            (
-                Situation::EvictedAfterBackup,
-                is_forgotten(last) && self.has_lost_binding(cluster),
-            ),
-        ]);
-        self.require_in(situation, Rule::Downgraded, has_cause, why);
-    }
-
-    /// Whether users have taken a cluster's binding away since the last version that the hub remembers.
-    fn has_lost_binding(&self, cluster: Cluster) -> bool {
-        let is_remembered = |it: &&Event| matches!(it, Event::Assigned(it) if it.cluster == cluster && it.by != Assigner::Backup);
-        let later = self
-            .past
-            .all()
-            .rev()
-            .map(|it| &it.event)
-            .take_while(|it| !is_remembered(it));
-        let count = |event: Event| later.clone().filter(|it| **it == event).count();
-        count(Event::Dismissed(cluster)) > count(Event::Stays(cluster))
+        self.require(Rule::Downgraded, has_cause, why);
     }
 
     /// Whether users have applied the earlier image again, and the cluster has got nothing that they applied after it.
@@ -137,7 +116,7 @@ impl Case<'_> {
                     })
             }
             Assigner::Move => true,
-            Assigner::Backup => false,
+            Assigner::Backup | Assigner::Adoption => false,
             Assigner::Other if assigned.before.is_some() => self.is_rolled_back_by_user(assigned),
             Assigner::Other => {
                 self.is_last_success(assigned)
