@@ -56,6 +56,7 @@ mod restore;
 mod retention;
 mod retention_views;
 mod rollout;
+mod running_copies;
 mod runs;
 mod safety_settings;
 mod serving;
@@ -115,6 +116,7 @@ fn main() -> std::process::ExitCode {
         retention::tests(),
         retention_views::tests(),
         rollout::tests(),
+        running_copies::tests(),
         runs::tests(),
         safety_settings::tests(),
         serving::tests(),

@@ -45,6 +45,7 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::retention::tests(), &["kubefleet"]),
         pulled(crate::retention_views::tests(), &[]),
         pulled(crate::rollout::tests(), &[]),
+        pulled(crate::running_copies::tests(), &[]),
         pulled(crate::serving::tests(), &[]),
         pulled(crate::stuck::tests(), &[]),
         pulled(crate::tenants::tests(), &[]),

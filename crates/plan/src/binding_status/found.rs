@@ -98,3 +98,48 @@ pub fn status_with_copy(binding: &Binding, copy: &FoundCopy, now: Timestamp) -> 
         report.status.kept_version = Some(copy.record.clone()).filter(|it| !it.is_empty());
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::Provisional;
+
+    #[test]
+    fn a_copy_waits_until_its_binding_gets_another_version_or_its_turn() {
+        let copy = FoundCopy {
+            record: "d/u/5/h".to_owned(),
+            is_available: true,
+        };
+        for (about, snapshot, generation, mark, waits) in [
+            (
+                "declined",
+                "web-6-snapshot",
+                1,
+                Some(Provisional::Install),
+                true,
+            ),
+            ("taken back", "", 2, Some(Provisional::Install), true),
+            (
+                "recovered",
+                "web-5-snapshot",
+                2,
+                Some(Provisional::Recover),
+                false,
+            ),
+            ("its turn", "web-6-snapshot", 1, None, false),
+        ] {
+            let mut binding = Binding::default();
+            binding.metadata.generation = Some(1);
+            binding.status = Some(status_with_copy(&binding, &copy, Timestamp::UNIX_EPOCH));
+            binding.metadata.generation = Some(generation);
+            binding.spec.resource_snapshot_name = snapshot.to_owned();
+            PROVISIONAL.set(&mut binding, mark.as_ref());
+            assert_eq!(
+                waiting_copy(&binding).as_ref(),
+                waits.then_some(&copy),
+                "{about}"
+            );
+            assert!(!has_delivered(&binding), "{about}");
+        }
+    }
+}

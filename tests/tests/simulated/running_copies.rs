@@ -1,0 +1,131 @@
+//! A cluster that runs an app waits for its turn, even if the hub has lost its record.
+
+use windlass_tests::place::{App, deployment};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
+
+const MEMBERS: [&str; 2] = ["member-1", "member-2"];
+const BROKEN: &str = "hostname: broken, nodeSelector: {pool: missing},";
+
+pub(crate) fn tests() -> Vec<Group> {
+    let list = scenarios! { set_up;
+        successor_of_a_deleted_binding_can_roll_back,
+        binding_that_vanishes_gets_the_running_version_back,
+        rejoined_cluster_is_repaired_while_it_waits,
+        recreated_placement_updates_orphans_one_at_a_time,
+        restored_hub_keeps_the_later_version_of_a_cluster_that_had_left,
+    };
+    vec![list.build()]
+}
+
+fn set_up() -> Fleet {
+    fleets::in_virtual_time::joined("running_copies", &MEMBERS)
+}
+
+/// Applies a version, which the host name of its Pods identifies.
+fn push(app: App<'_>, pod: &str) {
+    app.select(&[&deployment("web", "", pod)]);
+}
+
+fn versions(app: App<'_>) -> [String; 2] {
+    MEMBERS.map(|it| app.on(it, "deployment web", "{.spec.template.spec.hostname}"))
+}
+
+fn roll_out(app: App<'_>, version: &str) {
+    push(app, &format!("hostname: {version},"));
+    eventually("both clusters have the version", || {
+        versions(app) == [version; 2]
+    });
+    app.wait();
+}
+
+fn stuck_app<'a>(fleet: &'a Fleet, name: &'a str) -> App<'a> {
+    let app = App::new(fleet, name);
+    roll_out(app, "good");
+    push(app, BROKEN);
+    assert_second_cluster_waits(app, "1 0");
+    app
+}
+
+fn assert_second_cluster_waits(app: App<'_>, indexes: &str) {
+    let path = "{.status.placementStatuses[*].observedResourceIndex}";
+    eventually("the status names what runs", || {
+        app.on("hub", &format!("crp {}", app.name), path).trim() == indexes
+    });
+    drop(app.fleet.settled(|_| true));
+    assert_eq!(versions(app), ["broken", "good"]);
+}
+
+fn bindings(app: App<'_>) -> String {
+    format!("crb -l kubernetes-fleet.io/parent-CRP={}", app.name)
+}
+
+fn successor_of_a_deleted_binding_can_roll_back(fleet: &mut Fleet) {
+    let app = stuck_app(fleet, "deleted");
+    fleet.kubectl("hub", &format!("delete {}", bindings(app)));
+    assert_second_cluster_waits(app, "1 0");
+    app.run("windlass rollback $NS").unwrap();
+    eventually("the first cluster goes back", || {
+        versions(app) == ["good"; 2]
+    });
+}
+
+fn binding_that_vanishes_gets_the_running_version_back(fleet: &mut Fleet) {
+    let all = bindings(stuck_app(fleet, "forced"));
+    fleet.kill_hub();
+    for name in fleet
+        .get("hub", &all, "{.items[*].metadata.name}")
+        .split_whitespace()
+    {
+        let patch = r#"{"metadata":{"finalizers":null}}"#;
+        fleet.kubectl("hub", &format!("patch crb {name} --type merge -p {patch}"));
+    }
+    fleet.kubectl("hub", &format!("delete {all}"));
+    fleet.start_hub();
+    eventually("the bindings ask for what runs", || {
+        fleet.get("hub", &all, "{.items[*].spec.resourceSnapshotName}")
+            == "forced-1-snapshot forced-0-snapshot"
+    });
+    let app = App::new(fleet, "forced");
+    assert_second_cluster_waits(app, "1 0");
+    roll_out(app, "fixed");
+}
+
+fn rejoined_cluster_is_repaired_while_it_waits(fleet: &mut Fleet) {
+    let app = stuck_app(fleet, "rejoined");
+    fleet.leave("member-2", &[]).unwrap();
+    fleets::join(fleet, &["member-2"]);
+    assert_second_cluster_waits(app, "1 0");
+    app.kubectl("member-2", "delete deployment web");
+    eventually("the version that ran is back", || {
+        versions(app) == ["broken", "good"]
+    });
+    roll_out(app, "fixed");
+}
+
+fn recreated_placement_updates_orphans_one_at_a_time(fleet: &mut Fleet) {
+    let app = App::new(fleet, "orphaned");
+    roll_out(app, "good");
+    fleet.kubectl("hub", "delete crp orphaned --cascade=orphan --timeout=60s");
+    push(app, BROKEN);
+    assert_second_cluster_waits(app, "0");
+    app.says("Cluster member-2 already runs the app in another version");
+    roll_out(app, "fixed");
+}
+
+fn restored_hub_keeps_the_later_version_of_a_cluster_that_had_left(fleet: &mut Fleet) {
+    roll_out(App::new(fleet, "restored"), "old");
+    fleet.leave("member-2", &[]).unwrap();
+    fleet.control("backup", "hub");
+    fleets::join(fleet, &["member-2"]);
+    roll_out(App::new(fleet, "restored"), "new");
+    fleet.leave("member-2", &[]).unwrap();
+    fleet.kill_hub();
+    fleet.control("restore", "hub");
+    fleet.start_hub();
+    fleets::join(fleet, &["member-2"]);
+    let app = App::new(fleet, "restored");
+    app.says("cluster member-2 runs version 1");
+    assert_eq!(versions(app), ["new"; 2]);
+    app.run("windlass recover $NS --accept hub").unwrap();
+    assert_eq!(versions(app), ["old"; 2]);
+}
