@@ -28,6 +28,7 @@ pub(crate) fn tests() -> Vec<Group> {
         new_clusters::first_version_that_did_not_succeed_reaches_no_cluster_without_a_run,
         new_clusters::new_cluster_gets_its_overrides_after_a_rollback,
         new_clusters::new_cluster_gets_the_apply_strategy_that_succeeded,
+        new_clusters::override_that_has_had_no_run_reaches_a_new_cluster_only_with_one,
         new_clusters::cluster_that_joins_during_a_run_catches_up,
         windows::freeze_holds_a_rolling_update_but_not_a_revert_or_a_repair,
         windows::run_starts_when_the_window_opens_and_a_rollback_needs_none,

@@ -1,6 +1,7 @@
 //! The last version that succeeded, and the clusters that lack it.
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingSpec;
@@ -32,13 +33,18 @@ pub(super) struct LastSucceededVersion<'a> {
     labels: Resolved,
     selectors: StageSelectors<'a>,
     stages: OnceCell<StageIds>,
+    /// The overrides that no run has tried.
+    untried: BTreeSet<String>,
 }
 
 impl<'a> LastSucceededVersion<'a> {
     /// None if no version has succeeded, or its snapshot is lost.
     pub fn of(context: &'a PlanContext<'a>) -> Option<Self> {
         let success = context.auto_runs.success.as_ref()?;
-        Self::from_record(context, success.version.as_ref()?, success.stages.as_ref())
+        Some(Self {
+            untried: success.untried.clone(),
+            ..Self::from_record(context, success.version.as_ref()?, success.stages.as_ref())?
+        })
     }
 
     /// The version that succeeded before the last one.
@@ -65,6 +71,7 @@ impl<'a> LastSucceededVersion<'a> {
             labels: Resolved::default()
                 .with_placement_and_clusters(observed.key(), observed.clusters.clone()),
             overrides: (!is_latest).then(|| earlier_overrides(context, version)),
+            untried: BTreeSet::new(),
             selectors: StageSelectors::of_class(context),
             stages: stages.cloned().map(OnceCell::from).unwrap_or_default(),
         })
@@ -90,7 +97,14 @@ impl<'a> LastSucceededVersion<'a> {
 
     pub fn has_passed_stage_of(&self, stored: &StoredBinding<'_>) -> bool {
         let stage = self.selectors.stage_of(stored);
+        let gets_untried = || {
+            let keys = self.override_snapshots(&stored.binding.spec).keys();
+            keys.iter()
+                .filter_map(parent_of_named)
+                .any(|it| self.untried.contains(&it.to_string()))
+        };
         stage.is_some_and(|it| self.stages().contains(it))
+            && (self.untried.is_empty() || !gets_untried())
     }
 
     /// Whether a cluster needs a run that takes this version through the gates of its stage. That lasts until the run

@@ -109,3 +109,20 @@ pub fn new_cluster_gets_the_apply_strategy_that_succeeded(fleet: &Fleet) {
     eventually("the cluster has a version", || field("state") == "Bound");
     assert_eq!(field("applyStrategy.type"), "ReportDiff");
 }
+
+pub fn override_that_has_had_no_run_reaches_a_new_cluster_only_with_one(fleet: &Fleet) {
+    let app = App::new(fleet, "untried");
+    let select = |on| app.place_on(on, "windlass.dev/class: approved", EXTERNAL);
+    select(&[2]).approve("0");
+    app.settle("- 1 -");
+    override_third(fleet, "untried");
+    eventually("the override is a part of the last success", || {
+        fleet
+            .get("hub", "crp untried", "{.metadata.annotations}")
+            .contains("untried/third")
+    });
+    select(&[2, 3]).run("+0/Open");
+    assert_eq!(app.versions(), "- 1 -");
+    app.approve("+0");
+    app.settle("- 1 own");
+}

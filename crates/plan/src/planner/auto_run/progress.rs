@@ -1,6 +1,6 @@
 //! Which versions have started and succeeded, according to a placement's runs and bindings.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -19,6 +19,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::runs::{self, clusters, has_succeeded, index_used};
 
 use super::passed_stages;
+use crate::owner::parent_of_named;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::auto_run_record::{
     AutoRunIntent, AutoRunRecord, LastSuccessRecord, RecordedVersion, is_automatic, is_catch_up,
@@ -182,7 +183,10 @@ impl<'a> AutoRunProgress<'a> {
         let (before, stages_before) = record
             .success
             .take()
-            .map(|it| (it.version, it.stages))
+            .map(|it| match it.untried.is_empty() {
+                true => (it.version, it.stages),
+                false => (it.version, Some(BTreeSet::new())),
+            })
             .unwrap_or_default();
         let mut stages = passed_stages::of_run(self.context, run);
         for (known, passed) in [
@@ -208,6 +212,7 @@ impl<'a> AutoRunProgress<'a> {
             time: time(end),
             version,
             stages: Some(stages),
+            untried: BTreeSet::new(),
         });
     }
 
@@ -315,18 +320,24 @@ impl<'a> AutoRunProgress<'a> {
         known: Option<LastSuccessRecord>,
         version: RecordedVersion,
     ) -> LastSuccessRecord {
-        let (run, before, stages) = known
-            .map(|it| (it.run, it.version, it.stages))
-            .unwrap_or_default();
-        let stages = match before.is_some_and(|it| it.is_same_as(&version)) {
-            true => stages,
-            false => stages.map(|it| &it & &passed_stages::in_use(self.context)),
-        };
+        let known = known.map(|it| (it.run, it.version, it.stages, it.untried));
+        let (run, before, mut stages, mut untried) = known.unwrap_or_default();
+        if !before.as_ref().is_some_and(|it| it.is_same_as(&version)) {
+            stages = stages.map(|it| &it & &passed_stages::in_use(self.context));
+            let is_new = |key: &ObjectKey| {
+                before
+                    .as_ref()
+                    .is_some_and(|it| it.override_keys().all(|old| old != *key))
+            };
+            let changed = version.override_keys().filter(is_new);
+            untried.extend(changed.filter_map(|key| Some(parent_of_named(&key)?.to_string())));
+        }
         LastSuccessRecord {
             run,
             time: time(self.context.observed.now),
             version: Some(version),
             stages,
+            untried,
         }
     }
 

@@ -77,6 +77,10 @@ pub struct LastSuccessRecord {
     /// The stages in which it has succeeded. Earlier releases wrote none; the stages that run it count then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stages: Option<StageIds>,
+    /// The overrides that have changed since the last run. They needed none, because they changed no cluster at that
+    /// time. So the success doesn't count for a cluster to which one of them applies.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub untried: BTreeSet<String>,
 }
 
 /// A version of a placement for all its clusters, as it is stored.

@@ -155,11 +155,13 @@ impl<'a> MeasuredStages<'a> {
                 .stages_with_changes()
                 .any(|(_, it)| it.stage_name == *name && counts(it))
         };
-        // A version must not succeed unmeasured because all clusters that it has changed have left.
+        // A version must not succeed unmeasured because the clusters that it was for have left.
+        let is_deserted = || self.all.iter().all(|(_, it)| *it == StageEffect::Gone);
         let is_last_witness = || {
             !self.is_catch_up
                 && self.stages_with_changes().next().is_none()
-                && stage.clusters.iter().any(is_changed_by_run)
+                && (stage.clusters.iter().any(is_changed_by_run)
+                    || !stage.clusters.is_empty() && is_deserted())
                 && !self.all.iter().any(|(it, _)| self.has_measured(check, it))
         };
         check.applies_to(&stage.stage_name)

@@ -3,12 +3,14 @@
 use std::cell::RefCell;
 
 use serde_json::json;
+use windlass_api::names::master_snapshot;
 
 use super::world::{World, frozen, pick};
+use crate::planner::cluster::admission::Admission;
 use crate::planner::context::PlanContext;
 use crate::planner::draft::PlanDraft;
 use crate::planner::gates::Gates;
-use crate::planner::gates::hold::{DependencyUpgrade, RolloutHold};
+use crate::planner::gates::hold::{DependencyUpgrade, RolloutChange, RolloutHold};
 use crate::planner::gates::windows::WindowStates;
 use crate::planner::steps::{PlannerStep, STEPS};
 use crate::planner::{PlannerInput, execute_steps};
@@ -161,4 +163,49 @@ fn dependents_wait_everywhere_while_the_latest_version_has_no_snapshot() {
         let lag = world.plan().1.lag.unwrap();
         assert_eq!((lag.is_unknown, lag.has_failed), (true, has_failed));
     }
+}
+
+/// Cluster e has run index 0, and runs 1. Index 2 has never left the hub.
+fn ask_for_each_shortcut<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
+    let (admission, cluster) = (
+        Admission::new(context),
+        &*draft.clusters.get_mut("e").unwrap(),
+    );
+    for (asked, expected) in [
+        (RolloutChange::Rollback, [true, true, false]),
+        (RolloutChange::Revert, [true, true, false]),
+        (RolloutChange::Settings, [false, true, false]),
+        (RolloutChange::Update, [false; 3]),
+        (RolloutChange::CatchUp, [false; 3]),
+        (RolloutChange::Follow, [false; 3]),
+        (RolloutChange::Replacement, [false; 3]),
+        (RolloutChange::NewCopy, [false; 3]),
+        (RolloutChange::Undo, [false; 3]),
+    ] {
+        let admitted = [0, 1, 2].map(|index| {
+            let snapshot = master_snapshot(&context.observed.key().name, index);
+            let version = context
+                .versions
+                .with_current_settings(&snapshot, &cluster.spec());
+            admission.admit(cluster, version, asked).is_ok()
+        });
+        assert_eq!(admitted, expected, "{asked:?}");
+    }
+}
+
+#[test]
+fn a_shortcut_passes_a_freeze_only_with_its_proof() {
+    let mut world = World::running(1, json!({}));
+    world.edit();
+    world.converge();
+    world.set_class(frozen());
+    world.edit();
+    world.converge();
+    assert_eq!(world.copies(), "e1");
+    let mut steps = STEPS.concat();
+    steps.push(ask_for_each_shortcut);
+    drop(execute_steps(
+        &PlannerInput::new(&world.observed, &world.gates),
+        &[&steps],
+    ));
 }

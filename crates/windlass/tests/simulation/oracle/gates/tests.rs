@@ -449,6 +449,7 @@ pub const BROKEN_HISTORIES: &[Broken] = &[
     broken(Rule::RollbackGoesForward, "auto-runs", &[DONE, "50 run rollback 2 Created, 51 run rollback 2 Active, 52 bind 2 2 rollback"]),
     broken(Rule::RollbackGoesForward, "", &[HALF, "11 image 3, 12 bind 1 3, 40 roll-back, 40 pause, 41 bind 2 2"]),
     broken(Rule::RollbackWaits, "auto-runs soak", &[
+        "0 ready 1 1, 0 ready 2 1, 0 ready 3 1",
         "0 image 8, 1 bind 2 8, 10 run rollback 1 Created, 11 hurry, 12 run rollback 1 Active, 170 bind 2 1 rollback",
     ]),
     broken(Rule::FailsWithoutCause, STAGED, &[DONE, NEXT, "34 hub trouble, 35 trouble 1, 36 ready 1 2, 200 run b 2 Failed"]),
