@@ -136,8 +136,12 @@ pub(crate) fn is_reclaimable(live: &DynamicObject, record: &ReleaseRecord) -> bo
     live.owner_references().is_empty()
         && !is_going(live)
         && !keeps(|key| annotation(live, key))
-        && live.managed_fields().iter().any(is_own_entry)
-        && record.others == digest_of_others(live)
+        && is_untouched(live, record)
+}
+
+/// Whether nobody has applied an object since its release, or has set a field outside its metadata and status.
+pub(crate) fn is_untouched(live: &DynamicObject, record: &ReleaseRecord) -> bool {
+    live.managed_fields().iter().any(is_own_entry) && record.others == digest_of_others(live)
 }
 
 /// The object with the hub as the manager of the fields that this placement has released, except those that others have

@@ -2,14 +2,15 @@
 
 use kube::ResourceExt;
 use windlass_api::registry::keys;
-use windlass_render::deletion::is_workload;
+use windlass_render::deletion::{is_container, is_job, is_workload};
 use windlass_render::found::{FoundCopy, MayReplace, shows_running_app};
 use windlass_render::revision::{Kept, Known, Record, Unknown, text_of};
 
 use crate::rules::inventory::id_of;
 use crate::rules::marks::{is_going, is_owned_by};
+use crate::rules::reclaim::is_untouched;
 use crate::rules::released::ReleaseRecord;
-use crate::rules::subset::covers;
+use crate::rules::subset::{covers, metadata_difference};
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
 use crate::sync::replicas::available_replicas;
@@ -35,6 +36,8 @@ pub(crate) fn judge_found_copy(
     };
     if known.accepted.as_ref() == Some(&copy.record)
         || is_desired_version(&Record::parse(&copy.record), items, facts, known)
+            && !(facts.references.may_replace() == MayReplace::Nothing
+                && is_edited_since_release(items, facts, known))
     {
         return Some(CopyVerdict::TakeOver);
     }
@@ -109,6 +112,31 @@ fn is_desired_version(
         facts.references.counts().is_some() && known.wanted.hash.starts_with(&it.hash)
     });
     has_digest || needs_comparison && !items.iter().any(changes_content)
+}
+
+/// Whether somebody has changed a copy since the placement released it. Its old version would take their fields and
+/// objects back, and the next one might then delete them.
+fn is_edited_since_release(items: &[SyncItem<'_>], facts: &SyncContext, known: &Known) -> bool {
+    let record = |item: &SyncItem<'_>| {
+        ReleaseRecord::of(&item.live.as_ref()?.metadata, &known.wanted.placement_uid)
+    };
+    let is_edited = |item: &SyncItem<'_>| match item.live.as_deref().zip(record(item)) {
+        Some((live, record)) => {
+            !is_untouched(live, &record)
+                || metadata_difference(&item.manifest_with_live_values(live), live).is_some()
+        }
+        // A Job may have expired, and a shared Namespace or CRD has the record of another placement.
+        None => !is_job(item.id()) && !is_container(item.id()),
+    };
+    let is_ours = |item: &SyncItem<'_>| {
+        item.live
+            .as_deref()
+            .is_some_and(|it| is_owned_by(it, &facts.work_uid))
+    };
+    items.iter().any(|it| record(it).is_some())
+        && items
+            .iter()
+            .any(|it| matches!(it.todo, ItemAction::Apply(_)) && !is_ours(it) && is_edited(it))
 }
 
 /// Whether an apply would do more than to mark or scale an object.

@@ -160,7 +160,11 @@ fn objects_that_others_have_kept_or_taken_meanwhile_stay(fleet: &Fleet) {
     place(
         fleet,
         app,
-        &[&staying.map(one)[..], &[one("labelled"), role]].concat(),
+        &[
+            &staying.map(one)[..],
+            &[one("labelled"), role, running(app, "web")],
+        ]
+        .concat(),
     );
     is_ready(fleet, app);
     while_away(fleet, || {
