@@ -3,7 +3,6 @@
 use serde_json::Value;
 use windlass_sim::text;
 
-use super::history::Cluster;
 use super::objects::Part;
 use super::rest::has_latest;
 use super::verdicts::Situation;

@@ -16,6 +16,7 @@ use serde_json::Value;
 use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
+use super::conduct::WORKS;
 use super::deletions::RETENTION;
 use super::departures::{Departures, Reason, may_have_data};
 use super::health::Trouble;
@@ -24,7 +25,7 @@ use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::{Content, Offers};
 use super::view::{self, Bound, image_of, is_deleted, items, name_of};
 use super::{Scene, Sight};
-use crate::fleet::Delivery;
+use crate::fleet::{Delivery, HUB};
 use crate::script::Feature;
 
 /// The name of somebody else's objects.
@@ -85,6 +86,8 @@ pub struct Seen {
     is_owned: bool,
     /// Whether the hub has forgotten it at some time, or it was there before its placement.
     is_released: bool,
+    /// Whether it may have what its placement has no record of ([`lacks_record`]).
+    is_unrecorded: bool,
     /// Whether a user has accepted the hub's version of its cluster since it was created.
     is_accepted: bool,
     /// Whether users have deleted it on the hub while the cluster had it.
@@ -133,6 +136,12 @@ impl Objects {
     pub fn is_accepted(&self, cluster: Cluster) -> bool {
         let config = self.seen.get(&(cluster, Part::Config));
         config.is_some_and(|it| it.is_accepted && !it.is_owned)
+    }
+
+    pub fn is_unrecorded(&self, cluster: Cluster, part: Part) -> bool {
+        self.seen
+            .get(&(cluster, part))
+            .is_some_and(|it| it.is_unrecorded)
     }
 
     /// Since when a cluster has a bound claim, if the hub must know that.
@@ -326,6 +335,9 @@ impl Objects {
                         || self.lacking.contains(&part) && part.within(&self.authored).is_none(),
                     created: old.map_or_else(clock::monotonic, |it| it.created),
                     is_released: is_forgotten || old.map_or(!is_owned, |it| it.is_released),
+                    is_unrecorded: lacks_record(scene, cluster, &object, part)
+                        || old.is_some_and(|it| it.is_unrecorded)
+                            && !is_recorded_again(scene, cluster, &object, part),
                     bound: (object["status"]["phase"] == "Bound").then_some(bound),
                     uid,
                 };
@@ -386,4 +398,36 @@ fn is_rolled_back_after_rebuild(scene: &Scene<'_>, cluster: Cluster) -> bool {
     });
     made.zip(scene.hub.refilled)
         .is_some_and(|(made, refilled)| made <= refilled + RACE)
+}
+
+/// Whether an object was released by an earlier placement of the same name. KubeFleet's agent also forgets whole objects
+/// with the status of their Work, and the hub can't see its cluster.
+fn lacks_record(scene: &Scene<'_>, cluster: Cluster, object: &Value, part: Part) -> bool {
+    let hub = scene.fleet.server(HUB);
+    if scene.fleet.delivery(cluster) == Delivery::KubeFleet {
+        let namespace = format!("fleet-member-{cluster}");
+        let is_reported = |work: &Value| {
+            work["metadata"]["namespace"] == namespace
+                && name_of(work).starts_with(scene.wish.name)
+                && name_of(work).ends_with("-work")
+                && work["status"]["manifestConditions"].is_array()
+        };
+        return part == Part::Config && !hub.objects(WORKS).iter().any(|it| is_reported(it));
+    }
+    let record = object["metadata"]["annotations"]["windlass.dev/released"].as_str();
+    record.is_some_and(|record| {
+        view::placement(hub, scene.wish.name)
+            .is_some_and(|it| !record.contains(text(&it, "/metadata/uid")))
+    })
+}
+
+/// Whether an inventory lists the ConfigMap again, or the workload has no field that a version may drop.
+fn is_recorded_again(scene: &Scene<'_>, cluster: Cluster, object: &Value, part: Part) -> bool {
+    if part != Part::Config {
+        return object["spec"]["template"]["metadata"]["labels"]["tuned"].is_null();
+    }
+    view::applied_works(scene.fleet.server(cluster), scene.wish.name).any(|work| {
+        items(&work["status"]["appliedResources"])
+            .any(|it| it["uid"] == object["metadata"]["uid"] && it["origin"] != "Adopted")
+    })
 }

@@ -298,7 +298,10 @@ impl Claim<'_> {
             && !is_wanted_again;
         for (part, is_left) in [(Part::Workload, has_field), (Part::Config, has_config)] {
             // `windlass recover` says that it releases such objects.
-            if !is_left || part == Part::Config && objects.is_accepted(cluster) {
+            if !is_left
+                || objects.is_unrecorded(cluster, part)
+                || part == Part::Config && objects.is_accepted(cluster)
+            {
                 continue;
             }
             verdicts.require(Rule::Leftover, false, || {
