@@ -8,7 +8,7 @@ use windlass_scheduler::Schedule;
 
 use super::MoveDecisions;
 use super::failover::remaining_active_clusters;
-use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
+use super::scheduled_copy::{ClusterCopy, ScheduledCopy, active_run_name};
 use crate::move_plan::Phase;
 use crate::planner::context::PlanContext;
 use crate::planner::scheduled_copies::has_topology_spread;
@@ -43,7 +43,11 @@ pub(super) fn promote_extra_copy(
     }
     // The marks of a failover stay, so that divided replicas return only after `returnAfter`.
     copy.record.promote_to_original();
-    (copy.record.stage_of, copy.record.moves_to) = (None, None);
+    copy.record.moves_to = None;
+    // The rollback of a run finds the copy by this record.
+    if active_run_name(context).is_none() {
+        copy.record.stage_of = None;
+    }
     moves.requeue_at(context.observed.now);
 }
 

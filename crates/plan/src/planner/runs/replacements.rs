@@ -9,10 +9,11 @@ use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_rollout::run::{Member, RunInput};
 use windlass_status::assignment::OverrideSnapshots;
-use windlass_status::runs::{clusters, index_used};
+use windlass_status::runs::{clusters, index_used, is_changed_by_run};
 
 use crate::overrides::resolved::Lists;
 use crate::planner::context::PlanContext;
+use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::inherited_version::{OverrideTranslator, translate_version};
 use crate::planner::scheduled_copies;
 use crate::record::replacement_of;
@@ -71,7 +72,7 @@ pub(super) fn inherit_original_labels<'a>(
 /// Adds the clusters that are replaced, and their replacements.
 pub(super) fn add_replacements_to_input<'a>(
     context: &PlanContext<'a>,
-    run: &UpdateRun,
+    run: &'a UpdateRun,
     input: &mut RunInput<'a>,
 ) {
     let observed = context.observed;
@@ -98,6 +99,36 @@ pub(super) fn add_replacements_to_input<'a>(
         {
             let entry = replacement_status_entry(context, run, old, replacement, has_version);
             input.cluster_mut(lost).replacement = Some(Box::new(entry));
+        }
+    }
+    add_former_replacements(context, run, input);
+}
+
+/// Adds the copies that have got the run's version in a failover, and count on their own by now: the lost cluster has
+/// left, or the policy needs both. A rollback must still reach them.
+fn add_former_replacements<'a>(
+    context: &PlanContext<'a>,
+    run: &'a UpdateRun,
+    input: &mut RunInput<'a>,
+) {
+    for stored in context.selected_bindings() {
+        let (Some(original), None) = (&stored.record.stage_of, &stored.record.replaces) else {
+            continue;
+        };
+        if stored.binding.creation_timestamp() < run.creation_timestamp()
+            || clusters(run).any(|it| it.cluster_name == stored.cluster)
+        {
+            continue;
+        }
+        // The lost cluster may itself have had its stage from one that is long gone.
+        let changed = || clusters(run).filter(|it| is_changed_by_run(it));
+        let old = changed().find(|it| it.cluster_name == original.cluster);
+        let old = old.or_else(|| changed().next().filter(|_| !is_catch_up(run)));
+        if let Some(old) = old.filter(|it| has_version_of_entry(context, run, it, stored.binding)) {
+            let entry = replacement_status_entry(context, run, old, stored.binding, true);
+            input.cluster_mut(stored.cluster).is_updated_replacement = true;
+            let slot = &mut input.cluster_mut(&old.cluster_name).replacement;
+            slot.get_or_insert_with(|| Box::new(entry));
         }
     }
 }

@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
+use kube_core::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::moves::{REBALANCE, Route};
+use windlass_api::registry::keys;
 use windlass_status::runs::clusters;
 
 use super::super::overrides::{cro, rule};
-use super::world::{World, parse, pick};
+use super::world::{World, parse, pick, pick_among};
 
 /// The stages name only `d` and `e`, so a replacement has none of its own.
 const STAGES: &[&[&str]] = &[&["e"], &["d"]];
@@ -314,5 +316,29 @@ fn run_that_changes_only_overrides_updates_the_replacement() {
         assert_eq!(overrides(&world, "c"), before);
         world.converge();
         assert_eq!(overrides(&world, "c"), after);
+    }
+}
+
+#[test]
+fn rollback_reaches_a_replacement_that_counts_on_its_own_by_now() {
+    for (has_left, expected) in [(true, "c0 d0"), (false, "c0 d0 e0")] {
+        let mut world = waiting();
+        world.start_run(STAGES, json!({}));
+        world.report("e");
+        world.settle();
+        world.lose("e");
+        world.report("c");
+        assert_eq!(world.copies(), "c1 d1 e1");
+        if has_left {
+            world.observed.clusters.retain(|it| it.name_any() != "e");
+        } else {
+            world.set_health("e", true);
+            world.set_policy(pick_among(3, &["c", "d", "e"]));
+        }
+        world.settle();
+        let annotations = Arc::make_mut(&mut world.observed.runs[0].run).annotations_mut();
+        annotations.insert(keys::ABORT_BY.to_owned(), "ann".to_owned());
+        world.converge();
+        assert_eq!(world.copies(), expected);
     }
 }
