@@ -130,9 +130,6 @@ impl ResolvedRollbackTarget {
         name: &str,
         has: &ResolvedVersion,
     ) -> ResolvedVersion {
-        if self.only_back && self.is_later_than(context.observed, has) {
-            return has.clone();
-        }
         let labels = &*context.labels_and_values(name);
         let kept = has.overrides.keys().into_iter();
         let kept = kept.filter_map(|key| context.versions.override_snapshot(&key));
@@ -184,11 +181,11 @@ impl<'a> PausedRollout<'a> {
     ) -> Option<(ResolvedVersion, RolloutChange)> {
         let (context, name) = (self.context, &cluster.name);
         let rolled_back = |has: &ResolvedVersion| {
-            Some(
-                self.target
-                    .as_ref()?
-                    .version_for_cluster(context, name, has),
-            )
+            let target = self.target.as_ref()?;
+            match target.only_back && target.is_later_than(context.observed, has) {
+                true => Some(has.clone()),
+                false => Some(target.version_for_cluster(context, name, has)),
+            }
         };
         let (version, change) = match cluster.version_after_plan() {
             None if cluster.has_found_copy() => {
@@ -198,7 +195,11 @@ impl<'a> PausedRollout<'a> {
                 );
                 let model = self.model.filter(|_| runs > target.index)?;
                 (
-                    rolled_back(&inherited_version(context, model, name, None)?)?,
+                    target.version_for_cluster(
+                        context,
+                        name,
+                        &inherited_version(context, model, name, None)?,
+                    ),
                     RolloutChange::Rollback,
                 )
             }

@@ -34,6 +34,7 @@ pub(super) fn skip_earlier_clusters(
             .map(|it| &*it.snapshot)
             .or(it.served.snapshot);
         let index = has.and_then(|it| master_snapshot_index(&run.spec.placement_name, it));
+        let index = index.or_else(|| it.found_index(context.observed));
         index.is_some() && index < target
     });
     let earlier: HashSet<&str> = earlier.map(|it| it.cluster).collect();
