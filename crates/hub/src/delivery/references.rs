@@ -372,6 +372,11 @@ impl Demand for HubReferenceLookup {
         rollout_direction(&self.binding)
     }
 
+    fn is_cluster_leaving(&self) -> bool {
+        let cluster = self.delivery.world.cluster(self.cluster());
+        cluster.is_none_or(|it| it.metadata.deletion_timestamp.is_some())
+    }
+
     fn skips_delete_hooks(&self) -> bool {
         let placement = self.delivery.world.placements.get(&self.placement);
         placement.is_some_and(|it| skips_delete_hooks(&it))

@@ -137,12 +137,18 @@ impl Delivery {
             // No event reports that the dependent stays after all.
             return Ok(Next::Backoff(None));
         }
+        // A placement that still exists may select the cluster again, and then needs the records that a leave writes.
+        let may_return = placement.is_some_and(|it| it.metadata.deletion_timestamp.is_none());
+        let engine_mode = match mode {
+            RemovalMode::Abandon if may_return => RemovalMode::Leave,
+            mode => mode,
+        };
         match self.removal_kind_in_migration(binding, kind) {
             Some(DeliveryKind::WindlassAgent) => {
-                Box::pin(self.remove_by_agent(binding, placement, mode)).await
+                Box::pin(self.remove_by_agent(binding, placement, engine_mode)).await
             }
             Some(DeliveryKind::KubeFleetAgent) => self.remove_pull(binding, placement, mode).await,
-            Some(DeliveryKind::Push) => self.remove_push(binding, placement, mode).await,
+            Some(DeliveryKind::Push) => self.remove_push(binding, placement, engine_mode).await,
             None => {
                 let cluster = &binding.spec.target_cluster;
                 let message = format!("waiting for cluster {cluster} to change its delivery mode");

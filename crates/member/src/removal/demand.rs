@@ -167,6 +167,12 @@ pub trait Demand: Send + Sync {
         RolloutDirection::Forward
     }
 
+    /// Whether the cluster itself leaves, so that [`crate::Member::kept`] must check the released objects.
+    #[doc(hidden)]
+    fn is_cluster_leaving(&self) -> bool {
+        true
+    }
+
     /// Whether a user has told the removal to run no hooks.
     #[doc(hidden)]
     fn skips_delete_hooks(&self) -> bool {

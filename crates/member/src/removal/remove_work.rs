@@ -123,7 +123,7 @@ impl WorkRemover<'_> {
                 _ => RemovalIntent::Orphaned,
             };
             let (step, kept) = orphan_all(&self.remover, work, intent).await?;
-            if mode == RemovalMode::Leave {
+            if mode == RemovalMode::Leave && references.is_cluster_leaving() {
                 self.promised.add(kept);
             }
             return Ok(step);
