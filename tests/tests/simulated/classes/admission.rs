@@ -186,7 +186,7 @@ pub fn rollback_to_a_draft_waits_for_the_end_of_a_freeze(fleet: &Fleet) {
     );
     fleet.wait_for_reason("-n draft rp draft", "WindowOpen", "WindowClosed");
     assert_eq!(app.versions(), "2 2 2");
-    class(fleet, "draft", "");
+    class(fleet, "draft", &freeze("2001-01-01"));
     app.wait_for_versions("1 1 1");
 }
 
@@ -226,7 +226,10 @@ pub fn rollback_with_a_new_override_waits_during_a_freeze(fleet: &Fleet) {
     let app = frozen_at_second_version(fleet, "mixed", &[1, 2, 3]);
     app.override_with("new");
     app.run("1/Open");
-    app.windlass(&["rollback", "mixed", "--current-overrides"]);
+    let said = app
+        .try_windlass(&["rollback", "mixed", "--current-overrides"])
+        .unwrap();
+    assert!(said.contains("The run waits for them"), "{said}");
     assert!(waiting(app, "0/Open").contains(END));
     assert_eq!(app.versions(), "2 2 2");
 }
@@ -234,6 +237,7 @@ pub fn rollback_with_a_new_override_waits_during_a_freeze(fleet: &Fleet) {
 pub fn annotation_alone_makes_no_run_a_rollback(fleet: &Fleet) {
     class(fleet, "posing", &freeze(END));
     let app = App::new(fleet, "posing").place("windlass.dev/class: posing", EXTERNAL);
+    app.wait_for("ClassReady", "ClassValid");
     let run = format!("{{{API}, kind: ClusterStagedUpdateRun,
         metadata: {{name: posing-rollback-0, annotations: {{windlass.dev/overrides-before: posing-rollback-0}}}},
         spec: {{placementName: posing, stagedRolloutStrategyName: plain, resourceSnapshotIndex: '0', state: Run}}}}");

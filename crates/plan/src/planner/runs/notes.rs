@@ -20,6 +20,7 @@ use windlass_status::runs::{
 use super::gates::GatedRun;
 use crate::images::{self, Images};
 use crate::overrides::resolved::Resolved;
+use crate::planner::cluster::admission::is_requested_rollback;
 use crate::planner::context::PlanContext;
 use crate::planner::gates::is_rollback;
 use crate::planner::wanted;
@@ -191,12 +192,16 @@ pub(super) fn report_unproven_clusters(
 ) {
     /// Maximum number of clusters in the message.
     const SHOWN: usize = 3;
-    if let Some(gated) = gated.filter(|it| it.asks_for_rollback()) {
-        let message = format!(
-            "Index {} with these overrides is not known to have run on {}, so windows, dependencies and checks apply",
-            index_used(run).unwrap_or_default(),
-            text::some_of(gated.unproven.iter().copied(), SHOWN)
-        );
+    if let Some(gated) = gated.filter(|it| it.asks_for_rollback() || is_requested_rollback(run)) {
+        let why = match gated.asks_for_rollback() {
+            true => format!(
+                "Index {} with these overrides is not known to have run on {}",
+                index_used(run).unwrap_or_default(),
+                text::some_of(gated.unproven.iter().copied(), SHOWN)
+            ),
+            false => "A cluster gets a later index or new overrides".to_owned(),
+        };
+        let message = format!("{why}, so windows, dependencies and checks apply");
         ConditionStamp::of(run, context.observed.now).set_custom_condition(
             status,
             condition_types::GATES_APPLY,
