@@ -308,6 +308,11 @@ impl Case<'_> {
                     vacant.retain(|it| it != cluster);
                     open = open.saturating_sub(1);
                 }
+                Event::Assigned(it)
+                    if it.before.is_none() && self.was_selected_beside(it, &vacant) =>
+                {
+                    bound.push(it.cluster)
+                }
                 Event::Assigned(it) if it.before.is_none() => {
                     bound.push(it.cluster);
                     open = open.saturating_sub(1);
@@ -317,6 +322,15 @@ impl Case<'_> {
             }
         }
         vacant
+    }
+
+    /// Whether a run that had all the `vacant` clusters reaches another one. That fills no vacancy.
+    fn was_selected_beside(&self, assigned: &Assigned, vacant: &[Cluster]) -> bool {
+        let Assigner::Run(uid) = &assigned.by else {
+            return false;
+        };
+        let had_all = |run: &Run| vacant.iter().all(|it| run.clusters.contains_key(it));
+        !vacant.contains(&assigned.cluster) && self.past.run(uid).any(|(_, it)| had_all(it))
     }
 
     /// The images that the other copies of a move may have had when the hub decided. All clusters share divided replicas.
