@@ -271,6 +271,10 @@ pub(super) fn add_new_copy(
     }
     new.record.replacement = Some(addition.record);
     new.record.tried_since = Some(context.observed.now);
+    // A rolling update has no stage to inherit, and a freeze must not keep a bad version on the copy that serves.
+    let history = source.stored.earlier_content(&context.versions);
+    new.record.available_digests =
+        Some(history).filter(|it| !it.is_empty() && !context.observed.is_external());
     if let Some(version) = version_for_new_copy(
         context,
         &scheduled_copy.lineage(source.name),

@@ -24,6 +24,20 @@ impl Case<'_> {
                 && peers
                     .any(|it| run.clusters[it].version == version || run.version == Some(version))
         };
+        // Without stages, the copies of a move share what has run on them.
+        let moves = || {
+            past.assignments()
+                .filter_map(|(_, it)| Some((it.cluster, it.replaces?)))
+        };
+        let has_run_for = |home| {
+            past.was_ready(home, version)
+                || moves().any(|(copy, of)| of == home && past.was_ready(copy, version))
+        };
+        if !self.wish.app.is_staged()
+            && moves().any(|(copy, home)| copy == cluster && has_run_for(home))
+        {
+            return true;
+        }
         // A version from before users applied the workload has nothing that could be unready.
         version.image == 0
             || past.was_ready(cluster, version)
