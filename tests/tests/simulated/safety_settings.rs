@@ -12,6 +12,7 @@ pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! { set_up;
         new_placement_gets_the_strategy_of_its_class,
         place_refuses_a_rolling_update_that_would_ignore_the_class,
+        place_only_warns_if_it_passes_no_gate_that_it_asks_for,
         tenant_who_may_not_read_the_class_gets_its_strategy,
         summary_and_wait_name_each_part_that_does_not_apply,
         status_approval_and_history_name_the_clusters_that_a_run_empties,
@@ -26,6 +27,10 @@ fn set_up() -> Fleet {
     fleet.apply("hub", STRATEGY);
     for (name, spec) in [
         ("pipeline", "autoRun: {strategyName: pipeline}"),
+        (
+            "staged",
+            "windows: [{kind: Allow, from: '09:00', duration: 1h, stages: [prod]}]",
+        ),
         ("mobile", "failover: {}"),
         ("divided", "replicas: {}"),
         (
@@ -89,16 +94,48 @@ fn place_refuses_a_rolling_update_that_would_ignore_the_class(fleet: &Fleet) {
     refuses("--class pipeline --strategy RollingUpdate");
     refuses("--class pipeline --set spec.strategy.type=RollingUpdate");
     refuses("--class pipeline --max-unavailable 1");
-    refuses("--class typo");
     has_all(&place(app, "1", "").unwrap(), &["created"]);
     refuses("--class pipeline");
     fleet.kubectl("hub", "annotate crp rolling windlass.dev/class=pipeline");
-    refuses("");
+    refuses("--class pipeline");
     assert_eq!(values(app), ["1", "1"]);
     let output = place(app, "2", "--strategy External --no-wait").unwrap();
     assert!(!output.contains("warning"), "{output}");
     wait_for_approval_request(fleet, "crp rolling");
     assert_eq!(values(app), ["2", "1"]);
+}
+
+fn place_only_warns_if_it_passes_no_gate_that_it_asks_for(fleet: &Fleet) {
+    let app = App::new(fleet, "early");
+    let output = place(app, "1", "--class later --no-wait").unwrap();
+    has_all(
+        &output,
+        &["created", "later does not exist", "--strategy External"],
+    );
+    assert_eq!(values(app), ["", ""]);
+    fleet.kubectl(
+        "hub",
+        "annotate crp early --overwrite windlass.dev/class=pipeline",
+    );
+    app.says("can't apply its autoRun");
+    for flags in ["--dry-run", "--no-wait", ""] {
+        has_all(
+            &place(app, "2", flags).unwrap(),
+            &["warning", "can't apply its autoRun"],
+        );
+    }
+    assert_eq!(values(app), ["2", "2"]);
+    let output = place(app, "2", "--class mobile --no-wait").unwrap();
+    assert!(
+        output.contains("its failover") && !output.contains("autoRun"),
+        "{output}"
+    );
+
+    let flags = "--class staged --max-unavailable 1 --no-wait";
+    has_all(
+        &place(App::new(fleet, "limited"), "1", flags).unwrap(),
+        &["created", "the stages of its windows"],
+    );
 }
 
 fn tenant_who_may_not_read_the_class_gets_its_strategy(fleet: &Fleet) {
@@ -115,13 +152,13 @@ fn tenant_who_may_not_read_the_class_gets_its_strategy(fleet: &Fleet) {
     app.wait();
     let account = fleet.account_of("hub", "team", "dev");
     let place = |name: &str, class: &str| {
-        app.write(&[&config_map(name, "1")]);
+        app.write(&[&config_map(name, class)]);
         let account = account.display();
         app.run(&format!("KUBECONFIG={account} windlass place {name} -n team -f team.yaml --class {class} --no-wait"))
     };
     has_all(&place("settings", "pipeline").unwrap(), &["created"]);
     wait_for_approval_request(fleet, "rp settings -n team");
-    assert_eq!(values(app), ["1", ""]);
+    assert_eq!(values(app), ["pipeline", ""]);
     for outcome in ["created", "unchanged"] {
         has_all(
             &place("other", "mobile").unwrap(),
@@ -129,13 +166,19 @@ fn tenant_who_may_not_read_the_class_gets_its_strategy(fleet: &Fleet) {
         );
     }
     assert_ne!(app.on("hub", "rp other", TYPE), "External");
+    has_all(&place("other", "divided").unwrap(), &["configured"]);
+    let selectors = || app.on("hub", "rp other", "{.spec.resourceSelectors}");
+    let before = selectors();
+    for _ in 0..2 {
+        has_all(
+            &place("other", "pipeline").unwrap_err(),
+            &["can't apply its autoRun", "--strategy External"],
+        );
+    }
+    assert_eq!(selectors(), before);
     has_all(
-        &place("other", "pipeline").unwrap_err(),
-        &["can't read", "--strategy External"],
-    );
-    has_all(
-        &place("third", "typo").unwrap_err(),
-        &["typo does not exist"],
+        &place("third", "typo").unwrap(),
+        &["created", "typo does not exist"],
     );
 }
 

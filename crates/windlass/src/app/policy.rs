@@ -25,7 +25,7 @@ pub struct PolicyFlags {
     pub(super) strategy: Option<String>,
     /// The PlacementClass. A new placement gets strategy External if the class needs that.
     #[arg(long, value_name = "NAME")]
-    pub(super) class: Option<String>,
+    pub class: Option<String>,
     /// Let objects without data be deleted and created again when an immutable field changes.
     #[arg(long)]
     pub(super) allow_recreate: bool,

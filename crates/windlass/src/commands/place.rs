@@ -12,7 +12,6 @@ use std::path::PathBuf;
 use kube::Client;
 use prometheus::Registry;
 use serde_json::Value;
-use windlass_api::class::class_of;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
@@ -112,7 +111,7 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
         let existing = objects::existing(&client, &key).await?;
         let mut draft = PlacementDraft::new(&version, existing.as_ref(), &args.policy)?;
         draft.fit_to_class(&client).await?;
-        draft.warn_if_unchecked();
+        draft.warn_without_writing();
         let (plan, warnings) = plan(&client, &version, draft.manifest, filter).await?;
         let shown = PlanPrintOptions {
             format: args.output,
@@ -129,7 +128,7 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
 
 fn print_manifests(args: &PlaceArgs, version: &AppVersion) -> Result<(), Failure> {
     let draft = PlacementDraft::new(version, None, &args.policy)?;
-    draft.warn_if_unchecked();
+    draft.warn_without_writing();
     let mut text = String::new();
     for object in version.envelopes.iter().chain([&draft.manifest]) {
         text = text + "---\n" + &yaml::write(object)?;
@@ -185,32 +184,30 @@ async fn place(
 ) -> Result<(), Failure> {
     let (client, key) = (hub.client(), &version.key);
     let mut stored = StoredApp::read(hub, version).await?;
-    let mut draft = PlacementDraft::new(version, stored.placement.as_ref(), &args.policy)?;
+    let existing = stored.placement.clone();
+    let mut draft = PlacementDraft::new(version, existing.as_ref(), &args.policy)?;
     draft.fit_to_class(client).await?;
-    let created = Box::pin(draft.fit_to_status(hub, &stored)).await?;
-    let (manifest, wanted) = (draft.manifest, draft.wanted);
     if let Some(existing) = stored.placement.as_ref().filter(|_| !args.prune) {
         let mut losses =
             dropped::dropped_workloads_and_data(client, existing, &stored, version).await?;
-        if existing.spec.policy != wanted.spec.policy {
-            let (plan, _) = plan(client, version, manifest, filter.clone()).await?;
+        if existing.spec.policy != draft.wanted.spec.policy {
+            let (plan, _) = plan(client, version, draft.manifest.clone(), filter.clone()).await?;
             losses.extend(dropped::describe_dropped_clusters(&plan.view));
         }
         dropped::confirm(&losses).await?;
     }
-    let (name, has_class) = (placement_text(key), class_of(&wanted).is_some());
+    let created = Box::pin(draft.fit_to_status(hub, &stored)).await?;
+    let name = placement_text(key);
     let outcome = created.as_ref().map(|_| AppWriteOutcome::Created);
     stored.placement = created.or(stored.placement);
-    let written = stored.write(hub, version, wanted).await?;
+    let written = stored.write(hub, version, draft.wanted.clone()).await?;
     let outcome = outcome.unwrap_or(written);
     stdio::print_line(&format!(
         "{name} {outcome}: {}",
         text::count(version.objects().count(), "object")
     ));
     if args.no_wait {
-        if has_class {
-            class::print_warnings(client, key).await?;
-        }
+        draft.print_warnings(client).await?;
         stdio::print_line(&format!(
             "To follow the rollout, run: windlass wait {key}{}",
             suggest::flags()

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt};
 use serde_json::Value;
-use windlass_api::class::{ClassSpec, GateCondition, GateReason, PlacementClass, class_of};
+use windlass_api::Condition;
+use windlass_api::class::{CLASS, ClassSpec, GateCondition, GateReason, PlacementClass, class_of};
 use windlass_api::conditions::Status;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::Placement;
-use windlass_api::{Condition, ObjectKey};
 use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::{ApiError, Writer, clock};
@@ -24,6 +24,7 @@ use crate::ready::{current_class_warnings, warn};
 /// How long `--no-wait` waits for the hub's warnings.
 const WARNING_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(100);
+const USE_EXTERNAL: &str = "name another class, or use --strategy External, which is permanent and excludes --max-unavailable";
 const CHOOSE: &str = "add --strategy External if the class has autoRun or checks, and --strategy RollingUpdate otherwise";
 
 /// The placement that the command is about to write.
@@ -33,7 +34,7 @@ pub struct PlacementDraft<'a> {
     policy: &'a PolicyFlags,
     pub manifest: Value,
     pub wanted: Placement,
-    /// The class that a rolling update might ignore, until it is checked.
+    /// The class that the command asks for and a rolling update might ignore, until it is checked.
     unchecked: Option<String>,
 }
 
@@ -44,8 +45,9 @@ impl<'a> PlacementDraft<'a> {
         policy: &'a PolicyFlags,
     ) -> Result<Self, Failure> {
         let (manifest, wanted) = version.build_placement(existing, policy)?;
+        let is_asked = policy.class.is_some() || existing.and_then(class_of) != class_of(&wanted);
         let unchecked = class_of(&wanted)
-            .filter(|_| !is_external(&wanted))
+            .filter(|_| is_asked && !is_external(&wanted))
             .map(str::to_owned);
         Ok(Self {
             version,
@@ -65,13 +67,8 @@ impl<'a> PlacementDraft<'a> {
         let api: Api<PlacementClass> = Api::all(client.clone());
         match objects::get(&api, &name).await {
             Ok(Some(class)) => self.fit_to_spec(&name, &class.spec)?,
-            // The hub holds the rollout, and says why.
-            Ok(None) if self.policy.names_strategy() || self.with_same_class().is_some() => {}
-            Ok(None) => {
-                let why =
-                    format!("PlacementClass {name} does not exist; create it, or correct --class");
-                return Err(format!("{why}. To place the app first, {CHOOSE}").into());
-            }
+            // The hub holds the rollout until the class exists.
+            Ok(None) => self.warn_about_strategy(&format!("PlacementClass {name} does not exist")),
             Err(ApiError::Rejected(_)) => self.unchecked = Some(name),
             Err(error) => return Err(api_failure("reading the class", &error)),
         }
@@ -82,8 +79,7 @@ impl<'a> PlacementDraft<'a> {
         let Some(parts) = parts_that_need_runs(spec) else {
             return Ok(());
         };
-        if self.existing.is_none() && !self.policy.names_strategy() {
-            self.use_external(name)?;
+        if self.try_external() {
             if spec.auto_run.is_none() {
                 let why =
                     format!("PlacementClass {name} needs strategy External, and has no autoRun");
@@ -94,55 +90,61 @@ impl<'a> PlacementDraft<'a> {
             }
         // The windows of stages only get stricter in a rolling update.
         } else if spec.auto_run.is_some() || !spec.checks.is_empty() {
-            return Err(refusal(&format!(
-                "PlacementClass {name} can't apply {parts} to a rolling update"
-            )));
+            let why = format!("PlacementClass {name} can't apply {parts} to a rolling update");
+            return Err(format!("{why}. Nothing was changed; {USE_EXTERNAL}").into());
         }
         Ok(())
     }
 
-    fn use_external(&mut self, class: &str) -> Result<(), Failure> {
-        let built = self
-            .version
-            .build_placement(None, &self.policy.with_external());
+    /// Chooses strategy External, unless the placement exists or the flags ask for a rolling update.
+    fn try_external(&mut self) -> bool {
+        if self.existing.is_some() || self.policy.names_strategy() {
+            return false;
+        }
         let has_limits = |it: &Placement| {
             it.spec
                 .strategy
                 .iter()
                 .any(|it| it.rolling_update.is_some())
         };
-        let built = built
-            .ok()
-            .filter(|(_, it)| is_external(it) && !has_limits(it));
-        (self.manifest, self.wanted) = built.ok_or_else(|| {
-            format!("PlacementClass {class} needs --strategy External; omit --max-unavailable and other settings of \
-                 rolling updates")
-        })?;
-        Ok(())
-    }
-
-    /// The existing placement, unless the command changes its class.
-    fn with_same_class(&self) -> Option<&'a Placement> {
-        self.existing
-            .filter(|it| class_of(*it) == class_of(&self.wanted))
-    }
-
-    /// For a command that writes nothing, and so can't ask the hub.
-    pub fn warn_if_unchecked(&self) {
-        if let Some(name) = self
-            .unchecked
-            .as_ref()
-            .filter(|_| !self.policy.names_strategy())
+        match self
+            .version
+            .build_placement(None, &self.policy.with_external())
         {
-            warn(
-                &self.version.key,
-                &format!("PlacementClass {name} was not read; {CHOOSE}"),
-            );
+            Ok((manifest, wanted)) if is_external(&wanted) && !has_limits(&wanted) => {
+                (self.manifest, self.wanted) = (manifest, wanted);
+                true
+            }
+            _ => false,
         }
     }
 
-    /// Chooses or checks the strategy by the placement's status, if the user may not read the class. That creates a
-    /// new placement, which places nothing while its envelopes are missing. Returns that placement.
+    fn warn_about_strategy(&self, why: &str) {
+        if !self.policy.names_strategy() {
+            warn(&self.version.key, &format!("{why}; {CHOOSE}"));
+        }
+    }
+
+    /// For a command that writes nothing, and so can't ask the hub.
+    pub fn warn_without_writing(&self) {
+        if let Some(name) = &self.unchecked {
+            self.warn_about_strategy(&format!("PlacementClass {name} was not read"));
+        }
+        let is_alike = |it: &&Placement| {
+            class_of(*it) == class_of(&self.wanted) && is_external(it) == is_external(&self.wanted)
+        };
+        for warning in self
+            .existing
+            .filter(is_alike)
+            .into_iter()
+            .flat_map(current_class_warnings)
+        {
+            warn(&self.version.key, warning);
+        }
+    }
+
+    /// Chooses or checks the strategy by the placement's status, if the user may not read the class. For that, the
+    /// placement gets the class before the new version. Returns the placement if that has created it.
     pub async fn fit_to_status(
         &mut self,
         hub: &Writer,
@@ -160,70 +162,91 @@ impl<'a> PlacementDraft<'a> {
                 "can't read PlacementClass {name}, and the hub has not reported on it; {CHOOSE}"
             )
         };
-        if self.existing.is_some() || !stored.envelopes.is_empty() {
-            let reported = self
-                .with_same_class()
-                .filter(|it| condition(it, GateCondition::ClassReady).is_some());
-            return match why_external(reported.ok_or_else(unknown)?) {
-                Some(why) => Err(refusal(why)),
-                None => Ok(None),
-            };
-        }
         let failed = |error: ApiError| api_failure("writing the placement", &error);
-        let (client, key) = (hub.client(), &self.version.key);
-        hub.create(&self.wanted).await.map_err(failed)?;
-        let mut live = wait_for_class_report(client, key, wait::SYNC_TIMEOUT)
+        match self.existing {
+            Some(existing) if class_of(existing) == Some(name.as_str()) => {}
+            Some(existing) => {
+                let mut named = existing.clone();
+                named
+                    .annotations_mut()
+                    .insert(CLASS.to_owned(), name.clone());
+                update_placement(hub, existing, named)
+                    .await
+                    .map_err(failed)?;
+            }
+            // A new placement places nothing while its envelopes are missing.
+            None if stored.envelopes.is_empty() => {
+                drop(hub.create(&self.wanted).await.map_err(failed)?)
+            }
+            None => return Err(unknown().into()),
+        }
+        let client = hub.client();
+        let mut live = self
+            .wait_for_report(client, wait::SYNC_TIMEOUT)
             .await?
             .ok_or_else(unknown)?;
-        if let Some(problem) =
-            condition(&live, GateCondition::ClassReady).filter(|it| status(it) != Status::True)
-        {
-            return Err(format!(
-                "{}. The placement was created without objects",
-                problem.message
-            )
-            .into());
-        }
-        if why_external(&live).is_some() {
-            self.use_external(&name)?;
+        if let Some(why) = why_external(&live) {
+            if !self.try_external() {
+                let state = "The placement names the class, but has not got this version";
+                return Err(format!("{why}. {state}; {CHOOSE}").into());
+            }
             let mut external = live.clone();
             external.spec.clone_from(&self.wanted.spec);
             update_placement(hub, &live, external)
                 .await
                 .map_err(failed)?;
             // The hub must see the strategy before it sees the envelopes.
-            live = wait_for_class_report(client, key, wait::SYNC_TIMEOUT)
+            live = self
+                .wait_for_report(client, wait::SYNC_TIMEOUT)
                 .await?
                 .ok_or_else(unknown)?;
+        } else if condition(&live, GateCondition::ClassReady)
+            .is_some_and(|it| status(it) != Status::True)
+        {
+            self.warn_about_strategy(&format!("PlacementClass {name} can't be used yet"));
         }
-        self.wanted.clone_from(&live);
-        Ok(Some(live))
+        // An existing placement is updated from the state that the command has read, so another edit is a conflict.
+        let created = self.existing.is_none().then_some(live);
+        if let Some(created) = &created {
+            self.wanted.clone_from(created);
+        }
+        Ok(created)
     }
-}
 
-/// Prints what the hub says about the class within a moment.
-pub async fn print_warnings(client: &Client, key: &ObjectKey) -> Result<(), Failure> {
-    let reported = wait_for_class_report(client, key, WARNING_TIMEOUT).await?;
-    for warning in reported.iter().flat_map(current_class_warnings) {
-        warn(key, warning);
+    /// Prints what the hub says about the class within a moment.
+    pub async fn print_warnings(&self, client: &Client) -> Result<(), Failure> {
+        if class_of(&self.wanted).is_some() {
+            let reported = self.wait_for_report(client, WARNING_TIMEOUT).await?;
+            for warning in reported.iter().flat_map(current_class_warnings) {
+                warn(&self.version.key, warning);
+            }
+        }
+        Ok(())
     }
-    Ok(())
-}
 
-/// The placement, once the hub has checked the class against its current generation.
-async fn wait_for_class_report(
-    client: &Client,
-    key: &ObjectKey,
-    timeout: Duration,
-) -> Result<Option<Placement>, Failure> {
-    let is_reported = |placement: &Placement| {
-        condition(placement, GateCondition::ClassReady)
-            .is_some_and(|it| it.observed_generation >= placement.metadata.generation)
-    };
-    wait::poll(clock::monotonic() + timeout, POLL, async || {
-        Ok(objects::existing(client, key).await?.filter(is_reported))
-    })
-    .await
+    /// The placement, once the hub has checked the class against its current generation.
+    async fn wait_for_report(
+        &self,
+        client: &Client,
+        timeout: Duration,
+    ) -> Result<Option<Placement>, Failure> {
+        // Another class changes no generation.
+        let former = self
+            .existing
+            .filter(|it| class_of(*it) != class_of(&self.wanted));
+        let outdated = former.and_then(|it| condition(it, GateCondition::ClassReady));
+        let is_reported = |placement: &Placement| {
+            condition(placement, GateCondition::ClassReady).is_some_and(|it| {
+                it.observed_generation >= placement.metadata.generation && Some(it) != outdated
+            })
+        };
+        wait::poll(clock::monotonic() + timeout, POLL, async || {
+            Ok(objects::existing(client, &self.version.key)
+                .await?
+                .filter(is_reported))
+        })
+        .await
+    }
 }
 
 fn condition(placement: &Placement, type_: GateCondition) -> Option<&Condition> {
@@ -241,8 +264,4 @@ fn why_external(placement: &Placement) -> Option<&str> {
 
 fn is_external(placement: &Placement) -> bool {
     rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External
-}
-
-fn refusal(why: &str) -> Failure {
-    format!("{why}. Nothing was changed; use --strategy External, which is permanent, or name another class").into()
 }
