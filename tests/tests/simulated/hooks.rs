@@ -19,6 +19,7 @@ pub(crate) fn tests() -> Vec<Group> {
         each_event_runs_only_its_own_hooks,
         nothing_changes_until_the_pre_hooks_have_succeeded_in_order,
         failed_pre_hook_keeps_the_version_until_it_is_deleted,
+        pre_hook_with_an_invalid_ignore_rule_holds_its_version,
         newer_version_waits_for_a_running_hook,
         post_hook_decides_about_availability_and_pruning,
         helpers_stay_until_all_hooks_have_succeeded,
@@ -141,6 +142,25 @@ fn failed_pre_hook_keeps_the_version_until_it_is_deleted(fleet: &Fleet) {
     });
     app.finish("migrate");
     app.ready("app:2");
+}
+
+fn pre_hook_with_an_invalid_ignore_rule_holds_its_version(fleet: &Fleet) {
+    let app = App(fleet, "rule");
+    let send = |image: &str, pointer: &str| {
+        app.send(&[
+            deployment(image),
+            with(job("migrate", BEFORE, image), "ignore-fields", pointer),
+        ]);
+    };
+    send("app:1", "/spec/suspend");
+    app.ready("app:1");
+    send("app:2", "spec.suspend");
+    app.says("The pre-upgrade hook Job rule/migrate has failed");
+    app.says("use JSON pointers");
+    assert_eq!(app.image("deployment web"), "app:1");
+    send("app:2", "/spec/suspend");
+    app.ready("app:2");
+    assert_eq!(app.image("job migrate"), "app:2");
 }
 
 fn newer_version_waits_for_a_running_hook(fleet: &Fleet) {

@@ -161,12 +161,13 @@ pub(crate) fn build_sync_items<'a>(
             );
             item.skip_with_problem(ManifestReason::ManifestApplyFailed, message, None);
         }
+        // A hook with an invalid rule stays a hook, so that its event fails.
+        item.hook = Hook::from_manifest(manifest).filter(|_| item.problem.is_none());
         if item.problem.is_none()
             && let Some(message) = item.ignored.rule_error(manifest)
         {
             item.skip_with_problem(ManifestReason::ManifestApplyFailed, message, None);
         }
-        item.hook = Hook::from_manifest(manifest).filter(|_| item.problem.is_none());
         items.push(item);
     }
     items
