@@ -151,7 +151,7 @@ pub(super) fn cluster_views(observed: &ObservedState) -> impl Iterator<Item = Cl
 
 /// As [`cluster_views`], without the taints of the clusters that have the placement. A taint only keeps a placement
 /// from arriving. It counts again once the hub has begun to remove the placement, so a drained cluster stays empty.
-fn views_for_selection(observed: &ObservedState) -> Vec<ClusterView<'_>> {
+pub(super) fn views_for_selection(observed: &ObservedState) -> Vec<ClusterView<'_>> {
     let placed = placed_clusters(observed);
     let mut clusters = Vec::from_iter(cluster_views(observed));
     for cluster in clusters.iter_mut().filter(|it| placed.contains(it.name)) {

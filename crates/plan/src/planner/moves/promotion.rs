@@ -13,7 +13,7 @@ use crate::move_plan::Phase;
 use crate::planner::context::PlanContext;
 use crate::planner::scheduled_copies::has_topology_spread;
 use crate::planner::scheduling::{
-    cluster_views, existing_binding_for, mark_unschedulable, schedule_with_policy,
+    existing_binding_for, mark_unschedulable, schedule_with_policy, views_for_selection,
 };
 
 /// Takes one replacement out of a scheduled copy that has two healthy clusters. The next plan sees if that was enough.
@@ -89,7 +89,7 @@ fn find_spare_copy(
 /// Whether the scheduler would keep a cluster in addition to those that stay.
 fn fits_policy(context: &PlanContext<'_>, staying: &[&str], cluster: &str) -> bool {
     let observed = context.observed;
-    let mut views = Vec::from_iter(cluster_views(observed));
+    let mut views = views_for_selection(observed);
     let others = views.iter_mut().filter(|it| it.name != cluster);
     others.for_each(mark_unschedulable);
     let fixed = staying.iter().map(|it| existing_binding_for(it, true));

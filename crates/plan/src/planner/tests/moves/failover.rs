@@ -481,6 +481,8 @@ fn second_copy_counts_on_its_own_only_within_the_topology_spread() {
         policy["topologySpreadConstraints"] =
             json!([{"topologyKey": "zone", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}]);
         world.set_policy(policy);
+        // A cordon says nothing against the copy that is there.
+        world.cluster("d").spec.taints = parse(json!([{"key": "k", "effect": "NoSchedule"}]));
         world.set_health("c", false);
         world.set_health("e", true);
         world.converge();
