@@ -16,13 +16,20 @@ pub(crate) fn tests() -> Vec<Group> {
         update_run_waits_for_a_minute_without_failing,
         kubefleets_agent_waits_for_the_period,
     };
-    vec![list.build()]
+    let alone = scenarios! {
+        deselected_cluster_stays_until_its_successor_has_a_status,
+    };
+    vec![list.build(), alone.build()]
 }
 
 fn set_up() -> Fleet {
-    let fleet = fleets::in_virtual_time::joined("first-status", &["member-1"]);
+    fleet_with_kinds("first-status", &["member-1"])
+}
+
+fn fleet_with_kinds(name: &str, members: &[&str]) -> Fleet {
+    let fleet = fleets::in_virtual_time::joined(name, members);
     let plain = crd("Note", "example.com", &["v1"]).replace("subresources: {status: {}},", "");
-    for cluster in ["hub", "member-1"] {
+    for cluster in ["hub"].iter().chain(members) {
         fleet.apply(cluster, &crd("Database", "example.com", &["v1"]));
         fleet.apply(cluster, &plain);
         fleet.kubectl(cluster, "wait --for=condition=Established crd/databases.example.com crd/notes.example.com --timeout=30s");
@@ -48,6 +55,26 @@ fn select(app: App<'_>, objects: &[&str], annotations: &str, spec: &str) {
     );
 }
 
+fn select_with_runs(app: App<'_>, cluster: &str) {
+    let strategy =
+        "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateStrategy,
+        metadata: {name: $NS}, spec: {stages: [{name: all, labelSelector: {}}]}}";
+    let class = "{apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {name: $NS},
+        spec: {autoRun: {strategyName: $NS, failureThreshold: {maxFailures: 0, unavailableAfter: 30s}}}}";
+    select(
+        app,
+        &[&custom("Database"), strategy, class],
+        "windlass.dev/class: $NS",
+        &format!(
+            "strategy: {{type: External}}, policy: {{placementType: PickFixed, clusterNames: [{cluster}]}}"
+        ),
+    );
+}
+
+fn write_status(app: App<'_>, cluster: &str) {
+    app.kubectl(cluster, r#"patch databases.example.com main --subresource=status --type=merge -p {"status":{"phase":"Up"}}"#);
+}
+
 fn is_ready(app: App<'_>) -> bool {
     app.fleet
         .condition(&format!("crp {}", app.name), "Ready", "status")
@@ -69,7 +96,7 @@ fn wait_and_dependants_wait_for_the_first_status(fleet: &Fleet) {
     shop.says("member-1 waits for dependency db to be ready");
     assert!(fleet.try_kubectl("member-1", "get ns shop", None).is_err());
 
-    db.kubectl("member-1", r#"patch databases.example.com main --subresource=status --type=merge -p {"status":{"phase":"Up"}}"#);
+    write_status(db, "member-1");
     eventually("the dependant is ready", || is_ready(shop));
     db.wait();
 }
@@ -100,17 +127,7 @@ fn shorter_period_ends_the_wait_and_a_restart_does_not_repeat_it(fleet: &mut Fle
 
 fn update_run_waits_for_a_minute_without_failing(fleet: &Fleet) {
     let (app, began) = (App::new(fleet, "staged"), time::now());
-    let strategy =
-        "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateStrategy,
-        metadata: {name: $NS}, spec: {stages: [{name: all, labelSelector: {}}]}}";
-    let class = "{apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {name: $NS},
-        spec: {autoRun: {strategyName: $NS, failureThreshold: {maxFailures: 0, unavailableAfter: 30s}}}}";
-    select(
-        app,
-        &[&custom("Database"), strategy, class],
-        "windlass.dev/class: $NS",
-        "strategy: {type: External}",
-    );
+    select_with_runs(app, "member-1");
     app.says("has no status yet");
     within(Duration::from_secs(90), "the run succeeds", || {
         fleet.condition("crp staged", "AutoRun", "reason") == "UpToDate"
@@ -132,4 +149,20 @@ fn kubefleets_agent_waits_for_the_period(fleet: &Fleet) {
     assert!(!is_ready(db));
     select(note, &[&custom("Note")], "", &spec);
     eventually("both are ready", || is_ready(db) && is_ready(note));
+}
+
+fn deselected_cluster_stays_until_its_successor_has_a_status() {
+    let fleet = fleet_with_kinds("first-status-move", &["member-1", "member-2"]);
+    let app = App::new(&fleet, "db");
+    select_with_runs(app, "member-1");
+    app.says("has no status yet");
+    write_status(app, "member-1");
+    app.wait();
+    select_with_runs(app, "member-2");
+    app.says("has no status yet");
+    app.run("windlass wait db --timeout 30s").unwrap_err();
+    let states = || fleet.get("hub", "crb", "{.items[*].spec.state}");
+    assert!(states().contains("Unscheduled"), "{}", states());
+    write_status(app, "member-2");
+    eventually("the first cluster is emptied", || states() == "Bound");
 }

@@ -27,7 +27,6 @@ use windlass_api::text;
 use windlass_gates::{Class, SETTLE_TIME};
 use windlass_rollout::run::{Init, is_initialized};
 use windlass_status::duration;
-use windlass_status::ready::Readiness;
 use windlass_status::runs::{clusters, clusters_in, find, has_started_rollback, index_used};
 
 use self::progress::AutoRunProgress;
@@ -481,7 +480,7 @@ impl AutoRunPlanner<'_> {
             let is_selected = self.facts.selected.contains(&*binding.spec.target_cluster);
             is_selected && !binding.deleting && binding.moved_by.is_none()
         });
-        new.all(|it| matches!(it.readiness, Readiness::Ready | Readiness::ReadyAt(_)))
+        new.all(|it| it.is_ready())
     }
 
     /// The note while no run is active or due.

@@ -34,6 +34,17 @@ fn is_status_missing(why: &Condition) -> bool {
     why.type_ == condition_types::STATUS_PENDING && why.status == Status::True.as_str()
 }
 
+impl RunBinding<'_> {
+    /// Whether a run takes the cluster for ready. Of the objects that can't be tracked, it waits only for those that
+    /// lack their first status.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_ready(&self) -> bool {
+        matches!(self.readiness, Readiness::Ready | Readiness::ReadyAt(_))
+            && !self.why.is_some_and(is_status_missing)
+    }
+}
+
 /// Assesses a cluster that has had the run's version since `since` and was reachable. Without a threshold, nothing
 /// counts as failed.
 pub fn assess_cluster_update(
@@ -43,13 +54,11 @@ pub fn assess_cluster_update(
     now: Timestamp,
 ) -> ClusterUpdateState {
     let kind = match binding.readiness {
-        // This wait ends by itself, so it is no failure.
-        Readiness::Ready if binding.why.is_some_and(is_status_missing) => {
+        _ if binding.is_ready() => return ClusterUpdateState::Done,
+        // The wait for a first status ends by itself, so it is no failure.
+        Readiness::Ready | Readiness::ReadyAt(_) | Readiness::Unreachable => {
             return ClusterUpdateState::Going(None);
         }
-        // Any other cluster whose availability can't be tracked counts as done at once.
-        Readiness::Ready | Readiness::ReadyAt(_) => return ClusterUpdateState::Done,
-        Readiness::Unreachable => return ClusterUpdateState::Going(None),
         Readiness::InProgress => FailureKind::Unavailable,
         Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld => {
             if binding
