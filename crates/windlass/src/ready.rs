@@ -29,7 +29,9 @@ use windlass_hub::preview::tenant::{self, Visible};
 use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::tried::is_latest_tried;
 use windlass_plan::planner::{self, Plan, PlannerInput, readiness};
+use windlass_plan::removal::selected;
 use windlass_status::conditions::find;
+use windlass_status::ready::pending_status;
 use windlass_views::naming;
 use windlass_views::table::line;
 
@@ -291,13 +293,7 @@ fn compare_with_plan(
         return running;
     }
     if visible.refusal.is_some() {
-        // Without the clusters, only the hub can tell how far the rollout is.
-        return match tenant::is_status_current(state) || reported.state != State::Ready {
-            true => reported,
-            false => {
-                waiting_readiness("The rollout of the latest snapshot has not reached all clusters")
-            }
-        };
+        return compare_with_bindings(visible, reported);
     }
     let counts = planner::summary_after(&state.picture, &plan).counts();
     let planned = planner::readiness_after_writes(&state.picture, &plan, &gated);
@@ -321,6 +317,24 @@ fn compare_with_plan(
         planned
     } else {
         waiting_readiness(&planned.message)
+    }
+}
+
+/// For a user who may not read the clusters. Only the hub can then tell how far the rollout is.
+fn compare_with_bindings(visible: &Visible, reported: Readiness) -> Readiness {
+    let state = &visible.state;
+    // A status in KubeFleet's form doesn't show this wait.
+    let pending = selected(&state.picture.bindings).find_map(|it| Some((it, pending_status(it)?)));
+    if let Some((binding, why)) = pending.filter(|_| {
+        Readiness::reported(&state.picture.placement).is_none() && reported.state == State::Ready
+    }) {
+        return waiting_readiness(&format!("{}: {}", binding.spec.target_cluster, why.message));
+    }
+    match tenant::is_status_current(state) || reported.state != State::Ready {
+        true => reported,
+        false => {
+            waiting_readiness("The rollout of the latest snapshot has not reached all clusters")
+        }
     }
 }
 

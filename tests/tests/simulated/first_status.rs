@@ -6,6 +6,8 @@ use windlass_tests::agents::{Agents, Behaviour};
 use windlass_tests::place::{App, NAMESPACE, crd, has_all};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, time, within};
 
+use crate::safety_settings::TENANT;
+
 const LONG: &str = "strategy: {rollingUpdate: {unavailablePeriodSeconds: 600}}";
 
 pub(crate) fn tests() -> Vec<Group> {
@@ -18,6 +20,7 @@ pub(crate) fn tests() -> Vec<Group> {
     };
     let alone = scenarios! {
         deselected_cluster_stays_until_its_successor_has_a_status,
+        tenant_waits_with_a_status_in_kubefleets_form,
     };
     vec![list.build(), alone.build()]
 }
@@ -165,4 +168,25 @@ fn deselected_cluster_stays_until_its_successor_has_a_status() {
     assert!(states().contains("Unscheduled"), "{}", states());
     write_status(app, "member-2");
     eventually("the first cluster is emptied", || states() == "Bound");
+}
+
+fn tenant_waits_with_a_status_in_kubefleets_form() {
+    let mut fleet = fleet_with_kinds("first-status-form", &["member-1"]);
+    fleet.kill_hub();
+    fleet.start_hub_with(&["--status-form=kubefleet"]);
+    let app = App::new(&fleet, "team");
+    app.select(&TENANT);
+    app.wait();
+    let account = fleet.account_of("hub", "team", "dev");
+    app.write(&[&custom("Database")]);
+    let place = format!(
+        "KUBECONFIG={} windlass place db -n team -f team.yaml --timeout 20s",
+        account.display()
+    );
+    has_all(
+        &app.run(&place).unwrap_err(),
+        &["member-1: Database team/main has no status yet"],
+    );
+    write_status(app, "member-1");
+    app.run(&place).unwrap();
 }

@@ -6,6 +6,15 @@ use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 const STRATEGY: &str = "{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterStagedUpdateStrategy,
     metadata: {name: pipeline}, spec: {stages: [{name: staging, labelSelector: {matchLabels: {env: staging}}},
     {name: prod, labelSelector: {matchLabels: {env: prod}}, beforeStageTasks: [{type: Approval}]}]}}";
+/// The account `dev`, which may use only the placement API of its namespace.
+pub(crate) const TENANT: [&str; 3] = [
+    "{apiVersion: v1, kind: ServiceAccount, metadata: {name: dev, namespace: $NS}}",
+    "{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: dev, namespace: $NS},
+      rules: [{apiGroups: [placement.kubernetes-fleet.io], resources: ['*'], verbs: ['*']}]}",
+    "{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: dev, namespace: $NS},
+      roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: dev},
+      subjects: [{kind: ServiceAccount, name: dev, namespace: $NS}]}",
+];
 const TYPE: &str = "{.spec.strategy.type}";
 
 pub(crate) fn tests() -> Vec<Group> {
@@ -140,15 +149,7 @@ fn place_only_warns_if_it_passes_no_gate_that_it_asks_for(fleet: &Fleet) {
 
 fn tenant_who_may_not_read_the_class_gets_its_strategy(fleet: &Fleet) {
     let app = App::new(fleet, "team");
-    let rights = [
-        "{apiVersion: v1, kind: ServiceAccount, metadata: {name: dev, namespace: $NS}}",
-        "{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: dev, namespace: $NS},
-          rules: [{apiGroups: [placement.kubernetes-fleet.io], resources: ['*'], verbs: ['*']}]}",
-        "{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: dev, namespace: $NS},
-          roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: dev},
-          subjects: [{kind: ServiceAccount, name: dev, namespace: $NS}]}",
-    ];
-    app.select(&rights);
+    app.select(&TENANT);
     app.wait();
     let account = fleet.account_of("hub", "team", "dev");
     let place = |name: &str, class: &str| {
