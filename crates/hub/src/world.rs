@@ -114,7 +114,7 @@ impl World {
             let options = CacheOptions {
                 indexes: binding_indexes(),
                 trim: Some(shrink_binding),
-                on_change: triggers.binding(),
+                on_change: triggers.binding_with_addons(addons.clone()),
             };
             let similar = Similar::ByLabel(labels::PARENT_PLACEMENT);
             Cache::start_extended("bindings", api, all(), options, Some(similar))

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_addons::placed::{CLUSTER_UNREACHABLE, Outcome, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, is_summary};
-use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::addon::placed::InlinePlacement;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::cause::Cause;
@@ -19,12 +19,14 @@ use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::{ApiError, Writer};
+use windlass_plan::removal::selected;
 use windlass_plan::selection::renders::kind_of;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::rollout_type;
 use windlass_status::digest::Digest;
 use windlass_status::processing::is_timeout;
+use windlass_status::ready::pending_status;
 use windlass_status::transitions::failing_entry;
 
 use super::owner::{has_hub_finalizer, has_same_name, is_owned_by};
@@ -232,7 +234,14 @@ pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Pla
         ));
     };
     let latest = latest_snapshot_state(world, addon, render, &key);
-    let placed = match (progress_from_status(&placement, latest), latest) {
+    let lacks_status = || selected(&world.bindings_of(&key)).any(|it| pending_status(it).is_some());
+    let reported = match progress_from_status(&placement, latest) {
+        Placed::Available(_) if lacks_status() => Placed::Progressing(format!(
+            "ClusterResourcePlacement {name} waits for the first status of a custom resource; see windlass status {name}"
+        )),
+        placed => placed,
+    };
+    let placed = match (reported, latest) {
         (waits @ Placed::Progressing(_), Some((index, true))) => {
             let blocker = gates::blocking_gate_state(&placement, &extension, index);
             let why = blocker.or_else(|| auto_run_progress(&placement));
@@ -323,15 +332,7 @@ fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> P
             "ClusterResourcePlacement {name} has not reported on this render yet."
         ));
     }
-    let placed =
-        blocked_state(placement).unwrap_or_else(|| summarize_conditions(&name, conditions));
-    match (placed, Readiness::reported(placement)) {
-        // Only Ready shows the wait for the first status of a custom resource.
-        (Placed::Available(_), Some(ready)) if ready.reason == PROGRESSING => Placed::Progressing(
-            format!("ClusterResourcePlacement {name}: {}", ready.message),
-        ),
-        (placed, _) => placed,
-    }
+    blocked_state(placement).unwrap_or_else(|| summarize_conditions(&name, conditions))
 }
 
 /// Under External, the condition of a cluster whose version has failed before it was sent.

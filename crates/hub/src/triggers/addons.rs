@@ -5,17 +5,42 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
+use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::Cache;
 use windlass_cluster::cache::OnChange;
+use windlass_plan::owner::placement_of;
 use windlass_plan::selection::renders::Listing;
+use windlass_status::ready::pending_status;
 
 use super::Triggers;
 use crate::caches;
 use crate::caches::addons::{
-    BY_REPOSITORY, BY_SECRET, DynamicObjectMeta, Wanted, addon_placement_name,
+    AddonCaches, BY_REPOSITORY, BY_SECRET, DynamicObjectMeta, Wanted, addon_placement_name,
 };
 use crate::queues::enqueue;
+
+impl Triggers {
+    /// As [`Self::binding`]. Also enqueues the Addons of a binding that begins or ceases to wait for a first status,
+    /// which a placement's status in KubeFleet's form doesn't show.
+    pub(crate) fn binding_with_addons(&self, addons: AddonCaches) -> OnChange<Binding> {
+        let (next, queue) = (self.binding(), self.queues.addons.clone());
+        Arc::new(move |change| {
+            next(change);
+            let [old, new] = [&change.old, &change.new]
+                .map(|it| it.as_deref().filter(|it| pending_status(it).is_some()));
+            if let Some(key) = old
+                .xor(new)
+                .and_then(placement_of)
+                .filter(|it| it.namespace.is_empty())
+            {
+                for addon in addons.of_placement(&key.name) {
+                    enqueue(&queue, addon.name_any(), change.initial);
+                }
+            }
+        })
+    }
+}
 
 impl caches::addons::Triggers for Triggers {
     fn addon(&self) -> OnChange<Addon> {
