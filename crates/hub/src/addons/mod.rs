@@ -18,6 +18,7 @@ pub(crate) mod gates;
 mod owner;
 mod placement;
 mod previous;
+mod progress;
 mod reconcile;
 pub mod rendering;
 pub mod repository;

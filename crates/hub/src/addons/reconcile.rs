@@ -29,6 +29,7 @@ use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
 use super::choice::{self, ChosenVersion};
+use super::progress::render_progress;
 use super::rendering::{AddonRenderJob, LoadedArchive, PackedRender};
 use super::status::FullAddonStatus;
 use super::{envelopes, placement, rendering};
@@ -449,7 +450,7 @@ impl AddonActor {
         }
         envelopes::prune(self, addon, &listed).await?;
         let render = identity(&listed).to_string();
-        Ok(Outcome::Rendered(placement::render_progress(
+        Ok(Outcome::Rendered(render_progress(
             &self.world,
             addon,
             &render,

@@ -1,0 +1,416 @@
+//! Whether the render of an Addon has reached the clusters.
+
+use kube::ResourceExt;
+use windlass_addons::placed::{CLUSTER_UNREACHABLE, Placed, Why};
+use windlass_aggregator::readiness::{Readiness, is_summary};
+use windlass_aggregator::summary::READY_WHERE_REACHABLE;
+use windlass_api::addon::Addon;
+use windlass_api::cause::Cause;
+use windlass_api::class::{GateCondition, GateReason};
+use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
+use windlass_api::extension::Extended;
+use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
+use windlass_api::registry::condition_types;
+use windlass_api::scoped::{Placement, Scope};
+use windlass_api::{Condition, ObjectKey, labels};
+use windlass_plan::removal::selected;
+use windlass_status::conditions::{find, status};
+use windlass_status::defaults::rollout_type;
+use windlass_status::processing::is_timeout;
+use windlass_status::ready::pending_status;
+use windlass_status::transitions::failing_entry;
+
+use super::gates;
+use crate::caches::addons::addon_placement_name;
+use crate::world::World;
+
+/// The progress of the render. The placement's status counts only once its latest snapshot contains that render. Until
+/// then, the status describes an earlier render.
+pub(super) fn render_progress(world: &World, addon: &Addon, render: &str) -> Placed {
+    let name = addon_placement_name(addon);
+    let key = ObjectKey::cluster(&name);
+    let Some(Extended {
+        released: placement,
+        extension,
+    }) = world.placements.get_extended(&key)
+    else {
+        return Placed::Progressing(format!(
+            "ClusterResourcePlacement {name} has not been created yet."
+        ));
+    };
+    let latest = latest_snapshot_state(world, addon, render, &key);
+    let lacks_status = || selected(&world.bindings_of(&key)).any(|it| pending_status(it).is_some());
+    let reported = match progress_from_status(&placement, latest) {
+        Placed::Available(_) if lacks_status() => Placed::Progressing(format!(
+            "ClusterResourcePlacement {name} waits for the first status of a custom resource; see windlass status {name}"
+        )),
+        placed => placed,
+    };
+    let placed = match (reported, latest) {
+        (waits @ Placed::Progressing(_), Some((index, true))) => {
+            let blocker = gates::blocking_gate_state(&placement, &extension, index);
+            let why = blocker.or_else(|| auto_run_progress(&placement));
+            why.or_else(|| cluster_refusal_state(&placement))
+                .unwrap_or(waits)
+        }
+        (Placed::Available(message), Some((index, true))) => {
+            gates::available_render_state(&placement, &extension, index, message)
+        }
+        (placed, _) => placed,
+    };
+    gates::append_obstacle_messages(&placement, placed)
+}
+
+/// What an automatic run waits for. The placement's observed index lags until the run has updated every cluster.
+fn auto_run_progress(placement: &Placement) -> Option<Placed> {
+    let conditions = placement.status.as_ref()?.conditions.as_deref()?;
+    let reason = GateReason::RunInProgress.as_str();
+    let run = conditions
+        .iter()
+        .find(|it| GateCondition::parse(&it.type_).is_some() && it.reason == reason)?;
+    blocked_state(placement).or_else(|| {
+        let readiness = Readiness::reported(placement);
+        let message = readiness.as_ref().map_or(&run.message, |it| &it.message);
+        let message = format!(
+            "ClusterResourcePlacement {}: {message}",
+            placement.name_any()
+        );
+        Some(Placed::Waits(Why::new(reason, message)))
+    })
+}
+
+/// The index of the placement's latest snapshot, and whether that snapshot contains `render`.
+fn latest_snapshot_state(
+    world: &World,
+    addon: &Addon,
+    render: &str,
+    key: &ObjectKey,
+) -> Option<(u64, bool)> {
+    let groups = world.groups_of(key);
+    groups.latest().map(|(index, group)| {
+        let master = group.master.as_ref();
+        let annotations = master.and_then(|master| master.metadata.annotations.as_ref());
+        let named = annotations.and_then(|all| all.get(labels::ADDON_RENDERS));
+        let wanted = format!("{}={render}", addon.name_any());
+        let holds = named.is_some_and(|named| named.split(',').any(|one| one == wanted));
+        (index, holds)
+    })
+}
+
+/// Derives the progress of the render from the placement's status.
+fn progress_from_status(placement: &Placement, latest: Option<(u64, bool)>) -> Placed {
+    let name = placement.name_any();
+    if placement.metadata.deletion_timestamp.is_some() {
+        return Placed::Progressing(format!("ClusterResourcePlacement {name} is being deleted."));
+    }
+    let reported = placement.status.as_ref();
+    let scheduled =
+        reported.and_then(|reported| condition_by_suffix(reported, condition_types::SCHEDULED));
+    if let Some((Status::False, reason, message)) = scheduled
+        && reason == Reason::InvalidResourceSelectors.as_str()
+    {
+        return Placed::Failed(format!("ClusterResourcePlacement {name}: {message}"));
+    }
+    let Some((index, true)) = latest else {
+        // Explain why the placement selects nothing new, for example because it omits an envelope.
+        let why = match scheduled {
+            Some((Status::Unknown, _, message)) => format!(": {message}"),
+            _ => ".".to_owned(),
+        };
+        return Placed::Progressing(format!(
+            "ClusterResourcePlacement {name} does not use this render yet{why}"
+        ));
+    };
+    let observed = reported.and_then(|reported| reported.observed_resource_index.as_deref());
+    let conditions = reported
+        .and_then(|reported| reported.conditions.as_deref())
+        .unwrap_or_default();
+    let is_old = |condition: &Condition| {
+        condition.observed_generation != placement.metadata.generation
+            && (is_rollout_step(condition) || is_summary(condition))
+    };
+    // With the External strategy, the observed index lags if the render fails before it reaches the clusters.
+    let is_refused = observed.is_some() && find_refusal_condition(placement).is_some();
+    let is_behind = observed != Some(index.to_string().as_str()) && !is_refused;
+    if is_behind || conditions.iter().any(is_old) {
+        return Placed::Progressing(format!(
+            "ClusterResourcePlacement {name} has not reported on this render yet."
+        ));
+    }
+    blocked_state(placement).unwrap_or_else(|| summarize_conditions(&name, conditions))
+}
+
+/// Under External, the condition of a cluster whose version has failed before it was sent.
+fn find_refusal_condition(placement: &Placement) -> Option<&Condition> {
+    let is_external =
+        rollout_type(placement.spec.strategy.as_ref()) == RolloutStrategyType::External;
+    let entries = placement.status.as_ref()?.placement_statuses.as_ref();
+    let entries = entries.filter(|_| is_external)?.iter();
+    entries
+        .filter_map(failing_entry)
+        .find_map(|(stage, condition)| {
+            matches!(stage, Stage::Overridden | Stage::WorkSynchronized).then_some(condition)
+        })
+}
+
+/// Such a failure while the clusters have no common index. Only Ready and the entries name it, and KubeFleet's form has
+/// no Ready.
+fn cluster_refusal_state(placement: &Placement) -> Option<Placed> {
+    let is_current = |it: &&Condition| it.observed_generation == placement.metadata.generation;
+    let failed = find_refusal_condition(placement).filter(is_current)?;
+    match Readiness::reported(placement) {
+        Some(_) => blocked_state(placement),
+        None => Some(unfinished_stage_state(
+            &placement.name_any(),
+            &failed.type_,
+            failed,
+        )),
+    }
+}
+
+/// The placement's own summary, if it names a cause or an unreachable cluster.
+fn blocked_state(placement: &Placement) -> Option<Placed> {
+    let readiness = Readiness::reported(placement)?;
+    let name = placement.name_any();
+    let message = format!("ClusterResourcePlacement {name}: {}", readiness.message);
+    match Cause::parse(&readiness.reason) {
+        Some(Cause::Unreachable) => Some(Placed::Progressing(message)),
+        Some(_) => Some(Placed::Failing(message)),
+        None => (readiness.reason == READY_WHERE_REACHABLE)
+            .then(|| Placed::Waits(Why::new(CLUSTER_UNREACHABLE, message))),
+    }
+}
+
+/// Summarizes the conditions of a placement. The text does not change while clusters finish one after the other. For
+/// the number of clusters, see the placement.
+fn summarize_conditions(name: &str, conditions: &[Condition]) -> Placed {
+    let stage = |condition: &Condition| {
+        let type_ = condition
+            .type_
+            .trim_start_matches("ClusterResourcePlacement");
+        type_.to_owned()
+    };
+    let mut stages = conditions
+        .iter()
+        .filter(|condition| is_rollout_step(condition));
+    let Some(first) = stages
+        .clone()
+        .find(|condition| status(condition) != Status::True)
+    else {
+        let last = stages.next_back();
+        let last = last.map(|last| (stage(last), &last.message));
+        return match last {
+            Some((stage, message)) if stage == Stage::Available.as_str() => {
+                Placed::Available(format!("ClusterResourcePlacement {name}: {message}"))
+            }
+            Some((stage, _)) if stage == Stage::DiffReported.as_str() => {
+                Placed::Progressing(format!(
+                    "ClusterResourcePlacement {name} only reports differences, because of its apply strategy."
+                ))
+            }
+            Some((stage, _)) if stage == condition_types::SCHEDULED => {
+                Placed::Progressing(format!(
+                    "ClusterResourcePlacement {name} has selected no cluster or has not reported further yet."
+                ))
+            }
+            _ => Placed::Progressing(format!(
+                "ClusterResourcePlacement {name} has not reported yet."
+            )),
+        };
+    };
+    unfinished_stage_state(name, &stage(first), first)
+}
+
+/// The state for the first condition that is not True.
+fn unfinished_stage_state(name: &str, stage: &str, first: &Condition) -> Placed {
+    let message = format!(
+        "ClusterResourcePlacement {name}: {stage} is {}, {}; see windlass status {name}",
+        first.status, first.reason
+    );
+    let fails = [
+        Stage::Overridden.as_str(),
+        Stage::WorkSynchronized.as_str(),
+        Stage::Applied.as_str(),
+        Stage::DiffReported.as_str(),
+    ];
+    if status(first) == Status::False && (is_timeout(first) || fails.contains(&stage)) {
+        Placed::Failing(message)
+    } else {
+        Placed::Progressing(message)
+    }
+}
+
+/// Whether a condition is a step of the rollout. The hub may keep the others from an earlier plan.
+fn is_rollout_step(condition: &Condition) -> bool {
+    let mut stages = Stage::APPLY.into_iter().chain([Stage::DiffReported]);
+    condition.type_ == placement_scheduled(Scope::Cluster)
+        || stages.any(|stage| condition.type_ == stage.placement_type(Scope::Cluster))
+}
+
+/// The condition of a ClusterResourcePlacement whose type has this ending.
+fn condition_by_suffix<'a>(
+    reported: &'a PlacementStatus,
+    ending: &str,
+) -> Option<(Status, &'a str, &'a str)> {
+    let all = reported.conditions.as_deref().unwrap_or_default();
+    let type_ = format!("ClusterResourcePlacement{ending}");
+    let found = find(all, &type_)?;
+    Some((status(found), &found.reason, &found.message))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Builds a placement of generation 2. Each condition is given as (type, status, observed generation).
+    fn placement(index: &str, conditions: &[(&str, &str, i64)]) -> Placement {
+        let conditions: Vec<Value> = conditions
+            .iter()
+            .map(|(type_, status, generation)| {
+                json!({
+                    "type": format!("ClusterResourcePlacement{type_}"), "status": status, "reason": "R",
+                    "message": format!("about {type_}"), "observedGeneration": generation,
+                    "lastTransitionTime": "2026-01-01T00:00:00Z",
+                })
+            })
+            .collect();
+        let whole = json!({
+            "metadata": {"name": "p", "generation": 2}, "spec": {"resourceSelectors": []},
+            "status": {"observedResourceIndex": index, "conditions": conditions},
+        });
+        serde_json::from_value(whole).expect("it is a placement")
+    }
+
+    #[test]
+    fn render_progress_follows_the_placement_status() {
+        let fine = [("Scheduled", "True", 2), ("Available", "True", 2)];
+        for (what, of, latest, expected) in [
+            (
+                "all there",
+                placement("3", &fine),
+                Some((3, true)),
+                "available: about Available",
+            ),
+            (
+                "no version",
+                placement("", &fine),
+                None,
+                "does not use this render yet.",
+            ),
+            (
+                "another render",
+                placement("3", &fine),
+                Some((3, false)),
+                "does not use this render yet.",
+            ),
+            (
+                "it tells of an older one",
+                placement("2", &fine),
+                Some((3, true)),
+                "has not reported on this render",
+            ),
+            (
+                "it tells of no single one",
+                placement("", &fine),
+                Some((3, true)),
+                "has not reported on this render",
+            ),
+            (
+                "nothing can be chosen",
+                placement("3", &[("Scheduled", "Unknown", 2)]),
+                Some((3, false)),
+                "does not use this render yet: about Scheduled",
+            ),
+            (
+                "on its way",
+                placement("3", &[("Scheduled", "True", 2), ("Available", "False", 2)]),
+                Some((3, true)),
+                "Available is False, R",
+            ),
+            (
+                "about an older spec",
+                placement("3", &[("Scheduled", "True", 2), ("Available", "True", 1)]),
+                Some((3, true)),
+                "has not reported on this render",
+            ),
+            (
+                "differences only",
+                placement(
+                    "3",
+                    &[("Scheduled", "True", 2), ("DiffReported", "True", 2)],
+                ),
+                Some((3, true)),
+                "progressing: ",
+            ),
+            (
+                "refused somewhere",
+                placement("3", &[("Scheduled", "True", 2), ("Applied", "False", 2)]),
+                Some((3, true)),
+                "failing: Applied is False, R",
+            ),
+            (
+                "no word",
+                placement("3", &[("Scheduled", "True", 2)]),
+                Some((3, true)),
+                "has selected no cluster",
+            ),
+        ] {
+            let said = match progress_from_status(&of, latest) {
+                Placed::Available(said) => format!("available: {said}"),
+                Placed::Progressing(said) => format!("progressing: {said}"),
+                Placed::Failing(said) => format!("failing: {said}"),
+                Placed::Failed(said) => format!("failed: {said}"),
+                Placed::Waits(why) | Placed::Refused(why) => why.message,
+            };
+            let said = said.replace("ClusterResourcePlacement p: ", "");
+            assert!(said.contains(expected), "{what}: {said}");
+            assert_eq!(said.starts_with("available"), what == "all there", "{said}");
+        }
+        let mut refused = placement("3", &[("Scheduled", "False", 2)]);
+        let conditions = refused
+            .status
+            .as_mut()
+            .and_then(|status| status.conditions.as_mut());
+        for condition in conditions.into_iter().flatten() {
+            condition.reason = "InvalidResourceSelectors".to_owned();
+        }
+        assert!(matches!(
+            progress_from_status(&refused, None),
+            Placed::Failed(_)
+        ));
+    }
+
+    #[test]
+    fn conditions_beside_the_rollout_do_not_hold_a_render() {
+        let with = |other| {
+            placement(
+                "3",
+                &[("Scheduled", "True", 2), ("Available", "True", 2), other],
+            )
+        };
+        for other in [("DataRetained", "True", 2), ("DeletionHeld", "True", 1)] {
+            let placed = progress_from_status(&with(other), Some((3, true)));
+            assert!(matches!(placed, Placed::Available(_)), "{other:?}");
+        }
+    }
+
+    #[test]
+    fn render_fails_with_a_cluster_although_the_placement_has_no_index() {
+        let mut apart = placement(
+            "",
+            &[("Scheduled", "True", 2), ("RolloutStarted", "Unknown", 2)],
+        );
+        apart.spec.strategy = serde_json::from_value(json!({"type": "External"})).unwrap();
+        let failed = json!({"type": "Overridden", "status": "False", "reason": "OverriddenFailed", "message": "",
+            "observedGeneration": 2,
+            "lastTransitionTime": "2026-01-01T00:00:00Z"});
+        let status = apart.status.as_mut().unwrap();
+        status.observed_resource_index = None;
+        status.placement_statuses =
+            serde_json::from_value(json!([{"clusterName": "a", "conditions": [failed]}])).unwrap();
+        let placed = cluster_refusal_state(&apart).unwrap();
+        assert!(matches!(placed, Placed::Failing(why) if why.contains("Overridden is False")));
+    }
+}
