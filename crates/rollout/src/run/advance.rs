@@ -13,13 +13,14 @@ use windlass_status::runs::{
     clusters_in, describe_emptied_clusters, find_custom_condition, index_used,
 };
 
+use super::clusters::RunClusters;
 use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile, RunVerdict};
 use super::replacements;
 use super::stage::fail_stage;
 use super::stamp::{self, ConditionStamp};
 use super::view::{RunInput, RunPlan, RunView};
-use super::walk::{self, RunClusters, StageReconcileResult, is_skipped};
+use super::walk::{self, StageReconcileResult, is_skipped};
 use super::{back, init, regression, removal, stage, tasks};
 
 /// Maximum length of the list of clusters that have joined.

@@ -13,6 +13,7 @@
 
 mod advance;
 mod back;
+mod clusters;
 mod gates;
 mod holder;
 mod init;

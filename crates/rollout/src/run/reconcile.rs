@@ -4,10 +4,11 @@ use windlass_api::placement::ApplyStrategy;
 use windlass_api::run::{ClusterStatus, FailureThreshold, OnExceeded, StageConfig};
 use windlass_status::assignment::Assignment;
 
+use super::clusters::RunClusters;
 use super::gates::Wait;
 use super::stamp::ConditionStamp;
 use super::view::RunView;
-use super::walk::{RunClusters, StageReconcileResult};
+use super::walk::StageReconcileResult;
 
 /// Maximum number of clusters that a message names.
 pub(super) const NAMED: usize = 3;

@@ -11,6 +11,7 @@ use windlass_api::run::{ClusterStatus, FailureKind, FailureThreshold, StageStatu
 use windlass_status::duration;
 use windlass_status::ready::Readiness;
 
+use super::clusters::RunParticipation;
 use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile};
 use super::room;
@@ -18,7 +19,7 @@ use super::threshold::{
     SETTLES, counts_failure_kind, is_terminal_failure, pending_message, unavailability_timeout,
 };
 use super::view::{RunBinding, RunPlan, is_bound_to};
-use super::walk::{self, RunParticipation};
+use super::walk;
 
 /// Fails the clusters that have been unavailable for too long. Returns the waits for the other unavailable ones.
 pub(super) fn check_regressions(

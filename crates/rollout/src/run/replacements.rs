@@ -6,9 +6,10 @@ use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{ClusterStatus, StageStatus, UpdateRunStatus};
 use windlass_status::runs::clusters_in;
 
+use super::clusters::RunParticipation;
 use super::reconcile::RunReconcile;
 use super::view::is_bound_to;
-use super::walk::{RunParticipation, finished_at, is_done, is_started};
+use super::walk::{finished_at, is_done, is_started};
 use super::{back, stamp};
 
 /// Adds the replacements to the stages that have not succeeded. The run updates and checks them there.

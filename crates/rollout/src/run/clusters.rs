@@ -1,0 +1,112 @@
+//! Which clusters take part in a run, and with which bindings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use windlass_api::binding::BindingState;
+use windlass_api::conditions::RunReason;
+
+use super::view::{RunBinding, RunCluster, RunInput, RunView, has_no_version};
+
+/// The clusters of a placement, for a run.
+pub struct RunClusters<'a> {
+    bindings: BTreeMap<&'a str, &'a RunBinding<'a>>,
+    members: BTreeSet<&'a str>,
+    selected: &'a BTreeSet<&'a str>,
+    is_settled: bool,
+    pub input: &'a RunInput<'a>,
+}
+
+/// Whether a cluster takes part in a run, and with which binding.
+pub enum RunParticipation<'a> {
+    /// The cluster has a binding.
+    Bound(&'a RunBinding<'a>),
+    /// The cluster will get a binding.
+    Coming,
+    /// The cluster no longer takes part in the run, for the given reason.
+    Out(RunReason, &'static str),
+}
+
+impl<'a> RunClusters<'a> {
+    /// Reads a view. If a cluster has two bindings, the one that is rolled out counts, whatever their order.
+    pub fn new(view: &RunView<'a>, input: &'a RunInput<'a>) -> Self {
+        let mut bindings: BTreeMap<&str, &RunBinding<'a>> = BTreeMap::new();
+        let live = view
+            .bindings
+            .iter()
+            .filter(|binding| !binding.deleting && binding.spec.state != BindingState::Unscheduled);
+        let order = |binding: &RunBinding<'a>| {
+            let is_bound = binding.spec.state == BindingState::Bound;
+            (!is_bound, binding.name)
+        };
+        for binding in live {
+            let first = bindings
+                .entry(binding.spec.target_cluster.as_str())
+                .or_insert(binding);
+            if order(binding) < order(first) {
+                *first = binding;
+            }
+        }
+        Self {
+            bindings,
+            members: view.members.iter().map(|member| member.name).collect(),
+            selected: view.selected,
+            is_settled: view.is_settled,
+            input,
+        }
+    }
+
+    /// The value of a cluster.
+    pub fn get(&self, cluster: &str) -> &'a RunCluster {
+        static ORDINARY: RunCluster = RunCluster::ORDINARY;
+        self.input.clusters.get(cluster).unwrap_or(&ORDINARY)
+    }
+
+    /// Whether any cluster is known to be unavailable.
+    pub fn has_unavailable(&self) -> bool {
+        self.input
+            .clusters
+            .values()
+            .any(|it| it.unavailable.is_some())
+    }
+
+    /// Looks up whether a cluster takes part in the run.
+    pub fn participation(&self, cluster: &str) -> RunParticipation<'a> {
+        if !self.is_member(cluster) {
+            return RunParticipation::Out(
+                RunReason::ClusterLeft,
+                "The cluster has left the fleet, or is leaving it",
+            );
+        }
+        if self.is_settled && !self.selected.contains(cluster) {
+            return RunParticipation::Out(
+                RunReason::ClusterNotSelected,
+                "The placement no longer selects the cluster",
+            );
+        }
+        if self.get(cluster).is_replaced {
+            let message = "Another cluster replaces this one, and is updated instead";
+            return RunParticipation::Out(RunReason::ClusterUnreachable, message);
+        }
+        self.bindings
+            .get(cluster)
+            .map_or(RunParticipation::Coming, |binding| {
+                RunParticipation::Bound(binding)
+            })
+    }
+
+    /// Whether a cluster is in the fleet and not leaving.
+    pub fn is_member(&self, cluster: &str) -> bool {
+        self.members.contains(cluster)
+    }
+
+    /// The binding of a cluster, if it does not ask for a version yet.
+    pub fn binding_without_version(&self, cluster: &str) -> Option<&'a RunBinding<'a>> {
+        let binding = self.bindings.get(cluster).copied();
+        binding.filter(|binding| has_no_version(binding.spec))
+    }
+
+    /// Whether a cluster has a binding that will stay.
+    pub fn is_bound(&self, cluster: &str) -> bool {
+        self.bindings.contains_key(cluster)
+    }
+}
