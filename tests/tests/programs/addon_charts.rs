@@ -34,5 +34,8 @@ pub(crate) fn tests() -> Vec<Group> {
         variants::rollback_restores_each_clusters_values,
     };
     let large = scenarios! { Bed::up_large; variants::helm_runs_per_variant_and_not_per_cluster, };
-    vec![scenarios.build(), large.build()]
+    let kubefleet = scenarios! { Bed::up_in_kubefleets_form;
+        installs::addon_waits_for_the_first_status_of_a_custom_resource,
+    };
+    vec![scenarios.build(), large.build(), kubefleet.build()]
 }

@@ -38,17 +38,25 @@ pub struct Addon<'a> {
 
 impl Bed {
     pub fn up() -> Self {
-        let bed = Self::start("addon-charts");
+        Self::with_agent("addon-charts", &[])
+    }
+
+    pub fn up_in_kubefleets_form() -> Self {
+        Self::with_agent("addon-charts-form", &["--status-form=kubefleet"])
+    }
+
+    fn with_agent(suite: &str, flags: &[&str]) -> Self {
+        let bed = Self::start(suite, flags);
         bed.fleet.join_pull(MEMBERS[1], &[]);
         bed.healthy(MEMBERS[1]);
         bed
     }
 
     pub fn up_large() -> Self {
-        Self::start("addon-charts-large")
+        Self::start("addon-charts-large", &[])
     }
 
-    fn start(suite: &str) -> Self {
+    fn start(suite: &str, flags: &[&str]) -> Self {
         let mut fleet = fleets::with_crds(suite, 2);
         let (helm, web) = (Helm::new(suite), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
@@ -72,7 +80,8 @@ impl Bed {
         );
         std::fs::write(&counter, script).unwrap();
         std::fs::set_permissions(&counter, PermissionsExt::from_mode(0o755)).unwrap();
-        fleet.start_hub_with(&[&format!("--helm-binary={}", counter.display())]);
+        let binary = format!("--helm-binary={}", counter.display());
+        fleet.start_hub_with(&[&[binary.as_str()], flags].concat());
         fleet.join(MEMBERS[0]);
         let repository = json!({"apiVersion": "addons.windlass.dev/v1alpha1", "kind": "AddonRepository",
             "metadata": {"name": "charts"}, "spec": {"url": format!("{}/charts", web.url())}});

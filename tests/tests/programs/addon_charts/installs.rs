@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use windlass_tests::charts::{Chart, Helm};
-use windlass_tests::place::{App, has_all};
+use windlass_tests::place::{App, crd, has_all};
 use windlass_tests::{QUIET, eventually, unchanged_for};
 
 use super::bed::{Bed, DEPLOYMENT, MEMBERS};
@@ -39,6 +39,15 @@ pub fn charts(url: &str) -> Vec<Chart> {
         chart("plain"),
         chart("hooks").file("templates/jobs.yaml", JOBS),
         chart("crd").file("crds/crd.yaml", CRD),
+        chart("database")
+            .file(
+                "crds/crd.yaml",
+                &format!("# Databases\n{}", crd("Database", "example.com", &["v1"])),
+            )
+            .file(
+                "templates/db.yaml",
+                "apiVersion: example.com/v1\nkind: Database\nmetadata: {name: main}\n",
+            ),
         chart("schema").file("values.schema.json", &schema.to_string()),
     ]
 }
@@ -219,4 +228,21 @@ pub fn change_of_an_addon_is_previewed(bed: &Bed) {
         addon.on_members("deploy previewed", "{.spec.replicas}"),
         ["1"; 2]
     );
+}
+
+pub fn addon_waits_for_the_first_status_of_a_custom_resource(bed: &Bed) {
+    let addon = bed.addon("database", "database");
+    let strategy = json!({"rollingUpdate": {"unavailablePeriodSeconds": 600}});
+    addon.apply(
+        "1.0.0",
+        &json!({"placement": {"inline": {"strategy": strategy}}}),
+    );
+    for member in MEMBERS {
+        addon.says("PlacementProgressing", "waits for the first status");
+        App::new(&bed.fleet, addon.name).kubectl(
+            member,
+            r#"patch databases.example.com main --subresource=status --type=merge -p {"status":{"phase":"Up"}}"#,
+        );
+    }
+    addon.says("Available", "");
 }
