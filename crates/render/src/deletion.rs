@@ -347,7 +347,13 @@ fn verdict_if_kept_or_shared(facts: &DeletionFacts<'_>, cause: Cause) -> Option<
     let keeps_inherited =
         facts.hub.keeps_inherited && facts.owners.is_inherited && !is_own(facts.object.id);
     if keeps_inherited || wanting().any(|placement| placement == facts.placement) {
-        return Some(Verdict::Hold(Hold::Wanted));
+        let is_rolled_back = cause.is_pruning() && facts.hub.retention == DataRetention::Unlimited;
+        return Some(Verdict::Hold(
+            match is_rolled_back && facts.object.holds_data {
+                true => Hold::RolledBack,
+                false => Hold::Wanted,
+            },
+        ));
     }
     if let Some(successor) = wanting().min().filter(|_| !facts.object.is_terminating) {
         return Some(Verdict::HandOver(successor.clone()));

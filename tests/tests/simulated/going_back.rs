@@ -2,7 +2,7 @@
 
 use windlass_tests::checks::{FakePrometheus, Sample};
 use windlass_tests::manifests::{self, Placement};
-use windlass_tests::place::{App, NAMESPACE, config_map, deployment, has_all};
+use windlass_tests::place::{App, NAMESPACE, config_map, crd, deployment, has_all};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
@@ -27,6 +27,7 @@ pub(crate) fn tests() -> Vec<Group> {
         run_skips_a_lagging_cluster,
         fix_takes_over_from_a_rollback_that_cannot_start,
         rolling_update_names_the_fix_and_takes_it_after_a_resume,
+        definition_that_a_rollback_leaves_holds_nothing_else_back,
     };
     vec![list.build()]
 }
@@ -113,7 +114,7 @@ fn rollback_removes_what_the_bad_version_added_except_data(fleet: &Fleet) {
     until_versions(app, ["1"; 2]);
     until_gone(app, "networkpolicy deny-all");
     until_gone(app, "cronjob purge");
-    app.says("PersistentVolumeClaim shop/data, which");
+    app.says("PersistentVolumeClaim shop/data, which holds data, so a rollback does not delete it");
     until_on(app, "pvc data", "{.metadata.name}", ["data"; 2]);
 }
 
@@ -293,4 +294,14 @@ fn rolling_update_names_the_fix_and_takes_it_after_a_resume(fleet: &Fleet) {
     app.says("A newer version waits: index 2");
     app.run("windlass resume $NS").unwrap();
     until_image(app, "3");
+}
+
+fn definition_that_a_rollback_leaves_holds_nothing_else_back(fleet: &Fleet) {
+    let app = App::new(fleet, "defined");
+    app.place(&[&config_map("settings", "1")], "");
+    let definition = crd("Widget", "example.com", &["v1"]);
+    app.place(&[&config_map("settings", "2"), &definition, PURGE], "");
+    app.run("windlass rollback $NS").unwrap();
+    until_gone(app, "cronjob purge");
+    app.says("widgets.example.com, which holds data");
 }

@@ -175,7 +175,10 @@ impl DeletionVerdicts {
 
     fn add(&mut self, mut manifest: Arc<Manifest>, verdict: Verdict) {
         let id = manifest.id.clone();
-        let is_wanted = matches!(verdict, Verdict::HandOver(_) | Verdict::Hold(Hold::Wanted));
+        let is_wanted = matches!(
+            verdict,
+            Verdict::HandOver(_) | Verdict::Hold(Hold::Wanted | Hold::RolledBack)
+        );
         if is_wanted && manifest.object["metadata"]["annotations"][keys::RETAINED_SINCE].is_string()
         {
             manifest = retain::with_annotation(&manifest, keys::RETAINED_SINCE, None);

@@ -1,6 +1,5 @@
 //! Collects the facts about each placement that may want an object on the cluster.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::SignedDuration;
@@ -13,7 +12,6 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, labels};
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, clock};
 use windlass_member::demand::Assessment;
-use windlass_plan::catalog::Catalog;
 use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach, selects_directly};
 use windlass_plan::owner::named_by;
 use windlass_plan::planner::rollback::rollback_target_of;
@@ -141,10 +139,10 @@ impl HubReferenceLookup {
             (reference.bound, reference.picked) =
                 (bound, self.cluster_pick_state(binding.as_deref(), decision));
             if is_own && reference.is_in_latest && bound != Bound::With {
-                assessment.keeps_inherited =
-                    self.is_rolled_back(placement, id, &latest, bound).await?;
-                reference.is_in_latest = !assessment.keeps_inherited;
-                if assessment.keeps_inherited {
+                let is_undone = self.is_rolled_back(placement, id, bound).await?;
+                assessment.keeps_inherited = is_undone;
+                if is_undone {
+                    reference.is_in_latest = latest.get(id).is_some_and(|it| it.holds_data);
                     assessment.retention = DataRetention::Unlimited;
                 }
             }
@@ -267,11 +265,9 @@ impl HubReferenceLookup {
         &self,
         placement: &Placement,
         id: &ManifestId,
-        latest: &Arc<Catalog>,
         bound: Bound,
     ) -> Result<bool, ApiError> {
-        let holds_data = latest.get(id).is_some_and(|listed| listed.holds_data);
-        let (DropTrigger::Version(content), false) = (&self.occasion, holds_data) else {
+        let DropTrigger::Version(content) = &self.occasion else {
             return Ok(false);
         };
         if ROLLED_BACK.is_set(&self.binding) {
