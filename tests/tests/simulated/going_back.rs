@@ -28,6 +28,7 @@ pub(crate) fn tests() -> Vec<Group> {
         fix_takes_over_from_a_rollback_that_cannot_start,
         rolling_update_names_the_fix_and_takes_it_after_a_resume,
         definition_that_a_rollback_leaves_holds_nothing_else_back,
+        leftovers_of_an_earlier_release_stay_until_the_next_version,
     };
     vec![list.build()]
 }
@@ -304,4 +305,31 @@ fn definition_that_a_rollback_leaves_holds_nothing_else_back(fleet: &Fleet) {
     app.run("windlass rollback $NS").unwrap();
     until_gone(app, "cronjob purge");
     app.says("widgets.example.com, which holds data");
+}
+
+fn leftovers_of_an_earlier_release_stay_until_the_next_version(fleet: &Fleet) {
+    let app = App::new(fleet, "upgraded");
+    let annotate = |text: &str| fleet.kubectl("hub", &format!("annotate {text}"));
+    app.place(&[&config_map("settings", "1")], "");
+    app.place(&[&config_map("settings", "2"), DENY_ALL], "");
+    // Protection keeps the object until the bindings look like those of that release.
+    annotate("crp upgraded windlass.dev/deletion-protection=all");
+    app.run("windlass rollback $NS").unwrap();
+    until_indexes(app, "0 0");
+    app.says("which is protected");
+    let names = fleet.get(
+        "hub",
+        "clusterresourcebindings",
+        "{.items[*].metadata.name}",
+    );
+    for name in names.split(' ').filter(|it| it.starts_with(app.name)) {
+        annotate(&format!(
+            "clusterresourcebinding {name} windlass.dev/available-digests-"
+        ));
+    }
+    annotate("crp upgraded windlass.dev/deletion-protection-");
+    app.says("deny-all, which stays because");
+    app.place(&[&config_map("settings", "3")], "--no-wait");
+    app.run("windlass resume $NS").unwrap();
+    until_gone(app, "networkpolicy deny-all");
 }

@@ -198,7 +198,9 @@ impl<'a> NextBinding<'a> {
         for content in returning.into_iter().chain(left) {
             history.add(content);
         }
-        self.record.available_digests = Some(history).filter(|it| !it.is_empty());
+        // Delivery tells a rollback from one of an earlier release by this record.
+        self.record.available_digests =
+            Some(history).filter(|it| !it.is_empty() || self.is_rollback(update));
     }
 
     /// Whether the gates call an update a rollback. A copy that follows another one to an earlier index shares its.

@@ -161,7 +161,9 @@ impl ContentHistory {
 
 impl AnnotationValue for ContentHistory {
     fn parse(text: &str) -> Option<Self> {
-        Some(Self(text.split(',').map(str::to_owned).collect()))
+        Some(Self(
+            text.split_terminator(',').map(str::to_owned).collect(),
+        ))
     }
 
     fn text(&self) -> String {

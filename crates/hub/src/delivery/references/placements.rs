@@ -16,7 +16,7 @@ use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach, select
 use windlass_plan::owner::named_by;
 use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_plan::planner::status::selected_before;
-use windlass_plan::record::ROLLED_BACK;
+use windlass_plan::record::{AVAILABLE_DIGESTS, ROLLED_BACK};
 use windlass_render::data::DataRetention;
 use windlass_render::deletion::{Cause, Want};
 use windlass_render::manifest::ManifestId;
@@ -270,7 +270,9 @@ impl HubReferenceLookup {
         let DropTrigger::Version(content) = &self.occasion else {
             return Ok(false);
         };
-        if ROLLED_BACK.is_set(&self.binding) {
+        // Earlier releases wrote the mark without the digests. What their rollbacks have left must survive an upgrade.
+        let is_marked = ROLLED_BACK.is_set(&self.binding);
+        if is_marked && AVAILABLE_DIGESTS.is_set(&self.binding) {
             return Ok(true);
         }
         // A new binding has no such mark. Nor has one that an ordinary run has given an earlier index.
@@ -278,7 +280,8 @@ impl HubReferenceLookup {
             return Ok(false);
         }
         if rollout_type(placement.spec.strategy.as_ref()) != RolloutStrategyType::External {
-            return Ok(rollback_target_of(placement).is_some_and(|it| it.hash == content.hash));
+            return Ok(!is_marked
+                && rollback_target_of(placement).is_some_and(|it| it.hash == content.hash));
         }
         let earlier = self
             .delivery
