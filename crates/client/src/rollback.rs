@@ -22,7 +22,7 @@ use windlass_cluster::{ApiError, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_plan::planner::gates::is_rollback;
 use windlass_plan::planner::history::{History, OVERRIDES_BEFORE};
-use windlass_plan::planner::rollback::reported_index;
+use windlass_plan::planner::rollback::unused_indexes;
 use windlass_status::conditions::is_true;
 use windlass_status::digest::Digest;
 use windlass_status::runs::index_used;
@@ -259,34 +259,6 @@ fn hashes_by_index(snapshots: &[PartialObjectMeta<Snapshot>]) -> BTreeMap<u64, &
         Some((index, it.annotations().get(labels::RESOURCE_HASH)?.as_str()))
     });
     each.collect_map()
-}
-
-/// The indexes that a later one has replaced while no cluster ran them, and that have no cluster or run now. They may
-/// be drafts, or lack the objects that a restore had not brought back yet.
-fn unused_indexes(
-    snapshots: &[PartialObjectMeta<Snapshot>],
-    bindings: &[Binding],
-    runs: &[UpdateRun],
-) -> BTreeSet<u64> {
-    let ranges = Vec::from_iter(snapshots.iter().filter_map(|it| {
-        let first: u64 = it
-            .annotations()
-            .get(keys::FIRST_UNUSED_INDEX)?
-            .parse()
-            .ok()?;
-        Some(
-            first
-                ..it.labels()
-                    .get(labels::RESOURCE_INDEX)?
-                    .parse::<u64>()
-                    .ok()?,
-        )
-    }));
-    let reported = bindings.iter().filter_map(reported_index);
-    let used = BTreeSet::from_iter(reported.chain(runs.iter().filter_map(index_used)));
-    let mut unused = complete_indexes(snapshots);
-    unused.retain(|index| !used.contains(index) && ranges.iter().any(|it| it.contains(index)));
-    unused
 }
 
 /// The indexes whose snapshots all exist.

@@ -186,7 +186,8 @@ fn rollback_reuses_only_an_active_run_with_the_target_index() {
 
 #[test]
 fn an_index_is_unused_until_a_cluster_reports_it_or_a_run_rolls_it_out() {
-    let snapshots = [None, None, None, Some("1")].into_iter().zip(0..);
+    // No cluster had a report when index 3 appeared, but one ran index 0 before.
+    let snapshots = [None, None, Some("1"), Some("0")].into_iter().zip(0..);
     let snapshots: Vec<PartialObjectMeta<Snapshot>> = Vec::from_iter(snapshots.map(|(first, index): (Option<&str>, u64)| {
         let annotations = json!({ labels::NUMBER_OF_RESOURCE_SNAPSHOTS: "1", keys::FIRST_UNUSED_INDEX: first.unwrap_or_default() });
         let meta = json!({ "labels": { labels::RESOURCE_INDEX: index.to_string() }, "annotations": annotations });
