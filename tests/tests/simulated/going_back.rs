@@ -29,6 +29,7 @@ pub(crate) fn tests() -> Vec<Group> {
         rolling_update_names_the_fix_and_takes_it_after_a_resume,
         definition_that_a_rollback_leaves_holds_nothing_else_back,
         leftovers_of_an_earlier_release_stay_until_the_next_version,
+        first_run_does_not_go_back_to_a_version_with_only_a_hook,
     };
     vec![list.build()]
 }
@@ -332,4 +333,32 @@ fn leftovers_of_an_earlier_release_stay_until_the_next_version(fleet: &Fleet) {
     app.place(&[&config_map("settings", "3")], "--no-wait");
     app.run("windlass resume $NS").unwrap();
     until_gone(app, "networkpolicy deny-all");
+}
+
+fn first_run_does_not_go_back_to_a_version_with_only_a_hook(fleet: &Fleet) {
+    let app = App::new(fleet, "hooked");
+    let hook = "{apiVersion: batch/v1, kind: Job, metadata: {name: migrate, namespace: $NS, annotations: {windlass.dev/hook: pre-install}},
+        spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: 'example/app:1'}]}}}}";
+    apply(
+        app,
+        &format!(
+            "{{{API}, kind: ResourceEnvelope, metadata: {{name: hooks, namespace: $NS}}, data: {{job: {hook}}}}}"
+        ),
+    );
+    push(app, "1");
+    place(
+        app,
+        "autoRun: {strategyName: approved, onNewVersion: Replace}",
+        EXTERNAL,
+    );
+    until_versions(app, ["1", ""]);
+    push_image(app, "1");
+    until_on(app, "deploy web", "{.kind}", ["Deployment", ""]);
+    let runs = fleet.get("hub", "csur", "{.items[*].metadata.name}");
+    let run = runs
+        .split(' ')
+        .find(|it| it.starts_with("hooked-1-"))
+        .unwrap();
+    app.run(&format!("windlass run abort {run}")).unwrap();
+    fleet.wait_for_reason(&format!("csur {run}"), "RolledBack", "NothingToGoBackTo");
 }

@@ -113,6 +113,12 @@ pub(super) fn advance_runs<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDra
             gated.mark_waiting_clusters(status, &mut draft.clusters);
         }
     }
+    let missing = draft
+        .runs
+        .steps
+        .iter()
+        .find_map(|it| fallback::missing_content(context, it));
+    draft.request_snapshot_content(missing);
     if draft.runs.needs_current {
         draft.missing.get_or_insert(Missing::Current);
     }

@@ -8,15 +8,19 @@ use windlass_api::names::master_snapshot;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
+use windlass_render::hooks::Hook;
 use windlass_rollout::run::{RunInput, is_over};
 use windlass_status::assignment::Assignment;
-use windlass_status::runs::{clusters, has_succeeded, index_used};
+use windlass_status::runs::{clusters, has_started_rollback, has_succeeded, index_used};
 
 use super::notes::snapshot_images;
+use crate::images::images_in_objects;
 use crate::planner::context::PlanContext;
 use crate::planner::evidence::Evidence;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::is_rollback;
+use crate::planner::output::RunStep;
+use crate::planner::rollback::unused_indexes;
 use crate::planner::succeeded::LastSucceededVersion;
 
 /// A run, and what is the same for all its clusters.
@@ -49,27 +53,83 @@ impl<'a> RolloutAttempt<'a> {
     }
 }
 
-/// Adds the clusters that had only a first part of the app: a version without any workload, whose run never succeeded.
-/// Going back to it would remove the app, so they count as clusters that had no version.
+/// Whether a placement with automatic runs has had no success yet.
+fn is_installing(context: &PlanContext<'_>) -> bool {
+    context.gates.auto_run_settings().is_some()
+        && context.auto_runs.success.is_none()
+        && !context.gates.runs.iter().any(|it| has_succeeded(it))
+}
+
+/// Whether a snapshot has no image, except in hooks. Only its content shows which those are.
+fn lacks_workload(context: &PlanContext<'_>, snapshot: &str) -> bool {
+    let Some(Some(content)) = context.observed.contents.get(snapshot) else {
+        return snapshot_images(context, snapshot).is_some_and(|it| it.is_empty());
+    };
+    let lasting = content
+        .manifests
+        .iter()
+        .filter(|it| Hook::from_manifest(it).is_none());
+    images_in_objects(lasting.map(|it| &it.object)).is_empty()
+}
+
+/// A snapshot whose content [`note_partial_installs`] needs before this step starts a rollback.
+pub fn missing_content(context: &PlanContext<'_>, step: &RunStep) -> Option<String> {
+    if step.plan.status.rollback_status.is_none()
+        || has_started_rollback(&step.run)
+        || !is_installing(context)
+    {
+        return None;
+    }
+    let own = RolloutAttempt::of(&step.run)?;
+    let earlier =
+        clusters(&step.run).filter_map(|it| it.previous.as_ref()?.resource_snapshot_name.clone());
+    earlier
+        .chain([own.snapshot])
+        .find(|it| !context.observed.contents.contains_key(it))
+}
+
+/// Adds the clusters whose previous version may be only a part of the app: one without a workload from before the
+/// first success, or a snapshot that never ran, as after a restore. Going back to it would remove the rest, so they
+/// count as clusters that had no version.
 pub fn note_partial_installs<'a>(
     context: &'a PlanContext<'a>,
     run: &UpdateRun,
     input: &mut RunInput<'a>,
 ) {
-    let has_no_image =
-        |snapshot: &str| snapshot_images(context, snapshot).is_some_and(|it| it.is_empty());
-    if context.gates.auto_run_settings().is_none()
-        || context.gates.runs.iter().any(|it| has_succeeded(it))
-        || context.auto_runs.success.is_some()
-    {
-        return;
-    }
-    let Some(own) = RolloutAttempt::of(run).filter(|it| !has_no_image(&it.snapshot)) else {
+    let (observed, Some(own)) = (context.observed, RolloutAttempt::of(run)) else {
         return;
     };
+    let adds_workload = is_installing(context) && !lacks_workload(context, &own.snapshot);
+    let unused = unused_indexes(
+        observed
+            .groups
+            .iter()
+            .filter_map(|(_, it)| it.master.as_deref()),
+        observed.bindings.iter().map(|it| &**it),
+        context.gates.runs.iter().map(|it| &**it),
+    );
     for stored in context.selected_bindings() {
-        let had = own.previous_assignment(stored.cluster);
-        if had.is_some_and(|had| has_no_image(had.snapshot)) {
+        // The binding knows better if the version before the run never arrived.
+        let ran = input
+            .clusters
+            .get(stored.cluster)
+            .and_then(|it| it.rollback_version.clone());
+        let ran = ran
+            .as_ref()
+            .and_then(|it| Assignment::from_record(it, own.apply));
+        let Some(had) = ran.or_else(|| own.previous_assignment(stored.cluster)) else {
+            continue;
+        };
+        let has_never_run = observed
+            .groups
+            .by_name(had.snapshot)
+            .is_some_and(|(index, _)| unused.contains(&index))
+            && context
+                .versions
+                .with_current_labels(stored.cluster, had)
+                .content
+                .is_none_or(|it| !stored.earlier_content(&context.versions).contains(it));
+        if has_never_run || adds_workload && lacks_workload(context, had.snapshot) {
             input.cluster_mut(stored.cluster).rollback_version = Some(Box::default());
         }
     }

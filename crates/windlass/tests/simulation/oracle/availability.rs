@@ -459,7 +459,7 @@ fn target(scene: &Scene<'_>) -> usize {
 }
 
 /// Whether a rollback removes a workload that the bad version has added. An automatic run must not do that if no
-/// version has succeeded, and nothing would run afterwards.
+/// version has succeeded.
 fn is_workload_undone(scene: &Scene<'_>, cluster: Cluster) -> bool {
     let is_undone = |it: &&Bound| {
         it.annotation("rolled-back").is_some() && view::lacks_kind(scene.fleet, it, "Deployment")
@@ -471,10 +471,7 @@ fn is_workload_undone(scene: &Scene<'_>, cluster: Cluster) -> bool {
     let is_automatic = runs.iter().any(|it| {
         it["metadata"]["uid"].as_str() == binding.run() && it["status"]["rollbackStatus"].is_array()
     });
-    let has_image = view::snapshot_of(scene.fleet, binding)
-        .is_some_and(|it| it["spec"].to_string().contains(r#""image":"#));
     !(is_automatic && scene.wish.has(Feature::AutoRuns) && scene.wish.has_class())
-        || has_image
         || runs
             .iter()
             .any(|it| view::condition(&it["status"], "Succeeded") == "True")

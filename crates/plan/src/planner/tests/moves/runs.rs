@@ -342,3 +342,27 @@ fn rollback_reaches_a_replacement_that_counts_on_its_own_by_now() {
         assert_eq!(world.copies(), expected);
     }
 }
+
+#[test]
+fn aborted_run_does_not_go_back_to_a_snapshot_that_never_ran() {
+    for (has_run, expected) in [(false, "d0 e1"), (true, "d0 e0")] {
+        let mut world = external();
+        world.edit();
+        world.settle();
+        // Bindings from a backup name the snapshot that a rebuilt hub has made of the first objects.
+        for binding in &mut world.observed.bindings {
+            let spec = &mut Arc::make_mut(binding).spec;
+            (spec.state, spec.resource_snapshot_name) =
+                (parse(json!("Bound")), "web-0-snapshot".to_owned());
+        }
+        if has_run {
+            world.report("e");
+        }
+        world.start_run(STAGES, json!({}));
+        world.report_unavailable("e", &[]);
+        let annotations = Arc::make_mut(&mut world.observed.runs[0].run).annotations_mut();
+        annotations.insert(keys::ABORT_BY.to_owned(), "ann".to_owned());
+        world.settle();
+        assert_eq!(world.copies(), expected);
+    }
+}
