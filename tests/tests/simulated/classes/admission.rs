@@ -269,3 +269,26 @@ pub fn rolling_update_goes_back_at_once_only_where_the_version_was_available(fle
     app.windlass(&["run", "skip", "deep", "--windows"]);
     app.wait_for_versions("1 1 1");
 }
+
+pub fn hurried_rollback_takes_the_app_into_no_new_stage(fleet: &Fleet) {
+    for (name, index) in [("hurried", "+1"), ("hurried-override", "+0")] {
+        let app = App::new(fleet, name);
+        app.place_on(&[1], APPROVED, EXTERNAL).settle("1 - -");
+        if index == "+1" {
+            app.push("2");
+        } else {
+            app.override_with("2");
+        }
+        app.settle("2 - -");
+        waiting(
+            app.place_on(&[1, 2, 3], APPROVED, EXTERNAL),
+            &format!("{index}/Open"),
+        );
+        app.windlass(&["rollback", name, "--now"]);
+        app.wait_for_versions("1 - -");
+        assert!(waiting(app, "+0/Open").contains("before-prod"));
+        assert_eq!(app.versions(), "1 - -");
+        app.approve("+0");
+        app.wait_for_versions("1 1 1");
+    }
+}

@@ -207,6 +207,8 @@ impl<'a> AutoRunProgress<'a> {
         } else if digest(&before) != digest(&version) {
             (record.preceding, record.preceding_stages) = (before, stages_before);
         }
+        // Clusters that this run has skipped get another catch-up run.
+        record.catch_up = None;
         record.success = Some(LastSuccessRecord {
             run: run.metadata.name.clone(),
             time: time(end),

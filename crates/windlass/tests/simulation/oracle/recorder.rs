@@ -246,13 +246,20 @@ impl Recorder {
         };
         // A catch-up run lists only the clusters that lag.
         let is_whole = stages().next().is_some() && run.origin != Origin::CatchUp;
+        let awaits_catch_up = |cluster: &Cluster| {
+            scene.wish.has(crate::script::Feature::AutoRuns)
+                && scene
+                    .binding(cluster)
+                    .is_some_and(|it| it.snapshot().is_empty())
+        };
         let missing = scene.wish.members.keys().copied().filter(|it| {
             !run.clusters.contains_key(it)
                 && old
                     .is_none_or(|old| old.phase == Phase::Created || old.clusters.contains_key(it))
                 && !self.absent.has(it, scene.clear - RACE)
                 && (is_whole || is_listed(it))
-                && !(run.origin == Origin::Rollback && is_behind(scene, it, object))
+                && !(run.origin == Origin::Rollback
+                    && (is_behind(scene, it, object) || awaits_catch_up(it)))
         });
         let missing = Vec::from_iter(missing.filter(|_| scene.sight != Sight::Backup));
         run.misplaced.extend(missing);
