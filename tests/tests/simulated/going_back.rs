@@ -30,6 +30,7 @@ pub(crate) fn tests() -> Vec<Group> {
         definition_that_a_rollback_leaves_holds_nothing_else_back,
         leftovers_of_an_earlier_release_stay_until_the_next_version,
         first_run_does_not_go_back_to_a_version_with_only_a_hook,
+        rollback_goes_further_after_its_target_was_applied_again,
     };
     vec![list.build()]
 }
@@ -361,4 +362,17 @@ fn first_run_does_not_go_back_to_a_version_with_only_a_hook(fleet: &Fleet) {
         .unwrap();
     app.run(&format!("windlass run abort {run}")).unwrap();
     fleet.wait_for_reason(&format!("csur {run}"), "RolledBack", "NothingToGoBackTo");
+}
+
+fn rollback_goes_further_after_its_target_was_applied_again(fleet: &Fleet) {
+    let app = App::new(fleet, "further");
+    for version in ["0", "1", "2"] {
+        app.place(&[&config_map("settings", version)], "");
+    }
+    app.run("windlass rollback $NS").unwrap();
+    until_indexes(app, "1 1");
+    app.place(&[&config_map("settings", "1")], "--no-wait");
+    until_indexes(app, "3 3");
+    app.run("windlass rollback $NS").unwrap();
+    until_versions(app, ["0"; 2]);
 }

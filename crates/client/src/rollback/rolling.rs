@@ -8,6 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use windlass_api::ObjectKey;
 use windlass_api::decisions::RollbackTarget;
 use windlass_api::names::master_snapshot_index;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::Writer;
 use windlass_plan::owner::{named_by, parent_of_named};
@@ -15,6 +16,7 @@ use windlass_plan::planner::rollback::{rollback_target_of, snapshot_sort_key};
 use windlass_plan::record::LAST_AVAILABLE;
 use windlass_plan::removal::is_selected;
 use windlass_status::assignment::OverrideSnapshots;
+use windlass_status::conditions::is_true;
 
 use super::overrides::{self, SnapshotCreationTime};
 use super::{
@@ -212,7 +214,7 @@ pub async fn plan(
     let selected = bindings.iter().filter(|it| is_selected(it));
     let steps = Vec::from_iter(selected.filter_map(|it| VersionTransition::of(&key.name, it)));
     let from = Vec::from_iter(running.iter().copied());
-    if let Some(target) = unfinished_rollback_target(placement, &steps)
+    if let Some(target) = unfinished_rollback_target(placement, &steps, &hashes)
         .filter(|it| request.to.is_none_or(|to| to == it.index))
     {
         return Ok(RollingUpdateRollback {
@@ -281,8 +283,15 @@ pub async fn plan(
 fn unfinished_rollback_target(
     placement: &Placement,
     steps: &[VersionTransition],
+    hashes: &BTreeMap<u64, &str>,
 ) -> Option<RollbackTarget> {
-    let target = rollback_target_of(placement)?;
+    // After a revert on the hub, the clusters have the target's content under the names of later snapshots.
+    let conditions = placement
+        .status
+        .as_ref()
+        .and_then(|it| it.conditions.as_deref());
+    let is_reverted = conditions.is_some_and(|it| is_true(it, condition_types::READY));
+    let target = rollback_target_of(placement).filter(|_| !is_reverted)?;
     let must_change = |has: Ordering| has.is_gt() || has.is_lt() && !target.only_back;
     let is_undone = |(parent, key): (&ObjectKey, &ObjectKey)| {
         let restores = |text: &String| {
@@ -300,9 +309,11 @@ fn unfinished_rollback_target(
                 .iter()
                 .any(|text| restores(text) && replaces(text))
     };
-    let lacks = |step: &VersionTransition| {
-        must_change(step.now.index.cmp(&target.index))
-            || step.now.index == target.index && step.now.overrides.iter().any(is_undone)
+    let lacks = |step: &VersionTransition| match step.now.index >= target.index
+        && hashes.get(&step.now.index) == Some(&target.hash.as_str())
+    {
+        true => step.now.overrides.iter().any(is_undone),
+        false => must_change(step.now.index.cmp(&target.index)),
     };
     steps.iter().any(lacks).then_some(target)
 }

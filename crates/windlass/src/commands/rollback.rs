@@ -190,8 +190,11 @@ async fn roll_back_rolling_update(
     );
     if rolling.is_under_way {
         print_line(&format!(
-            "placement {key} already goes back to index {to}\n{follow}"
+            "placement {key} already goes back to index {to}; to go further, name an index with --to\n{follow}"
         ));
+        if let Some(message) = closed_gate_message(placement, flags) {
+            print_line(&message);
+        }
         return Ok(());
     }
     let reason = format!("rollback to index {to}");
