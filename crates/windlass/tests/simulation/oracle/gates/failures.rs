@@ -152,9 +152,40 @@ impl Case<'_> {
         run.clusters.keys().filter(stays).copied().collect()
     }
 
+    /// The replacements that have taken a run's image from a cluster that could go back, and still have it.
+    fn escaped_replacements(&self, run: &Run) -> Vec<Cluster> {
+        let has_escaped = |cluster: &Cluster| {
+            let last = self
+                .past
+                .assignments()
+                .rfind(|(_, it)| it.cluster == *cluster);
+            last.is_some_and(|(at, copy)| {
+                let source = self
+                    .past
+                    .changes_by(run)
+                    .find(|(_, it)| Some(it.cluster) == copy.replaces);
+                source.is_some_and(|(changed, it)| {
+                    (changed..self.entry.since).contains(&at)
+                        && it.version.image == copy.version.image
+                        && it.before.is_some_and(|old| old.image != copy.version.image)
+                        && self.can_go_back(it)
+                }) && copy.by == Assigner::Move
+                    && !self.is_last_success(copy)
+                    && !self.is_lost(run, cluster)
+                    && !self.has_left(cluster, at)
+            })
+        };
+        self.wish
+            .members
+            .keys()
+            .copied()
+            .filter(has_escaped)
+            .collect()
+    }
+
     /// A rollback ends only after each cluster that can go back has done so.
     pub(super) fn has_rolled_back(&mut self, run: &Run) {
-        let staying = self.not_rolled_back(run);
+        let staying = [self.not_rolled_back(run), self.escaped_replacements(run)].concat();
         let why = format!("a rollback ends, and leaves the version on {staying:?}");
         let is_kept = run
             .clusters

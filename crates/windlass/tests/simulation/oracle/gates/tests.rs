@@ -464,6 +464,7 @@ pub const BROKEN_HISTORIES: &[Broken] = &[
     ]),
     broken(Rule::WindowClosed, "", &[HALF, "11 skip, 540 image 3, 550 bind 1 3"]),
     broken(Rule::NotRolledBack, STAGED, &[DONE, NEXT, "34 ready 1 2, 40 Bad 2, 50 Bad 2, 51 run b 2 RollingBack, 60 run b 2 Failed"]),
+    broken(Rule::NotRolledBack, STAGED, &[DONE, "26 unbind 2", NEXT, "34 ready 1 2, 35 move 1 2 2, 40 Bad 2, 50 Bad 2, 51 run b 2 RollingBack, 52 bind 1 1 b, 60 run b 2 Failed"]),
     broken(Rule::NotRolledBack, STAGED, &[DONE, "26 rebuild", NEXT, "34 ready 1 2, 40 Bad 2, 50 Bad 2, 51 run b 2 Failed"]),
     broken(Rule::WindowClosed, "pick=2", &[HALF, "20 evict 2, 21 unbind 2, 550 bind 3 2"]),
     broken(Rule::WindowClosed, "pick=2", &[HALF, "20 evict 1, 21 unbind 1, 22 bind 1 2, 550 bind 3 2"]),
