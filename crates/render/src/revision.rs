@@ -15,6 +15,9 @@ use windlass_api::extension::work::{AppliedCounts, AppliedRevision, AppliedVersi
 use windlass_api::work::{AppliedWork, ExtendedAppliedWork};
 use windlass_status::digest::Digest;
 
+use crate::deletion::holds_data;
+use crate::manifest::ManifestId;
+
 /// How many characters of a snapshot's hash are recorded. This is enough to tell one placement's snapshots apart.
 const HASH_DIGITS: usize = 8;
 /// The maximum assumed clock skew between clusters. An AppliedWork without a recorded version belongs to another
@@ -158,6 +161,25 @@ pub fn text_of(work: &AppliedWork) -> Option<&str> {
     work.status.as_ref()?.digest.as_deref()
 }
 
+/// Whether a removal has left nothing of the recorded version but its data.
+#[doc(hidden)]
+#[must_use]
+pub fn has_only_data(work: &ExtendedAppliedWork) -> bool {
+    let mut entries = work
+        .status
+        .iter()
+        .flat_map(|it| it.applied_resources.iter().flatten());
+    Record::read(work).digest.is_none()
+        && entries.all(|entry| {
+            let id = ManifestId {
+                group: entry.group.clone().unwrap_or_default(),
+                kind: entry.kind.clone().unwrap_or_default(),
+                ..ManifestId::default()
+            };
+            holds_data(&id, &serde_json::Value::Null)
+        })
+}
+
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&legacy::format_status_digest(
@@ -267,6 +289,7 @@ pub enum Unknown {
 /// | exactly the record that a user has allowed the hub to replace | taken |
 /// | the desired state, from another placement | taken |
 /// | the desired state | ours |
+/// | only the data of the desired snapshot, from another placement | taken |
 /// | the record for which the cluster was left unchanged before | kept |
 /// | another placement | kept |
 /// | a later generation of the binding than the hub has, or the same one with another snapshot | kept |
@@ -326,6 +349,11 @@ pub fn assess_version_with_counts(
     let was_kept = text.is_some() && text == known.kept.as_deref();
     match &record.revision {
         _ if is_foreign && record == Record::default() => Standing::Taken,
+        Some(it)
+            if is_foreign && known.wanted.hash.starts_with(&it.hash) && has_only_data(work) =>
+        {
+            Standing::Taken
+        }
         _ if is_foreign => Standing::Kept(Unknown::Placement),
         Some(revision) if was_kept || !known.has_revision(revision) => {
             Standing::Kept(Unknown::Version)

@@ -348,3 +348,26 @@ fn stale_field_is_ignored_and_corrected_by_the_next_write() {
         assert_eq!(stale.extension.applied_version, version);
     }
 }
+
+#[test]
+fn rebuilt_hub_takes_over_the_retained_data_of_its_own_version() {
+    let kept = Standing::Kept(Unknown::Placement);
+    for (kind, hash, expected) in [
+        ("PersistentVolumeClaim", "cccccccc", Standing::Taken),
+        ("PersistentVolumeClaim", "dddddddd", kept),
+        ("ConfigMap", "cccccccc", kept),
+    ] {
+        let mut left = work(Some(
+            &Record::new(None, &revision("other", 9, hash)).to_string(),
+        ));
+        left.status.as_mut().unwrap().applied_resources = Some(vec![AppliedResourceMeta {
+            kind: Some(kind.to_owned()),
+            ..AppliedResourceMeta::default()
+        }]);
+        assert_eq!(
+            judge(&left, digest("wanted"), &known()),
+            expected,
+            "{kind} {hash}"
+        );
+    }
+}
