@@ -13,7 +13,7 @@ use windlass_render::deletion::is_crd;
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::{Parent, whose};
-use windlass_render::revision::{Kept, Known, Record, Revision};
+use windlass_render::revision::{Kept, Known, Record, Revision, has_only_data};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
@@ -159,6 +159,32 @@ impl Member {
             let revision = record.digest.and(record.revision);
             revision.filter(|revision| revision.placement_uid == uid)
         })
+    }
+
+    /// Whether the cache shows the app of a placement that had this name and another UID.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn runs_earlier_placement(&self, parent: &Parent, uid: &str) -> bool {
+        let names = [parent.usual_name(), parent.hashed_name()];
+        self.has_listed_works()
+            && names
+                .iter()
+                .filter_map(|it| self.works.cached(it))
+                .any(|work| {
+                    parent.owns(&work)
+                        && work.metadata.deletion_timestamp.is_none()
+                        && !has_only_data(&work)
+                        && Record::read(&work)
+                            .revision
+                            .is_some_and(|it| it.placement_uid != uid)
+                })
+    }
+
+    /// Whether the cache has the cluster's AppliedWorks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_listed_works(&self) -> bool {
+        self.works.is_synced()
     }
 
     /// As [`Self::applied_revision`], for a version whose delivery has begun and not ended.

@@ -13,6 +13,7 @@ pub(crate) fn tests() -> Vec<Group> {
         an_edit_leaves_the_app_on_a_cordoned_cluster_and_a_drain_removes_it,
         a_tenant_gets_a_new_cluster_only_with_its_namespace,
         two_copies_with_claims_stay_until_one_is_drained,
+        a_placement_that_is_restored_without_bindings_picks_the_cluster_with_its_data,
     };
     vec![list.build()]
 }
@@ -104,7 +105,11 @@ fn place_with_claim(fleet: &Fleet, member: &str) {
 }
 
 fn two_copies_with_claims_stay_until_one_is_drained() {
-    let mut fleet = fleets::in_virtual_time::joined("choice-surplus", &["member-1", "member-2"]);
+    let mut fleet = fleets::in_virtual_time::with_crds("choice-surplus", 2);
+    fleet.start_hub();
+    // The hub can't see what runs behind an agent, so it picks the other cluster after the restore.
+    fleet.join_pull("member-1", &[]);
+    fleets::join(&fleet, &["member-2"]);
     fleet.control("backup", "hub");
     App::new(&fleet, "db")
         .run("windlass cordon member-2")
@@ -133,4 +138,20 @@ fn two_copies_with_claims_stay_until_one_is_drained() {
     app.wait();
     assert_eq!(fleet.get("hub", "crp db", CLUSTERS), "member-1");
     assert_eq!(app.on("member-1", "pvc data", "{.status.phase}"), "Bound");
+}
+
+fn a_placement_that_is_restored_without_bindings_picks_the_cluster_with_its_data() {
+    let mut fleet = fleets::in_virtual_time::joined("choice-orphan", &["member-1", "member-2"]);
+    let run = |fleet: &Fleet, command: &str| App::new(fleet, "db").run(command).unwrap();
+    run(&fleet, "windlass cordon member-1");
+    fleet.control("backup", "hub");
+    run(&fleet, "windlass uncordon member-1");
+    run(&fleet, "windlass cordon member-2");
+    place_with_claim(&fleet, "member-1");
+    fleet.kill_hub();
+    fleet.control("restore", "hub");
+    fleet.start_hub();
+    place_with_claim(&fleet, "member-1");
+    assert_eq!(fleet.get("hub", "crp db", CLUSTERS), "member-1");
+    assert_eq!(fleet.get("member-2", "ns db", "{.metadata.uid}"), "");
 }

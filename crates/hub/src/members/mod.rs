@@ -16,6 +16,7 @@ pub mod leave;
 pub mod left_behind;
 pub mod migrate;
 mod namespaces;
+mod orphans;
 mod own_cluster;
 mod probe;
 pub mod profile;

@@ -137,6 +137,12 @@ impl GateSource for CachedGates<'_> {
         false
     }
 
+    fn clusters_with_orphan(&self) -> BTreeSet<String> {
+        self.actor
+            .members
+            .clusters_with_orphan(&self.state.observed.placement)
+    }
+
     fn is_edit_held(&self) -> bool {
         self.state.is_edit_held
     }

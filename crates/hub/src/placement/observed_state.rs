@@ -71,6 +71,13 @@ impl Actor {
             self.keep_last_decision(&mut state, why).await;
             return state;
         }
+        if self.members.may_find_orphan_soon(placement) {
+            let mut state = self.state_from_caches(placement);
+            state.timers.push(LAG_RETRY);
+            let why = SelectError::Pending("the apps on the clusters".to_owned());
+            self.keep_last_decision(&mut state, why).await;
+            return state;
+        }
         // Selecting can take many requests. It comes first, so that the rest of the observed state is recent.
         let known = self.select_resources(placement).await;
         let mut state = self.state_from_caches(placement);

@@ -84,6 +84,10 @@ impl AppliedWorkStore {
         self.cache.stop();
     }
 
+    pub fn is_synced(&self) -> bool {
+        self.cache.is_synced()
+    }
+
     pub fn lock(&self, work: &str) -> Arc<tokio::sync::Mutex<()>> {
         Arc::clone(&self.locks.entry(work.to_owned()).or_default())
     }

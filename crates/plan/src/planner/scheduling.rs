@@ -28,7 +28,12 @@ use crate::record::{FAILED_OVER, replacement_of};
 /// are deleted. Otherwise anybody who can edit the placement could stop a cluster from leaving.
 pub(super) fn assign_roles<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     if context.observed.unselected.is_none() {
-        let chosen = choose_clusters(context.observed, context.whole, &context.policy);
+        let chosen = choose_clusters(
+            context.observed,
+            context.whole,
+            &context.policy,
+            &context.gates.orphans,
+        );
         draft.schedule = chosen.schedule;
         if let Some(others) = context.others {
             others.add_to_schedule(&mut draft.schedule);
@@ -205,7 +210,13 @@ pub(super) fn schedule_with_policy(
 #[must_use]
 pub fn select(whole: &ObservedState, policy_snapshot: &str) -> Schedule {
     let policy = CurrentPolicy::of(whole, policy_snapshot);
-    choose_clusters(&whole.with_active_bindings_only(), whole, &policy).schedule
+    choose_clusters(
+        &whole.with_active_bindings_only(),
+        whole,
+        &policy,
+        &BTreeSet::new(),
+    )
+    .schedule
 }
 
 struct ChosenClusters {
@@ -219,6 +230,7 @@ fn choose_clusters(
     observed: &ObservedState,
     whole: &ObservedState,
     current: &CurrentPolicy<'_>,
+    orphans: &BTreeSet<String>,
 ) -> ChosenClusters {
     let is_current = |binding: &Binding| current.chosen_under(binding) == ChosenUnder::Current;
     let mut clusters = views_for_selection(observed);
@@ -247,6 +259,7 @@ fn choose_clusters(
         .for_each(mark_unschedulable);
     let contenders = contenders(observed, current, &clusters, &existing, &followers);
     let surplus = surplus::resolve(&current.choice, contenders, &mut existing);
+    existing.extend(pick_orphans(observed, &clusters, &existing, orphans));
     let raised = surplus.as_ref().map(|it| PlacementPolicy {
         number_of_clusters: i32::try_from(it.copies).ok(),
         ..observed.policy().cloned().unwrap_or_default()
@@ -268,6 +281,38 @@ fn choose_clusters(
         schedule,
         has_surplus,
     }
+}
+
+/// Fills the vacancies of PickN with clusters that run the app without a binding, as far as the policy allows them.
+fn pick_orphans<'a>(
+    observed: &ObservedState,
+    clusters: &[ClusterView<'_>],
+    existing: &[ExistingBinding<'_>],
+    orphans: &'a BTreeSet<String>,
+) -> Vec<ExistingBinding<'a>> {
+    if orphans.is_empty() {
+        return Vec::new();
+    }
+    let known: BTreeSet<&str> = existing.iter().map(|it| it.cluster).collect();
+    let mut clusters = clusters.to_vec();
+    for cluster in clusters.iter_mut().filter(|it| !known.contains(it.name)) {
+        match orphans.contains(cluster.name) {
+            true => cluster.taints = &[],
+            false => mark_unschedulable(cluster),
+        }
+    }
+    let picked = schedule_with_policy(observed, observed.policy(), &clusters, existing).selected;
+    let added = picked
+        .iter()
+        .filter(|it| !known.contains(&*it.cluster_name));
+    added
+        .filter_map(|it| {
+            Some(ExistingBinding {
+                score: it.cluster_score,
+                ..existing_binding_for(orphans.get(&it.cluster_name)?, true)
+            })
+        })
+        .collect()
 }
 
 /// The scheduled copies that the policy allows, if PickN has too many bindings.

@@ -119,6 +119,10 @@ impl GateSource for GateState {
         true
     }
 
+    fn clusters_with_orphan(&self) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+
     fn is_edit_held(&self) -> bool {
         self.is_edit_held
     }

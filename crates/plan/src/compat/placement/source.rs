@@ -192,6 +192,10 @@ impl GateSource for GateSourceAdapter<'_> {
         true
     }
 
+    fn clusters_with_orphan(&self) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
+
     fn is_edit_held(&self) -> bool {
         false
     }

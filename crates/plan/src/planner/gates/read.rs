@@ -88,6 +88,7 @@ impl Gates {
             extensions: source.binding_extensions(),
             previous_extension: source.placement_extension(),
             is_edit_held: source.is_edit_held(),
+            orphans: clusters_with_orphan(observed, source),
             skips_delay: source.skips_delay(),
             workloads: source.workloads(),
             brake: source.failover_limit(observed),
@@ -109,6 +110,18 @@ impl Gates {
             (gates.due, gates.write_error) = (None, None);
         }
         gates
+    }
+}
+
+fn clusters_with_orphan(observed: &ObservedState, source: &dyn GateSource) -> BTreeSet<String> {
+    let wanted = observed
+        .policy()
+        .and_then(|it| usize::try_from(it.number_of_clusters?).ok());
+    match wanted
+        .is_some_and(|it| selected(&observed.bindings).count() < it.min(observed.clusters.len()))
+    {
+        true => source.clusters_with_orphan(),
+        false => BTreeSet::new(),
     }
 }
 
