@@ -1,6 +1,6 @@
 //! A cluster that runs an app waits for its turn, even if the hub has lost its record.
 
-use windlass_tests::place::{App, deployment};
+use windlass_tests::place::{App, config_map, deployment};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
@@ -13,6 +13,7 @@ pub(crate) fn tests() -> Vec<Group> {
         rejoined_cluster_is_repaired_while_it_waits,
         recreated_placement_updates_orphans_one_at_a_time,
         restored_hub_keeps_the_later_version_of_a_cluster_that_had_left,
+        released_unknown_version_stays_when_its_index_leaves_the_history,
     };
     vec![list.build()]
 }
@@ -128,4 +129,44 @@ fn restored_hub_keeps_the_later_version_of_a_cluster_that_had_left(fleet: &mut F
     assert_eq!(versions(app), ["new"; 2]);
     app.run("windlass recover $NS --accept hub").unwrap();
     assert_eq!(versions(app), ["old"; 2]);
+}
+
+fn released_unknown_version_stays_when_its_index_leaves_the_history(fleet: &mut Fleet) {
+    let app = App::new(fleet, "expired");
+    roll_out(app, "old");
+    app.kubectl(
+        "hub",
+        r#"patch crp expired --type merge -p {"spec":{"revisionHistoryLimit":1}}"#,
+    );
+    for member in MEMBERS {
+        fleet.leave(member, &[]).unwrap();
+    }
+    fleet.control("backup", "hub");
+    fleets::join(fleet, &["member-2"]);
+    let app = App::new(fleet, "expired");
+    app.select(&[&config_map("added", "blue")]);
+    let has_added = |app: App<'_>| !app.on("member-2", "cm added", "{.kind}").is_empty();
+    eventually("the later version arrives", || has_added(app));
+    app.wait();
+    fleet.leave("member-2", &[]).unwrap();
+    fleet.kill_hub();
+    fleet.control("restore", "hub");
+    fleet.start_hub();
+    fleets::join(fleet, &MEMBERS);
+    let app = App::new(fleet, "expired");
+    app.says("cluster member-2 runs version 1");
+    if !windlass_tests::is_pull() {
+        let refusal = app
+            .run("windlass recover $NS --accept cluster")
+            .unwrap_err();
+        assert!(refusal.contains("apply it on the hub, then"), "{refusal}");
+    }
+    for version in ["a", "b", "c", "d"] {
+        push(app, &format!("hostname: {version},"));
+        drop(fleet.settled(|_| true));
+        assert_eq!(versions(app)[1], "old");
+    }
+    app.run("windlass recover $NS --accept hub").unwrap();
+    roll_out(app, "last");
+    assert!(has_added(app));
 }

@@ -14,7 +14,7 @@ use windlass_member::inventory::id_of;
 use windlass_member::object::FIELD_MANAGER;
 use windlass_plan::works::names as works;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::revision::text_of;
+use windlass_render::revision::{Record, text_of};
 use windlass_status::digest::Digest;
 
 use super::agent;
@@ -108,6 +108,17 @@ pub async fn read_applied_work(
     for name in [parent.usual_name(), parent.hashed_name()] {
         let found = member.get::<AppliedWork>(None, &name).await;
         let found = found.map_err(|error| unanswered(kept.cluster(), &error))?;
+        if found.as_ref().is_some_and(|work| {
+            let text = text_of(work).unwrap_or_default();
+            parent.owns(work) && text != kept.record && Record::parse(text).digest.is_none()
+        }) {
+            return Err(format!(
+                "cluster {} has no list of the objects of that version, because placement {} had released them; to \
+                 keep the version, apply it on the hub",
+                kept.cluster(),
+                kept.placement
+            ));
+        }
         if let Some(work) = found.filter(|work| text_of(work) == Some(&*kept.record)) {
             return Ok(work);
         }

@@ -45,7 +45,10 @@ pub(crate) fn judge_found_copy(
     let is_lost = copy
         .revision_of(&known.wanted.placement_uid)
         .is_some_and(|it| {
-            !known.has_revision(&it)
+            // The hub may since have made and deleted a snapshot with that index.
+            let was_kept = known.kept.as_ref() == Some(&copy.record);
+            was_kept && !known.snapshots.contains_key(&it.index)
+                || !known.has_revision(&it)
                 || matches!(may_replace, MayReplace::UpToIndex(index) if it.index > index)
         });
     Some(match may_replace {

@@ -100,9 +100,11 @@ impl Reclaimer<'_> {
         }
         // A restored hub has not dropped the objects of a version that it doesn't know.
         found.retain(|_, it| {
-            it.record
-                .revision()
-                .is_some_and(|it| self.known.has_revision(&it))
+            self.known.accepted.as_ref() != Some(&it.record.version)
+                && it
+                    .record
+                    .revision()
+                    .is_some_and(|it| self.known.has_revision(&it))
         });
         Ok(found.into_values().collect())
     }
