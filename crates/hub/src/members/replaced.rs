@@ -33,9 +33,13 @@ impl Members {
         let (name, Some(uid)) = (cluster.name_any(), uid) else {
             return Ok(cluster);
         };
-        let is_unmarked = self.identities.get(&name).is_some_and(|seen| {
-            seen.uid != uid && seen.cluster_since.as_ref() == cluster_since(&cluster)
-        });
+        let is_unmarked = match self.identities.get(&name) {
+            Some(seen) => seen.uid != uid && seen.cluster_since.as_ref() == cluster_since(&cluster),
+            None => {
+                let joined = cluster.annotations().get(labels::CLUSTER_UID);
+                joined.is_some_and(|it| *it != uid) && cluster_since(&cluster).is_none()
+            }
+        };
         if is_unmarked {
             tracing::info!(
                 "another cluster has this name now; the earlier reports no longer count"

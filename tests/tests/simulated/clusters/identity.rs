@@ -11,6 +11,7 @@ pub fn tests() -> Group {
         reusing_a_name_for_another_cluster_requires_replace,
         unreachable_cluster_can_be_replaced,
         cluster_behind_edited_credentials_inherits_no_proof,
+        hub_notices_credentials_that_were_edited_while_it_was_off,
         join_checks_identity_even_without_a_recorded_uid,
         hub_rejects_credentials_that_belong_to_another_cluster,
     };
@@ -123,23 +124,38 @@ fn unreachable_cluster_can_be_replaced() {
 }
 
 fn cluster_behind_edited_credentials_inherits_no_proof() {
-    let fleet = set_up("replace-edited");
+    assert_swap_discards_proof(set_up("replace-edited"), |fleet| swap_credentials(fleet));
+}
+
+fn hub_notices_credentials_that_were_edited_while_it_was_off() {
+    assert_swap_discards_proof(set_up("replace-unseen"), |fleet| {
+        fleet.kill_hub();
+        swap_credentials(fleet);
+        fleet.start_hub();
+    });
+}
+
+fn swap_credentials(fleet: &Fleet) {
+    let other = std::fs::read_to_string(fleet.kubeconfig("member-2")).unwrap();
+    store(fleet, "member-1", &yaml_serde::from_str(&other).unwrap());
+}
+
+fn assert_swap_discards_proof(mut fleet: Fleet, swap: fn(&mut Fleet)) {
     let proof = "{.items[*].metadata.annotations.windlass\\.dev/last-available}";
-    let has_proof = || {
+    let has_proof = |fleet: &Fleet| {
         !fleet
             .get("hub", "clusterresourcebindings", proof)
             .is_empty()
     };
     change(&fleet, "1");
-    eventually("the first version is proven", has_proof);
+    eventually("the first version is proven", || has_proof(&fleet));
     fleet.apply(
         "member-2",
         &serde_json::json!(windlass_api::crd::applied_work().unwrap()).to_string(),
     );
-    let other = std::fs::read_to_string(fleet.kubeconfig("member-2")).unwrap();
-    store(&fleet, "member-1", &yaml_serde::from_str(&other).unwrap());
+    swap(&mut fleet);
     eventually("the new cluster has the app, and no history", || {
-        has(&fleet, "member-2", "1") && !has_proof() && is_on(&fleet, "app", &["member-1"])
+        has(&fleet, "member-2", "1") && !has_proof(&fleet) && is_on(&fleet, "app", &["member-1"])
     });
 }
 
