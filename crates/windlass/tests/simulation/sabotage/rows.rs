@@ -167,6 +167,10 @@ fn availability() -> Vec<Row> {
     vec![
         row(TooManyUnavailable, 2, "", [loose(), break_it()]),
         row(TooManyUnavailable, 3, "", [Steps("web exclude member=4"), loose(), break_it()]),
+        // A copy with a new binding changes without a run.
+        row(Rule::WrongVersion, 1, "auto-runs", [
+            Steps("member-2 leave"), Stop, Bind(2, json!({})), Patch(2, WORKLOAD, image("i:2")),
+        ]),
         row(TooManyCopies, 3, "pick=1", [Stop, Bind(2, json!({})), Bind(3, json!({}))]),
         row(CopiesDrop, 3, "last-stage=0", [Stop, Steps("web select first=1 last=1"), Bind(2, json!({})), Bind(3, json!({})), Bind(4, json!({})), Unbind(1)]),
         row(CopiesDrop, 1, "pick=1 on-return=Return", [Steps("member-2 fail how=full seconds=900, web rebalance from=1 to=2, fleet wait seconds=20"), Stop, Unbind(1)]),

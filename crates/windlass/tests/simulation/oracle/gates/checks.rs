@@ -97,11 +97,19 @@ impl<'a> Case<'a> {
             _ => NOTICED,
         };
         let since = || earlier().filter(|it| it.at >= restore.at);
-        let is_disturbed = since().any(|it| match it.event {
-            Event::Failure(of, Some(how)) => of == cluster && how.is_silent(),
-            Event::Trouble(of) => of == cluster || of == HUB,
-            _ => false,
-        });
+        let (mut is_silent, mut last_fault) = (false, None);
+        for it in since() {
+            match it.event {
+                Event::Failure(of, how) if of == cluster => {
+                    last_fault = last_fault.max(is_silent.then_some(it.at));
+                    is_silent = matches!(how, Some(how) if how.is_silent());
+                }
+                Event::Trouble(of) if of == cluster || of == HUB => last_fault = Some(it.at),
+                _ => {}
+            }
+        }
+        // A watch backs off before it lists again.
+        let is_disturbed = is_silent || last_fault.is_some_and(|it| at <= it + 4 * lag);
         let is_repaired = since().any(|it| {
             it.at > restore.at && it.at + RACE < at && matches!(it.event, Event::Deployed { cluster: of, is_ready: false, .. } if of == cluster)
         });
