@@ -49,7 +49,7 @@ pub(super) fn restore_records<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
 }
 
 /// Gives a new binding the record of its predecessor, and returns that one's version.
-fn inherit_record(
+pub(super) fn inherit_record(
     context: &PlanContext<'_>,
     cluster: &mut ClusterPlan<'_>,
 ) -> Option<ResolvedVersion> {

@@ -20,6 +20,7 @@ use crate::move_plan::{Phase, Step};
 use crate::planner::cluster::admission::Admission;
 use crate::planner::cluster::{ClusterPlan, VersionOrigin};
 use crate::planner::context::PlanContext;
+use crate::planner::found::inherit_record;
 use crate::planner::gates::hold::{RolloutChange, RolloutHold};
 use crate::planner::replicas;
 use crate::planner::scheduling::{
@@ -137,8 +138,13 @@ fn candidates_with_capacity(
 ) -> CandidateClusters {
     let observed = needs.context.observed;
     let bound = observed.bindings.iter().map(|it| &*it.spec.target_cluster);
+    // A replacement still serves after a user has deleted its binding, so it wins ties.
+    let (serving, bound): (Vec<_>, Vec<_>) = bound.partition(|cluster| {
+        let deleted = needs.context.predecessor(cluster);
+        deleted.is_some_and(|it| it.record.replaces.is_some() && it.record.failed_over.is_none())
+    });
     let selected = schedule.selected.iter().map(|it| &*it.cluster_name);
-    let taken: BTreeSet<&str> = bound.chain(selected).collect();
+    let taken: BTreeSet<&str> = bound.into_iter().chain(selected).collect();
     let mut views: Vec<ClusterView<'_>> = cluster_views(observed).collect();
     let mut obstacles = BTreeMap::new();
     for view in &mut views {
@@ -156,6 +162,12 @@ fn candidates_with_capacity(
     let existing: Vec<_> = staying
         .iter()
         .map(|it| existing_binding_for(it, true))
+        .chain(
+            serving
+                .iter()
+                .filter(|it| !taken.contains(*it) && !obstacles.contains_key(*it))
+                .map(|it| existing_binding_for(it, false)),
+        )
         .collect();
     let mut result = schedule_with_policy(observed, Some(&policy), &views, &existing);
     let is_new = |decision: &ClusterDecision| !taken.contains(&*decision.cluster_name);
@@ -254,6 +266,7 @@ pub(super) fn add_new_copy(
             message,
         )
     });
+    let running = inherit_record(context, &mut new);
     new.record.replaces = Some(scheduled_copy.original.clone());
     let reason = addition.record.reason;
     if reason == MoveReason::Failover {
@@ -275,7 +288,11 @@ pub(super) fn add_new_copy(
     let history = source.stored.earlier_content(&context.versions);
     new.record.available_digests =
         Some(history).filter(|it| !it.is_empty() && !context.observed.is_external());
-    if let Some(version) = version_for_new_copy(
+    if let Some(permit) = running
+        .and_then(|it| new.request_version(&Admission::new(context), it, RolloutChange::Adopt))
+    {
+        new.assign_version(permit, VersionOrigin::Adopted);
+    } else if let Some(version) = version_for_new_copy(
         context,
         &scheduled_copy.lineage(source.name),
         reason,
