@@ -40,6 +40,7 @@ fn set_up() -> Fleet {
             "staged",
             "windows: [{kind: Allow, from: '09:00', duration: 1h, stages: [prod]}]",
         ),
+        ("lost", "autoRun: {strategyName: gone}"),
         ("mobile", "failover: {}"),
         ("divided", "replicas: {}"),
         (
@@ -134,12 +135,14 @@ fn place_only_warns_if_it_passes_no_gate_that_it_asks_for(fleet: &Fleet) {
         );
     }
     assert_eq!(values(app), ["2", "2"]);
-    let output = place(app, "2", "--class mobile --no-wait").unwrap();
+    let output = place(app, "2", "--class mobile").unwrap();
     assert!(
         output.contains("its failover") && !output.contains("autoRun"),
         "{output}"
     );
 
+    let output = place(App::new(fleet, "lost"), "1", "--class lost --no-wait").unwrap();
+    has_all(&output, &["warning", "gone does not exist"]);
     let flags = "--class staged --max-unavailable 1 --no-wait";
     has_all(
         &place(App::new(fleet, "limited"), "1", flags).unwrap(),

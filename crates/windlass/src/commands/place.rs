@@ -206,8 +206,10 @@ async fn place(
         "{name} {outcome}: {}",
         text::count(version.objects().count(), "object")
     ));
+    // Without this, the wait would begin with the warnings of the former class.
+    let reported = draft.first_report(client).await?;
     if args.no_wait {
-        draft.print_warnings(client).await?;
+        reported.iter().for_each(class::print_warnings);
         stdio::print_line(&format!(
             "To follow the rollout, run: windlass wait {key}{}",
             suggest::flags()

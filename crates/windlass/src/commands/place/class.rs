@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use kube::{Api, Client, ResourceExt};
 use serde_json::Value;
-use windlass_api::Condition;
 use windlass_api::class::{CLASS, ClassSpec, GateCondition, GateReason, PlacementClass, class_of};
 use windlass_api::conditions::Status;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::Placement;
+use windlass_api::{Condition, ObjectKey};
 use windlass_client::kubernetes::wait;
 use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::{ApiError, Writer, clock};
@@ -21,7 +21,7 @@ use crate::app::policy::PolicyFlags;
 use crate::app::version::AppVersion;
 use crate::ready::{current_class_warnings, warn};
 
-/// How long `--no-wait` waits for the hub's warnings.
+/// How long the command waits for the hub's warnings.
 const WARNING_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(100);
 const USE_EXTERNAL: &str = "name another class, or use --strategy External, which is permanent and excludes --max-unavailable";
@@ -181,10 +181,7 @@ impl<'a> PlacementDraft<'a> {
             None => return Err(unknown().into()),
         }
         let client = hub.client();
-        let mut live = self
-            .wait_for_report(client, wait::SYNC_TIMEOUT)
-            .await?
-            .ok_or_else(unknown)?;
+        let mut live = self.wait_for_report(client).await?.ok_or_else(unknown)?;
         if let Some(why) = why_external(&live) {
             if !self.try_external() {
                 let state = "The placement names the class, but has not got this version";
@@ -196,10 +193,7 @@ impl<'a> PlacementDraft<'a> {
                 .await
                 .map_err(failed)?;
             // The hub must see the strategy before it sees the envelopes.
-            live = self
-                .wait_for_report(client, wait::SYNC_TIMEOUT)
-                .await?
-                .ok_or_else(unknown)?;
+            live = self.wait_for_report(client).await?.ok_or_else(unknown)?;
         } else if condition(&live, GateCondition::ClassReady)
             .is_some_and(|it| status(it) != Status::True)
         {
@@ -213,23 +207,34 @@ impl<'a> PlacementDraft<'a> {
         Ok(created)
     }
 
-    /// Prints what the hub says about the class within a moment.
-    pub async fn print_warnings(&self, client: &Client) -> Result<(), Failure> {
-        if class_of(&self.wanted).is_some() {
-            let reported = self.wait_for_report(client, WARNING_TIMEOUT).await?;
-            for warning in reported.iter().flat_map(current_class_warnings) {
-                warn(&self.version.key, warning);
-            }
+    /// The placement, if it has a class and the hub reports on that within a moment.
+    pub async fn first_report(&self, client: &Client) -> Result<Option<Placement>, Failure> {
+        if class_of(&self.wanted).is_none() {
+            return Ok(None);
         }
-        Ok(())
+        // The first AutoRun comes a plan later, and only if the class has autoRun.
+        let may_start_runs =
+            is_external(&self.wanted) && self.existing.and_then(class_of) != class_of(&self.wanted);
+        let is_complete =
+            |it: &Placement| !may_start_runs || condition(it, GateCondition::AutoRun).is_some();
+        let complete = wait::poll(clock::monotonic() + WARNING_TIMEOUT, POLL, async || {
+            Ok::<_, Failure>(self.read_report(client).await?.filter(is_complete))
+        });
+        match complete.await? {
+            None => self.read_report(client).await,
+            found => Ok(found),
+        }
     }
 
-    /// The placement, once the hub has checked the class against its current generation.
-    async fn wait_for_report(
-        &self,
-        client: &Client,
-        timeout: Duration,
-    ) -> Result<Option<Placement>, Failure> {
+    async fn wait_for_report(&self, client: &Client) -> Result<Option<Placement>, Failure> {
+        wait::poll(clock::monotonic() + wait::SYNC_TIMEOUT, POLL, async || {
+            self.read_report(client).await
+        })
+        .await
+    }
+
+    /// The placement, if the hub has checked the class against its current generation.
+    async fn read_report(&self, client: &Client) -> Result<Option<Placement>, Failure> {
         // Another class changes no generation.
         let former = self
             .existing
@@ -240,12 +245,19 @@ impl<'a> PlacementDraft<'a> {
                 it.observed_generation >= placement.metadata.generation && Some(it) != outdated
             })
         };
-        wait::poll(clock::monotonic() + timeout, POLL, async || {
-            Ok(objects::existing(client, &self.version.key)
-                .await?
-                .filter(is_reported))
-        })
-        .await
+        Ok(objects::existing(client, &self.version.key)
+            .await?
+            .filter(is_reported))
+    }
+}
+
+/// Prints why the class, or a part of it, doesn't apply, and why it can't start a run.
+pub fn print_warnings(placement: &Placement) {
+    let unstarted = condition(placement, GateCondition::AutoRun)
+        .filter(|it| it.reason == GateReason::RunNotStarted.as_str());
+    for warning in current_class_warnings(placement).chain(unstarted.map(|it| it.message.as_str()))
+    {
+        warn(&ObjectKey::of(placement), warning);
     }
 }
 
