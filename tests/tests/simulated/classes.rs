@@ -66,6 +66,7 @@ pub(crate) fn tests() -> Vec<Group> {
         admission::revert_waits_only_in_the_stage_that_never_ran_the_version,
         admission::rollback_with_a_new_override_waits_during_a_freeze,
         admission::hurried_rollback_takes_the_app_into_no_new_stage,
+        admission::rollback_takes_an_override_from_a_cluster_that_joined_after_it,
         admission::annotation_alone_makes_no_run_a_rollback,
         admission::rolling_update_goes_back_at_once_only_where_the_version_was_available,
     };

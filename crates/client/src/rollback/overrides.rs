@@ -72,7 +72,7 @@ fn current_overrides_warning(mut clusters: Vec<&str>, index: u64) -> Option<Stri
     clusters.dedup();
     (!clusters.is_empty()).then(|| {
         format!(
-            "No update run records that index {index} ran on {}, so the current overrides apply there",
+            "No update run records that index {index} ran on {}, so the overrides that it had on other clusters apply there, or else the current overrides",
             some_of(&clusters, NAMED)
         )
     })

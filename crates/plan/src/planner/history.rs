@@ -21,11 +21,12 @@ use windlass_status::runs::{self, clusters, index_used};
 use super::bindings::on;
 use super::gates::auto_run_record::is_catch_up;
 use super::observed_state::ObservedState;
+use super::rollback::snapshot_sort_key;
 use super::runs::{grace, named_index};
 use crate::overrides::pinned;
 use crate::overrides::resolved::{Lists, Resolved};
 use crate::overrides::version::Version;
-use crate::owner::placement_of_run;
+use crate::owner::{parent_of_named, placement_of_run};
 use crate::record::{Labels, UPDATE_RUN};
 use crate::removal::is_selected;
 
@@ -334,20 +335,75 @@ pub fn overrides_for(
         ));
         return overrides;
     };
-    for binding in bindings
+    let position = history.run_position(before).unwrap_or_default();
+    let staying = bindings
         .iter()
-        .filter(|binding| binding.spec.state != BindingState::Unscheduled)
-    {
-        let cluster = binding.spec.target_cluster.as_str();
-        if let Some(ran) = earlier.get(cluster) {
-            let mut lists = ran.lists.clone();
-            if history.scope == Scope::Namespaced {
-                lists.cluster = overrides.lists(&binding.spec).cluster;
-            }
-            overrides.restore_cluster_overrides(cluster, lists, ran.labels.clone(), find);
+        .map(|it| &it.spec)
+        .filter(|it| it.state != BindingState::Unscheduled);
+    let mut own = BTreeMap::new();
+    for spec in staying.clone() {
+        let cluster = spec.target_cluster.as_str();
+        let was_there = history
+            .clusters
+            .get(cluster)
+            .is_some_and(|it| it.good_version_before(index, position).is_some());
+        // A cluster that has come since may know nothing but the change that is undone.
+        let current = overrides.lists(spec);
+        let is_earlier = |ran: &&&Ran| {
+            was_there
+                || ran.lists.namespaced != current.namespaced
+                || history.scope != Scope::Namespaced && ran.lists.cluster != current.cluster
+        };
+        own.extend(
+            earlier
+                .get(cluster)
+                .filter(is_earlier)
+                .map(|ran| (cluster, *ran)),
+        );
+    }
+    let shared = shared_overrides(&own, &overrides, find);
+    for spec in staying {
+        let cluster = spec.target_cluster.as_str();
+        let mut lists = match (own.get(cluster), &shared) {
+            (Some(ran), _) => ran.lists.clone(),
+            (None, Some(all)) => overrides.snapshot_lists_for(all, cluster),
+            (None, None) => continue,
+        };
+        if history.scope == Scope::Namespaced {
+            lists.cluster = overrides.lists(spec).cluster;
         }
+        let labels = earlier.get(cluster).and_then(|it| it.labels.clone());
+        overrides.restore_cluster_overrides(cluster, lists, labels, find);
     }
     overrides
+}
+
+/// The overrides for clusters without an earlier version: those that the `others` go back to, and the current ones that
+/// concern none of them. None if there are no others, or a snapshot is gone.
+fn shared_overrides(
+    others: &BTreeMap<&str, &Ran>,
+    current: &Resolved,
+    find: &dyn Fn(&ObjectKey) -> Option<Version>,
+) -> Option<Vec<Version>> {
+    let mut by_parent = BTreeMap::from_iter(
+        current
+            .current_versions()
+            .iter()
+            .map(|it| (it.parent(), it.clone())),
+    );
+    for key in others.keys().flat_map(|it| current.lists(&on(it)).keys()) {
+        by_parent.remove(&parent_of_named(&key)?);
+    }
+    let mut earlier = Vec::from_iter(BTreeSet::from_iter(
+        others.values().flat_map(|it| it.snapshots()),
+    ));
+    earlier.stable_sort_by_key(snapshot_sort_key);
+    for key in earlier {
+        by_parent.insert(parent_of_named(&key)?, find(&key)?);
+    }
+    let mut all = Vec::from_iter(by_parent.into_values());
+    all.stable_sort_by_key(Version::precedence);
+    (!others.is_empty()).then_some(all)
 }
 
 /// The overrides with which a run has tried its version. A tenant gets the current ones of administrators.

@@ -292,3 +292,19 @@ pub fn hurried_rollback_takes_the_app_into_no_new_stage(fleet: &Fleet) {
         app.wait_for_versions("1 1 1");
     }
 }
+
+pub fn rollback_takes_an_override_from_a_cluster_that_joined_after_it(fleet: &Fleet) {
+    let auto = "autoRun: {strategyName: plain}";
+    class(fleet, "newcomer", auto);
+    let app = App::new(fleet, "newcomer");
+    let select = |on| app.place_on(on, "windlass.dev/class: newcomer", EXTERNAL);
+    select(&[1, 2]).settle("1 1 -");
+    for version in ["2", "3"] {
+        app.override_with(version);
+        app.settle(&format!("{version} {version} -"));
+    }
+    select(&[1, 2, 3]).settle("3 3 3");
+    class(fleet, "newcomer", &format!("{auto}, {}", freeze(END)));
+    app.windlass(&["rollback", "newcomer"]);
+    app.wait_for_versions("2 2 2");
+}
