@@ -195,6 +195,19 @@ pub(super) fn agent_on_another_cluster_applies_nothing(fleet: &Fleet) {
     eventually("the agent continues", || {
         value(fleet) == "wrong" && condition(fleet, MEMBER, "CredentialsValid", "status") == "True"
     });
+    let annotations = fleet.get("hub", "cluster member-1", "{.metadata.annotations}");
+    assert!(!annotations.contains("cluster-since"), "{annotations}");
+
+    // As after `join --replace`, while the hub waits for the new cluster's agent.
+    let now = windlass_tests::time::now();
+    expect(&format!("new windlass.dev/cluster-since={now}"));
+    eventually("the refusal shows without a heartbeat", || {
+        condition(fleet, MEMBER, "CredentialsValid", "message").contains("--pull --replace")
+    });
+    expect(&format!("{uid} windlass.dev/cluster-since-"));
+    eventually("the agent is back", || {
+        condition(fleet, MEMBER, "CredentialsValid", "status") == "True"
+    });
 }
 
 pub(super) fn agent_on_the_hubs_cluster_applies_nothing(fleet: &Fleet) {

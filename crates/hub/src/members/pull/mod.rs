@@ -73,7 +73,9 @@ impl Members {
         let turn = self.preparing.acquire().await;
         let cluster = self.ensure_finalizer_and_labels(cluster).await?;
         let cluster = self.record_uid(cluster).await?;
-        let uid = cluster.annotations().get(labels::CLUSTER_UID).cloned();
+        // Neither an edited annotation nor an agent on the wrong cluster is a replacement on its own.
+        let recorded = cluster.annotations().get(labels::CLUSTER_UID);
+        let uid = self.reported_uid(&name).filter(|it| Some(it) == recorded);
         let cluster = &*self.track_identity(cluster, uid).await?;
         let prepared = self.ensure_agent_objects(cluster).await;
         drop(turn);
@@ -136,6 +138,12 @@ impl Members {
         let status = status::desired(cluster, facts, clock::now())
             .or_else(|| cluster.status.clone())
             .and_then(|mut status| {
+                if facts.report.is_none()
+                    && let Some(agent) = self.world.pull.agent(&cluster.name_any())
+                    && let Some(ignored) = &agent.status
+                {
+                    status::copy_refusal(&mut status, cluster, ignored, clock::now());
+                }
                 self.set_serving_condition(cluster, &mut status);
                 recheck = self.expect_agent_namespaces(cluster, &mut status);
                 super::status::status_if_changed(cluster, status)

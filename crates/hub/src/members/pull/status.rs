@@ -272,6 +272,22 @@ fn set_provider_conditions(
     }
 }
 
+/// An agent on the wrong cluster sends no heartbeat, so its refusal is shown even if the rest of the report doesn't count.
+pub(super) fn copy_refusal(
+    next: &mut MemberClusterStatus,
+    cluster: &MemberCluster,
+    report: &InternalMemberClusterStatus,
+    now: Timestamp,
+) {
+    let reported = report.conditions.as_deref().unwrap_or_default();
+    if let Some(refusal) = find(reported, condition_types::CREDENTIALS_VALID)
+        && refusal.reason == reasons::CREDENTIALS_INVALID
+    {
+        let refusal = condition_with_generation(refusal, cluster.metadata.generation);
+        set(next.conditions.get_or_insert_default(), refusal, now);
+    }
+}
+
 /// The lifetime of the Windlass agent's token, if it has reported one.
 pub(super) fn token_lifetime(report: &InternalMemberClusterStatus) -> Option<TokenLifetime> {
     let is_ours = AgentKind::of(report.agent_status.as_deref()) == Some(AgentKind::Windlass);
