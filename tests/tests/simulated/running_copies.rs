@@ -11,6 +11,7 @@ pub(crate) fn tests() -> Vec<Group> {
         successor_of_a_deleted_binding_can_roll_back,
         binding_that_vanishes_gets_the_running_version_back,
         rejoined_cluster_is_repaired_while_it_waits,
+        rejoined_cluster_loses_the_objects_of_a_deleted_snapshot,
         recreated_placement_updates_orphans_one_at_a_time,
         restored_hub_keeps_the_later_version_of_a_cluster_that_had_left,
         released_unknown_version_stays_when_its_index_leaves_the_history,
@@ -101,6 +102,26 @@ fn rejoined_cluster_is_repaired_while_it_waits(fleet: &mut Fleet) {
         versions(app) == ["broken", "good"]
     });
     roll_out(app, "fixed");
+}
+
+fn rejoined_cluster_loses_the_objects_of_a_deleted_snapshot(fleet: &mut Fleet) {
+    let app = App::new(fleet, "absent");
+    app.select(&[&config_map("dropped", "blue")]);
+    roll_out(app, "old");
+    app.kubectl(
+        "hub",
+        r#"patch crp absent --type merge -p {"spec":{"revisionHistoryLimit":1}}"#,
+    );
+    fleet.leave("member-2", &[]).unwrap();
+    app.kubectl("hub", "delete cm dropped");
+    for version in ["a", "b", "c"] {
+        push(app, &format!("hostname: {version},"));
+        app.wait();
+    }
+    fleets::join(fleet, &["member-2"]);
+    eventually("the cluster has exactly the last version", || {
+        versions(app) == ["c"; 2] && app.on("member-2", "cm dropped", "{.kind}").is_empty()
+    });
 }
 
 fn recreated_placement_updates_orphans_one_at_a_time(fleet: &mut Fleet) {
