@@ -437,20 +437,6 @@ impl Oracle {
         state.apps[app].lack(&state.around.look(fleet, Sight::Hub, clock::monotonic()))
     }
 
-    /// What keeps all apps from their desired state, if the oracle can tell.
-    pub fn dead_end(&self, fleet: &Fleet) -> Option<Situation> {
-        let state = self.state.lock();
-        let look = state.around.look(fleet, Sight::Hub, clock::monotonic());
-        let is_excused = |it: &Watched| it.lack(&look).is_none() || it.dead_end(&look).is_some();
-        let base = state
-            .apps
-            .get(Name::Db.text())
-            .and_then(|it| it.dead_end(&look));
-        let waits = |it: &Watched| it.wish.has(Feature::Dependent) && base.is_some();
-        let found = state.apps.values().find_map(|it| it.dead_end(&look));
-        found.filter(|_| state.apps.values().all(|it| is_excused(it) || waits(it)))
-    }
-
     pub fn violate(&self, violation: Violation) {
         let mut verdicts = Verdicts::default();
         verdicts

@@ -68,8 +68,6 @@ pub struct Availability {
     ever_bound: BTreeSet<Cluster>,
     /// Those that have got another one while they had the app, and have not reported a version as available since.
     rebound: BTreeSet<Cluster>,
-    /// The clusters that are being updated, and on which a rebuilt hub has never looked at the app.
-    unseen: BTreeSet<Cluster>,
     /// The clusters that have had a part in a move since their copy was created.
     moved: BTreeSet<Cluster>,
     /// The cluster for which a move has added each binding, while both exist. They count as one.
@@ -292,13 +290,8 @@ impl Availability {
             let has_dead = now.values().any(|it| it.available < it.replicas);
             let situation = (has_dead && (is_lowered || self.has_lost_pods))
                 .then_some(Situation::ScaledDownWithDeadReplicas);
-            let rebound = is_rebound.then_some(Situation::RunningCopyRebound);
-            let forgotten = self
-                .forgotten
-                .contains(cluster)
-                .then_some(Situation::RestoredBeforeFirstVersion);
             verdicts.require_in(
-                forgotten.or(rebound).or(self.mismatch).or(situation),
+                self.mismatch.or(situation),
                 Rule::ReplicasDrop,
                 holds,
                 || {
@@ -366,8 +359,7 @@ impl Availability {
             let updating = Vec::from_iter(self.updating.iter().copied().filter(counts));
             let running = scene.copies.values().filter(|it| it.runs).count();
             let holds = updating.len() < 2 || running + 1 >= self.least_target(scene);
-            let situation = self.why_at_once(scene, &updating);
-            verdicts.require_in(situation, Rule::TooManyUnavailable, holds, || {
+            verdicts.require(Rule::TooManyUnavailable, holds, || {
                 format!("it is updated on {updating:?} at once")
             });
         }
@@ -380,26 +372,6 @@ impl Availability {
             && self.rebound.contains(cluster)
             && !self.moved.contains(cluster)
             && scene.binding(cluster).is_some_and(is_shortcut)
-    }
-
-    /// What may have misled the hub, if it updates these clusters at once.
-    fn why_at_once(&self, scene: &Scene<'_>, updating: &[Cluster]) -> Option<Situation> {
-        let explains = |clusters: &BTreeSet<Cluster>| {
-            let others = updating.iter().filter(|it| !clusters.contains(*it)).count();
-            others < updating.len().min(2)
-        };
-        Situation::first([
-            (Situation::RunningCopyRebound, explains(&self.rebound)),
-            (Situation::RebuiltWithoutSnapshot, explains(&self.unseen)),
-            (
-                Situation::HooksExcluded,
-                scene.hub.excludes_jobs() && scene.wish.has(Feature::Hooks),
-            ),
-            (
-                Situation::RestoredBeforeFirstVersion,
-                explains(&self.forgotten),
-            ),
-        ])
     }
 
     fn least_target(&self, scene: &Scene<'_>) -> usize {

@@ -5,7 +5,6 @@ use windlass_sim::text;
 
 use super::objects::Part;
 use super::rest::has_latest;
-use super::verdicts::Situation;
 use super::view::{self, Bound, condition, find, items};
 use super::watched::Memory;
 use super::{STRANGER, Scene};
@@ -41,19 +40,6 @@ pub(super) fn lack(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
             .filter(|it| !it.is_empty()),
     );
     Some(format!("{why}; {messages:?}"))
-}
-
-/// What keeps an app from its desired state for good, if the oracle can tell.
-pub(super) fn dead_end(scene: &Scene<'_>) -> Option<Situation> {
-    is_accepted_beside_runs(scene).then_some(Situation::AcceptedBesideOpenRuns)
-}
-
-/// Whether a cluster keeps its version against a user's decision, while several runs are open.
-fn is_accepted_beside_runs(scene: &Scene<'_>) -> bool {
-    let mut runs = view::runs_of(scene.fleet.server(HUB), scene.wish.name);
-    runs.retain(|it| !view::phase(&it["status"]).is_over());
-    let is_accepted = |it: &Bound| it.keeps_version() && it.annotation("replace-version").is_some();
-    runs.len() > 1 && scene.bindings.iter().any(is_accepted)
 }
 
 /// An object on a cluster without a binding, unless the hub has forgotten it. Nobody cleans up after the hub.

@@ -15,7 +15,7 @@ use super::ready::Readiness;
 use super::recorder::Recorder;
 use super::rules::Rules;
 use super::status::Statuses;
-use super::verdicts::{Rule, Situation, Verdicts};
+use super::verdicts::{Rule, Verdicts};
 use super::versions::Offers;
 use super::view::{self, Bound, Copies, Role};
 use super::{Look, Replaced, Scene, Sight, listed, rest, situations};
@@ -228,10 +228,6 @@ impl Watched {
     pub(super) fn lack(&self, look: &Look<'_>) -> Option<String> {
         let scene = &self.found.scene(look, &self.wish);
         super::goal::lack(scene, &self.memory).or_else(|| charts::lack(scene))
-    }
-
-    pub(super) fn dead_end(&self, look: &Look<'_>) -> Option<Situation> {
-        super::goal::dead_end(&self.found.scene(look, &self.wish))
     }
 
     pub fn back_up(&mut self) {

@@ -255,10 +255,7 @@ impl World {
                         Rule::Restless,
                         "the hub does not stop writing or asking".to_owned(),
                     ),
-                    false => Violation {
-                        situation: self.stage.oracle.dead_end(&self.stage.fleet),
-                        ..Violation::new(Rule::NoWayOut, lacks.join("\n"))
-                    },
+                    false => Violation::new(Rule::NoWayOut, lacks.join("\n")),
                 });
             }
         }

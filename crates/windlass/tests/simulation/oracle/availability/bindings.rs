@@ -112,9 +112,6 @@ impl Availability {
                 .binding(it)
                 .map_or(scene.copies.contains_key(it), |it| !it.is_available())
         });
-        for clusters in [&mut self.forgotten, &mut self.unseen] {
-            clusters.retain(|it| scene.binding(it).is_none_or(|it| !it.is_available()));
-        }
         self.excused.retain(|it| {
             scene.is_silent(it) || scene.binding(it).is_some_and(|it| !it.is_available())
         });
@@ -361,7 +358,7 @@ impl Availability {
             && old.is_unbuilt()
             && old.object["status"]["observedResourceSnapshotName"].is_null()
         {
-            self.unseen.insert(now.cluster);
+            verdicts.count(Situation::RebuiltWithoutSnapshot, true);
         }
         self.was_recounted |= old.count() != now.count();
         verdicts.count(Situation::ReplicasTakenOver, fails && wish.is_divided());

@@ -58,12 +58,7 @@ impl Case<'_> {
             .is_none_or(|it| it.image != assigned.version.image);
         if is_change && published + SETTLING < self.entry.since && self.withdraws(image, run) {
             let why = "a run spreads a version that its user has withdrawn";
-            let next = self.past.last_run().filter(|it| it.uid != run.uid);
-            let situation = match next.is_some_and(|it| it.phase == Phase::Created) {
-                true => Situation::SuccessorUninitialized,
-                false => Situation::VersionWithdrawn,
-            };
-            self.require_in(Some(situation), Rule::WithdrawnVersionSpreads, false, why);
+            self.require(Rule::WithdrawnVersionSpreads, false, why);
         }
         let mut rollbacks = self.past.runs().map(|(_, it)| it);
         let rollback =
