@@ -95,6 +95,8 @@ struct State {
     dies_in: Option<u64>,
     /// A hub crashes after its next write to a member whose path contains this.
     dies_after: Option<&'static str>,
+    /// The next write whose path contains this is lost, after this time.
+    loses: Option<(&'static str, Duration)>,
     /// The processes of agents, with their members.
     agents: Vec<(&'static str, Process)>,
     /// The members whose agent has started since the oracle last asked.
@@ -180,6 +182,7 @@ impl Net {
                 faults,
                 dies_in: None,
                 dies_after: None,
+                loses: None,
                 agents: Vec::new(),
                 started: BTreeSet::new(),
                 severed: BTreeSet::new(),
@@ -255,6 +258,7 @@ impl Net {
         let mut state = self.state();
         (state.faults, state.dies_in, state.dies_after) = (None, None, None);
         state.agent_dies_in.clear();
+        state.loses = None;
     }
 
     /// Cuts off a single process from a server. `None` ends the partition.
@@ -310,6 +314,10 @@ impl Net {
 
     pub fn kill_after(&self, path: &'static str) {
         self.state().dies_after = Some(path);
+    }
+
+    pub fn lose_next(&self, path: &'static str, after: Duration) {
+        self.state().loses = Some((path, after));
     }
 
     /// Whether the hub dies of the write that it has just made, before it gets the answer.
@@ -369,6 +377,12 @@ impl Net {
         let most = u64::from(LATENCY.subsec_micros());
         let mut delay = || Duration::from_micros(state.random.below(most));
         let (before, after) = (delay(), delay());
+        if let Some((_, late)) = state
+            .loses
+            .take_if(|(it, _)| is_write && path.contains(*it))
+        {
+            return (Fate::Lost, late, after);
+        }
         let left = match agent {
             Some(_) if is_heartbeat(path) => None,
             Some(member) => state.agent_dies_in.get_mut(member),

@@ -431,6 +431,11 @@ pub enum Happening {
     CrashAfter {
         write: Delivered,
     },
+    /// The next such write of a hub or an agent hangs for this long, and is then lost.
+    Lose {
+        write: LostWrite,
+        seconds: u64,
+    },
     /// The hubs restart at once.
     Restart,
     /// The hub's API server fails.
@@ -464,6 +469,13 @@ pub enum Happening {
 pub enum Delivered {
     /// An AppliedWork's record of what the hub is about to apply.
     Record,
+    Workload,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum LostWrite {
+    Run,
     Workload,
 }
 

@@ -41,7 +41,7 @@ use crate::fleet::{Delivery, Fleet, HUB, MEMBERS, Template, address, epoch};
 use crate::net::Net;
 use crate::oracle::verdicts::{Rule, Situation, Verdicts, Violation};
 use crate::oracle::{Oracle, Replaced, Sight};
-use crate::script::{Delivered, Happening, Script, Step, Trait};
+use crate::script::{Delivered, Happening, LostWrite, Script, Step, Trait};
 use crate::sharing::Sharing;
 
 /// What all parts of a simulation share.
@@ -219,6 +219,13 @@ impl World {
                 Delivered::Record => "-work/status",
                 Delivered::Workload => "/deployments/",
             }),
+            Happening::Lose { write, seconds } => {
+                let path = match write {
+                    LostWrite::Run => "updateruns/",
+                    LostWrite::Workload => "/deployments/",
+                };
+                self.stage.net.lose_next(path, duration(seconds));
+            }
             Happening::Outage { how, seconds } => {
                 self.troubles.fail(HUB, how, duration(seconds)).await?;
             }

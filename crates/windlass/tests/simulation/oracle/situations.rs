@@ -7,7 +7,7 @@ use super::Scene;
 use super::history::{Cluster, Event, Past, Phase, Run, Time};
 use super::verdicts::{Situation, Verdicts};
 use super::view::{self, image_of};
-use crate::fleet::Delivery;
+use crate::fleet::{Delivery, HUB};
 use crate::script::{Failure, Feature};
 use crate::wish::Wish;
 
@@ -103,6 +103,17 @@ pub(super) fn count_former_objects(scene: &Scene<'_>, verdicts: &mut Verdicts) {
                     .any(|it| view::name_of(&it).contains("-work-envelope-")),
         );
     }
+}
+
+/// Whether a request has failed between the creation and the start of the run that takes over from this one.
+fn was_successor_delayed(past: Past<'_>, run: &Run) -> bool {
+    let next = past.last_run().filter(|it| it.uid != run.uid);
+    next.is_some_and(|next| {
+        let is_start = |event: &Event| matches!(event, Event::Run(it) if it.uid == next.uid && it.phase != Phase::Created);
+        past.events_since(past.created(next))
+            .take_while(|it| !is_start(it))
+            .any(|it| *it == Event::Trouble(HUB))
+    })
 }
 
 pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: &mut Verdicts) {
@@ -211,10 +222,9 @@ pub(super) fn count_event(wish: &Wish, past: Past<'_>, event: &Event, verdicts: 
                 Situation::FirstRunDeleted,
                 is_first && run.phase == Phase::Deleted,
             );
-            let is_successor = open().is_some_and(|it| it.uid != run.uid);
             verdicts.count(
                 Situation::SuccessorUninitialized,
-                is_successor && run.phase == Phase::Created,
+                run.phase == Phase::Abandoned && was_successor_delayed(past, run),
             );
         }
         _ => {}
