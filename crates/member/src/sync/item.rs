@@ -41,6 +41,19 @@ use crate::watch::placed::Watches;
 pub(crate) const WAIT: Duration = Duration::from_millis(500);
 /// Interval between comparisons of objects that can't be watched.
 pub(crate) const COMPARE_INTERVAL: Duration = Duration::from_secs(30);
+/// How many transient errors in a row leave an object in progress.
+const TOLERATED_ERRORS: u32 = 2;
+
+/// The reason to report after `earlier` failures. A lost request says nothing about the version, and must not end a
+/// run or a rollback. No time limit can ensure that, because the retry may be slow, too.
+fn reported_reason(reason: ManifestReason, error: &ApiError, earlier: u32) -> ManifestReason {
+    let is_tolerated = matches!(error, ApiError::Transient { .. }) && earlier < TOLERATED_ERRORS;
+    // A report of differences takes an object in progress for one that lacks its kind.
+    match is_tolerated && reason != ManifestReason::FailedToReportDiff {
+        true => ManifestReason::PreparingToProcess,
+        false => reason,
+    }
+}
 
 /// The next action for an item.
 pub(crate) enum ItemAction {
@@ -214,6 +227,8 @@ impl SyncItem<'_> {
         error: &ApiError,
         message: String,
     ) {
+        let earlier = memory.failure_count(facts.work_name(), self.id(), facts.attempt_digest());
+        let reason = reported_reason(reason, error, earlier);
         let problem = Problem { reason, message };
         let wait = memory.failed(
             facts.work_name(),
@@ -505,6 +520,20 @@ pub(super) mod tests {
             ignored: Vec::new(),
             is_protected: false,
             manifests: manifests.into(),
+        }
+    }
+
+    #[test]
+    fn transient_error_is_a_failure_only_from_the_third_attempt() {
+        use ManifestReason::{FailedToReportDiff, ManifestApplyFailed, PreparingToProcess};
+        let (lost, refused) = (ApiError::transient("m"), ApiError::Rejected("m".into()));
+        for (reason, error, earlier, expected) in [
+            (ManifestApplyFailed, &lost, 1, PreparingToProcess),
+            (ManifestApplyFailed, &lost, 2, ManifestApplyFailed),
+            (ManifestApplyFailed, &refused, 0, ManifestApplyFailed),
+            (FailedToReportDiff, &lost, 0, FailedToReportDiff),
+        ] {
+            assert_eq!(reported_reason(reason, error, earlier), expected);
         }
     }
 

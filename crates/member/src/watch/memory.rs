@@ -282,6 +282,14 @@ impl Memory {
         wait
     }
 
+    /// How often in a row a Work has failed for an object with this desired state.
+    pub(crate) fn failure_count(&self, work: &str, id: &ManifestId, about: Digest) -> u32 {
+        let memory = self.lock();
+        let failures = memory.failures.get(&id.any_version());
+        let last = failures.and_then(|all| all.get(work));
+        last.filter(|it| it.about == about).map_or(0, |it| it.count)
+    }
+
     /// The last failure of a Work, while the Work must wait because of it, and the remaining time.
     pub fn held(
         &self,

@@ -135,6 +135,20 @@ fn failure_grace_end(binding: &RunBinding<'_>, kind: FailureKind, begun: Timesta
     since.checked_add(SETTLES).unwrap_or(Timestamp::MAX)
 }
 
+/// A failure that ends a slow delivery must last as long as any other. A time in the future comes from an agent's clock.
+pub(super) fn apply_object_grace_period(
+    judged: ClusterUpdateState,
+    unapplied_since: Option<Timestamp>,
+    now: Timestamp,
+) -> ClusterUpdateState {
+    let since = unapplied_since.filter(|it| *it <= now);
+    let settled = since.and_then(|it| it.checked_add(SETTLES).ok());
+    match judged {
+        ClusterUpdateState::Failed(_) if settled > Some(now) => ClusterUpdateState::Going(settled),
+        other => other,
+    }
+}
+
 /// The message in the conditions of a cluster that has not finished.
 pub fn pending_message<'a>(binding: &RunBinding<'a>) -> &'a str {
     if binding.readiness == Readiness::Unreachable {

@@ -95,6 +95,8 @@ pub struct RunCluster {
     pub keeps_unknown_version: bool,
     /// It reports a failure, or why a workload can't start.
     pub is_failing: bool,
+    /// Since when it names an object that is not applied. `Applied` is also False while an agent has not answered.
+    pub unapplied_since: Option<Timestamp>,
     /// Set if it is not available. If the run has finished it, it holds the run.
     pub unavailable: Option<ClusterUnavailability>,
     /// Until this time, its name stood for another cluster.
@@ -127,6 +129,7 @@ impl RunCluster {
         is_left_behind: false,
         keeps_unknown_version: false,
         is_failing: false,
+        unapplied_since: None,
         unavailable: None,
         reports_since: None,
         is_replaced: false,

@@ -13,7 +13,9 @@ use windlass_status::ready::Readiness;
 use super::clusters::{RunClusters, RunParticipation};
 use super::gates::Wait;
 use super::stamp::{self, ConditionStamp};
-use super::threshold::{ClusterUpdateState, assess_cluster_update, pending_message};
+use super::threshold::{
+    ClusterUpdateState, apply_object_grace_period, assess_cluster_update, pending_message,
+};
 use super::view::{Move, RunBinding, RunCluster, RunPlan, is_bound_to};
 
 /// A cluster that is in progress for longer than this is reported as stuck.
@@ -255,7 +257,7 @@ fn check_cluster_progress(
         judged = apply_retry_grace_period(cluster, judged, since, walk.stamp.now);
     }
     let own = walk.clusters.get(&cluster.cluster_name);
-    match judged {
+    match apply_object_grace_period(judged, own.unapplied_since, walk.stamp.now) {
         ClusterUpdateState::Done => mark_succeeded(walk, cluster),
         // This says nothing about the earlier version, so the other clusters must still get that.
         ClusterUpdateState::Failed(_) if !walk.is_forward && own.keeps_unknown_version => {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::cause::WORKLOAD_FAILING;
 use windlass_api::class::class_of;
@@ -112,6 +113,7 @@ impl RunClusterReader<'_> {
         self.add_versions(stored, cluster);
         cluster.keeps_unknown_version |= kept_record(stored.binding).is_some();
         cluster.is_failing |= is_failing(stored, binding);
+        cluster.unapplied_since = cluster.unapplied_since.max(unapplied_since(stored));
         let reset_at = stored
             .record
             .reporter
@@ -182,6 +184,16 @@ fn is_failing(stored: &StoredBinding<'_>, binding: &RunBinding<'_>) -> bool {
         binding.readiness,
         Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld
     ) || stored.is_status_current() && conditions.is_some_and(|it| is_true(it, WORKLOAD_FAILING))
+}
+
+fn unapplied_since(stored: &StoredBinding<'_>) -> Option<Timestamp> {
+    let failed = stored.binding.status.as_ref()?.failed_placements.as_ref()?;
+    let unapplied = failed
+        .iter()
+        .filter(|it| it.condition.type_ == Stage::Applied.as_str());
+    unapplied
+        .map(|it| it.condition.last_transition_time.0)
+        .min()
 }
 
 fn abort_reason(context: &PlanContext<'_>, run: &UpdateRun) -> Option<RunAbortReason> {

@@ -254,6 +254,21 @@ fn rollback_stops_if_a_cluster_fails_with_its_previous_version() {
 }
 
 #[test]
+fn failure_at_the_end_of_a_slow_delivery_counts_after_five_seconds() {
+    let mut fleet = failed();
+    fleet.pass();
+    fleet.fails("b2", "not yet");
+    fleet.later(30);
+    fleet.input.cluster_mut("b2").unapplied_since = Some(fleet.now);
+    fleet.later(4);
+    fleet.pass();
+    assert_eq!(fleet.says(RolledBack), "Unknown UpdateRunRollingBack");
+    fleet.later(1);
+    fleet.pass();
+    assert_eq!(fleet.says(RolledBack), "False UpdateRunRollbackFailed");
+}
+
+#[test]
 fn rollback_skips_clusters_that_leave() {
     let mut fleet = failed();
     fleet.pass();
