@@ -3,7 +3,7 @@
 //! | the cluster | the run |
 //! |---|---|
 //! | is available, or no longer has the run's version | goes on |
-//! | is unavailable | starts no other cluster, and doesn't succeed |
+//! | is unavailable, or its binding is being replaced | starts no other cluster, and doesn't succeed |
 //! | has been so for `unavailableAfter`, or a health rule reports a final failure | counts it as failed |
 
 use jiff::Timestamp;
@@ -58,8 +58,14 @@ fn check_cluster_regression(
     let name = cluster.cluster_name.as_str();
     let own = reconcile.clusters.get(name);
     let unavailable = own.unavailable?;
-    let RunParticipation::Bound(binding) = reconcile.clusters.participation(name) else {
-        return None;
+    let binding = match reconcile.clusters.participation(name) {
+        RunParticipation::Bound(binding) => binding,
+        RunParticipation::Coming => {
+            return Some(Wait::expected(format!(
+                "for the new binding of cluster {name}"
+            )));
+        }
+        RunParticipation::Out(..) => return None,
     };
     if own.is_absent || !is_bound_to(binding.spec, reconcile.assignment(cluster)) {
         return None;

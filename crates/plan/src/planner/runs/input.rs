@@ -82,6 +82,14 @@ pub(super) fn build_run_input<'a>(
             input.clusters.insert(name, new);
         }
     }
+    // No check or report covers a cluster between its deleted binding and the successor that this plan creates.
+    let rebound = plans.iter().filter(|it| {
+        reader.judges_again && it.stored.is_none() && it.version_after_plan().is_some()
+    });
+    for deleted in rebound.filter_map(|it| context.predecessor(&it.name)) {
+        input.cluster_mut(deleted.cluster).unavailable =
+            Some(ClusterUnavailability { since: None });
+    }
     replacements::add_replacements_to_input(context, run, &mut input);
     input
 }
