@@ -72,6 +72,8 @@ pub enum Event {
     /// A cluster has failed, or has recovered.
     Failure(Cluster, Option<Failure>),
     HubDied,
+    /// The hub's flags have started or stopped to exclude the app's hooks. Meanwhile, no version can be delivered.
+    HooksExcluded(bool),
     /// The cluster's API server was restored from a backup.
     MemberRestored(Cluster),
     /// A user has told the hub that another cluster has this name now.

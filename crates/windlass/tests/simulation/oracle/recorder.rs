@@ -16,6 +16,7 @@ use super::versions::{Content, Tuned};
 use super::view::{self, condition, items, name_of, of_both_scopes, parent_of};
 use super::{Scene, Sight};
 use crate::fleet::HUB;
+use crate::script::Feature;
 use crate::wish::Version;
 
 /// A binding with a version.
@@ -52,6 +53,7 @@ pub struct Recorder {
     runs: BTreeMap<String, Run>,
     /// The clusters that a run has a cause to pass over.
     absent: Terms<Cluster>,
+    are_hooks_excluded: bool,
 }
 
 impl Recorder {
@@ -64,7 +66,11 @@ impl Recorder {
     ) -> Vec<Event> {
         self.snapshots(scene);
         self.note_absent(scene, asked);
-        let mut events = self.runs(scene, moves);
+        let are_excluded = scene.hub.excludes_jobs() && scene.wish.has(Feature::Hooks);
+        let is_change =
+            std::mem::replace(&mut self.are_hooks_excluded, are_excluded) != are_excluded;
+        let mut events = Vec::from_iter(is_change.then_some(Event::HooksExcluded(are_excluded)));
+        events.extend(self.runs(scene, moves));
         events.extend(self.bindings(scene));
         events
     }
@@ -247,7 +253,7 @@ impl Recorder {
         // A catch-up run lists only the clusters that lag.
         let is_whole = stages().next().is_some() && run.origin != Origin::CatchUp;
         let awaits_catch_up = |cluster: &Cluster| {
-            scene.wish.has(crate::script::Feature::AutoRuns)
+            scene.wish.has(Feature::AutoRuns)
                 && scene
                     .binding(cluster)
                     .is_some_and(|it| it.snapshot().is_empty())

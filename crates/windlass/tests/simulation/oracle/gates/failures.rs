@@ -28,6 +28,7 @@ impl Case<'_> {
         };
         let has_cause = !run.blames_check
             && (run.is_flawed
+                || self.were_hooks_excluded()
                 || !self.wish.is_placed
                 || self.has_lost_stage(run)
                 || states.any(|(_, it)| it.clusters.keys().any(is_struck)));
@@ -37,6 +38,16 @@ impl Case<'_> {
         };
         let why = "a run fails without a cause";
         self.require_in(Some(situation), Rule::FailsWithoutCause, has_cause, why);
+    }
+
+    /// Whether the clusters' reports may say that the hub withholds every version.
+    fn were_hooks_excluded(&self) -> bool {
+        let since = self.entry.since.saturating_sub(REPORTED);
+        let states = self.past.values_since(since, |event| match event {
+            Event::HooksExcluded(is_so) => Some(*is_so),
+            _ => None,
+        });
+        states.contains(&true)
     }
 
     /// Whether somebody has taken a cluster's binding from the run.
@@ -194,7 +205,7 @@ impl Case<'_> {
         self.require_in(
             is_kept.then_some(Situation::RollbackMeetsKeptVersion),
             Rule::NotRolledBack,
-            staying.is_empty() || !self.wish.is_placed,
+            staying.is_empty() || self.were_hooks_excluded() || !self.wish.is_placed,
             &why,
         );
     }
