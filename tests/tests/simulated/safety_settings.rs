@@ -99,7 +99,7 @@ fn place_refuses_a_rolling_update_that_would_ignore_the_class(fleet: &Fleet) {
         has_all(
             &place(app, "2", flags).unwrap_err(),
             &["PlacementClass", "--strategy External"],
-        )
+        );
     };
     refuses("--class pipeline --strategy RollingUpdate");
     refuses("--class pipeline --set spec.strategy.type=RollingUpdate");
@@ -233,7 +233,7 @@ fn status_approval_and_history_name_the_clusters_that_a_run_empties(fleet: &Flee
         read()
     };
     let says = |command: &str, words: &str| {
-        has_all(&app.run(&format!("windlass {command}")).unwrap(), &[words])
+        has_all(&app.run(&format!("windlass {command}")).unwrap(), &[words]);
     };
     place(app, "1", "--strategy External --no-wait").unwrap();
     app.says("Waiting for an update run");

@@ -78,7 +78,7 @@ impl HostingState {
         match &self.namespaces {
             ObservedNamespaces::Unknown => {}
             ObservedNamespaces::Pending => {
-                Self::announce_namespaces(conditions, observed_generation, now)
+                Self::announce_namespaces(conditions, observed_generation, now);
             }
             ObservedNamespaces::Withheld => {
                 remove(conditions, condition_types::NAMESPACE_COLLECTION_SUCCEEDED);

@@ -239,7 +239,7 @@ mod tests {
             let mut binding = Binding::default();
             report(&mut binding, 2, arrived);
             report(&mut binding, 4, |it| {
-                it.refused(&Refusal::Content(String::new()))
+                it.refused(&Refusal::Content(String::new()));
             });
             recorded.write_to(binding.status.as_mut().unwrap(), "web", &hashes);
             let found = (index("web", &binding, Freshness::All), left(&binding));

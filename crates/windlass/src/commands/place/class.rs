@@ -176,7 +176,7 @@ impl<'a> PlacementDraft<'a> {
             }
             // A new placement places nothing while its envelopes are missing.
             None if stored.envelopes.is_empty() => {
-                drop(hub.create(&self.wanted).await.map_err(failed)?)
+                drop(hub.create(&self.wanted).await.map_err(failed)?);
             }
             None => return Err(unknown().into()),
         }

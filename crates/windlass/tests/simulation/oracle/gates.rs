@@ -60,7 +60,7 @@ impl Case<'_> {
             Event::Assigned(assigned)
                 if !matches!(assigned.by, Assigner::Backup | Assigner::Adoption) =>
             {
-                self.assigned(assigned)
+                self.assigned(assigned);
             }
             Event::Run(run) => self.run(run),
             Event::Renumbered { cluster, run } => self.renumbered(cluster, run),
@@ -311,7 +311,7 @@ impl Case<'_> {
                 Event::Assigned(it)
                     if it.before.is_none() && self.was_selected_beside(it, &vacant) =>
                 {
-                    bound.push(it.cluster)
+                    bound.push(it.cluster);
                 }
                 Event::Assigned(it) if it.before.is_none() => {
                     bound.push(it.cluster);

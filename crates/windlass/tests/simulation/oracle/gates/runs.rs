@@ -47,7 +47,7 @@ impl Case<'_> {
                 self.failed(run, created);
             }
             Phase::Succeeded if run.origin.goes_back() && self.has_brought_new_content(run) => {
-                self.gates_are_open(run, None)
+                self.gates_are_open(run, None);
             }
             Phase::Succeeded if self.is_overtaken() && !self.has_brought_new_content(run) => {}
             Phase::Succeeded if !run.origin.goes_back() => {
@@ -313,11 +313,12 @@ impl Case<'_> {
                     })
             };
             states.iter().all(|it| {
+                let yields_to_fix = new.origin == Origin::NewVersion && self.rollback_may_yield(it);
                 !is_idle(it)
                     && matches!(it.phase, Phase::Active | Phase::RollingBack)
                     && !it.is_stuck
                     && !yields(it)
-                    && !(new.origin == Origin::NewVersion && self.rollback_may_yield(it))
+                    && !yields_to_fix
             })
         };
         let mut others = self

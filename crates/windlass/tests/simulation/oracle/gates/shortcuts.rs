@@ -15,8 +15,8 @@ impl Case<'_> {
         // A replacement has the stage of another cluster.
         let last = past
             .runs()
-            .filter_map(|(_, it)| it.clusters.get(cluster))
-            .last();
+            .rev()
+            .find_map(|(_, it)| it.clusters.get(cluster));
         let stage = last.map_or(self.wish.members[cluster].stage, |it| it.stage);
         let has_passed = |run: &Run| {
             let mut peers = run.in_stage(stage);
