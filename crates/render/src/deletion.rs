@@ -26,7 +26,7 @@
 //! | would take a claim or volume with it, and the hub has chosen the removal | hold; orphan if its placement leaves |
 //! | is needed by a retained object, and would take no bound claim or volume with it | hold |
 //! | is a Namespace or CRD whose contents are unknown | inspect, and decide again |
-//! | is a Namespace or CRD with objects that must stay | orphan |
+//! | is a Namespace or CRD with objects that must stay | orphan; hold in a rollback |
 //! | is a Namespace or CRD that contains somebody else's objects | hold |
 //! | would take a bound claim or a volume with it, and its retention has not ended | retain; from then on, hold |
 //! | is needed by a retained object, or contains one | hold |
@@ -347,9 +347,8 @@ fn verdict_if_kept_or_shared(facts: &DeletionFacts<'_>, cause: Cause) -> Option<
     let keeps_inherited =
         facts.hub.keeps_inherited && facts.owners.is_inherited && !is_own(facts.object.id);
     if keeps_inherited || wanting().any(|placement| placement == facts.placement) {
-        let is_rolled_back = cause.is_pruning() && facts.hub.retention == DataRetention::Unlimited;
         return Some(Verdict::Hold(
-            match is_rolled_back && facts.object.holds_data {
+            match facts.hub.is_rolled_back() && facts.object.holds_data {
                 true => Hold::RolledBack,
                 false => Hold::Wanted,
             },
@@ -473,6 +472,11 @@ fn contained_objects_verdict(facts: &DeletionFacts<'_>) -> Option<Verdict> {
             None
         }
         Contents::Unknown => Some(Verdict::Inspect),
+        Contents::Staying | Contents::Foreign(_) | Contents::Placed(_)
+            if facts.hub.is_rolled_back() =>
+        {
+            Some(Verdict::Hold(Hold::RolledBack))
+        }
         Contents::Staying => Some(Verdict::Release),
         Contents::Foreign(what) => Some(Verdict::Hold(Hold::Contents(what.clone()))),
         Contents::Placed(what) => Some(Verdict::Hold(Hold::Placed(what.clone()))),

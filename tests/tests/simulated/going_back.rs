@@ -28,6 +28,7 @@ pub(crate) fn tests() -> Vec<Group> {
         fix_takes_over_from_a_rollback_that_cannot_start,
         rolling_update_names_the_fix_and_takes_it_after_a_resume,
         definition_that_a_rollback_leaves_holds_nothing_else_back,
+        rollback_removes_definitions_and_namespaces_only_where_they_are_empty,
         leftovers_of_an_earlier_release_stay_until_the_next_version,
         first_run_does_not_go_back_to_a_version_with_only_a_hook,
         rollback_goes_further_after_its_target_was_applied_again,
@@ -304,6 +305,9 @@ fn definition_that_a_rollback_leaves_holds_nothing_else_back(fleet: &Fleet) {
     app.place(&[&config_map("settings", "1")], "");
     let definition = crd("Widget", "example.com", &["v1"]);
     app.place(&[&config_map("settings", "2"), &definition, PURGE], "");
+    for member in MEMBERS {
+        fleet.apply(member, "{apiVersion: example.com/v1, kind: Widget, metadata: {name: theirs, namespace: defined}}");
+    }
     app.run("windlass rollback $NS").unwrap();
     until_gone(app, "cronjob purge");
     app.says("widgets.example.com, which holds data");
@@ -375,4 +379,28 @@ fn rollback_goes_further_after_its_target_was_applied_again(fleet: &Fleet) {
     until_indexes(app, "3 3");
     app.run("windlass rollback $NS").unwrap();
     until_versions(app, ["0"; 2]);
+}
+
+fn rollback_removes_definitions_and_namespaces_only_where_they_are_empty(fleet: &Fleet) {
+    let app = App::new(fleet, "grown");
+    app.place(&[&config_map("settings", "1")], "");
+    let inside = |name: &str| config_map(name, "1").replace("$NS", "annex");
+    let (definition, namespace) = (
+        crd("Gadget", "example.com", &["v1"]),
+        manifests::namespace("annex"),
+    );
+    app.place(
+        &[
+            &config_map("settings", "2"),
+            &definition,
+            &namespace,
+            &inside("ours"),
+        ],
+        "",
+    );
+    fleet.apply(MEMBERS[1], &inside("theirs"));
+    app.run("windlass rollback $NS").unwrap();
+    until_gone(app, "crd gadgets.example.com");
+    app.says("Namespace annex, which holds data");
+    until_on(app, "namespace annex", "{.kind}", ["", "Namespace"]);
 }

@@ -19,9 +19,11 @@ use windlass_plan::works::retain::{self, Carried};
 use windlass_render::data::{
     DataRecord, DataReport, DroppedObjects, RemainingObjectsState, RetainedObject, VolumeInventory,
 };
-use windlass_render::deletion::facts::{DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts};
+use windlass_render::deletion::facts::{
+    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
+};
 use windlass_render::deletion::{
-    Cause, Contents, Hold, Permit, Rollout, Verdict, decide_deletion, is_container,
+    Cause, Contents, Hold, Permit, Rollout, Verdict, Want, decide_deletion, is_container,
 };
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -78,13 +80,18 @@ impl Delivery {
             if id.kind == "Namespace" && contents == Contents::Nothing {
                 contents = self.other_placements_objects(&id.name, cluster, references.placement());
             }
+            let mut hub = HubFacts::from(assessment);
+            if hub.is_rolled_back() && is_container(id) {
+                // This agent can't show that it is empty.
+                hub.wants.push(Want::Wanted(references.placement().clone()));
+            }
             let has_staying = contents == Contents::Staying;
             let (mut holds, mut retained) = (verdicts.holds.iter(), verdicts.retained.iter());
             let verdict = decide_deletion(&DeletionFacts {
                 object: ObjectFacts::of(id, &manifest.object),
                 placement: references.placement(),
                 protection: references.protection(),
-                hub: assessment.into(),
+                hub,
                 // This agent reports no owners, claims or Pods. Waiting for them would block every deletion.
                 owners: OwnerFacts::ASSUMED,
                 survey: SurveyFacts::without_survey(

@@ -117,6 +117,14 @@ pub struct HubFacts {
     pub is_deleted_on_hub: bool,
 }
 
+impl HubFacts {
+    /// Whether only a rollback has dropped the object.
+    #[must_use]
+    pub fn is_rolled_back(&self) -> bool {
+        self.cause.is_pruning() && self.retention == DataRetention::Unlimited
+    }
+}
+
 /// What the cluster's inventory and the object's owner references say.
 #[derive(Clone, Debug)]
 pub struct OwnerFacts {

@@ -18,7 +18,7 @@ use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::record::{AVAILABLE_DIGESTS, ROLLED_BACK};
 use windlass_render::data::DataRetention;
-use windlass_render::deletion::{Cause, Want};
+use windlass_render::deletion::{Cause, Want, is_container};
 use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
 use windlass_status::omissions::omitted_entries;
@@ -142,7 +142,9 @@ impl HubReferenceLookup {
                 let is_undone = self.is_rolled_back(placement, id, bound).await?;
                 assessment.keeps_inherited = is_undone;
                 if is_undone {
-                    reference.is_in_latest = latest.get(id).is_some_and(|it| it.holds_data);
+                    // Only the cluster knows whether a Namespace or CRD is empty.
+                    reference.is_in_latest =
+                        !is_container(id) && latest.get(id).is_some_and(|it| it.holds_data);
                     assessment.retention = DataRetention::Unlimited;
                 }
             }
