@@ -153,6 +153,18 @@ impl<'a> VersionResolver<'a> {
         self.with_effect(assignment, (!is_plain).then(effect).flatten())
     }
 
+    /// The content of a version's objects with any apply strategy; none if the version only reports differences.
+    pub fn content_with_apply(
+        &self,
+        version: &ResolvedVersion,
+        apply: EffectiveApply,
+    ) -> Option<Digest> {
+        let mut assignment = version.assignment();
+        assignment.apply = apply;
+        let content = self.with_effect(assignment, version.effect).content;
+        content.filter(|_| !version.apply.reports_diff())
+    }
+
     pub fn override_snapshot(&self, key: &ObjectKey) -> Option<OverrideVersion> {
         let known = self.observed.overrides.version(key.clone()).ok();
         known.or_else(|| self.earlier.get(key).cloned())

@@ -198,6 +198,12 @@ impl<'a> NextBinding<'a> {
         for content in returning.into_iter().chain(left) {
             history.add(content);
         }
+        stored.carry_to_apply_strategy(
+            self.context.observed,
+            &self.context.versions,
+            update.permit.version(),
+            &mut history,
+        );
         // Delivery tells a rollback from one of an earlier release by this record.
         self.record.available_digests =
             Some(history).filter(|it| !it.is_empty() || self.is_rollback(update));

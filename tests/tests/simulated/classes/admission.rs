@@ -308,3 +308,38 @@ pub fn rollback_takes_an_override_from_a_cluster_that_joined_after_it(fleet: &Fl
     app.windlass(&["rollback", "newcomer"]);
     app.wait_for_versions("2 2 2");
 }
+
+pub fn rollback_passes_a_freeze_across_a_changed_apply_strategy_and_label(fleet: &Fleet) {
+    for (name, type_, auto) in [
+        ("reapplied", "RollingUpdate", ""),
+        (
+            "reapplied-run",
+            "External",
+            "autoRun: {strategyName: plain},",
+        ),
+    ] {
+        class(fleet, name, auto);
+        let (app, annotation) = (App::new(fleet, name), format!("windlass.dev/class: {name}"));
+        let apply_with = |apply: &str| {
+            app.place(
+                &annotation,
+                &format!("strategy: {{type: {type_}, applyStrategy: {{type: {apply}}}}}"),
+            )
+        };
+        super::new_clusters::override_third(fleet, name);
+        apply_with("ClientSideApply").wait_until_ready("1 1 own");
+        app.push("2");
+        app.wait_until_ready("2 2 own");
+        apply_with("ServerSideApply").wait_until_ready("2 2 own");
+        fleet.kubectl("hub", &format!("label cluster member-3 {name}=yes"));
+        class(fleet, name, &format!("{auto} {}", freeze(END)));
+        app.windlass(&["rollback", name, "--to", "0"]);
+        eventually("all clusters have gone back", || {
+            fleet.get(
+                "hub",
+                &format!("crp {name}"),
+                "{.status.placementStatuses[*].observedResourceIndex}",
+            ) == "0 0 0"
+        });
+    }
+}

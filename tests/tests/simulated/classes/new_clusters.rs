@@ -49,7 +49,7 @@ pub fn cluster_that_joins_during_a_run_catches_up(fleet: &Fleet) {
 }
 
 /// An override for member-3 alone.
-fn override_third(fleet: &Fleet, name: &str) {
+pub fn override_third(fleet: &Fleet, name: &str) {
     fleet.kubectl("hub", "label cluster member-3 third=yes --overwrite");
     let manifest = format!(
         "{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride,
