@@ -17,7 +17,7 @@ use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::is_initialized;
 use windlass_status::runs::{clusters, find, index_used};
 
-use super::cluster::admission::{is_requested_rollback, unproven_clusters};
+use super::cluster::admission::{is_requested_rollback, pause_reason, unproven_clusters};
 use super::cluster::{ClusterPlan, RoleInPlacement};
 use super::context::PlanContext;
 use super::draft::PlanDraft;
@@ -51,11 +51,10 @@ pub(super) fn record_user_decisions<'a>(context: &'a PlanContext<'a>, draft: &mu
     let mut runs = context.observed.runs.iter().map(|open| &*open.run);
     if let Some(run) = runs.find(|run| needs_pause(context, run)) {
         let user = run.annotations().get(keys::REQUESTED_BY).cloned();
-        let reason = format!("rollback to index {}", index_used(run).unwrap_or_default());
         let pause = [
             (keys::PAUSE, "true".to_owned()),
             (keys::PAUSE_BY, user.unwrap_or_default()),
-            (keys::PAUSE_REASON, reason),
+            (keys::PAUSE_REASON, pause_reason(run)),
         ];
         next.0.extend(pause);
     }

@@ -120,7 +120,12 @@ async fn create_run(
 /// Says whether gates apply to the run, and whether the placement is paused. The hub decides both in the run's first step.
 async fn report_start(hub: &Writer, placement: &Placement, run: &ObjectKey, flags: &str) {
     let may_pause = placement.annotations().contains_key(AUTO_RUN_RECORD);
-    if !may_pause && class_of(placement).is_none() && dependencies_of(placement).next().is_none() {
+    let was_paused = decisions::is_paused(placement);
+    if !may_pause
+        && !was_paused
+        && class_of(placement).is_none()
+        && dependencies_of(placement).next().is_none()
+    {
         return;
     }
     let has_begun = async || {
@@ -131,6 +136,12 @@ async fn report_start(hub: &Writer, placement: &Placement, run: &ObjectKey, flag
     let begun = decisions::poll_for_confirmation(has_begun).await;
     if let Some(message) = begun.and_then(|it| gated_run_message(&it, flags)) {
         print_line(&message);
+        if was_paused {
+            print_line(&format!(
+                "Such content also waits for an earlier pause. To end that: windlass resume {}{flags}",
+                placement.name_any()
+            ));
+        }
     }
     let key = ObjectKey::of(placement);
     let now = decisions::wait_for_placement(hub, &key, |_| true).await;

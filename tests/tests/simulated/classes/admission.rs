@@ -343,3 +343,21 @@ pub fn rollback_passes_a_freeze_across_a_changed_apply_strategy_and_label(fleet:
         });
     }
 }
+
+pub fn rollback_with_new_content_passes_only_its_own_pause(fleet: &Fleet) {
+    for (name, is_paused) in [("own-pause", false), ("other-pause", true)] {
+        let app = frozen_at_second_version(fleet, name, &[1]);
+        class(fleet, name, "autoRun: {strategyName: plain}");
+        if is_paused {
+            app.windlass(&["pause", name]);
+        }
+        let said = app.try_windlass(&["rollback", name, "--to", "0"]).unwrap();
+        assert_eq!(said.contains("an earlier pause"), is_paused, "{said}");
+        if is_paused {
+            assert!(waiting(app, "0/Open").contains("paused"));
+            assert_eq!(app.versions(), "1 2 2");
+            app.windlass(&["resume", name]);
+        }
+        app.wait_for_versions("1 1 1");
+    }
+}

@@ -9,6 +9,7 @@ use windlass_api::registry::keys;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::touches_no_object;
+use windlass_status::decisions::paused_condition;
 use windlass_status::runs::{self, is_changed_by_run};
 
 use super::ClusterPlan;
@@ -91,7 +92,7 @@ impl<'a> Admission<'a> {
     ) -> Result<Permit, Vec<RolloutHold>> {
         let change = match self.run {
             _ if self.is_proven(cluster, &version, asked) => asked,
-            Some(run) => gated_change(run, asked),
+            Some(run) => gated_change(self.context, run, asked),
             None if self.context.observed.is_external() => return Err(vec![RolloutHold::Stage]),
             // The pause is a part of the rollback.
             None if asked == RolloutChange::Rollback => RolloutChange::CatchUp,
@@ -189,11 +190,34 @@ pub(in crate::planner) fn is_requested_rollback(run: &UpdateRun) -> bool {
     all.contains_key(keys::REQUESTED_BY) && !all.contains_key(keys::RETRY_OF)
 }
 
+/// The reason with which the hub pauses a placement for a rollback.
+pub(in crate::planner) fn pause_reason(run: &UpdateRun) -> String {
+    format!(
+        "rollback to index {}",
+        runs::index_used(run).unwrap_or_default()
+    )
+}
+
+/// Whether the pause is the one that the hub has written for this very run. Whoever can imitate that can also resume.
+fn is_paused_for(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
+    let initialized = run
+        .status
+        .as_ref()
+        .and_then(|it| runs::find(&it.conditions, RunCondition::Initialized));
+    let times = paused_condition(&context.observed.placement).zip(initialized);
+    context.gates.decided.get(keys::PAUSE_REASON) == Some(pause_reason(run).as_str())
+        && times
+            .is_none_or(|(pause, run)| pause.last_transition_time.0 >= run.last_transition_time.0)
+}
+
 /// The change of a run on a cluster for which it has no shortcut.
-pub(in crate::planner) fn gated_change(run: &UpdateRun, asked: RolloutChange) -> RolloutChange {
+pub(in crate::planner) fn gated_change(
+    context: &PlanContext<'_>,
+    run: &UpdateRun,
+    asked: RolloutChange,
+) -> RolloutChange {
     match asked {
-        // The hub has paused the placement for this very run.
-        RolloutChange::Rollback if is_requested_rollback(run) => RolloutChange::CatchUp,
+        RolloutChange::Rollback if is_paused_for(context, run) => RolloutChange::CatchUp,
         // Such a run starts only with the last version that succeeded.
         RolloutChange::CatchUp => asked,
         _ => RolloutChange::Update,

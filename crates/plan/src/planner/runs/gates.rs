@@ -87,7 +87,7 @@ impl<'a> GatedRun<'a> {
     /// The change that the run makes on a cluster of its stages.
     pub fn change_on(&self, cluster: &str) -> RolloutChange {
         match self.unproven.contains(cluster) {
-            true => gated_change(self.run, self.asked),
+            true => gated_change(self.context, self.run, self.asked),
             false => self.asked,
         }
     }
