@@ -20,6 +20,13 @@ pub enum Version {
 }
 
 impl Version {
+    pub(crate) fn created(&self) -> Option<windlass_api::Time> {
+        match self {
+            Self::Cluster(it) => it.creation_timestamp(),
+            Self::Namespaced(it) => it.creation_timestamp(),
+        }
+    }
+
     /// Key of the snapshot.
     #[must_use]
     pub fn key(&self) -> ObjectKey {

@@ -27,7 +27,6 @@ use super::stored::StoredBinding;
 use super::succeeded::LastSucceededVersion;
 use super::version::ResolvedVersion;
 use crate::overrides::pinned;
-use crate::overrides::version::Version as OverrideVersion;
 use crate::record::Labels;
 use crate::replaced::named_since;
 
@@ -206,10 +205,7 @@ impl<'a> EndedRun<'a> {
 fn has_finished(context: &PlanContext<'_>, entry: &ClusterStatus) -> bool {
     let end = find(&entry.conditions, RunCondition::Succeeded).map(|it| it.last_transition_time.0);
     let overrides = OverrideSnapshots::from(entry).keys();
-    let created = overrides.filter_map(|key| match context.versions.override_snapshot(&key)? {
-        OverrideVersion::Cluster(it) => it.creation_timestamp(),
-        OverrideVersion::Namespaced(it) => it.creation_timestamp(),
-    });
+    let created = overrides.filter_map(|key| context.versions.override_snapshot(&key)?.created());
     let mut created = created.chain(context.observed.placement.creation_timestamp());
     is(&entry.conditions, RunCondition::Succeeded) && created.all(|it| Some(it.0) <= end)
 }

@@ -50,7 +50,11 @@ pub(super) fn translate_version(
     let lists = match has {
         Some(has) => translation.translate_snapshots(version.overrides, has.overrides.keys()),
         None => {
-            translation.translate_or_use_current(version.overrides, rolled_out_overrides(context))
+            let current = context.observed.overrides.current_versions().iter();
+            let mut others = rolled_out_overrides(context);
+            others.extend(current.map(OverrideVersion::key));
+            others.retain(|key| !is_held_by_window(context, key, version.snapshot, cluster));
+            translation.translate_snapshots(version.overrides, others)
         }
     };
     version.overrides = lists.as_snapshots();
@@ -81,6 +85,40 @@ pub(super) fn has_latest_version(context: &PlanContext<'_>, copy: &StoredBinding
     copy.version
         .as_ref()
         .is_some_and(|it| it.matches_ignoring_labels(&latest))
+}
+
+/// Whether an override snapshot is newer than a resource snapshot, was written since a cluster's windows closed, and
+/// has not been rolled out. An older one may be a standby cluster's only working configuration.
+pub(super) fn is_held_by_window(
+    context: &PlanContext<'_>,
+    key: &ObjectKey,
+    snapshot: &str,
+    cluster: &str,
+) -> bool {
+    let resources = context.observed.groups.by_name(snapshot);
+    let resources =
+        resources.and_then(|(_, it)| it.master.as_ref()?.metadata.creation_timestamp.as_ref());
+    let written = context
+        .versions
+        .override_snapshot(key)
+        .and_then(|it| it.created());
+    let is_new = written.zip(resources).is_some_and(|(written, resources)| {
+        written.0 > resources.0
+            && context
+                .windows
+                .is_closed_since(cluster, context.labels(cluster), written.0)
+    });
+    let has_succeeded = || {
+        context.auto_runs.success.as_ref().is_some_and(|success| {
+            success
+                .version
+                .iter()
+                .any(|it| it.override_keys().any(|it| it == *key))
+                && parent_of_named(key).is_some_and(|it| !success.untried.contains(&it.to_string()))
+        })
+    };
+    let is_bound = |it: &StoredBinding<'_>| named_by(&it.binding.spec).contains(key);
+    is_new && !has_succeeded() && !context.stored.iter().any(is_bound)
 }
 
 /// The override snapshots that have reached a cluster. The current ones may still wait for a run or a window.

@@ -289,9 +289,18 @@ fn version_of_lost_binding(
         .filter(|_| is_needed)?;
     let (_, group) = context.observed.groups.by_name(snapshot)?;
     let version = || {
+        let current = context
+            .versions
+            .with_current_settings(snapshot, &cluster.spec());
+        let mut assignment = current.assignment();
+        // The current apply strategy may be waiting for the window.
+        let mut running = context.stored.iter().filter_map(|it| it.version.as_ref());
+        if let Some(running) = running.find(|it| it.snapshot == *snapshot) {
+            assignment.apply = running.apply;
+        }
         context
             .versions
-            .with_current_settings(snapshot, &cluster.spec())
+            .with_current_labels(&cluster.name, assignment)
     };
     group.is_complete().then(version)
 }

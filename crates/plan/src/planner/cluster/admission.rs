@@ -19,6 +19,7 @@ use crate::planner::evidence::Evidence;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::hold::{HoldScope, RolloutChange, RolloutHold};
 use crate::planner::gates::is_rollback;
+use crate::planner::inherited_version::{inherited_version, is_held_by_window};
 use crate::planner::stored::StoredBinding;
 use crate::planner::version::ResolvedVersion;
 
@@ -74,8 +75,8 @@ impl<'a> Admission<'a> {
     /// | `Undo` | a run asks; its status has the version that it took from the cluster | nothing |
     /// | `NewCopy` | a move has added the cluster, and it has no version | nothing |
     /// | `Adopt` | its deleted binding has the version, or the cluster records it | nothing |
-    /// | `Replacement` | it has no version, and gets that of a lost binding, or the last success | the class, dependencies |
-    /// | `Follow` | another cluster has the snapshot | those, and windows |
+    /// | `Replacement` | it has no version, and gets that of a lost binding, or the last success | the class, dependencies; a window that holds one of its overrides |
+    /// | `Follow` | another cluster has the version, with its overrides | the class, dependencies, windows |
     /// | `CatchUp` | under strategy External, the last success has passed its stage, or a run asks | all gates but a pause |
     /// | `Update` | none | all gates |
     ///
@@ -90,8 +91,15 @@ impl<'a> Admission<'a> {
         version: ResolvedVersion,
         asked: RolloutChange,
     ) -> Result<Permit, Vec<RolloutHold>> {
+        let is_held =
+            |key: &_| is_held_by_window(self.context, key, &version.snapshot, &cluster.name);
         let change = match self.run {
-            _ if self.is_proven(cluster, &version, asked) => asked,
+            _ if self.is_proven(cluster, &version, asked) => match asked {
+                RolloutChange::Replacement if version.overrides.keys().iter().any(is_held) => {
+                    RolloutChange::CatchUp
+                }
+                _ => asked,
+            },
             Some(run) => gated_change(self.context, run, asked),
             None if self.context.observed.is_external() => return Err(vec![RolloutHold::Stage]),
             // The pause is a part of the rollback.
@@ -161,6 +169,14 @@ impl<'a> Admission<'a> {
                 all.any(|it| {
                     it.cluster != cluster.name
                         && it.binding.spec.resource_snapshot_name == version.snapshot
+                        && inherited_version(
+                            self.context,
+                            it,
+                            &cluster.name,
+                            cluster.version_before_plan(),
+                        )
+                        .as_ref()
+                            == Some(version)
                 })
             }
             RolloutChange::CatchUp => {

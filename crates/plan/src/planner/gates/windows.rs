@@ -60,15 +60,25 @@ impl<'a> WindowStates<'a> {
 
     /// What holds a cluster if its windows allow no update now.
     pub fn hold_for_cluster(&self, cluster: &str, labels: &Labels) -> Option<RolloutHold> {
+        self.hold_at(cluster, labels, self.now)
+    }
+
+    fn hold_at(&self, cluster: &str, labels: &Labels, at: Timestamp) -> Option<RolloutHold> {
         let windows = self.windows?;
         let by_labels = || Some(self.stages.iter().find(|(_, it)| it.matches(labels))?.0);
         let stage = by_labels().or_else(|| self.in_runs.get(cluster).copied());
         if stage.is_some() || windows.stages().next().is_none() {
-            return self.hold_for_stage(windows, stage, labels);
+            return self.hold_for_stage(windows, stage, labels, at);
         }
         // The cluster may belong to any stage, so the windows of each must be open.
         let mut named = windows.stages();
-        named.find_map(|stage| self.hold_for_stage(windows, Some(stage), labels))
+        named.find_map(|stage| self.hold_for_stage(windows, Some(stage), labels, at))
+    }
+
+    /// Whether a cluster's windows have been closed without a break since this time.
+    pub fn is_closed_since(&self, cluster: &str, labels: &Labels, since: Timestamp) -> bool {
+        self.hold_for_cluster(cluster, labels).is_some()
+            && matches!(self.hold_at(cluster, labels, since), Some(RolloutHold::Window(it)) if it.opens_at.is_none_or(|at| at > self.now))
     }
 
     fn hold_for_stage(
@@ -76,9 +86,13 @@ impl<'a> WindowStates<'a> {
         windows: &Windows,
         stage: Option<&str>,
         labels: &Labels,
+        at: Timestamp,
     ) -> Option<RolloutHold> {
         match windows.applicable_to(ClusterStageAndLabels { stage, labels }) {
             Err(what) => Some(RolloutHold::TimeZone(what)),
+            Ok(applying) if at != self.now => windows
+                .closed_state_for(&applying, at)
+                .map(RolloutHold::Window),
             Ok(applying) => {
                 let mut known = self.known.borrow_mut();
                 let state = known

@@ -409,6 +409,47 @@ fn better_cluster_displaces_a_scheduled_copy_only_if_it_beats_all_copies_and_the
 }
 
 #[test]
+fn no_replacement_gets_an_override_of_its_own_that_was_written_during_the_freeze() {
+    use crate::overrides::version::Version;
+    for (is_during, is_failover, expected) in [
+        (false, true, "web-0-snapshot own-0"),
+        (false, false, "web-0-snapshot own-0"),
+        (true, true, "web-0-snapshot "),
+        (true, false, " "),
+    ] {
+        let mut world = World::running(2, json!({}));
+        let now = world.observed.now;
+        let after = |hours| now + jiff::SignedDuration::from_hours(hours);
+        let mut own = cro("own-0", &[rule(&["c"], "own")]);
+        if let Version::Cluster(it) = &mut own {
+            let written = after(if is_during { 72 } else { 1 });
+            std::sync::Arc::make_mut(it).metadata.creation_timestamp =
+                Some(windlass_api::Time(written));
+        }
+        world.pass(73 * 3600);
+        let start = after(48).strftime("%F").to_string();
+        world.set_class(json!({"failover": {}, "windows": [{"kind": "Deny", "start": start, "end": "2100-01-01"}]}));
+        world.set_overrides(&[own]);
+        if is_failover {
+            world.lose("e");
+        } else {
+            world.cluster("e").metadata.deletion_timestamp = Some(windlass_api::Time(after(73)));
+            world.settle();
+        }
+        let spec = &world.binding("c").spec;
+        let overrides = spec
+            .cluster_resource_override_snapshots
+            .clone()
+            .unwrap_or_default();
+        assert_eq!(
+            format!("{} {}", spec.resource_snapshot_name, overrides.join(" ")),
+            expected,
+            "{is_during} {is_failover}"
+        );
+    }
+}
+
+#[test]
 fn replacement_does_not_get_an_override_that_a_freeze_holds_back() {
     let mut world = World::running(2, json!({}));
     let version = |name: &str| cro(name, &[rule(&["c", "d"], name)]);
