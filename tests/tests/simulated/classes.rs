@@ -68,6 +68,7 @@ pub(crate) fn tests() -> Vec<Group> {
         admission::hurried_rollback_takes_the_app_into_no_new_stage,
         admission::rollback_takes_an_override_from_a_cluster_that_joined_after_it,
         admission::annotation_alone_makes_no_run_a_rollback,
+        admission::tenant_learns_that_a_rollback_cannot_undo_an_administrators_override,
         admission::rollback_with_new_content_passes_only_its_own_pause,
         admission::rollback_passes_a_freeze_across_a_changed_apply_strategy_and_label,
         admission::rolling_update_goes_back_at_once_only_where_the_version_was_available,

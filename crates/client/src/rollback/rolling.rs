@@ -149,6 +149,25 @@ async fn last_change(
     Ok(changes)
 }
 
+/// The hub lets no ResourcePlacement decide about an administrator's overrides.
+fn may_restore(placement: &ObjectKey, parent: &ObjectKey) -> bool {
+    placement.namespace.is_empty() || placement.namespace == parent.namespace
+}
+
+/// Fails if the last change is one that the hub would not undo.
+fn refuse_foreign_override(
+    placement: &ObjectKey,
+    changes: &OverrideTransitions,
+) -> Result<(), Failure> {
+    match changes.keys().find(|it| !may_restore(placement, it)) {
+        None => Ok(()),
+        Some(parent) => Err(format!(
+            "the last change came from ClusterResourceOverride {parent}, which the rollback of a ResourcePlacement \
+             can't undo; ask an administrator to revert it, or choose an earlier index with --to"
+        ).into()),
+    }
+}
+
 /// Fails if the last change has removed an override. An earlier index would not undo that.
 fn refuse_removed_override(
     placement: &Placement,
@@ -234,7 +253,9 @@ pub async fn plan(
                 .is_none_or(|it| !restored.contains(&it.to_string()))
         });
         undone = last_change(hub, all.clone()).await?;
+        undone.retain(|it, _| may_restore(key, it));
         if undone.is_empty() {
+            refuse_foreign_override(key, &all)?;
             refuse_removed_override(placement, &all)?;
         }
     }
@@ -253,7 +274,7 @@ pub async fn plan(
             ),
         )?;
         undone = override_transitions(&steps, index);
-        undone.retain(|_, _| !request.current_overrides);
+        undone.retain(|it, _| !request.current_overrides && may_restore(key, it));
     }
     if index > newest {
         return Err(format!(

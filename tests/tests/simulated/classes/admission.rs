@@ -361,3 +361,49 @@ pub fn rollback_with_new_content_passes_only_its_own_pause(fleet: &Fleet) {
         app.wait_for_versions("1 1 1");
     }
 }
+
+pub fn tenant_learns_that_a_rollback_cannot_undo_an_administrators_override(fleet: &Fleet) {
+    let app = App::new(fleet, "ruled");
+    let apply = |kind: &str, metadata: &str, spec: &str| {
+        fleet.apply(
+            "hub",
+            &format!(
+                "{{{API}, kind: {kind}, metadata: {{name: ruled, {metadata}}}, spec: {{{spec}}}}}"
+            ),
+        );
+    };
+    let namespace = "group: '', version: v1, kind: Namespace, name: ruled";
+    apply(
+        "ClusterResourcePlacement",
+        "",
+        &format!("resourceSelectors: [{{{namespace}, selectionScope: NamespaceOnly}}]"),
+    );
+    app.wait_until_ready("- - -");
+    apply(
+        "ResourcePlacement",
+        "namespace: ruled",
+        "resourceSelectors: [{group: '', version: v1, kind: ConfigMap, name: app}]",
+    );
+    app.wait_for_versions("1 1 1");
+    app.push("2");
+    app.wait_for_versions("2 2 2");
+    app.windlass(&["wait", "ruled/ruled"]);
+    let rule = "{clusterSelector: {clusterSelectorTerms: []}, jsonPatchOverrides: [{op: add, path: /metadata/labels, value: {ruled: x}}]}";
+    apply(
+        "ClusterResourceOverride",
+        "",
+        &format!(
+            "clusterResourceSelectors: [{{{namespace}}}], policy: {{overrideRules: [{rule}]}}"
+        ),
+    );
+    eventually("the override has arrived", || {
+        fleet.get("member-3", "-n ruled cm app", "{.metadata.labels.ruled}") == "x"
+    });
+    let refusal = app.try_windlass(&["rollback", "ruled/ruled"]).unwrap_err();
+    assert!(
+        refusal.contains("ClusterResourceOverride ruled"),
+        "{refusal}"
+    );
+    app.windlass(&["rollback", "ruled/ruled", "--to", "0"]);
+    app.wait_for_versions("1 1 1");
+}
