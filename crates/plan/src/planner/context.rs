@@ -86,6 +86,8 @@ pub(crate) struct PlanContext<'a> {
     pub stored: Vec<StoredBinding<'a>>,
     /// The bindings of `whole` that are being deleted, by cluster.
     ending: HashMap<&'a str, Vec<&'a Binding>>,
+    /// The positions in `stored` of the bindings that are being deleted, by UID.
+    ending_positions: HashMap<&'a str, usize>,
     members: HashMap<&'a str, &'a MemberCluster>,
 }
 
@@ -122,6 +124,12 @@ impl<'a> PlanContext<'a> {
                 ending.entry(cluster).or_default().push(binding);
             }
         }
+        let positions = active
+            .bindings
+            .iter()
+            .enumerate()
+            .filter(|(_, it)| it.metadata.deletion_timestamp.is_some());
+        let positions = positions.filter_map(|(at, it)| Some((it.metadata.uid.as_deref()?, at)));
         Self {
             observed: active,
             whole: input.whole,
@@ -137,6 +145,7 @@ impl<'a> PlanContext<'a> {
             stored: active.bindings.iter().map(read).collect(),
             versions,
             ending,
+            ending_positions: positions.collect(),
             members: active.clusters.iter().filter_map(named).collect(),
         }
     }
@@ -202,11 +211,8 @@ impl<'a> PlanContext<'a> {
     pub(super) fn predecessor(&self, cluster: &str) -> Option<&StoredBinding<'a>> {
         let mut deleting = self.deleting_bindings(cluster).iter();
         let binding = deleting.find(|it| it.spec.state == BindingState::Bound)?;
-        let uid = binding.metadata.uid.as_ref()?;
-        let stored = self
-            .stored
-            .iter()
-            .find(|it| it.binding.metadata.uid.as_ref() == Some(uid))?;
+        let uid = binding.metadata.uid.as_deref()?;
+        let stored = self.stored.get(*self.ending_positions.get(uid)?)?;
         // Another tool that writes bindings also decides about the next one.
         let is_hubs_choice = !self.observed.is_external()
             || stored.record.update_run.is_some()
