@@ -8,15 +8,16 @@ use kube_core::ResourceExt;
 use serde::Serialize;
 use serde_json::Value;
 use windlass_api::collections::StableSort;
+use windlass_api::conditions::RunCondition;
 use windlass_api::scoped::{Binding, Placement, Snapshot, UpdateRun};
 use windlass_api::{Time, labels, text};
 use windlass_plan::images::{self, Images};
 use windlass_render::manifest::Manifest;
 use windlass_status::decisions::paused_condition;
-use windlass_status::runs::emptied_clusters;
+use windlass_status::runs::{emptied_clusters, has_succeeded, is};
 
 use crate::run::state::Phase;
-use crate::run::view;
+use crate::run::{has_ended, view};
 use crate::table::{age_or_dash, cells, line, table};
 
 /// How many clusters, images or objects a line names, unless the output is wide.
@@ -63,9 +64,18 @@ struct HistoryRun {
     since: Option<Time>,
     message: String,
     notes: Vec<String>,
-    /// The clusters of its deletion stage.
+    /// The clusters that it empties, or has emptied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     removes_from: Vec<String>,
+}
+
+/// The clusters of a run's deletion stage that it has reached.
+fn started_removals(run: &UpdateRun) -> Vec<String> {
+    let stage = run.status.iter().flat_map(|it| &it.deletion_stage_status);
+    let started = stage.flat_map(|it| &it.clusters).filter(|it| {
+        is(&it.conditions, RunCondition::Started) && !is(&it.conditions, RunCondition::Skipped)
+    });
+    started.map(|it| it.cluster_name.clone()).collect()
 }
 
 /// The objects of a version, by their names in messages. Those of envelopes count one by one.
@@ -199,15 +209,21 @@ impl HistoryVersion {
             .iter()
             .map(|run| (run, view::of(run)))
             .filter(|(_, view)| view.index == Some(self.index.to_string()));
-        self.runs.extend(own.map(|(run, view)| {
-            let emptied = run.status.iter().flat_map(emptied_clusters);
+        self.runs.extend(own.map(|(run, mut view)| {
+            let planned = run.status.iter().flat_map(emptied_clusters);
+            let mut emptied = Vec::from_iter(planned.map(str::to_owned));
+            if !emptied.is_empty() && has_ended(run) && !has_succeeded(run) {
+                emptied = started_removals(run);
+                view.changes = (!emptied.is_empty())
+                    .then(|| format!("Has removed the app from {}", text::list(&emptied)));
+            }
             HistoryRun {
                 notes: view
                     .notes_for_approvers()
                     .into_iter()
                     .map(str::to_owned)
                     .collect(),
-                removes_from: emptied.map(str::to_owned).collect(),
+                removes_from: emptied,
                 name: view.run,
                 state: view.state,
                 since: view.since,

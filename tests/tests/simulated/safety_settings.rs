@@ -249,6 +249,12 @@ fn status_approval_and_history_name_the_clusters_that_a_run_empties(fleet: &Flee
             "The next update run will remove the app from member-1",
         );
     }
+    start("till-aborted", "Run");
+    request("till-aborted");
+    app.run("windlass run abort till-aborted").unwrap();
+    fleet.wait_for_reason("csur till-aborted", "Succeeded", "UpdateRunFailed");
+    let history = app.run("windlass history till -o wide").unwrap();
+    assert!(!history.contains("the app from"), "{history}");
     start("till-2", "Initialize");
     app.says("Update run till-2 will remove the app from member-1");
     start("till-2", "Run");

@@ -455,7 +455,9 @@ fn report_joined_clusters(
     };
     let taking_part: BTreeSet<&str> = clusters_in(status)
         .filter(|cluster| !is_skipped(cluster) || back::has_nothing_to_go_back_to(cluster))
-        .filter(|cluster| walk::is_unfinished(cluster) || !lost(&cluster.cluster_name))
+        .filter(|cluster| {
+            walk::is_unfinished(cluster) || is_skipped(cluster) || !lost(&cluster.cluster_name)
+        })
         .map(|cluster| cluster.cluster_name.as_str())
         .collect();
     let joined: Vec<String> = reconcile

@@ -288,6 +288,15 @@ pub fn hurried_rollback_takes_the_app_into_no_new_stage(fleet: &Fleet) {
         app.wait_for_versions("1 - -");
         assert!(waiting(app, "+0/Open").contains("before-prod"));
         assert_eq!(app.versions(), "1 - -");
+        let (run, _) = app
+            .runs()
+            .into_iter()
+            .find(|it| it.0.contains("-rollback-"))
+            .unwrap();
+        assert_eq!(
+            fleet.condition(&format!("csur {run}"), "Succeeded", "message"),
+            "1 cluster updated, 2 skipped"
+        );
         app.approve("+0");
         app.wait_for_versions("1 1 1");
     }
