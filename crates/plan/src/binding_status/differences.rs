@@ -60,16 +60,22 @@ fn diff_reported_message(differences: &[ObjectDiff]) -> String {
 pub(super) fn keep_uncompared_entries(
     reading: &mut Reading,
     manifests: &[ManifestOutcome],
+    found: &[ObjectDiff],
     before: &BindingStatus,
 ) {
     use ManifestReason::{
         FailedToFindObjInMemberCluster, FailedToReportDiff, FailedToRunDriftDetection,
+        PreparingToProcess,
     };
     for manifest in manifests {
         let reason = manifest.problem.as_ref().map(|problem| problem.reason);
         if let Some(
-            FailedToFindObjInMemberCluster | FailedToReportDiff | FailedToRunDriftDetection,
+            FailedToFindObjInMemberCluster
+            | FailedToReportDiff
+            | FailedToRunDriftDetection
+            | PreparingToProcess,
         ) = reason
+            && found.iter().all(|it| it.id != manifest.id)
         {
             let id = ResourceIdentifier {
                 envelope: manifest.envelope.as_deref().cloned(),

@@ -182,7 +182,7 @@ impl Report<'_> {
             reading.conditions = reported.conditions;
         }
         if let Some(before) = &self.binding.status {
-            differences::keep_uncompared_entries(&mut reading, manifests, before);
+            differences::keep_uncompared_entries(&mut reading, manifests, found, before);
         }
         differences::add_differences(&mut reading, found, self.binding.status.as_ref(), self.now);
         reading.truncate_lists(omitted);
