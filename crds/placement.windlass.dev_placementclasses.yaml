@@ -523,7 +523,7 @@ spec:
               windows:
                 description: |-
                   Times at which the update of a cluster may or may not start. If Allow windows apply to a cluster, one of them
-                  must be active. An active Deny window wins. Rollbacks and the repair of drift are never limited.
+                  must be active. An active Deny window wins. Repairs, and rollbacks to what has run, are never limited.
                 items:
                   description: A period that either repeats (`from` and `duration`) or occurs once (`start` and `end`).
                   properties:

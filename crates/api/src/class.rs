@@ -112,7 +112,7 @@ pub struct ClassSpec {
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     pub checks: Vec<Check>,
     /// Times at which the update of a cluster may or may not start. If Allow windows apply to a cluster, one of them
-    /// must be active. An active Deny window wins. Rollbacks and the repair of drift are never limited.
+    /// must be active. An active Deny window wins. Repairs, and rollbacks to what has run, are never limited.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub windows: Vec<Window>,

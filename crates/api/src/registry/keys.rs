@@ -35,7 +35,7 @@ entries! {
             RETRY_OF = "windlass.dev/retry-of", Annotation(Name);
             /// The rollback asks for the approval `RUN-now`.
             NOW = "windlass.dev/now", Annotation(Boolean);
-            /// The run skips the clusters that have an earlier index. `rollback` sets it, except with `--to`.
+            /// The run skips clusters with an earlier index, or in a new stage. `rollback` sets it without `--to`.
             ONLY_BACK = "windlass.dev/only-back", Annotation(Boolean);
         }
     }
@@ -411,7 +411,7 @@ entries! {
             /// needed none. `success`: the last version that succeeded, with its run and time. `preceding`: the one
             /// that succeeded before it; absent after a rollback. `catchUp`: digest of the last catch-up run's work,
             /// until that is done. `success.stages` and `precedingStages`: digests of the selectors of the stages in
-            /// which these versions have succeeded.
+            /// which these versions have succeeded. `success.untried`: overrides that have changed without a run.
             AUTO_RUN_RECORD = "windlass.dev/auto-run-record", Annotation(Json);
         }
         on "an automatic run" by "the hub" {
