@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use windlass_api::ObjectKey;
 use windlass_api::placement::NamespacedName;
+use windlass_api::{ObjectKey, names};
 use windlass_render::Cluster;
 use windlass_status::assignment::OverrideSnapshots;
 
@@ -53,7 +53,10 @@ pub(super) fn translate_version(
             let current = context.observed.overrides.current_versions().iter();
             let mut others = rolled_out_overrides(context);
             others.extend(current.map(OverrideVersion::key));
-            others.retain(|key| !is_held_by_window(context, key, version.snapshot, cluster));
+            // An edited override has no earlier snapshot to use instead, and the copy may not work without any.
+            others.retain(|key| {
+                is_edited(key) || !is_held_by_window(context, key, version.snapshot, cluster)
+            });
             translation.translate_snapshots(version.overrides, others)
         }
     };
@@ -85,6 +88,11 @@ pub(super) fn has_latest_version(context: &PlanContext<'_>, copy: &StoredBinding
     copy.version
         .as_ref()
         .is_some_and(|it| it.matches_ignoring_labels(&latest))
+}
+
+fn is_edited(snapshot: &ObjectKey) -> bool {
+    parent_of_named(snapshot).and_then(|it| names::snapshot_index(&it.name, &snapshot.name))
+        > Some(0)
 }
 
 /// Whether an override snapshot is newer than a resource snapshot, was written since a cluster's windows closed, and

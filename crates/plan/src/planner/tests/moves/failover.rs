@@ -409,18 +409,20 @@ fn better_cluster_displaces_a_scheduled_copy_only_if_it_beats_all_copies_and_the
 }
 
 #[test]
-fn no_replacement_gets_an_override_of_its_own_that_was_written_during_the_freeze() {
+fn no_replacement_gets_an_override_of_its_own_that_was_created_during_the_freeze() {
     use crate::overrides::version::Version;
-    for (is_during, is_failover, expected) in [
-        (false, true, "web-0-snapshot own-0"),
-        (false, false, "web-0-snapshot own-0"),
-        (true, true, "web-0-snapshot "),
-        (true, false, " "),
+    for (snapshot, is_during, is_failover, expected) in [
+        ("own-0", false, true, "web-0-snapshot own-0"),
+        ("own-0", false, false, "web-0-snapshot own-0"),
+        ("own-0", true, true, "web-0-snapshot "),
+        ("own-0", true, false, " "),
+        ("own-1", true, true, "web-0-snapshot own-1"),
+        ("own-1", true, false, " "),
     ] {
         let mut world = World::running(2, json!({}));
         let now = world.observed.now;
         let after = |hours| now + jiff::SignedDuration::from_hours(hours);
-        let mut own = cro("own-0", &[rule(&["c"], "own")]);
+        let mut own = cro(snapshot, &[rule(&["c"], "own")]);
         if let Version::Cluster(it) = &mut own {
             let written = after(if is_during { 72 } else { 1 });
             std::sync::Arc::make_mut(it).metadata.creation_timestamp =
@@ -444,7 +446,7 @@ fn no_replacement_gets_an_override_of_its_own_that_was_written_during_the_freeze
         assert_eq!(
             format!("{} {}", spec.resource_snapshot_name, overrides.join(" ")),
             expected,
-            "{is_during} {is_failover}"
+            "{snapshot} {is_during} {is_failover}"
         );
     }
 }
