@@ -301,6 +301,11 @@ fn tenant_cannot_change_what_classes_rely_on(bed: &Bed) {
                 "the rest belongs to the hub",
             ),
             (
+                "windlass.dev/available-digests",
+                "the rest belongs to the hub",
+            ),
+            ("windlass.dev/last-available", "the rest belongs to the hub"),
+            (
                 "windlass.dev/replaces-snapshot",
                 "the rest belongs to the hub",
             ),

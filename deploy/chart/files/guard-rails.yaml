@@ -412,8 +412,8 @@ spec:
       == oldObject.spec.?applyStrategy && object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
       && [''previous-digest'', ''replaces-snapshot'', ''replaces'', ''replacement'',
       ''failed-over'', ''moves-to'', ''moving-replicas'', ''replicas'', ''available-digests'',
-      ''evicting''].map(name, ''windlass.dev/'' + name).all(key, variables.annotations[?key]
-      == variables.annotationsBefore[?key]) && variables.labels[?''kubernetes-fleet.io/parent-CRP'']
+      ''last-available'', ''evicting''].map(name, ''windlass.dev/'' + name).all(key,
+      variables.annotations[?key] == variables.annotationsBefore[?key]) && variables.labels[?''kubernetes-fleet.io/parent-CRP'']
       == variables.labelsBefore[?''kubernetes-fleet.io/parent-CRP''])'
     messageExpression: 'request.userInfo.username + '' may change only the resource
       snapshot, overrides and state of a binding: '' + ''the rest belongs to the hub
