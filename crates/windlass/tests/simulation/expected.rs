@@ -16,12 +16,8 @@ impl Expected {
     }
 }
 
-pub fn entry_of(violation: &Violation) -> Option<&'static Expected> {
-    EXPECTED.iter().find(|it| it.covers(violation))
-}
-
 pub fn is_expected(violation: &Violation) -> bool {
-    entry_of(violation).is_some()
+    EXPECTED.iter().any(|it| it.covers(violation))
 }
 
 pub const EXPECTED: &[Expected] = &[];

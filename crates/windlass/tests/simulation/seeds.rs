@@ -164,7 +164,7 @@ fn no_seed_breaks_a_rule() {
     };
     let (template, begun) = (template(), clock::monotonic());
     let (survey, goes_on) = (
-        Mutex::new(Survey::new(survey::folder())),
+        Mutex::new(Survey::new(survey::folder(), EXPECTED)),
         number("WINDLASS_GO_ON") == Some(1),
     );
     on_all_cores(choice.seeds(), |seed| {

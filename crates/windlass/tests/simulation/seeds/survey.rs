@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use crate::expected::{entry_of, is_expected};
+use crate::expected::Expected;
 use crate::oracle::verdicts::{Counts, Situation, Violation};
 use crate::script::Script;
 use crate::world::Played;
@@ -47,11 +47,12 @@ impl Found {
     }
 
     /// Its folder.
-    fn kind(&self) -> String {
+    fn kind(&self, expected: &[Expected]) -> String {
         let Violation {
             rule, situation, ..
         } = &self.violation;
-        match (entry_of(&self.violation), situation) {
+        let entry = expected.iter().find(|it| it.covers(&self.violation));
+        match (entry, situation) {
             (Some(entry), _) => format!("known/{}", entry.name),
             (None, Some(situation)) => format!("new/{rule:?}-{situation:?}"),
             (None, None) => format!("new/{rule:?}"),
@@ -70,6 +71,7 @@ impl fmt::Display for Found {
 
 pub struct Survey {
     folder: PathBuf,
+    expected: &'static [Expected],
     pub seeds: u64,
     /// How many seeds have reached each situation.
     counts: Counts,
@@ -78,9 +80,10 @@ pub struct Survey {
 }
 
 impl Survey {
-    pub const fn new(folder: PathBuf) -> Self {
+    pub const fn new(folder: PathBuf, expected: &'static [Expected]) -> Self {
         Self {
             folder,
+            expected,
             seeds: 0,
             counts: Counts::new(),
             failures: BTreeMap::new(),
@@ -94,19 +97,26 @@ impl Survey {
         }
         // What follows a new violation is probably its consequence.
         let all = &played.verdicts.violations;
-        let first_new = all.iter().position(|it| !is_expected(it));
+        let first_new = all.iter().position(|it| self.is_new(it));
         for violation in &all[..first_new.map_or(all.len(), |at| at + 1)] {
             let found = Found::new(name, script, played, violation);
             let path = self.save(&found);
-            if !is_expected(violation) {
+            if self.is_new(violation) {
                 println!("{}: {violation}", path.display());
             }
-            self.failures.entry(found.kind()).or_default().push(found);
+            self.failures
+                .entry(found.kind(self.expected))
+                .or_default()
+                .push(found);
         }
     }
 
+    fn is_new(&self, violation: &Violation) -> bool {
+        !self.expected.iter().any(|it| it.covers(violation))
+    }
+
     pub fn save(&self, found: &Found) -> PathBuf {
-        let folder = self.folder.join(found.kind());
+        let folder = self.folder.join(found.kind(self.expected));
         let path = folder.join(format!("{}.txt", found.name));
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(&path, found.to_string()).unwrap();
@@ -121,7 +131,7 @@ impl Survey {
     pub fn new_kinds(&self) -> Vec<&Found> {
         let kinds = self.failures.values();
         let shortest = kinds.filter_map(|all| all.iter().min_by_key(|it| it.script.steps.len()));
-        shortest.filter(|it| !is_expected(&it.violation)).collect()
+        shortest.filter(|it| self.is_new(&it.violation)).collect()
     }
 }
 
@@ -143,14 +153,19 @@ impl fmt::Display for Survey {
 #[test]
 fn each_failing_seed_is_saved_as_a_known_or_a_new_script() {
     use crate::oracle::verdicts::Rule;
-    let (folder, entry) = (crate::fleet::new_folder(), &crate::expected::EXPECTED[0]);
+    const BUGS: &[Expected] = &[Expected {
+        name: "bug",
+        rules: &[Rule::Leftover],
+        situation: Situation::RolledBack,
+    }];
+    let (folder, entry) = (crate::fleet::new_folder(), &BUGS[0]);
     let known = Violation {
         situation: Some(entry.situation),
         ..Violation::new(entry.rules[0], String::new())
     };
     let new = Violation::new(Rule::Panic, "two\nlines".to_owned());
     let script: Script = "given member\ngiven web claim\nweb remove".parse().unwrap();
-    let mut survey = Survey::new(folder.clone());
+    let mut survey = Survey::new(folder.clone(), BUGS);
     for (name, violations) in [
         ("a", vec![new.clone()]),
         ("b", vec![]),
