@@ -168,6 +168,7 @@ impl DeletionExaminer<'_> {
             return marks;
         }
         marks.version = text_of(work).map(str::to_owned);
+        marks.work = work.metadata.name.clone().unwrap_or_default();
         if is_left || is_moved {
             let entries = work
                 .status

@@ -11,7 +11,8 @@ use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::labels;
 use windlass_api::registry::keys;
-use windlass_render::deletion::keeps;
+use windlass_render::deletion::{holds_data, keeps};
+use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 use windlass_status::managed_fields::{Fields, lookup, unite};
 
@@ -19,7 +20,8 @@ use crate::rules::marks::{
     FIELD_MANAGER, annotation, has_watch_label, is_going, is_owned_by, is_subresource, release,
 };
 use crate::rules::ownership::{fields_applied_by, owned_fields};
-use crate::rules::released::{ReleaseRecord, ReleasedKind};
+use crate::rules::released::{Lineage, ReleaseRecord, ReleasedKind};
+use crate::rules::schema::Schema;
 
 /// A record lists no fields if they would bring the annotations above this size. API servers allow twice as much.
 const MAX_ANNOTATION_BYTES: usize = 128 * 1024;
@@ -43,6 +45,8 @@ pub(crate) struct ReleaseMarks {
     pub annotations: Vec<(String, String)>,
     /// The placement's version on the cluster, if the placement may get the object back.
     pub version: Option<String>,
+    /// Name of the AppliedWork.
+    pub work: String,
     /// The kinds of all objects that are released together.
     pub kinds: BTreeSet<ReleasedKind>,
     /// UID of the placement, if it must find the object even after it has dropped it.
@@ -67,6 +71,7 @@ impl ReleaseMarks {
         let mut record = ReleaseRecord {
             uid: live.uid().unwrap_or_default(),
             version,
+            work: self.work,
             spec_hash: live
                 .annotations()
                 .get(labels::SPEC_HASH)
@@ -139,6 +144,22 @@ pub(crate) fn is_reclaimable(live: &DynamicObject, record: &ReleaseRecord) -> bo
         && is_untouched(live, record)
 }
 
+/// Whether an object of a predecessor must stay. A custom resource may stand for data anywhere.
+pub(crate) fn may_hold_data(id: &ManifestId, live: &DynamicObject) -> bool {
+    holds_data(id, &live.data) || !Schema::of(id).is_builtin()
+}
+
+/// Whether an object that a predecessor has created counts as created by this placement. `live` has its managedFields.
+pub(crate) fn inherits_creation(
+    id: &ManifestId,
+    live: &DynamicObject,
+    placement: &Lineage,
+) -> bool {
+    live.labels().contains_key(keys::RELEASED_BY)
+        && !may_hold_data(id, live)
+        && ReleaseRecord::of(&live.metadata, placement).is_some_and(|it| is_reclaimable(live, &it))
+}
+
 /// Whether nobody has applied an object since its release, or has set a field outside its metadata and status.
 pub(crate) fn is_untouched(live: &DynamicObject, record: &ReleaseRecord) -> bool {
     live.managed_fields().iter().any(is_own_entry) && record.others == digest_of_others(live)
@@ -148,10 +169,10 @@ pub(crate) fn is_untouched(live: &DynamicObject, record: &ReleaseRecord) -> bool
 /// set since.
 pub(crate) fn with_reclaimed_fields<'a>(
     live: &'a DynamicObject,
-    placement_uid: &str,
+    placement: &Lineage,
     manifest: &Value,
 ) -> Cow<'a, DynamicObject> {
-    let Some(record) = ReleaseRecord::of(&live.metadata, placement_uid) else {
+    let Some(record) = ReleaseRecord::of(&live.metadata, placement) else {
         return Cow::Borrowed(live);
     };
     let others = owned_fields(live, |entry| !is_own_entry(entry));
@@ -191,7 +212,7 @@ fn untouched_fields(released: &Fields, others: &Fields, manifest: &Value) -> Fie
 
 #[cfg(test)]
 mod tests {
-    use windlass_render::revision::{Record, Revision};
+    use windlass_render::revision::{Known, Record, Revision};
 
     use super::*;
 
@@ -220,12 +241,17 @@ mod tests {
 
     #[test]
     fn a_record_counts_only_for_its_object_and_its_placement() {
+        let placement = |uid: &str| {
+            let mut known = Known::default();
+            known.wanted.placement_uid = uid.into();
+            Lineage::new("", &known)
+        };
         let mut live = released(&config(1));
         assert_eq!(released(&live), live);
-        assert!(ReleaseRecord::of(&live.metadata, "own").is_some());
-        assert!(ReleaseRecord::of(&live.metadata, "other").is_none());
+        assert!(ReleaseRecord::of(&live.metadata, &placement("own")).is_some());
+        assert!(ReleaseRecord::of(&live.metadata, &placement("other")).is_none());
         live.metadata.uid = Some("copy".into());
-        assert!(ReleaseRecord::of(&live.metadata, "own").is_none());
+        assert!(ReleaseRecord::of(&live.metadata, &placement("own")).is_none());
     }
 
     #[test]

@@ -20,6 +20,7 @@ use crate::removal::demand::Demand;
 use crate::removal::regroup::merge_former_agent_works;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::{RemovalProgress, Remover};
+use crate::rules::released::Lineage;
 use crate::sync::apply::WaveApplier;
 use crate::sync::autoscalers::watch_autoscalers;
 use crate::sync::data::{cancel_retention, find_data_holdings};
@@ -190,6 +191,9 @@ impl WorkSync<'_> {
         let revision = self.known.map(|known| known.wanted.clone());
         let mut facts = SyncContext::new(self.desired, revision, work);
         facts.is_taken = standing == Standing::Taken;
+        if let Some(known) = self.known {
+            facts.lineage = Lineage::new(&self.desired.work_name, known);
+        }
         if let Some(references) = self.references {
             facts.references = Arc::clone(references);
         }

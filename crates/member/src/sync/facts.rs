@@ -14,6 +14,7 @@ use windlass_status::digest::Digest;
 
 use crate::removal::demand::{Demand, SinglePlacementReferences};
 use crate::rules::inventory::{Inventory, inventory_of};
+use crate::rules::released::Lineage;
 use crate::sync::outcome::Desired;
 
 pub(crate) struct SyncContext {
@@ -24,6 +25,7 @@ pub(crate) struct SyncContext {
     pub digest: Digest,
     /// The version to deliver, if the caller tracks versions.
     pub revision: Option<Revision>,
+    pub lineage: Lineage,
     /// The existing objects were not placed by this placement.
     pub is_taken: bool,
     /// How many of those objects are retained, and so stay in the inventory although they are not desired.
@@ -45,6 +47,7 @@ impl SyncContext {
             apply: EffectiveApply::of(Some(&desired.strategy)),
             digest: desired.digest,
             revision,
+            lineage: Lineage::default(),
             is_taken: false,
             inherited: 0,
             has_found_copy: false,

@@ -37,7 +37,7 @@ pub(crate) fn judge_found_copy(
     if known.accepted.as_ref() == Some(&copy.record)
         || is_desired_version(&Record::parse(&copy.record), items, facts, known)
             && !(facts.references.may_replace() == MayReplace::Nothing
-                && is_edited_since_release(items, facts, known))
+                && is_edited_since_release(items, facts))
     {
         return Some(CopyVerdict::TakeOver);
     }
@@ -119,10 +119,9 @@ fn is_desired_version(
 
 /// Whether somebody has changed a copy since the placement released it. Its old version would take their fields and
 /// objects back, and the next one might then delete them.
-fn is_edited_since_release(items: &[SyncItem<'_>], facts: &SyncContext, known: &Known) -> bool {
-    let record = |item: &SyncItem<'_>| {
-        ReleaseRecord::of(&item.live.as_ref()?.metadata, &known.wanted.placement_uid)
-    };
+fn is_edited_since_release(items: &[SyncItem<'_>], facts: &SyncContext) -> bool {
+    let record =
+        |item: &SyncItem<'_>| ReleaseRecord::of(&item.live.as_ref()?.metadata, &facts.lineage);
     let is_edited = |item: &SyncItem<'_>| match item.live.as_deref().zip(record(item)) {
         Some((live, record)) => {
             !is_untouched(live, &record)

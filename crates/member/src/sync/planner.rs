@@ -27,7 +27,7 @@ use crate::rules::marks::{
     is_ours, is_owned_by, prepared,
 };
 use crate::rules::ownership::{migration, takeover_fields_except};
-use crate::rules::reclaim::with_reclaimed_fields;
+use crate::rules::reclaim::{inherits_creation, with_reclaimed_fields};
 use crate::rules::schema::has_reliable_generation;
 use crate::rules::subset::{covers_spec, first_difference, lists_differ, metadata_difference};
 use crate::rules::takeover;
@@ -383,6 +383,8 @@ impl SyncPlanner<'_> {
             .map(|revision| &*revision.placement_uid);
         if creator.is_some() && creator == placement {
             (apply.when_to_take_over, origin) = (WhenToTakeOver::Always, Origin::Created);
+        } else if inherits_creation(item.id(), live, &self.facts.lineage) {
+            origin = Origin::Created;
         }
         ExistingOwnership {
             ownership: takeover::ownership(live, &dead),
@@ -537,11 +539,7 @@ fn takeover_state(
     facts: &SyncContext,
     takes_fields: bool,
 ) -> PreApplyState {
-    let placement_uid = facts
-        .revision
-        .as_ref()
-        .map_or("", |it| it.placement_uid.as_str());
-    let live = &*with_reclaimed_fields(live, placement_uid, &item.effective_manifest().object);
+    let live = &*with_reclaimed_fields(live, &facts.lineage, &item.effective_manifest().object);
     let sent =
         prepared(&item.manifest_with_live_values(live), &facts.work).filter(|_| takes_fields);
     PreApplyState {

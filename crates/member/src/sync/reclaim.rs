@@ -19,7 +19,7 @@ use windlass_render::revision::{Known, version_of};
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
 use crate::rules::marks::owner_reference;
-use crate::rules::reclaim::is_reclaimable;
+use crate::rules::reclaim::{is_reclaimable, may_hold_data};
 use crate::rules::released::{ReleaseRecord, ReleasedKind};
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
@@ -51,6 +51,8 @@ impl Reclaimer<'_> {
         for ReleasedObject { id, kind, record } in self.find_dropped(items, facts).await? {
             let live = none_if_refused(writer.get_dyn(&kind, &id).await)?.flatten();
             let live = live.filter(|it| it.metadata.uid.as_ref() == Some(&record.uid));
+            let live =
+                live.filter(|it| facts.lineage.has_released(&record) || !may_hold_data(&id, it));
             if let Some(live) = live.filter(|it| is_reclaimable(it, &record)) {
                 facts
                     .inventory
@@ -86,9 +88,10 @@ impl Reclaimer<'_> {
         if due.is_empty() || facts.is_taken {
             return Ok(Vec::new());
         }
+        let selector = self.label_selector(items, facts);
         let (mut listed, mut found) = (BTreeSet::new(), BTreeMap::new());
         while let Some(kind) = due.pop_first() {
-            let objects = self.list(&kind.to_id(), facts).await?;
+            let objects = self.list(&kind.to_id(), &selector, facts).await?;
             listed.insert(kind);
             for object in objects {
                 due.extend(object.record.kinds.difference(&listed).cloned());
@@ -101,12 +104,28 @@ impl Reclaimer<'_> {
         // A restored hub has not dropped the objects of a version that it doesn't know.
         found.retain(|_, it| {
             self.known.accepted.as_ref() != Some(&it.record.version)
-                && it
-                    .record
-                    .revision()
-                    .is_some_and(|it| self.known.has_revision(&it))
+                && (!facts.lineage.has_released(&it.record)
+                    || it
+                        .record
+                        .revision()
+                        .is_some_and(|it| self.known.has_revision(&it)))
         });
         Ok(found.into_values().collect())
+    }
+
+    /// Selects what the placement has released, or a predecessor that one of the desired objects names.
+    fn label_selector(&self, items: &[SyncItem<'_>], facts: &SyncContext) -> String {
+        let revisions = items.iter().filter_map(|it| {
+            ReleaseRecord::of(&it.live.as_ref()?.metadata, &facts.lineage)?.revision()
+        });
+        let mut uids = BTreeSet::new();
+        uids.insert(self.known.wanted.placement_uid.clone());
+        uids.extend(revisions.map(|it| it.placement_uid));
+        format!(
+            "{} in ({})",
+            keys::RELEASED_BY,
+            Vec::from_iter(uids).join(",")
+        )
     }
 
     /// The kinds with which the search begins. There are none for a new placement, or for an update.
@@ -117,8 +136,8 @@ impl Reclaimer<'_> {
                 .iter()
                 .filter(|it| matches!(it.todo, ItemAction::Apply(_)))
         };
-        let records = due()
-            .filter_map(|it| ReleaseRecord::of(&it.live.as_ref()?.metadata, &wanted.placement_uid));
+        let records =
+            due().filter_map(|it| ReleaseRecord::of(&it.live.as_ref()?.metadata, &facts.lineage));
         let mut kinds = BTreeSet::new();
         kinds.extend(records.flat_map(|it| it.kinds));
         // A later version may have renamed all objects, or their Namespace.
@@ -136,6 +155,7 @@ impl Reclaimer<'_> {
     async fn list(
         &self,
         of: &ManifestId,
+        selector: &str,
         facts: &SyncContext,
     ) -> Result<Vec<ReleasedObject>, ApiError> {
         let Some(kind) = none_if_refused(self.connection.kind_in_any_version(of).await)?.flatten()
@@ -147,9 +167,7 @@ impl Reclaimer<'_> {
             "" => Api::all_with(client, &kind),
             namespace => Api::namespaced_with(client, namespace, &kind),
         };
-        let placement_uid = &self.known.wanted.placement_uid;
-        let params =
-            ListParams::default().labels(&format!("{}={placement_uid}", keys::RELEASED_BY));
+        let params = ListParams::default().labels(selector);
         let listed = none_if_refused_or_missing(
             api.list_metadata(&params)
                 .await
@@ -157,7 +175,7 @@ impl Reclaimer<'_> {
         )?;
         let objects = listed.into_iter().flatten().filter_map(|it| {
             Some(ReleasedObject {
-                record: ReleaseRecord::of(&it.metadata, placement_uid)?,
+                record: ReleaseRecord::of(&it.metadata, &facts.lineage)?,
                 id: ManifestId {
                     version: kind.version.clone(),
                     namespace: it.metadata.namespace,

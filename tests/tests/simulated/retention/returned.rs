@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::app::{
-    MEMBER, bind, claim, deployment, is_ready, object, place, placement, retained, running, select,
-    write,
+    MEMBER, bind, claim, database, database_in, deployment, install_operator, is_ready, object,
+    place, placement, retained, running, select, write,
 };
 use crate::deletions::app::{GROUP, delete, namespace, owner, uid};
 
@@ -18,6 +18,7 @@ pub fn tests() -> Group {
         dropped_objects_go_even_if_all_were_renamed,
         kept_and_adopted_objects_lose_dropped_fields_when_selected_again,
         another_placement_removes_nothing,
+        successor_removes_what_it_has_dropped_itself_except_data,
     };
     list.build()
 }
@@ -277,4 +278,39 @@ fn another_placement_removes_nothing(fleet: &Fleet) {
     );
     delete(fleet, app);
     assert_ne!(uid(fleet, "cm old", app), "");
+}
+
+fn successor_removes_what_it_has_dropped_itself_except_data(fleet: &Fleet) {
+    let app = "heir";
+    install_operator(fleet);
+    let mut all = Vec::from(["c", "old", "kept", "edited"].map(|it| config(app, it, &["old"])));
+    all.extend([claim(app, "data"), database("shop", app, "main")]);
+    place(fleet, app, &all);
+    bind(fleet, app, "data");
+    is_ready(fleet, app);
+    let has_snapshot = |index: u64| {
+        let what = format!("clusterresourcesnapshot heir-{index}-snapshot");
+        !fleet.get("hub", &what, "{.kind}").is_empty()
+    };
+    while_away(fleet, || {
+        delete(fleet, app);
+        eventually("the first placement's version is gone", || !has_snapshot(0));
+        select(fleet, app, MEMBER);
+        eventually("the successor has that version", || has_snapshot(0));
+        write(fleet, app, &[config(app, "c", &["new"])]);
+        eventually("it has the next one", || has_snapshot(1));
+        fleet.kubectl(MEMBER, "annotate cm kept -n heir windlass.dev/keep=true");
+        fleet.apply(MEMBER, &config(app, "edited", &["theirs"]).to_string());
+    });
+    shows(fleet, "cm c -n heir", "{.data}", r#"{"new":"1"}"#);
+    goes(fleet, "cm old", app);
+    delete(fleet, app);
+    for what in [
+        "cm kept",
+        "cm edited",
+        "pvc data",
+        &database_in("shop", "main"),
+    ] {
+        assert_ne!(uid(fleet, what, app), "", "{what}");
+    }
 }
