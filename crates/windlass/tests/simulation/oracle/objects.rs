@@ -400,8 +400,8 @@ fn is_rolled_back_after_rebuild(scene: &Scene<'_>, cluster: Cluster) -> bool {
         .is_some_and(|(made, refilled)| made <= refilled + RACE)
 }
 
-/// Whether an object was released by an earlier placement of the same name. KubeFleet's agent also forgets whole objects
-/// with the status of their Work, and the hub can't see its cluster.
+/// Whether a placement meets an object that its predecessor has released, and that is not its own. KubeFleet's agent
+/// also forgets whole objects with the status of their Work, and the hub can't see its cluster.
 fn lacks_record(scene: &Scene<'_>, cluster: Cluster, object: &Value, part: Part) -> bool {
     let hub = scene.fleet.server(HUB);
     if scene.fleet.delivery(cluster) == Delivery::KubeFleet {
@@ -418,7 +418,41 @@ fn lacks_record(scene: &Scene<'_>, cluster: Cluster, object: &Value, part: Part)
     record.is_some_and(|record| {
         view::placement(hub, scene.wish.name)
             .is_some_and(|it| !record.contains(text(&it, "/metadata/uid")))
+            && scene.binding(cluster).is_some_and(|binding| {
+                let Some(wanted) = view::snapshot_of(scene.fleet, binding) else {
+                    return false;
+                };
+                let is_adopted = part == Part::Config
+                    && object["metadata"]["labels"]["windlass.dev/released-by"].is_null();
+                is_adopted || !precedes(scene, record, &wanted)
+            })
     })
+}
+
+/// Whether the placement has the complete version of a release record, in a superseded snapshot up to `wanted`.
+fn precedes(scene: &Scene<'_>, record: &str, wanted: &Value) -> bool {
+    let record: Value = serde_json::from_str(record).unwrap_or_default();
+    let [digest, _, _, hash, ..] = Vec::from_iter(text(&record, "/version").split('/'))[..] else {
+        return false;
+    };
+    let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
+    let index = text(
+        wanted,
+        "/metadata/labels/kubernetes-fleet.io~1resource-index",
+    );
+    let index = index.parse::<u64>().unwrap_or_default();
+    let has_next =
+        view::snapshot_at(&snapshots, scene.wish.name, &(index + 1).to_string()).is_some();
+    !digest.is_empty()
+        && (0..index + u64::from(has_next))
+            .filter_map(|it| view::snapshot_at(&snapshots, scene.wish.name, &it.to_string()))
+            .any(|it| {
+                text(
+                    it,
+                    "/metadata/annotations/kubernetes-fleet.io~1resource-hash",
+                )
+                .starts_with(hash)
+            })
 }
 
 /// Whether an inventory lists the ConfigMap again, or the workload has no field that a version may drop.
