@@ -20,6 +20,7 @@ pub(crate) fn tests() -> Vec<Group> {
         nothing_changes_until_the_pre_hooks_have_succeeded_in_order,
         failed_pre_hook_keeps_the_version_until_it_is_deleted,
         pre_hook_with_an_invalid_ignore_rule_holds_its_version,
+        status_says_if_a_pre_hook_keeps_an_unfinished_version,
         newer_version_waits_for_a_running_hook,
         post_hook_decides_about_availability_and_pruning,
         helpers_stay_until_all_hooks_have_succeeded,
@@ -161,6 +162,42 @@ fn pre_hook_with_an_invalid_ignore_rule_holds_its_version(fleet: &Fleet) {
     send("app:2", "/spec/suspend");
     app.ready("app:2");
     assert_eq!(app.image("job migrate"), "app:2");
+}
+
+fn status_says_if_a_pre_hook_keeps_an_unfinished_version(fleet: &Fleet) {
+    let app = App(fleet, "half");
+    let entry = |field: &str| {
+        fleet.get(
+            "hub",
+            "crp half",
+            &format!("{{.status.placementStatuses[0].{field}}}"),
+        )
+    };
+    let hook = |image: &str| slow(job("migrate", BEFORE, image));
+    app.send(&[deployment("app:0"), job("migrate", BEFORE, "app:0")]);
+    app.ready("app:0");
+    let unknown =
+        json!({"apiVersion": "example.com/v1", "kind": "Monitor", "metadata": {"name": "web"}});
+    app.send(&[deployment("app:1"), hook("app:1"), unknown]);
+    app.says("hook Job half/migrate");
+    assert!(!entry("conditions").contains("did not finish"));
+    app.started("migrate", "app:1");
+    app.finish("migrate");
+    eventually("a part is applied", || {
+        entry("observedResourceIndex") == "1"
+    });
+
+    app.send(&[deployment("app:2"), hook("app:2")]);
+    app.started("migrate", "app:2");
+    let note = "The delivery of index 1 did not finish";
+    app.says(note);
+    eventually("the entry says so, too", || {
+        entry("conditions").contains(note)
+    });
+    assert_eq!(entry("observedResourceIndex"), "1");
+    app.finish("migrate");
+    app.ready("app:2");
+    assert!(!entry("conditions").contains(note));
 }
 
 fn newer_version_waits_for_a_running_hook(fleet: &Fleet) {

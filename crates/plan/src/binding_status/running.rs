@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingStatus;
+use windlass_api::conditions::Stage;
+use windlass_api::registry::condition_types::HOOKS_SUCCEEDED;
 use windlass_api::scoped::Binding;
 use windlass_api::{labels, names};
 use windlass_render::revision::Record;
@@ -106,13 +108,34 @@ impl RecordedIndex {
                 recorded.map(|it| names::master_snapshot(placement, it));
             retract_previous_availability(status);
         }
+        if matches!(self, Self::Partial(_)) && is_blocked_by_pre_hook(status) {
+            note_partial_version(status, placement);
+        }
+    }
+}
+
+/// The conditions are about the hook's version, so nothing else shows that the named one is incomplete.
+fn note_partial_version(status: &mut BindingStatus, placement: &str) {
+    let name = status.observed_resource_snapshot_name.as_ref();
+    let Some(index) = name.and_then(|it| names::master_snapshot_index(placement, it)) else {
+        return;
+    };
+    let note = format!(
+        ". The delivery of index {index} did not finish, so objects may be missing or have another version"
+    );
+    for condition in status.conditions.iter_mut().flatten() {
+        if [Stage::Applied.as_str(), HOOKS_SUCCEEDED].contains(&condition.type_.as_str())
+            && !condition.message.contains(&note)
+        {
+            condition.message = format!("{}{note}", condition.message.trim_end_matches('.'));
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use jiff::Timestamp;
-    use windlass_api::conditions::{BindingReason, Stage, Status};
+    use windlass_api::conditions::{BindingReason, Status};
     use windlass_render::revision::{Kept, Unknown};
     use windlass_status::digest::Digest;
     use windlass_status::ready::{Left, left};
