@@ -3,6 +3,7 @@
 //! A status alone can't prove that. Right after `kubectl apply`, it still describes the previous objects, and the
 //! placement's generation hasn't changed. So this also reads the objects, and runs the hub's planner on them.
 
+mod first_status;
 mod gates;
 mod replicas;
 mod tolerance;
@@ -29,9 +30,7 @@ use windlass_hub::preview::tenant::{self, Visible};
 use windlass_plan::planner::gates::Gates;
 use windlass_plan::planner::tried::is_latest_tried;
 use windlass_plan::planner::{self, Plan, PlannerInput, readiness};
-use windlass_plan::removal::selected;
 use windlass_status::conditions::find;
-use windlass_status::ready::pending_status;
 use windlass_views::naming;
 use windlass_views::table::line;
 
@@ -51,7 +50,7 @@ pub struct WaitFlags {
     /// How long to wait in total: 60, 60s, 5m or 1h.
     #[arg(long, env = "WINDLASS_TIMEOUT", default_value = "10m", value_parser = values::parse_positive_duration)]
     timeout: Duration,
-    /// Read only the placement. This needs fewer rights, but can miss a change that the hub hasn't seen yet.
+    /// Read only statuses. This needs fewer rights, but can miss a change that the hub hasn't seen yet.
     #[arg(long)]
     status_only: bool,
     /// How many selected clusters may be unreachable, whatever version they have: a number, or a percentage such as
@@ -106,7 +105,7 @@ impl WaitFlags {
 /// The criteria for readiness.
 #[derive(Clone, Copy)]
 struct ReadinessCriteria<'a> {
-    /// The filter for reading the selected objects. If `None`, only the placement's status is read.
+    /// The filter for reading the selected objects. If `None`, only statuses are read.
     filter: Option<&'a ApiFilter>,
     tolerance: MaxUnreachable,
 }
@@ -129,6 +128,10 @@ async fn wait_until_ready_or_stalled(
     let until = clock::monotonic() + wait::SYNC_TIMEOUT;
     wait::for_cache_sync(&cache, "watching the placement", until, None).await?;
     let (mut rechecks, mut warned) = (0, BTreeSet::new());
+    let mut next_recheck = || {
+        rechecks += 1;
+        backoff::delay(RECHECK.0, rechecks - 1, RECHECK.1)
+    };
     loop {
         changes.mark_unchanged();
         let placement = objects::current(&cache, key)?
@@ -148,8 +151,12 @@ async fn wait_until_ready_or_stalled(
             || !criteria.tolerance.is_zero() && Readiness::reported(&placement).is_none();
         if let Some(filter) = criteria.filter.filter(|_| may_be_done) {
             found = verify_readiness(hub, &placement, filter, criteria.tolerance, found).await?;
-            pause = backoff::delay(RECHECK.0, rechecks, RECHECK.1);
-            rechecks += 1;
+            pause = next_recheck();
+        } else if first_status::may_be_hidden(&placement, &found) {
+            found = first_status::read_wait(hub, &placement)
+                .await?
+                .unwrap_or(found);
+            pause = next_recheck();
         }
         if needs_attention(&found) && found.message != last.message {
             eprintln!("{}: {}", naming::placement_text(key), line(&found.message));
@@ -323,12 +330,10 @@ fn compare_with_plan(
 /// For a user who may not read the clusters. Only the hub can then tell how far the rollout is.
 fn compare_with_bindings(visible: &Visible, reported: Readiness) -> Readiness {
     let state = &visible.state;
-    // A status in KubeFleet's form doesn't show this wait.
-    let pending = selected(&state.picture.bindings).find_map(|it| Some((it, pending_status(it)?)));
-    if let Some((binding, why)) = pending.filter(|_| {
-        Readiness::reported(&state.picture.placement).is_none() && reported.state == State::Ready
-    }) {
-        return waiting_readiness(&format!("{}: {}", binding.spec.target_cluster, why.message));
+    if first_status::may_be_hidden(&state.picture.placement, &reported)
+        && let Some(waiting) = first_status::find_wait(&state.picture.bindings)
+    {
+        return waiting;
     }
     match tenant::is_status_current(state) || reported.state != State::Ready {
         true => reported,

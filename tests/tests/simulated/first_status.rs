@@ -21,6 +21,7 @@ pub(crate) fn tests() -> Vec<Group> {
     let alone = scenarios! {
         deselected_cluster_stays_until_its_successor_has_a_status,
         tenant_waits_with_a_status_in_kubefleets_form,
+        status_only_waits_or_warns_in_kubefleets_form,
     };
     vec![list.build(), alone.build()]
 }
@@ -189,4 +190,32 @@ fn tenant_waits_with_a_status_in_kubefleets_form() {
     );
     write_status(app, "member-1");
     app.run(&place).unwrap();
+}
+
+fn status_only_waits_or_warns_in_kubefleets_form() {
+    let mut fleet = fleet_with_kinds("first-status-only", &["member-1"]);
+    fleet.kill_hub();
+    fleet.start_hub_with(&["--status-form=kubefleet"]);
+    let (db, note) = (App::new(&fleet, "db"), App::new(&fleet, "note"));
+    let wait = "windlass wait $NS --status-only --timeout 20s";
+    select(note, &[&custom("Note")], "", LONG);
+    note.run(wait).unwrap();
+    select(db, &[&custom("Database")], "", LONG);
+    has_all(
+        &db.run(wait).unwrap_err(),
+        &["member-1: Database db/main has no status yet"],
+    );
+
+    let rights = App::new(&fleet, "default").text(&TENANT);
+    let rights = rights.replace("kind: Role", "kind: ClusterRole");
+    fleet.apply(
+        "hub",
+        &rights.replace("resources: ['*']", "resources: [clusterresourceplacements]"),
+    );
+    let account = fleet.account_of("hub", "default", "dev");
+    let output = db.run(&format!("KUBECONFIG={} {wait}", account.display()));
+    has_all(&output.unwrap(), &["warning", "may have no status yet"]);
+
+    write_status(db, "member-1");
+    db.run(wait).unwrap();
 }
