@@ -3,6 +3,7 @@
 pub(crate) mod app;
 mod kubefleet;
 mod returned;
+mod rolled_back;
 
 use std::time::Duration;
 
@@ -43,6 +44,7 @@ pub(crate) fn tests() -> Vec<Group> {
         several.build(),
         kubefleet::tests(),
         returned::tests(),
+        rolled_back::tests(),
     ]
 }
 
