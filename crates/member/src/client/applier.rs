@@ -236,6 +236,20 @@ pub(crate) fn is_conversion_error(error: &ApiError) -> bool {
     error.message().contains("to last applied version") || removed_version(error).is_some()
 }
 
+/// Whether a transient error is the server's answer about this object, and no outage. Both can have the status 500, so
+/// only the text tells them apart.
+pub(crate) fn is_about_object(error: &ApiError) -> bool {
+    let text = error.message();
+    let signs = ["Internal error occurred", "webhook", "is being terminated"];
+    // The errors of server-side apply start with these words.
+    let is_answer = text.starts_with("failed to ")
+        || signs.iter().any(|it| text.contains(it))
+        || is_schema_mismatch(text)
+        || is_duplicate_key_error(error)
+        || is_conversion_error(error);
+    is_answer && !text.contains("etcdserver")
+}
+
 /// The version that an error names because its CustomResourceDefinition no longer has it.
 fn removed_version(error: &ApiError) -> Option<&str> {
     let (_, rest) = error.message().split_once("invalid group/version: ")?;
@@ -245,6 +259,25 @@ fn removed_version(error: &ApiError) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn outages_are_not_about_the_object() {
+        for (text, expected) in [
+            ("no answer within 30s", false),
+            ("client error (SendRequest): connection reset", false),
+            ("Too many requests, please try again later.", false),
+            ("502 Bad Gateway", false),
+            ("Internal error occurred: etcdserver: leader changed", false),
+            ("Internal error occurred: failed calling webhook", true),
+            ("conversion webhook for a/v1, Kind=B failed", true),
+            ("failed to create typed patch object: .dota", true),
+            ("failed to convert new object to proper version", true),
+            ("namespace a because it is being terminated", true),
+        ] {
+            let error = ApiError::transient(text);
+            assert_eq!(is_about_object(&error), expected, "{text}");
+        }
+    }
 
     #[test]
     fn duplicate_key_errors_are_recognized() {

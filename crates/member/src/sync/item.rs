@@ -22,6 +22,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::manifest_hash;
 
+use crate::client::applier::is_about_object;
 use crate::rules::field_path::FieldSelection;
 use crate::rules::filled;
 use crate::rules::ignored::{self, IgnoredFields};
@@ -41,13 +42,14 @@ use crate::watch::placed::Watches;
 pub(crate) const WAIT: Duration = Duration::from_millis(500);
 /// Interval between comparisons of objects that can't be watched.
 pub(crate) const COMPARE_INTERVAL: Duration = Duration::from_secs(30);
-/// How many transient errors in a row leave an object in progress.
+/// How many server errors in a row about an object leave it in progress.
 const TOLERATED_ERRORS: u32 = 2;
 
 /// The reason to report after `earlier` failures. A lost request says nothing about the version, and must not end a
 /// run or a rollback. No time limit can ensure that, because the retry may be slow, too.
 fn reported_reason(reason: ManifestReason, error: &ApiError, earlier: u32) -> ManifestReason {
-    let is_tolerated = matches!(error, ApiError::Transient { .. }) && earlier < TOLERATED_ERRORS;
+    let is_tolerated = matches!(error, ApiError::Transient { .. })
+        && (earlier < TOLERATED_ERRORS || !is_about_object(error));
     // A report of differences takes an object in progress for one that lacks its kind.
     match is_tolerated && reason != ManifestReason::FailedToReportDiff {
         true => ManifestReason::PreparingToProcess,
@@ -524,12 +526,14 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn transient_error_is_a_failure_only_from_the_third_attempt() {
+    fn server_error_is_a_failure_from_the_third_attempt_and_a_lost_request_never() {
         use ManifestReason::{FailedToReportDiff, ManifestApplyFailed, PreparingToProcess};
         let (lost, refused) = (ApiError::transient("m"), ApiError::Rejected("m".into()));
+        let webhook = ApiError::transient("Internal error occurred: failed calling webhook");
         for (reason, error, earlier, expected) in [
-            (ManifestApplyFailed, &lost, 1, PreparingToProcess),
-            (ManifestApplyFailed, &lost, 2, ManifestApplyFailed),
+            (ManifestApplyFailed, &lost, 100, PreparingToProcess),
+            (ManifestApplyFailed, &webhook, 1, PreparingToProcess),
+            (ManifestApplyFailed, &webhook, 2, ManifestApplyFailed),
             (ManifestApplyFailed, &refused, 0, ManifestApplyFailed),
             (FailedToReportDiff, &lost, 0, FailedToReportDiff),
         ] {
