@@ -102,6 +102,7 @@ pub(crate) fn tests() -> Vec<Group> {
         coverage::the_first_cluster_of_a_stage_is_measured_before_the_next_starts,
         coverage::the_first_stage_that_changes_stands_in_for_an_empty_one,
         coverage::a_dependent_waits_while_a_check_measures_and_after_it_has_failed,
+        coverage::a_cluster_is_measured_while_its_deleted_binding_has_no_successor,
         coverage::a_dry_run_measures_without_effect,
         coverage::a_query_uses_the_labels_of_the_placement,
         server::a_failed_write_causes_no_second_query,

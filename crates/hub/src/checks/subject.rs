@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
+use windlass_api::binding::BindingState;
 use windlass_api::class::{CheckPhase, class_of};
 use windlass_api::conditions::{RunCondition, Stage, Status};
 use windlass_api::health::unhealthy_state;
@@ -232,8 +233,15 @@ impl<'a> UpdatedClusters<'a> {
             let cluster = || world.cluster(&binding.spec.target_cluster);
             FAILED_OVER.is_set(binding) && cluster().is_none_or(|it| unhealthy_state(&it).is_some())
         };
+        // The version keeps running after somebody has deleted its binding. The successor replaces that in the map.
+        let deleted = bindings.iter().filter(|it| {
+            let cluster = || world.cluster(&it.spec.target_cluster);
+            it.metadata.deletion_timestamp.is_some()
+                && it.spec.state == BindingState::Bound
+                && cluster().is_some_and(|it| it.metadata.deletion_timestamp.is_none())
+        });
         // A cluster that has left and joined again has a new binding, with another version.
-        let serving = selected(bindings).filter(|it| !is_lost(it));
+        let serving = deleted.chain(selected(bindings)).filter(|it| !is_lost(it));
         Self {
             run,
             by_cluster: serving.map(|it| (&*it.spec.target_cluster, it)).collect(),

@@ -3,7 +3,7 @@
 use windlass_tests::checks::{CheckedApp, Sample};
 use windlass_tests::eventually;
 
-use super::{BAD, Bed, MEMBERS, STAGES};
+use super::{BAD, Bed, GOOD, MEMBERS, STAGES};
 
 /// Starts the first run of an app whose metric is bad.
 fn start_bad<'a>(bed: &'a Bed, name: &'a str, more: &str, stages: &str) -> CheckedApp<'a> {
@@ -87,4 +87,48 @@ pub fn a_dependent_waits_while_a_check_measures_and_after_it_has_failed(bed: &Be
     waits("DependencyNotReady");
     bed.prometheus.script("base", &[BAD]);
     waits("DependencyFailed");
+}
+
+const NO_NEW_BINDINGS: &str = "
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: no-bindings}
+spec:
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: ['*'], apiVersions: ['*'], operations: [CREATE], resources: [clusterresourcebindings]}
+  validations: [{expression: 'false'}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: no-bindings}
+spec: {policyName: no-bindings, validationActions: [Deny]}
+";
+
+pub fn a_cluster_is_measured_while_its_deleted_binding_has_no_successor(bed: &Bed) {
+    let (fleet, first) = (&bed.fleet, r#"rebound{cluster="member-1"}"#);
+    bed.prometheus.script("rebound", &[GOOD]);
+    bed.prometheus.script(first, &[Sample::Empty]);
+    let app = CheckedApp::new(fleet, "rebound");
+    let query = r#"rebound{cluster="${MEMBER-CLUSTER-NAME}"}"#;
+    app.set_checks(&[bed.check("errors", query, "")]);
+    app.place(STAGES);
+    app.start_run("");
+    let check = app.check("errors");
+    bed.wait_for(&check, "measurements[*].outcome", "NoData NoData");
+    let bindings = || {
+        let path = r#"{.items[?(@.spec.targetCluster=="member-1")].metadata.name}"#;
+        fleet.get("hub", "crb -l kubernetes-fleet.io/parent-CRP=rebound", path)
+    };
+    let deleted = bindings();
+    fleet.apply("hub", NO_NEW_BINDINGS);
+    fleet.kubectl("hub", &format!("delete crb {deleted} --wait=false"));
+    bed.let_intervals_pass(2);
+    assert_eq!(bindings(), deleted);
+    assert_eq!(bed.status(&check, "phase"), "Measuring");
+
+    fleet.kubectl("hub", "delete validatingadmissionpolicybinding no-bindings");
+    bed.prometheus.script(first, &[BAD]);
+    app.wait_for("Succeeded", "False");
+    assert_eq!(app.versions(&MEMBERS), "1 1 -");
 }
