@@ -4,7 +4,9 @@ use std::cell::RefCell;
 
 use serde_json::json;
 use windlass_api::names::master_snapshot;
+use windlass_status::assignment::OverrideSnapshots;
 
+use super::super::overrides::{cro, rule};
 use super::world::{World, frozen, pick};
 use crate::planner::cluster::admission::Admission;
 use crate::planner::context::PlanContext;
@@ -208,4 +210,56 @@ fn a_shortcut_passes_a_freeze_only_with_its_proof() {
         &PlannerInput::new(&world.observed, &world.gates),
         &[&steps],
     ));
+}
+
+/// Cluster d has index 1 with the override `both-0`, and e has index 0. Index 2 and `both-1` have never left the hub.
+fn ask_to_follow<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
+    let (admission, cluster) = (
+        Admission::new(context),
+        draft.clusters.get_mut("e").unwrap(),
+    );
+    let dependency = RolloutHold::Dependency("for db".to_owned());
+    for (index, overrides, hold, expected) in [
+        (1, "both-0", RolloutHold::Paused, true),
+        (1, "both-1", RolloutHold::Paused, false),
+        (1, "", RolloutHold::Paused, false),
+        (0, "both-0", RolloutHold::Paused, false),
+        (2, "both-0", RolloutHold::Paused, false),
+        (1, "both-0", RolloutHold::ClassProblem, false),
+        (1, "both-0", RolloutHold::TimeZone(String::new()), false),
+        (1, "both-0", dependency, false),
+    ] {
+        let (snapshot, mut spec) = (
+            master_snapshot("web", index),
+            context.stored[0].binding.spec.clone(),
+        );
+        let current = context.versions.with_current_settings(&snapshot, &spec);
+        spec.cluster_resource_override_snapshots =
+            Some(overrides.split_whitespace().map(str::to_owned).collect());
+        let mut assignment = current.assignment();
+        assignment.overrides = OverrideSnapshots::from(&spec);
+        let version = context.versions.with_current_labels("e", assignment);
+        cluster.holds = vec![hold.clone()];
+        let permit = admission.admit(cluster, version, RolloutChange::Follow);
+        assert_eq!(permit.is_ok(), expected, "{index} {overrides} {hold:?}");
+    }
+}
+
+#[test]
+fn a_copy_follows_during_a_pause_only_with_the_version_and_overrides_of_another() {
+    let mut world = World::running(2, json!({}));
+    let both = |name: &str| cro(name, &[rule(&["d", "e"], name)]);
+    world.set_overrides(&[both("both-0")]);
+    world.converge();
+    world.edit();
+    world.settle();
+    world.set_class(frozen());
+    world.set_overrides(&[both("both-1")]);
+    world.edit();
+    world.converge();
+    assert_eq!(world.copies(), "d1 e0");
+    let mut steps = STEPS.concat();
+    steps.push(ask_to_follow);
+    let input = PlannerInput::new(&world.observed, &world.gates);
+    drop(execute_steps(&input, &[&steps]));
 }
