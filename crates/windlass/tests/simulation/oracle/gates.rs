@@ -91,11 +91,14 @@ impl Case<'_> {
 
     /// The states in which the hub may have seen the class.
     fn classes(&self) -> Vec<ClassState> {
-        self.past
-            .values_since(self.entry.since, |event| match event {
-                Event::Class(state) => Some(*state),
-                _ => None,
-            })
+        self.classes_since(self.entry.since)
+    }
+
+    fn classes_since(&self, since: Time) -> Vec<ClassState> {
+        self.past.values_since(since, |event| match event {
+            Event::Class(state) => Some(*state),
+            _ => None,
+        })
     }
 
     fn is_open(&self) -> bool {
@@ -133,7 +136,7 @@ impl Case<'_> {
         self.count(Situation::GateSkipped, !is_open && is_let_through);
         self.require(
             Rule::WindowClosed,
-            is_open || is_replacement || is_let_through,
+            is_open || is_let_through || is_replacement && !self.brings_frozen_override(assigned),
             "a binding changes outside a window",
         );
         let before = self.entry.at.saturating_sub(RACE);

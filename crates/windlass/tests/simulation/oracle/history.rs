@@ -33,7 +33,8 @@ pub enum Event {
     },
     /// A user has changed another part of the version.
     Edited,
-
+    /// That part is an override, which sets this number.
+    Overridden(u64),
     /// A user creates an object again, so the content is what it was before its deletion.
     Recreated,
     Class(ClassState),

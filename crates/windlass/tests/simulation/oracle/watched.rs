@@ -266,6 +266,7 @@ impl Watched {
                 | Event::Failure(..)
                 | Event::Forgotten(..)
                 | Event::Edited
+                | Event::Overridden(_)
                 | Event::Reverted { .. }
                 | Event::Recreated
                 | Event::Jumped(_)

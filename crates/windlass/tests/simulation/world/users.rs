@@ -326,6 +326,9 @@ impl World {
             Act::DropConfig => wish.has_config = false,
             _ => wish.secret = number,
         }
+        if matches!(act, Act::Override { .. }) {
+            self.stage.oracle.add(wish.name, Event::Overridden(number));
+        }
         let is_image = wish.images.len() > images;
         self.publish(
             &wish,

@@ -1,9 +1,10 @@
-//! A rollback passes gates only with what was available on a cluster, or has succeeded in its stage.
+//! A rollback passes gates only with what was available on a cluster, or has succeeded in its stage. A replacement
+//! brings no override that was written during a freeze.
 
 use super::Case;
-use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Past, Phase, Run};
+use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Past, Phase, Run, Time};
 use crate::oracle::verdicts::{Rule, Situation};
-use crate::script::Gate;
+use crate::script::{ClassState, Gate};
 use crate::wish::Version;
 
 impl Case<'_> {
@@ -75,25 +76,81 @@ impl Case<'_> {
         {
             return;
         }
-        let events = self.past.all().map(|it| &it.event);
-        let is_skipped = self.passes(Gate::Windows, assigned)
-            || events
-                .skip_while(|it| **it != Event::RollbackAsked(true))
-                .any(|it| {
-                    matches!(
-                        it,
-                        Event::Passes {
-                            gate: Gate::Windows,
-                            ..
-                        }
-                    )
-                });
+        let situation = Some(Situation::RollbackWithNewContent);
         self.require_in(
-            Some(Situation::RollbackWithNewContent),
+            situation,
             Rule::WindowClosed,
-            self.is_open() || is_skipped,
+            self.is_open() || self.may_skip_in_rollback(Gate::Windows, assigned),
             "a rollback brings new content outside a window",
         );
+        self.require_in(
+            situation,
+            Rule::PauseIgnored,
+            !self.is_paused_since_before_run(assigned),
+            "a rollback brings new content during an earlier pause",
+        );
         self.class_is_usable(&assigned.by);
+        if !self.may_skip_in_rollback(Gate::Dependencies, assigned) {
+            self.base_is_ready(assigned);
+        }
+    }
+
+    fn may_skip_in_rollback(&self, gate: Gate, assigned: &Assigned) -> bool {
+        let events = self.past.all().map(|it| &it.event);
+        let mut later = events.skip_while(|it| **it != Event::RollbackAsked(true));
+        self.passes(gate, assigned)
+            || later.any(|it| matches!(it, Event::Passes { gate: of, .. } if *of == gate))
+    }
+
+    /// A later pause may change nothing, because the hub has paused the placement for this very run.
+    fn is_paused_since_before_run(&self, assigned: &Assigned) -> bool {
+        let Assigner::Run(uid) = &assigned.by else {
+            return false;
+        };
+        let is_its = |event: &Event| matches!(event, Event::Run(it) if it.uid == *uid);
+        let created = self.past.all().find(|it| is_its(&it.event));
+        let latest_first = self.past.all().rev();
+        let mut unresumed = latest_first.take_while(|it| it.event != Event::Paused(false));
+        created.is_some_and(|run| {
+            unresumed.any(|it| it.event == Event::Paused(true) && it.at < run.since)
+        })
+    }
+
+    /// Whether a replacement is the first to get an override that was written after its image was rolled out, and
+    /// since the windows closed.
+    pub(super) fn brings_frozen_override(&self, assigned: &Assigned) -> bool {
+        let Version { image, tuning } = assigned.version;
+        let overrides = self
+            .past
+            .all()
+            .filter(|it| matches!(it.event, Event::Overridden(_)));
+        let mut overrides = overrides.enumerate();
+        let Some((earlier, written)) =
+            overrides.find(|(_, it)| it.event == Event::Overridden(tuning))
+        else {
+            return false;
+        };
+        // A move must not wait, and the hub keeps no earlier version of an override that no cluster uses.
+        let has_no_choice = assigned.by == Assigner::Move && earlier > 0;
+        // A rebuilt hub doesn't know when anything was written.
+        let is_forgotten = self
+            .past
+            .events_since(written.at)
+            .any(|it| *it == Event::Rebuilt);
+        let given = || self.past.assignments();
+        !has_no_choice
+            && !is_forgotten
+            && !self.was_open_since(written.since)
+            && given().any(|(at, it)| at < written.since && it.version.image == image)
+            && given().all(|(_, it)| it.version.tuning < tuning)
+    }
+
+    /// A class that the hub can't use has no windows.
+    fn was_open_since(&self, since: Time) -> bool {
+        self.classes_since(since).iter().any(|class| match class {
+            ClassState::Frozen => false,
+            ClassState::Sound => self.rules.is_open(since, self.entry.at),
+            _ => true,
+        })
     }
 }

@@ -27,10 +27,12 @@ fn rules() -> Rules {
     rules
 }
 
-fn version(image: &str) -> Version {
+/// `1+2` is image 1 with override 2.
+fn version(text: &str) -> Version {
+    let (image, tuning) = text.split_once('+').unwrap_or((text, "0"));
     Version {
         image: image.parse().unwrap(),
-        tuning: 0,
+        tuning: tuning.parse().unwrap(),
     }
 }
 
@@ -110,6 +112,8 @@ fn step_of_user(words: &[&str]) -> Option<Event> {
             stage: 0,
         },
         ["pause"] => Event::Paused(true),
+        ["resume"] => Event::Paused(false),
+        ["override", number] => Event::Overridden(number.parse().unwrap()),
         ["roll-back"] => Event::RollbackAsked(true),
         ["hurry"] => Event::Hurried,
         ["rebuild"] => Event::Rebuilt,
@@ -391,6 +395,37 @@ fn a_dependency_must_be_ready_on_the_same_cluster() {
     ];
     let start = "1 image 1, 1 base image 7, 1 base bind 1 7, 1 base bind 2 7, 2 base ready 1 7";
     assert_judged("dependent", start, &cases);
+}
+
+#[test]
+fn a_replacement_gets_no_override_that_was_written_during_the_freeze() {
+    let cases = [
+        ("510 override 2, 540 evict 1, 550 bind 2 1", ""),
+        ("490 override 2, 540 evict 1, 550 bind 2 1+2", ""),
+        ("510 override 2, 540 evict 1, 550 bind 2 1+2", "window"),
+        ("510 override 2, 550 move 1 2 1+2", "window"),
+        ("9 override 2, 510 override 3, 550 move 1 2 1+3", ""),
+    ];
+    assert_judged("pick=1", "0 image 1, 1 bind 1 1, 2 ready 1 1", &cases);
+}
+
+#[test]
+fn new_content_of_a_rollback_waits_for_an_earlier_pause_and_its_dependency() {
+    let rollback = "40 roll-back, 40 run rollback 1+2 Created, 41 run rollback 1+2 Active";
+    let change = "50 bind 1 1+2 rollback";
+    for (features, events, expected) in [
+        ("", format!("30 pause, {rollback}"), "earlier pause"),
+        ("", format!("30 pause, {rollback}, 45 resume"), ""),
+        ("", format!("{rollback}, 45 pause"), ""),
+        ("dependent", rollback.to_owned(), "dependency"),
+    ] {
+        let start = format!("0 image 1, {events}");
+        assert_judged(
+            &format!("auto-runs {features}"),
+            &start,
+            &[(change, expected)],
+        );
+    }
 }
 
 /// A history that breaks a rule.
