@@ -166,7 +166,7 @@ impl Member {
     #[must_use]
     pub fn runs_earlier_placement(&self, parent: &Parent, uid: &str) -> bool {
         let names = [parent.usual_name(), parent.hashed_name()];
-        self.has_listed_works()
+        self.works.is_synced()
             && names
                 .iter()
                 .filter_map(|it| self.works.cached(it))
@@ -180,11 +180,17 @@ impl Member {
                 })
     }
 
-    /// Whether the cache has the cluster's AppliedWorks.
+    /// Whether the first list of the cluster's AppliedWorks is still to come.
     #[doc(hidden)]
     #[must_use]
-    pub fn has_listed_works(&self) -> bool {
-        self.works.is_synced()
+    pub fn is_listing_works(&self) -> bool {
+        self.works.is_listing()
+    }
+
+    /// Waits for that list, unless the cluster refuses it at once.
+    #[doc(hidden)]
+    pub async fn wait_for_works(&self) {
+        self.works.wait_listed().await;
     }
 
     /// As [`Self::applied_revision`], for a version whose delivery has begun and not ended.

@@ -1,9 +1,11 @@
 //! A cordon, a new cluster or a restore changes no placement's clusters.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use windlass_tests::manifests::{Placement, namespace, placement};
 use windlass_tests::place::{App, NAMESPACE, config_map, deployment, has_all};
-use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, within};
 
 const CLUSTERS: &str = "{.status.placementStatuses[*].clusterName}";
 const PICK_ONE: &str = "placementType: PickN, numberOfClusters: 1";
@@ -14,6 +16,7 @@ pub(crate) fn tests() -> Vec<Group> {
         a_tenant_gets_a_new_cluster_only_with_its_namespace,
         two_copies_with_claims_stay_until_one_is_drained,
         a_placement_that_is_restored_without_bindings_picks_the_cluster_with_its_data,
+        first_picks_wait_for_a_slow_cluster_and_say_so,
     };
     vec![list.build()]
 }
@@ -84,14 +87,19 @@ fn a_tenant_gets_a_new_cluster_only_with_its_namespace() {
     });
 }
 
-/// Places an app with a claim, and binds that on the cluster that gets it.
-fn place_with_claim(fleet: &Fleet, member: &str) {
+fn apply_app_with_claim(fleet: &Fleet) -> App<'_> {
     let app = App::new(fleet, "db");
     let claim =
         "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: db},
         spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}";
     let spec = placement("db", &format!("policy: {{{PICK_ONE}}}"));
     fleet.apply("hub", &app.text(&[NAMESPACE, claim, &spec]));
+    app
+}
+
+/// Places an app with a claim, and binds that on the cluster that gets it.
+fn place_with_claim(fleet: &Fleet, member: &str) {
+    let app = apply_app_with_claim(fleet);
     eventually("the claim arrives", || {
         !app.on(member, "pvc data", "{.metadata.uid}").is_empty()
     });
@@ -105,11 +113,7 @@ fn place_with_claim(fleet: &Fleet, member: &str) {
 }
 
 fn two_copies_with_claims_stay_until_one_is_drained() {
-    let mut fleet = fleets::in_virtual_time::with_crds("choice-surplus", 2);
-    fleet.start_hub();
-    // The hub can't see what runs behind an agent, so it picks the other cluster after the restore.
-    fleet.join_pull("member-1", &[]);
-    fleets::join(&fleet, &["member-2"]);
+    let mut fleet = fleets::in_virtual_time::joined("choice-surplus", &["member-1", "member-2"]);
     fleet.control("backup", "hub");
     App::new(&fleet, "db")
         .run("windlass cordon member-2")
@@ -122,8 +126,20 @@ fn two_copies_with_claims_stay_until_one_is_drained() {
         json!({"name": old["name"], "labels": old["labels"], "annotations": old["annotations"]});
     fleet.kill_hub();
     fleet.control("restore", "hub");
+    fleet.control("stop", "member-1");
     fleet.start_hub();
+    apply_app_with_claim(&fleet);
+    within(
+        Duration::from_secs(120),
+        "the hub gives up on the silent cluster",
+        || fleet.get("hub", "crp db", CLUSTERS) == "member-2",
+    );
     place_with_claim(&fleet, "member-2");
+    fleet.control("start", "member-1");
+    eventually("the cluster is back", || {
+        let healthy = r#"{.status.conditions[?(@.type=="Healthy")].status}"#;
+        fleet.get("hub", "cluster member-1", healthy) == "True"
+    });
     fleet
         .try_kubectl("hub", "create -f -", Some(&binding.to_string()))
         .unwrap();
@@ -142,16 +158,36 @@ fn two_copies_with_claims_stay_until_one_is_drained() {
 
 fn a_placement_that_is_restored_without_bindings_picks_the_cluster_with_its_data() {
     let mut fleet = fleets::in_virtual_time::joined("choice-orphan", &["member-1", "member-2"]);
-    let run = |fleet: &Fleet, command: &str| App::new(fleet, "db").run(command).unwrap();
-    run(&fleet, "windlass cordon member-1");
+    lose_placement(&mut fleet);
+    fleet.start_hub();
+    assert_first_cluster_is_picked(&fleet);
+}
+
+fn first_picks_wait_for_a_slow_cluster_and_say_so() {
+    let mut fleet = fleets::in_virtual_time::joined("choice-slow", &["member-1", "member-2"]);
+    lose_placement(&mut fleet);
+    fleet.control("pause", "member-1");
+    // The cluster would be unhealthy by the time that the old Lease expires.
+    fleet.start_hub_with(&["--leader-elect=false"]);
+    apply_app_with_claim(&fleet).says("waiting for cluster member-1, which may already run");
+    fleet.control("resume", "member-1");
+    assert_first_cluster_is_picked(&fleet);
+}
+
+/// Leaves the app on a cordoned cluster, and the hub stopped and without a record of it.
+fn lose_placement(fleet: &mut Fleet) {
+    let run = |command: &str| App::new(fleet, "db").run(command).unwrap();
+    run("windlass cordon member-1");
     fleet.control("backup", "hub");
-    run(&fleet, "windlass uncordon member-1");
-    run(&fleet, "windlass cordon member-2");
-    place_with_claim(&fleet, "member-1");
+    run("windlass uncordon member-1");
+    run("windlass cordon member-2");
+    place_with_claim(fleet, "member-1");
     fleet.kill_hub();
     fleet.control("restore", "hub");
-    fleet.start_hub();
-    place_with_claim(&fleet, "member-1");
+}
+
+fn assert_first_cluster_is_picked(fleet: &Fleet) {
+    place_with_claim(fleet, "member-1");
     assert_eq!(fleet.get("hub", "crp db", CLUSTERS), "member-1");
     assert_eq!(fleet.get("member-2", "ns db", "{.metadata.uid}"), "");
 }

@@ -118,7 +118,9 @@ impl Members {
         let mut connection = self.new_connection(name, client, digest, lifetime, previous);
         (connection.endpoint, connection.tokens) = (endpoint, tokens);
         connection.cluster_uid = cluster_uid.cloned();
+        let member = Arc::clone(&connection.member);
         self.connections.insert(name.to_owned(), connection);
+        self.watch_first_list(name, member);
         Ok(ConnectOutcome::Now)
     }
 

@@ -115,6 +115,7 @@ pub struct Members {
     agents_located: Arc<OnceCell<()>>,
     /// When this process saw its first ResourcePlacement.
     namespaces_asked: Arc<OnceLock<Instant>>,
+    unlisted: Arc<Mutex<orphans::UnlistedClusters>>,
     healthy: IntGaugeVec,
     claimed: IntGaugeVec,
     token_series: TokenSeries,
@@ -177,6 +178,7 @@ impl Members {
             identities: Arc::default(),
             agents_located: Arc::default(),
             namespaces_asked: Arc::default(),
+            unlisted: Arc::default(),
             healthy: gauge(
                 "windlass_member_healthy",
                 "1 if a member cluster answers, else 0.",
@@ -200,7 +202,9 @@ impl Members {
         let queue = self.world.queues.clusters.clone();
         let this = &self;
         run_worker(queue, "cluster", |name| async move {
-            this.reconcile(&name).await
+            let next = this.reconcile(&name).await;
+            this.end_list_wait_if_due(&name);
+            next
         })
         .await;
     }
@@ -319,6 +323,9 @@ impl Members {
         // Drop the state of an earlier membership that ended without this process.
         self.revocations.remove(name);
         self.asked_to_leave.remove(name);
+        if cluster.status.is_none() && !self.connections.contains_key(name) {
+            self.begin_list_wait(name);
+        }
         let cluster = self.ensure_finalizer_and_labels(cluster).await?;
         let request = self.pending_provider_test(name);
         let invalid = self.connect(name).await.err();

@@ -1,21 +1,34 @@
 //! Finds where an app runs whose placement was restored without its bindings. The hub sees that only in push mode.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::health::healthy_since;
 use windlass_api::placement::PlacementType;
+use windlass_api::registry::condition_types;
 use windlass_api::scoped::Placement;
-use windlass_cluster::clock;
+use windlass_cluster::clock::{self, Instant};
+use windlass_member::Member;
 use windlass_plan::works::names::parent;
+use windlass_status::conditions::is_true;
 
-use super::{DeliveryKind, Members};
+use super::Members;
+use super::status::conditions_of;
 use crate::caches::BY_PLACEMENT;
 
-/// How long a cluster may take to list its AppliedWorks after it has joined, or after the start of the hub.
-const FIRST_LIST: Duration = Duration::from_secs(5);
+/// How long answers are collected before a status names the next cluster that its placement waits for.
+const STATUS_DEBOUNCE: Duration = Duration::from_secs(1);
+
+/// The clusters in push mode whose apps the hub is about to learn.
+#[derive(Default)]
+pub(super) struct UnlistedClusters {
+    /// When the hub gives up on each.
+    deadlines: BTreeMap<String, Instant>,
+    /// The placements that wait for them.
+    waiting: BTreeSet<ObjectKey>,
+}
 
 impl Members {
     /// The clusters that run the app of an earlier placement with this name.
@@ -30,30 +43,76 @@ impl Members {
             .collect()
     }
 
-    /// Whether a placement must wait with its first picks. It would otherwise get the clusters that connect first.
-    pub(crate) fn may_find_orphan_soon(&self, placement: &Placement) -> bool {
-        let policy = placement.spec.policy.as_ref();
-        if policy.and_then(|it| it.placement_type) != Some(PlacementType::PickN)
-            || self
-                .world
-                .bindings
-                .count_by_parent(BY_PLACEMENT, &ObjectKey::of(placement))
-                > 0
+    /// A cluster for which a placement must wait with its first picks, or it would get those that answer first. The
+    /// placement is woken when that changes.
+    pub(crate) fn awaited_cluster(&self, placement: &Placement) -> Option<String> {
+        let (key, policy) = (ObjectKey::of(placement), placement.spec.policy.as_ref()?);
+        if policy.placement_type != Some(PlacementType::PickN)
+            || self.world.bindings.count_by_parent(BY_PLACEMENT, &key) > 0
         {
-            return false;
+            return None;
         }
-        let is_starting = clock::monotonic() < self.started + FIRST_LIST;
-        self.world.clusters.list().iter().any(|cluster| {
-            let created = cluster.creation_timestamp();
-            let is_new = created
-                .is_some_and(|it| clock::now().duration_since(it.0).unsigned_abs() < FIRST_LIST);
-            let is_listed = || {
-                self.get(&cluster.name_any())
-                    .is_some_and(|it| it.has_listed_works())
-            };
-            (is_starting || is_new)
-                && self.delivery_kind(cluster) == DeliveryKind::Push
-                && !(is_listed() && healthy_since(cluster).is_some())
-        })
+        let mut unlisted = self.unlisted.lock();
+        let cluster = unlisted.deadlines.keys().next()?.clone();
+        unlisted.waiting.insert(key);
+        Some(cluster)
+    }
+
+    /// Makes first picks wait for a cluster. Its list may take as long as any answer of a healthy cluster.
+    pub(super) fn begin_list_wait(&self, name: &str) -> Instant {
+        let deadline = clock::monotonic() + self.policy.unhealthy_threshold;
+        let mut unlisted = self.unlisted.lock();
+        *unlisted
+            .deadlines
+            .entry(name.to_owned())
+            .or_insert(deadline)
+    }
+
+    /// Follows the first list of a new connection.
+    pub(super) fn watch_first_list(&self, name: &str, member: Arc<Member>) {
+        let (deadline, this, name) = (self.begin_list_wait(name), self.clone(), name.to_owned());
+        clock::spawn("first list of applied works", async move {
+            tokio::select! {
+                biased;
+                () = member.wait_for_works() => {}
+                () = clock::sleep_until(deadline) => {}
+            }
+            this.end_list_wait_if_due(&name);
+        });
+    }
+
+    /// Call this when a cluster's list has ended, and after each of its reconciles.
+    pub(super) fn end_list_wait_if_due(&self, name: &str) {
+        let deadline = self.unlisted.lock().deadlines.get(name).copied();
+        if deadline.is_none_or(|it| clock::monotonic() < it && self.is_answer_expected(name)) {
+            return;
+        }
+        let mut unlisted = self.unlisted.lock();
+        unlisted.deadlines.remove(name);
+        let queue = &self.world.queues.placements;
+        if unlisted.deadlines.is_empty() {
+            for placement in std::mem::take(&mut unlisted.waiting) {
+                queue.add(placement);
+            }
+        } else if unlisted.deadlines.keys().next().map(String::as_str) > Some(name) {
+            for placement in &unlisted.waiting {
+                queue.add_after(placement.clone(), STATUS_DEBOUNCE);
+            }
+        }
+    }
+
+    /// Whether a cluster has yet to show its apps, or whether the scheduler may pick it.
+    fn is_answer_expected(&self, name: &str) -> bool {
+        let cluster = self.world.cluster(name);
+        let cluster = cluster.filter(|it| it.metadata.deletion_timestamp.is_none());
+        let connection = self.connections.get(name).map(|it| it.clone());
+        let Some((cluster, connection)) = cluster.zip(connection) else {
+            return false;
+        };
+        let state = connection.state.lock().clone();
+        match is_true(conditions_of(&cluster), condition_types::HEALTHY) {
+            true => state.answered.is_none() || connection.member.is_listing_works(),
+            false => state.healthy == Some(true) || !state.has_failed,
+        }
     }
 }

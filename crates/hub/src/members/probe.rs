@@ -27,7 +27,7 @@ pub(super) struct Liveness {
     excused: Option<Instant>,
     /// Whether the last probe did so.
     pub awaits_token: bool,
-    has_failed: bool,
+    pub has_failed: bool,
     pub problem: String,
     pub credentials: CredentialProbeState,
     /// When a provider's user last had the hub's rights.

@@ -36,7 +36,7 @@ use crate::select::{Known, content_awaiting_next_version, previously_selected_ob
 
 /// How often to check whether an unreadable object still exists, because no watch reports it.
 const UNREADABLE_RETRY: Duration = Duration::from_secs(60);
-/// How long an Addon may take to write its render before its placements report that they wait for it.
+/// How long a placement waits for an Addon's render, or for a cluster, before it reports that.
 const WRITING: Duration = Duration::from_secs(3);
 /// When to retry a failed read of a snapshot that the status shows.
 const CONTENT_RETRY: Duration = Duration::from_secs(5);
@@ -71,12 +71,8 @@ impl Actor {
             self.keep_last_decision(&mut state, why).await;
             return state;
         }
-        if self.members.may_find_orphan_soon(placement) {
-            let mut state = self.state_from_caches(placement);
-            state.timers.push(LAG_RETRY);
-            let why = SelectError::Pending("the apps on the clusters".to_owned());
-            self.keep_last_decision(&mut state, why).await;
-            return state;
+        if let Some(cluster) = self.members.awaited_cluster(placement) {
+            return self.state_awaiting_cluster(placement, &cluster).await;
         }
         // Selecting can take many requests. It comes first, so that the rest of the observed state is recent.
         let known = self.select_resources(placement).await;
@@ -124,6 +120,26 @@ impl Actor {
             self.fetch_missing_input(&mut state, &Missing::Content(name))
                 .await;
         }
+        state
+    }
+
+    /// The state of a placement whose first picks wait for a cluster. A short wait is not worth a status.
+    async fn state_awaiting_cluster(
+        &self,
+        placement: &Arc<Placement>,
+        cluster: &str,
+    ) -> PlacementReconcileState {
+        let mut state = self.state_from_caches(placement);
+        let grace = self.status_grace_period(&state.observed.key());
+        state.timers.extend(grace);
+        let why = match grace {
+            Some(_) => SelectError::Pending("the apps on the clusters".to_owned()),
+            None => SelectError::Unwritten(format!(
+                "waiting for cluster {cluster}, which may already run the app; the hub picks clusters when it \
+                 answers or counts as unhealthy"
+            )),
+        };
+        self.keep_last_decision(&mut state, why).await;
         state
     }
 
@@ -211,7 +227,7 @@ impl Actor {
     ) {
         let observed = &mut state.observed;
         if matches!(why, SelectError::Unwritten(_))
-            && let Some(pause) = self.render_write_grace_period(&observed.key())
+            && let Some(pause) = self.status_grace_period(&observed.key())
         {
             state.timers.push(pause);
             observed.status_waits = true;
@@ -433,9 +449,9 @@ impl Actor {
             .await
     }
 
-    /// How long an Addon may still take to write its render before the status reports the wait. Returns `None` once
+    /// How long a render or a cluster may still take before the status reports the wait. Returns `None` once
     /// that time is over.
-    fn render_write_grace_period(&self, placement: &ObjectKey) -> Option<Duration> {
+    fn status_grace_period(&self, placement: &ObjectKey) -> Option<Duration> {
         let now = clock::monotonic();
         let mut memory = self.memory.entry(placement.clone()).or_default();
         let since = *memory.unwritten_since.get_or_insert(now);

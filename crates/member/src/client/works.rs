@@ -88,6 +88,20 @@ impl AppliedWorkStore {
         self.cache.is_synced()
     }
 
+    /// Whether the first list is still to come. One that the cluster refuses is not.
+    pub fn is_listing(&self) -> bool {
+        let failure = self.cache.failure();
+        !self.is_synced() && !matches!(failure, Some(ApiError::Rejected(_) | ApiError::NotFound(_)))
+    }
+
+    /// Waits for the first list, unless the cluster refuses the first attempt.
+    pub async fn wait_listed(&self) {
+        self.cache.wait_synced_or_failed().await;
+        if self.is_listing() {
+            self.cache.wait_synced().await;
+        }
+    }
+
     pub fn lock(&self, work: &str) -> Arc<tokio::sync::Mutex<()>> {
         Arc::clone(&self.locks.entry(work.to_owned()).or_default())
     }

@@ -8,7 +8,8 @@ pub enum SelectError {
     User(String),
     /// A list is not complete yet; the hub wakes the placement when it is.
     Pending(String),
-    /// The hub is writing the render of an Addon, and wakes the placement when it is done. The text names the Addon.
+    /// The hub is writing the render of an Addon, or waits for a cluster, and then wakes the placement. The text says
+    /// which.
     Unwritten(String),
     /// The API server does not answer, or rejects the request.
     Api {
