@@ -34,6 +34,7 @@ use tokio::sync::{RwLock, watch};
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::process::Tasks;
+use windlass_cluster::signal::Signal;
 use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Gate, Queue, Writer, clock};
 use windlass_member::watches::Wake;
@@ -69,6 +70,8 @@ pub(crate) struct DeliveryOptions {
     pub member: Client,
     /// The gate that all writes must pass.
     pub gate: Gate,
+    /// Notified when the orphans may have changed.
+    pub changed: Signal,
 }
 
 /// The hub's last instruction about the cluster's membership.
@@ -94,6 +97,7 @@ pub(crate) struct Delivery {
     is_started: AtomicBool,
     /// Syncs share this lock, so that leaving can wait for them.
     syncs: RwLock<()>,
+    changed: Signal,
     count: IntGauge,
     reconciles: IntCounterVec,
 }
@@ -145,6 +149,7 @@ impl Delivery {
             membership: watch::Sender::new(DesiredMembership::Unknown),
             is_started: AtomicBool::new(false),
             syncs: RwLock::default(),
+            changed: options.changed.clone(),
             namespace,
             reporter,
             queue,
@@ -190,6 +195,29 @@ impl Delivery {
     #[must_use]
     pub fn hub_failure(&self) -> Option<ApiError> {
         self.works.failure()
+    }
+
+    /// Waits for the first lists of AppliedWorks and Works.
+    pub async fn wait_listed(&self) {
+        self.engine.member().wait_for_works().await;
+        self.works.wait_synced_or_failed().await;
+    }
+
+    pub fn has_current_works(&self) -> bool {
+        self.works.is_synced() && self.works.failure().is_none()
+    }
+
+    /// The placements that run here and are not known to have a Work, with their UIDs; none before the first list.
+    pub fn possible_orphans(&self) -> Option<BTreeMap<ObjectKey, String>> {
+        let mut all = self.engine.member().running_placements()?;
+        if self.has_current_works() {
+            all.retain(|it, _| {
+                self.works
+                    .keys_by_index(BY_PLACEMENT, &it.to_string())
+                    .is_empty()
+            });
+        }
+        Some(all)
     }
 
     /// Closes the queues, so that no new sync starts.
@@ -277,6 +305,7 @@ impl Delivery {
             None => is_online && !self.works.is_unreadable(&key),
         };
         if is_withdrawn {
+            self.changed.notify();
             self.forget(name).await;
             self.copies.delete(name).await?;
             return Ok(Next::Event);

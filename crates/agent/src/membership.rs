@@ -22,6 +22,7 @@ use windlass_cluster::error::none_if_refused;
 use windlass_cluster::signal::Signal;
 use windlass_cluster::{ApiError, Writer};
 use windlass_member::properties::Collector;
+use windlass_plan::works::agent::orphans;
 
 use crate::connection::CredentialValidity;
 use crate::delivery::Delivery;
@@ -204,7 +205,11 @@ impl MembershipController {
             self.collector.watch_namespaces().await;
         }
         if self.sent.is_none() {
-            drop(tokio::time::timeout(LIST_WAIT, self.collector.wait_listed()).await);
+            let listed = async {
+                self.collector.wait_listed().await;
+                self.parts.delivery.wait_listed().await;
+            };
+            drop(tokio::time::timeout(LIST_WAIT, listed).await);
         }
         let facts = AgentClusterFacts {
             uid: self.uid.clone(),
@@ -214,16 +219,13 @@ impl MembershipController {
             hosting: self.collector.hosting_state(),
             validity: self.parts.validity.lock().clone(),
             is_failing: self.is_failing,
+            orphans: self.orphans(object),
         };
         // A list of Pods that ends or fails notifies nobody.
         let is_listing = facts.usage.is_none() && facts.refusal.is_none();
         let asked = (object.metadata.uid.clone(), object.metadata.generation);
         if let Some(sent) = self.sent.as_ref().filter(|sent| sent.object == asked) {
-            // A restore of the hub has brought back an earlier report.
-            let is_undone = windlass_cluster::version(object) < sent.version;
-            let has_news = is_undone
-                || facts.has_urgent_change(&sent.facts)
-                || report::is_report_missing(object);
+            let has_news = self.is_report_lost(object) || facts.has_urgent_change(&sent.facts);
             let due = if has_news {
                 sent.next.min(sent.at + SPACING)
             } else {
@@ -263,6 +265,22 @@ impl MembershipController {
         } else {
             next
         })
+    }
+
+    /// Whether the hub lacks the last report. A restore may have brought back an earlier one.
+    fn is_report_lost(&self, object: &InternalMemberCluster) -> bool {
+        let sent = self.sent.as_ref().and_then(|it| it.version);
+        windlass_cluster::version(object) < sent || report::is_report_missing(object)
+    }
+
+    /// The apps without a Work. While the Works are unknown, a hub that has lost the report may have lost all of them.
+    fn orphans(&self, object: &InternalMemberCluster) -> String {
+        let delivery = &self.parts.delivery;
+        let is_due = delivery.has_current_works() || self.is_report_lost(object);
+        match delivery.possible_orphans().filter(|_| is_due) {
+            Some(all) => orphans::to_property(&all),
+            None => orphans::reported(object).unwrap_or_default().to_owned(),
+        }
     }
 
     /// The Kubernetes version, or why the API server does not answer.

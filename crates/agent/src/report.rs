@@ -43,6 +43,8 @@ pub(crate) struct AgentClusterFacts {
     pub validity: CredentialValidity,
     /// Whether the watch of Nodes fails.
     pub is_failing: bool,
+    /// The value of the property that lists the apps without a Work.
+    pub orphans: String,
 }
 
 impl AgentClusterFacts {
@@ -55,6 +57,7 @@ impl AgentClusterFacts {
         };
         nodes(self) != nodes(other)
             || self.uid != other.uid
+            || self.orphans != other.orphans
             || self.is_failing != other.is_failing
             || self.refusal != other.refusal
             || self.custom.is_some() && self.custom != other.custom
@@ -144,7 +147,12 @@ pub(crate) fn joined_status(
     if let Some(properties) = status.properties.as_mut().filter(|_| life.is_none()) {
         properties.remove(keys::TOKEN_LIFETIME);
     }
+    let orphans = Some(&facts.orphans).filter(|it| !it.is_empty());
+    if let Some(properties) = status.properties.as_mut().filter(|_| orphans.is_none()) {
+        properties.remove(keys::ORPHANS);
+    }
     for (name, value) in [
+        (keys::ORPHANS, orphans),
         (keys::TOKEN_LIFETIME, life.as_ref()),
         (NODE_COUNT, nodes.as_ref()),
         (VERSION, version.as_ref().ok()),

@@ -111,6 +111,7 @@ async fn serve(options: AgentOptions, shutdown: BoxFuture<'_, ()>) -> Result<(),
         hub,
         member,
         gate,
+        changed: changed.clone(),
     };
     let agent = AgentProcess {
         delivery: Delivery::new(&delivery, &process.setup.registry)?,

@@ -1,9 +1,11 @@
 //! A connected member cluster.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::Client;
 use windlass_api::ObjectKey;
+use windlass_api::collections::CollectMap;
 use windlass_api::work::RemovalMode;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Gate};
@@ -13,7 +15,7 @@ use windlass_render::deletion::is_crd;
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::{Parent, whose};
-use windlass_render::revision::{Kept, Known, Record, Revision, has_only_data};
+use windlass_render::revision::{Kept, Known, Record, Revision, running_placement_uid};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
@@ -171,13 +173,19 @@ impl Member {
                 .iter()
                 .filter_map(|it| self.works.cached(it))
                 .any(|work| {
-                    parent.owns(&work)
-                        && work.metadata.deletion_timestamp.is_none()
-                        && !has_only_data(&work)
-                        && Record::read(&work)
-                            .revision
-                            .is_some_and(|it| it.placement_uid != uid)
+                    parent.owns(&work) && running_placement_uid(&work).is_some_and(|it| it != uid)
                 })
+    }
+
+    /// The placements whose apps the cache shows, with their UIDs; none before the first list.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn running_placements(&self) -> Option<BTreeMap<ObjectKey, String>> {
+        let all = self.works.all_cached()?;
+        let running = all
+            .iter()
+            .filter_map(|it| whose(it).zip(running_placement_uid(it)));
+        Some(running.collect_map())
     }
 
     /// Whether the first list of the cluster's AppliedWorks is still to come.

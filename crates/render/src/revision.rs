@@ -180,6 +180,15 @@ pub fn has_only_data(work: &ExtendedAppliedWork) -> bool {
         })
 }
 
+/// The UID of the placement whose app an AppliedWork has, unless that is being deleted or only its data is left.
+#[doc(hidden)]
+#[must_use]
+pub fn running_placement_uid(work: &ExtendedAppliedWork) -> Option<String> {
+    let revision = Record::read(work).revision?;
+    (work.metadata.deletion_timestamp.is_none() && !has_only_data(work))
+        .then_some(revision.placement_uid)
+}
+
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&legacy::format_status_digest(

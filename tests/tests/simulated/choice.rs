@@ -17,6 +17,7 @@ pub(crate) fn tests() -> Vec<Group> {
         two_copies_with_claims_stay_until_one_is_drained,
         a_placement_that_is_restored_without_bindings_picks_the_cluster_with_its_data,
         first_picks_wait_for_a_slow_cluster_and_say_so,
+        an_agent_reports_the_app_that_a_restored_hub_has_lost,
     };
     vec![list.build()]
 }
@@ -172,6 +173,26 @@ fn first_picks_wait_for_a_slow_cluster_and_say_so() {
     apply_app_with_claim(&fleet).says("waiting for cluster member-1, which may already run");
     fleet.control("resume", "member-1");
     assert_first_cluster_is_picked(&fleet);
+}
+
+fn an_agent_reports_the_app_that_a_restored_hub_has_lost() {
+    let mut fleet = fleets::in_virtual_time::with_crds("choice-agent", 2);
+    fleet.start_hub();
+    fleet.join_pull("member-1", &[]);
+    fleets::join(&fleet, &["member-2"]);
+    lose_placement(&mut fleet);
+    fleet.start_hub();
+    let has_orphan = |object: &str| {
+        fleet
+            .get("hub", object, "{.status.properties}")
+            .contains("db=")
+    };
+    let report = "-n fleet-member-member-1 internalmembercluster member-1";
+    eventually("the agent reports the app", || has_orphan(report));
+    assert_first_cluster_is_picked(&fleet);
+    assert!(!has_orphan("cluster member-1"));
+    fleet.kubectl("hub", "delete crp db --wait=false");
+    eventually("the report drops the app", || !has_orphan(report));
 }
 
 /// Leaves the app on a cordoned cluster, and the hub stopped and without a record of it.

@@ -241,6 +241,9 @@ entries! {
         on "an InternalMemberCluster" by "our agent" {
             /// The lifetime of the agent's token.
             TOKEN_LIFETIME = "windlass.dev/token-lifetime", Property(Text);
+            /// The apps on the cluster that have no Work, as `PLACEMENT=UID` with commas. A restored PickN placement
+            /// [picks their clusters first](restores.md#picks-after-a-restore).
+            ORPHANS = "windlass.dev/orphans", Property(Text);
         }
     }
     "placements": Record {

@@ -1,4 +1,5 @@
-//! Finds where an app runs whose placement was restored without its bindings. The hub sees that only in push mode.
+//! Finds where an app runs whose placement was restored without its bindings.
+//! The hub watches the AppliedWorks in push mode, and our agent reports them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,16 +7,18 @@ use std::time::Duration;
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
+use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementType;
 use windlass_api::registry::condition_types;
 use windlass_api::scoped::Placement;
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::Member;
+use windlass_plan::works::agent::orphans;
 use windlass_plan::works::names::parent;
 use windlass_status::conditions::is_true;
 
-use super::Members;
 use super::status::conditions_of;
+use super::{DeliveryKind, Members};
 use crate::caches::BY_PLACEMENT;
 
 /// How long answers are collected before a status names the next cluster that its placement waits for.
@@ -37,9 +40,27 @@ impl Members {
             self.world.placements.get(key).is_some()
         });
         let uid = placement.uid().unwrap_or_default();
-        let all = self.connections.iter();
-        all.filter(|it| it.member.runs_earlier_placement(&parent, &uid))
-            .map(|it| it.key().clone())
+        let has_orphan = |cluster: &&Arc<MemberCluster>| {
+            let name = cluster.name_any();
+            match self.delivery_kind(cluster) {
+                DeliveryKind::Push => self
+                    .connections
+                    .get(&name)
+                    .is_some_and(|it| it.member.runs_earlier_placement(&parent, &uid)),
+                DeliveryKind::WindlassAgent => {
+                    let agent = self.world.pull.agent(&name);
+                    let listed = agent.as_deref().and_then(orphans::reported);
+                    listed.is_some_and(|it| {
+                        orphans::has_earlier_placement(it, &parent.placement, &uid)
+                    }) && !self.awaits_new_agent(&name)
+                }
+                DeliveryKind::KubeFleetAgent => false,
+            }
+        };
+        let all = self.world.clusters.list();
+        all.iter()
+            .filter(has_orphan)
+            .map(|it| it.name_any())
             .collect()
     }
 

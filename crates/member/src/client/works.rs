@@ -102,6 +102,11 @@ impl AppliedWorkStore {
         }
     }
 
+    /// All AppliedWorks; none before the first list.
+    pub fn all_cached(&self) -> Option<Vec<Arc<ExtendedAppliedWork>>> {
+        self.is_synced().then(|| self.cache.list())
+    }
+
     pub fn lock(&self, work: &str) -> Arc<tokio::sync::Mutex<()>> {
         Arc::clone(&self.locks.entry(work.to_owned()).or_default())
     }

@@ -17,6 +17,8 @@
 #[cfg(test)]
 mod format_test;
 pub mod order;
+#[doc(hidden)]
+pub mod orphans;
 pub mod question;
 pub mod report;
 

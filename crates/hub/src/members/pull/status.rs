@@ -349,6 +349,7 @@ fn reported_properties(report: &InternalMemberClusterStatus) -> Properties {
     let mut properties = report.properties.clone()?;
     properties.remove(labels::CLUSTER_UID);
     properties.remove(keys::TOKEN_LIFETIME);
+    properties.remove(keys::ORPHANS);
     Some(properties)
 }
 
