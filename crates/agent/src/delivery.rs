@@ -7,6 +7,7 @@
 //! |---|---|
 //! | has asked the agent to leave | nothing |
 //! | has not answered since the agent started | repairs the version in its copy, if the AppliedWork exists |
+//! | has paused a desired state that the agent has declined | only reports whether the copy that runs is available |
 //! | has no Work, or has paused its desired state | forgets the placement, and leaves its objects unchanged |
 //! | has a desired state, and all Works that it lists | carries it out, and reports |
 //! | is still writing the Works, or they have no desired state | repairs the last version |
@@ -38,13 +39,14 @@ use windlass_cluster::signal::Signal;
 use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Gate, Queue, Writer, clock};
 use windlass_member::watches::Wake;
-use windlass_member::{Member, MemberOptions};
+use windlass_member::{Member, MemberOptions, Outcome};
+use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::names::placements_of;
 
 use self::copies::LocalCopyStore;
 use self::loaded::{CompiledRulesCache, LoadedDesiredState};
 use self::reporter::Reporter;
-use self::sync::{AgentSyncEngine, PlacementSyncState};
+use self::sync::{AgentSyncEngine, AgentSyncResult, PlacementSyncState};
 use self::work::{BY_PLACEMENT, HubWork};
 
 /// How long a new leader waits for the hub before it uses its copies, which may be outdated.
@@ -92,6 +94,8 @@ pub(crate) struct Delivery {
     rules: CompiledRulesCache,
     queue: Queue<String>,
     placements: Mutex<BTreeMap<String, PlacementSyncState>>,
+    /// The AppliedWorks of the copies that wait for their turn, by the name of the first Work.
+    waiting_copies: Mutex<BTreeMap<String, String>>,
     membership: watch::Sender<DesiredMembership>,
     /// Whether the copies are loaded, and the hub has answered or is overdue.
     is_started: AtomicBool,
@@ -146,6 +150,7 @@ impl Delivery {
             )?,
             rules: CompiledRulesCache::default(),
             placements: Mutex::default(),
+            waiting_copies: Mutex::default(),
             membership: watch::Sender::new(DesiredMembership::Unknown),
             is_started: AtomicBool::new(false),
             syncs: RwLock::default(),
@@ -184,7 +189,8 @@ impl Delivery {
     pub async fn leave(&self) -> Result<(), ApiError> {
         self.membership.send_replace(DesiredMembership::Left);
         let _exclusive = self.syncs.write().await;
-        let names: Vec<String> = self.placements.lock().keys().cloned().collect();
+        let mut names: Vec<String> = self.placements.lock().keys().cloned().collect();
+        names.extend(self.waiting_copies.lock().keys().cloned());
         for name in names {
             self.forget(&name).await;
         }
@@ -304,6 +310,11 @@ impl Delivery {
             Some(head) => head.is_paused(),
             None => is_online && !self.works.is_unreadable(&key),
         };
+        if let Some(head) = head.as_deref().filter(|_| is_withdrawn)
+            && let Some(report) = head.declining_report()
+        {
+            return self.follow_waiting_copy(head, report).await;
+        }
         if is_withdrawn {
             self.changed.notify();
             self.forget(name).await;
@@ -333,6 +344,46 @@ impl Delivery {
             self.reporter.enqueue_result(name, result);
         }
         Ok(next)
+    }
+
+    /// Keeps the availability in the report on a declined desired state up to date.
+    async fn follow_waiting_copy(
+        &self,
+        head: &HubWork,
+        mut report: AgentReport,
+    ) -> Result<Next, ApiError> {
+        let name = head.name();
+        if self.placements.lock().contains_key(name) {
+            self.forget(name).await;
+        }
+        self.copies.delete(name).await?;
+        let find = |name: &str| {
+            self.works
+                .get(&ObjectKey::namespaced(&self.namespace, name))
+        };
+        let stored = work::assemble_desired_state(head, find);
+        let Some(loaded) = stored.and_then(|it| LoadedDesiredState::of(&it, &self.rules)) else {
+            return Ok(Next::Event);
+        };
+        let parent = &loaded.desired_state.parent;
+        let work = self.engine.applied_work_name(name, parent).await?;
+        self.waiting_copies
+            .lock()
+            .insert(name.to_owned(), work.clone());
+        let ids = loaded.manifests.iter().map(|it| it.id.clone()).collect();
+        let observed = self.engine.member().observe_copy(&work, ids).await?;
+        if let Some(copy) = &mut report.found {
+            copy.is_available = observed.is_available == Some(true);
+        }
+        let result = AgentSyncResult {
+            loaded,
+            report,
+            outcome: Outcome::default(),
+            resources: BTreeMap::new(),
+            not_before: None,
+        };
+        self.reporter.enqueue_result(name, result);
+        Ok(Next::Event.sooner(observed.retry))
     }
 
     /// The names of the placement's other Works.
@@ -377,8 +428,10 @@ impl Delivery {
 
     /// Stops managing a placement, and leaves its objects unchanged.
     async fn forget(&self, name: &str) {
-        if let Some(progress) = self.replace_sync_state(name, None) {
-            self.engine.member().forget(&progress.work).await;
+        let waiting = self.waiting_copies.lock().remove(name);
+        let delivered = self.replace_sync_state(name, None).map(|it| it.work);
+        if let Some(work) = delivered.or(waiting) {
+            self.engine.member().forget(&work).await;
         }
         self.reporter.forget(name);
     }

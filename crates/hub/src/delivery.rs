@@ -187,7 +187,7 @@ impl Delivery {
         }
         self.wake_predecessors(&binding);
         if let Some(copy) = waiting_copy(&binding) {
-            return self.report_found_copy(&binding, &copy).await;
+            return Box::pin(self.follow_found_copy(&binding, copy)).await;
         }
         if binding.spec.resource_snapshot_name.is_empty() {
             return self

@@ -1,6 +1,6 @@
 //! A connected member cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube::Client;
@@ -33,6 +33,7 @@ use crate::sync::delete_hooks::DeleteHooks;
 use crate::sync::deliver::WorkSync;
 use crate::sync::outcome::{Desired, Outcome};
 use crate::sync::preview::{ObjectPreview, Previewer, Question};
+use crate::sync::waiting_copy::{ObservedCopy, observe_copy};
 use crate::watch::placed::Wake;
 use crate::watch::watchers::Watchers;
 
@@ -145,6 +146,28 @@ impl Member {
     pub async fn forget(&self, work: &str) {
         self.watchers.forget_work(work).await;
         self.works.remove_lock(work);
+    }
+
+    /// Reads the availability of a copy that may have these objects. Their changes wake the Work until its next
+    /// delivery.
+    ///
+    /// # Errors
+    /// The cluster did not answer.
+    #[doc(hidden)]
+    pub async fn observe_copy(
+        &self,
+        work: &str,
+        ids: BTreeSet<ManifestId>,
+    ) -> Result<ObservedCopy, ApiError> {
+        let watches = &self.watchers.unmarked;
+        Box::pin(observe_copy(
+            &self.connection,
+            &self.works,
+            watches,
+            work,
+            ids,
+        ))
+        .await
     }
 
     /// Ends the backoff of an object, so that the next delivery tries it again.

@@ -13,6 +13,7 @@ pub(crate) fn tests() -> Vec<Group> {
         rejoined_cluster_is_repaired_while_it_waits,
         rejoined_cluster_loses_the_objects_of_a_deleted_snapshot,
         recreated_placement_updates_orphans_one_at_a_time,
+        status_follows_a_copy_that_waits_without_a_version,
         restored_hub_keeps_the_later_version_of_a_cluster_that_had_left,
         released_unknown_version_stays_when_its_index_leaves_the_history,
     };
@@ -131,6 +132,35 @@ fn recreated_placement_updates_orphans_one_at_a_time(fleet: &mut Fleet) {
     push(app, BROKEN);
     assert_second_cluster_waits(app, "0");
     app.says("Cluster member-2 already runs the app in another version");
+    roll_out(app, "fixed");
+}
+
+fn status_follows_a_copy_that_waits_without_a_version(fleet: &mut Fleet) {
+    let app = App::new(fleet, "followed");
+    roll_out(app, "good");
+    fleet.kubectl("hub", "delete crp followed --cascade=orphan --timeout=60s");
+    push(app, BROKEN);
+    assert_second_cluster_waits(app, "0");
+    fleet.kill_hub();
+    fleet.start_hub();
+    let app = App::new(fleet, "followed");
+    let patch = |count: u32| {
+        let status = format!(r#"{{"status":{{"availableReplicas":{count}}}}}"#);
+        format!("patch deployment web --subresource=status --type=merge -p {status}")
+    };
+    for (command, reason) in [
+        (patch(0), "CopyUnavailable"),
+        (patch(1), "CopyAvailable"),
+        ("delete deployment web".to_owned(), "CopyUnavailable"),
+    ] {
+        app.kubectl("member-2", &command);
+        eventually(reason, || {
+            let reasons = "{.items[*].status.conditions[*].reason}";
+            fleet.get("hub", &bindings(app), reasons).contains(reason)
+        });
+    }
+    drop(fleet.settled(|_| true));
+    assert_eq!(versions(app), ["broken", ""]);
     roll_out(app, "fixed");
 }
 

@@ -14,6 +14,7 @@ use windlass_cluster::Index;
 use windlass_member::Parent;
 use windlass_plan::works::agent::order::{Order, Part, Task};
 use windlass_plan::works::agent::question::Answer;
+use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::meta::written;
 use windlass_status::digest::Digest;
 
@@ -101,6 +102,14 @@ impl HubWork {
         both.is_some_and(|(desired_state, paused)| {
             Digest::of_bytes(desired_state.as_bytes()).is(paused)
         })
+    }
+
+    /// The report in which the agent has declined the current desired state, because of a copy that runs.
+    pub fn declining_report(&self) -> Option<AgentReport> {
+        let report: AgentReport =
+            serde_json::from_str(self.status.as_ref()?.report.as_ref()?).ok()?;
+        let desired_state = Digest::of_bytes(self.desired_state_json()?.as_bytes());
+        (report.found.is_some() && report.order == desired_state).then_some(report)
     }
 
     pub fn answer(&self) -> Option<Answer> {

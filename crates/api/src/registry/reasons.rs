@@ -96,9 +96,9 @@ entries! {
             HOOK_FAILED = "HookFailed", Reason;
         }
         on "`CopyFound`" by "the hub" {
-            /// The copy was available when the hub found it.
+            /// The copy is available.
             COPY_AVAILABLE = "CopyAvailable", Reason;
-            /// It was not available.
+            /// It is not available.
             COPY_UNAVAILABLE = "CopyUnavailable", Reason;
         }
         on "`VersionKept`" by "the hub" {

@@ -34,6 +34,7 @@ use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::conditions::{find, status};
 
+use super::found::reported_copy;
 use super::hooks::rollout_direction;
 use super::pull::desired_works;
 use super::push::SyncObservations;
@@ -122,7 +123,7 @@ impl Delivery {
     }
 
     /// Runs while the hub can't write a new desired state. The agent keeps repairing the last version, unless the
-    /// placement is being deleted, or a user has changed what may be repaired.
+    /// placement is being deleted, the agent has declined that version, or a user has changed what may be repaired.
     pub(super) async fn pause_outdated_desired_state(
         &self,
         binding: &Binding,
@@ -139,6 +140,7 @@ impl Delivery {
         };
         let strategy = binding.spec.apply_strategy.clone().unwrap_or_default();
         let is_outdated = placement.metadata.deletion_timestamp.is_some()
+            || reported_copy(head).is_some()
             || requested != limits(&strategy, &ignored(placement), level(placement));
         self.desired_state_writer()
             .set_paused(head, is_outdated)

@@ -1,5 +1,7 @@
 //! Tells the planner about a copy that runs although its binding is new, or is being deleted by mistake.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
@@ -10,12 +12,14 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::found::{is_provisional, status_with_copy};
 use windlass_plan::demand::Selected;
+use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_render::found::{FoundCopy, shows_running_app};
 use windlass_render::revision::{Record, Revision};
 use windlass_status::conditions::is_true;
 
 use super::{Delivery, PreparedDelivery, placement_key_of};
+use crate::members::DeliveryKind;
 use crate::worker::Next;
 
 /// How long a deleted binding stays for a successor that is late. None can be created while the CRD is being deleted.
@@ -23,7 +27,87 @@ const SUCCESSOR_WAIT: Duration = Duration::from_secs(10);
 /// How long a worker waits for the plan that creates the successor.
 const PLAN_WAIT: Duration = Duration::from_secs(1);
 
+/// The copy for which the Windlass agent has declined the desired state on a Work.
+pub(super) fn reported_copy(head: &WorkMeta) -> Option<FoundCopy> {
+    let (desired_state, report) = (head.order()?.text, head.report()?.ok()?);
+    report.found.filter(|_| report.order == desired_state)
+}
+
+fn are_available(works: &[Arc<WorkMeta>]) -> bool {
+    let mut statuses = works.iter().filter_map(|it| it.status.as_ref());
+    !works.is_empty() && statuses.all(|it| is_true(&it.conditions, Stage::Available.as_str()))
+}
+
 impl Delivery {
+    /// Keeps the availability of a waiting copy up to date. The last one stays while the cluster doesn't answer.
+    pub(super) async fn follow_found_copy(
+        &self,
+        binding: &Binding,
+        mut copy: FoundCopy,
+    ) -> Result<Next, ApiError> {
+        let cluster = &binding.spec.target_cluster;
+        let works = self
+            .world
+            .pull
+            .works_of(cluster, &placement_key_of(binding));
+        let mut next = Next::Event;
+        // The planner is about to replace a version that the cluster has declined.
+        let has_no_version = binding.spec.resource_snapshot_name.is_empty();
+        match self.delivery_kind_of(binding).filter(|_| has_no_version) {
+            Some(DeliveryKind::Push) => {
+                let observed = self.observe_pushed_copy(binding, &mut copy).await;
+                next = observed.unwrap_or_else(|error| {
+                    tracing::debug!(%error, "can't read the copy that waits for its turn");
+                    Next::Backoff(error.retry_after().or(Some(Duration::from_secs(1))))
+                });
+            }
+            Some(DeliveryKind::WindlassAgent) => {
+                if let Some(reported) = works.iter().find_map(|it| reported_copy(it)) {
+                    copy.is_available = reported.is_available;
+                }
+            }
+            Some(DeliveryKind::KubeFleetAgent) => copy.is_available = are_available(&works),
+            None => {}
+        }
+        self.report_found_copy(binding, &copy).await.map(|_| next)
+    }
+
+    /// Looks for the objects of the latest snapshot, and for those of earlier ones if its workloads are not there.
+    async fn observe_pushed_copy(
+        &self,
+        binding: &Binding,
+        copy: &mut FoundCopy,
+    ) -> Result<Next, ApiError> {
+        let (cluster, placement) = (&binding.spec.target_cluster, placement_key_of(binding));
+        let Some(member) = self.members.get(cluster) else {
+            return Ok(Next::Event);
+        };
+        let parent = self.parent_of(cluster, placement.clone());
+        let work = member.work_name(&parent).await?;
+        let groups = self.world.groups_of(&placement);
+        let snapshots = Vec::from_iter(groups.iter().filter_map(|(_, it)| it.name()));
+        let (mut ids, mut last) = (BTreeSet::new(), None);
+        for name in snapshots.iter().rev() {
+            let key = ObjectKey::namespaced(&placement.namespace, name);
+            let content = self.contents.get(&key).await?;
+            let Some(Ok(manifests)) =
+                content.map(|it| self.apply_overrides(binding, &it).manifests)
+            else {
+                continue;
+            };
+            ids.extend(manifests.iter().map(|it| it.id.clone()));
+            let observed = member.observe_copy(&work, ids.clone()).await?;
+            last = Some(observed);
+            if observed.is_available.is_some() {
+                break;
+            }
+        }
+        if let Some(observed) = last {
+            copy.is_available = observed.is_available == Some(true);
+        }
+        Ok(Next::Event.sooner(last.and_then(|it| it.retry)))
+    }
+
     /// Reports that the cluster keeps its copy. Nothing is sent to it until the planner changes the binding.
     pub(super) async fn report_found_copy(
         &self,
@@ -45,18 +129,23 @@ impl Delivery {
         Ok(Next::Event)
     }
 
-    /// Takes back a desired state that the Windlass agent has declined. The cluster's turn may have come since.
+    /// Pauses a desired state that the Windlass agent has declined, so that it only reports on the copy. The cluster's
+    /// turn may have come since.
     pub(super) async fn handle_declined_desired_state(
         &self,
         binding: &Binding,
         copy: &FoundCopy,
     ) -> Result<Next, ApiError> {
-        self.withdraw_desired_state(&binding.spec.target_cluster, &placement_key_of(binding))
-            .await?;
-        match is_provisional(binding) {
-            true => self.report_found_copy(binding, copy).await,
-            false => Ok(Next::Backoff(None)),
+        let (cluster, placement) = (&binding.spec.target_cluster, placement_key_of(binding));
+        if !is_provisional(binding) {
+            self.withdraw_desired_state(cluster, &placement).await?;
+            return Ok(Next::Backoff(None));
         }
+        let works = self.world.pull.works_of(cluster, &placement);
+        if let Some(head) = works.iter().find(|it| it.order().is_some()) {
+            self.desired_state_writer().set_paused(head, true).await?;
+        }
+        self.report_found_copy(binding, copy).await
     }
 
     /// The copy that a provisional version would change, according to the Works of an earlier binding. They are all
@@ -99,12 +188,11 @@ impl Delivery {
             hash,
             ..Revision::default()
         });
-        let mut statuses = works.iter().filter_map(|it| it.status.as_ref());
         Ok(runs.then(|| FoundCopy {
             record: revision
                 .map(|it| Record::new(None, &it).to_string())
                 .unwrap_or_default(),
-            is_available: statuses.all(|it| is_true(&it.conditions, Stage::Available.as_str())),
+            is_available: are_available(&works),
         }))
     }
 

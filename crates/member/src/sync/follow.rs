@@ -140,6 +140,7 @@ pub(crate) async fn watch_unlabelled_objects(
                 kind: item.kind.as_ref()?,
                 id: item.id(),
                 live: item.live.as_deref(),
+                follows_status: false,
             })
         })
         .chain(related.iter().map(LiveRelatedObject::as_read))

@@ -32,4 +32,5 @@ mod report_only;
 mod resolve;
 mod share;
 mod update;
+pub(crate) mod waiting_copy;
 mod webhooks;

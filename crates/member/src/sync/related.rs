@@ -21,6 +21,7 @@ impl LiveRelatedObject {
             kind: &self.kind,
             id: &self.id,
             live: self.live.as_ref(),
+            follows_status: false,
         }
     }
 }

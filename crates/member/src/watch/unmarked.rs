@@ -56,16 +56,19 @@ struct KindReads {
 struct LastReadObject {
     version: Option<String>,
     fingerprint: String,
+    follows_status: bool,
     /// The object as JSON. Its copies on other clusters share most of that memory.
     json: DeltaText,
 }
 
 impl LastReadObject {
-    fn of(id: &ManifestId, live: &DynamicObject) -> Self {
+    fn of(read: &ObjectRead<'_>, live: &DynamicObject) -> Self {
+        let id = read.id;
         let json = serde_json::to_vec(live).unwrap_or_default();
         Self {
             version: live.metadata.resource_version.clone(),
             fingerprint: fingerprint(&live.metadata, has_reliable_generation(&id.kind)),
+            follows_status: read.follows_status,
             json: DeltaText::new(&json, id),
         }
     }
@@ -76,6 +79,8 @@ pub(crate) struct ObjectRead<'a> {
     pub kind: &'a KnownKind,
     pub id: &'a ManifestId,
     pub live: Option<&'a DynamicObject>,
+    /// Whether a change of only its status wakes the Work, too.
+    pub follows_status: bool,
 }
 
 /// The cached state of an object that lacks the hub's label.
@@ -177,7 +182,7 @@ impl UnlabelledWatches {
     ) -> Vec<KindWatch> {
         let mut by_kind: HashMap<_, (&KnownKind, HashMap<_, _>)> = HashMap::new();
         for read in reads.iter().filter(|read| read.kind.watchable) {
-            let stored = read.live.map(|live| LastReadObject::of(read.id, live));
+            let stored = read.live.map(|live| LastReadObject::of(read, live));
             let (_, objects) = by_kind
                 .entry(gvk(read.kind))
                 .or_insert((read.kind, HashMap::new()));
@@ -256,6 +261,9 @@ impl KindWatch {
 }
 
 fn has_changed(read: Option<&LastReadObject>, current: Option<&UnlabelledObjectMeta>) -> bool {
+    if let Some((read, current)) = read.filter(|it| it.follows_status).zip(current) {
+        return read.version != current.metadata.resource_version;
+    }
     read.map(|read| &read.fingerprint)
         != current.and_then(|current| current.metadata.self_link.as_ref())
 }
