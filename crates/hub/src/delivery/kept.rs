@@ -13,7 +13,7 @@ use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::{explain, kept_record, reason_of, reported};
 use windlass_plan::binding_status::report::desired_digest;
 use windlass_plan::content::Content;
-use windlass_plan::record::REPLACE_VERSION;
+use windlass_plan::record::{FAILED_OVER, REPLACE_VERSION};
 use windlass_plan::removal::Unproven;
 use windlass_render::revision::{Kept, Known, Revision, Unknown};
 use windlass_status::defaults::rollout_type;
@@ -136,6 +136,17 @@ impl Delivery {
             ),
         };
         let (reason, note) = match why {
+            Unproven::Selected
+                if FAILED_OVER.is_set(binding) && !self.has_successor(binding, placement) =>
+            {
+                (
+                    reasons::STILL_SELECTED,
+                    format!(
+                        "The binding was deleted while cluster {cluster} was failed over; the resources of placement \
+                     {placement} stay there, and get no updates unless it selects the cluster again; {orphans}"
+                    ),
+                )
+            }
             Unproven::Selected => (
                 reasons::STILL_SELECTED,
                 format!(

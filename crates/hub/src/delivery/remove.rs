@@ -271,7 +271,7 @@ impl Delivery {
     }
 
     /// Whether the placement has another live binding for the same cluster, which then owns the objects.
-    fn has_successor(&self, binding: &Binding, placement: &ObjectKey) -> bool {
+    pub(super) fn has_successor(&self, binding: &Binding, placement: &ObjectKey) -> bool {
         let cluster = &binding.spec.target_cluster;
         let all = self.world.bindings_to(placement, cluster);
         all.iter().any(|other| {
