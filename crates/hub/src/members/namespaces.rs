@@ -28,6 +28,14 @@ fn has_reported_namespaces(cluster: &MemberCluster) -> bool {
     )
 }
 
+/// Whether the scheduler passes a cluster over for the placements of a namespace.
+fn report_lacks(cluster: &MemberCluster, namespace: &str) -> bool {
+    match cluster.status.as_ref().map(Namespaces::of) {
+        Some(Namespaces::Known(all)) => !all.contains_key(namespace),
+        other => other == Some(Namespaces::Missing),
+    }
+}
+
 impl Members {
     /// Asks all clusters for their namespaces. Returns how long a new ResourcePlacement should wait for them.
     pub(crate) fn ask_for_namespaces(&self) -> Option<Duration> {
@@ -55,11 +63,15 @@ impl Members {
         cluster: &MemberCluster,
         namespace: &str,
     ) -> bool {
-        let is_lacking = match cluster.status.as_ref().map(Namespaces::of) {
-            Some(Namespaces::Known(all)) => !all.contains_key(namespace),
-            other => other == Some(Namespaces::Missing),
-        };
-        is_lacking && self.reports_promptly(cluster)
+        report_lacks(cluster, namespace) && self.reports_promptly(cluster)
+    }
+
+    /// Whether a cluster has yet to report the namespace of an object that is about to be deleted there. The apply
+    /// engine deletes only what it has read, so the namespace exists. With KubeFleet's agent, it may be gone for good.
+    pub(crate) fn owes_namespace_report(&self, cluster: &MemberCluster, namespace: &str) -> bool {
+        report_lacks(cluster, namespace)
+            && cluster.metadata.deletion_timestamp.is_none()
+            && self.delivery_kind(cluster) != DeliveryKind::KubeFleetAgent
     }
 
     /// KubeFleet's agent reports only with its heartbeats.

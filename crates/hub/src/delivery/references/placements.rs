@@ -5,6 +5,7 @@ use std::time::Duration;
 use jiff::SignedDuration;
 use kube::ResourceExt;
 use windlass_api::binding::BindingState;
+use windlass_api::member::MemberCluster;
 use windlass_api::names::is_reserved_namespace;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::scoped::{Binding, Placement};
@@ -43,6 +44,7 @@ impl HubReferenceLookup {
         all: &mut [Assessment],
     ) -> Result<(), ApiError> {
         let world = &self.delivery.world;
+        let cluster = world.cluster(self.cluster());
         let (asked, deadline) = (world.decisions.tick(), clock::monotonic() + PATIENCE);
         let has_charts = world
             .placements
@@ -66,7 +68,9 @@ impl HubReferenceLookup {
                 .await
             {
                 Some(decision) => {
-                    self.add_placement_references(&placement, &decision, ids, all)
+                    let may_pick_later = decision.later.contains(self.cluster())
+                        || self.awaits_namespace(&placement, cluster.as_deref());
+                    self.add_placement_references(&placement, &decision, may_pick_later, ids, all)
                         .await?;
                 }
                 None if is_there() => add_to_all(all, &Want::Undecided(key)),
@@ -77,6 +81,17 @@ impl HubReferenceLookup {
             add_to_all(all, &Want::Undecided(addon));
         }
         Ok(())
+    }
+
+    /// Whether a ResourcePlacement may have passed the cluster over only because a report of its namespace is late.
+    /// Its decision may rest on the `earlier` state of the cluster, or on the current one.
+    fn awaits_namespace(&self, placement: &Placement, earlier: Option<&MemberCluster>) -> bool {
+        let Some(namespace) = placement.metadata.namespace.as_deref() else {
+            return false;
+        };
+        let current = self.delivery.world.cluster(self.cluster());
+        let mut states = earlier.into_iter().chain(current.as_deref());
+        states.any(|it| self.delivery.members.owes_namespace_report(it, namespace))
     }
 
     fn may_reference(&self, placement: &Placement, ids: &[ManifestId], has_charts: bool) -> bool {
@@ -105,6 +120,7 @@ impl HubReferenceLookup {
         &self,
         placement: &Placement,
         decision: &ReconcileDecision,
+        may_pick_later: bool,
         ids: &[ManifestId],
         all: &mut [Assessment],
     ) -> Result<(), ApiError> {
@@ -136,8 +152,10 @@ impl HubReferenceLookup {
             reference.has_just_failed = clock::monotonic() < decision.since + FIRST_RETRIES;
             reference.is_in_latest = latest.places(id);
             reference.must_confirm = is_own && assessment.cause != Cause::Evicted;
-            (reference.bound, reference.picked) =
-                (bound, self.cluster_pick_state(binding.as_deref(), decision));
+            (reference.bound, reference.picked) = (
+                bound,
+                Self::cluster_pick_state(binding.as_deref(), decision, may_pick_later),
+            );
             if is_own && reference.is_in_latest && bound != Bound::With {
                 let is_undone = self.is_rolled_back(placement, id, bound).await?;
                 assessment.keeps_inherited = is_undone;
@@ -211,14 +229,14 @@ impl HubReferenceLookup {
     }
 
     fn cluster_pick_state(
-        &self,
         binding: Option<&Binding>,
         decision: &ReconcileDecision,
+        may_pick_later: bool,
     ) -> Picked {
         match binding.filter(|binding| binding.spec.state != BindingState::Unscheduled) {
             Some(binding) if decision.held.contains(&binding.name_any()) => Picked::Behind,
             Some(_) => Picked::Yes,
-            None if decision.later.contains(self.cluster()) => Picked::Later,
+            None if may_pick_later => Picked::Later,
             None => Picked::No,
         }
     }
