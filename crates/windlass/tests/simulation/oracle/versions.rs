@@ -8,7 +8,7 @@ use windlass_sim::text;
 use super::Scene;
 use super::history::Cluster;
 use super::view::{self, image_of, items, name_of, parent_of};
-use crate::fleet::HUB;
+use crate::fleet::{Delivery, Fleet, HUB};
 
 /// The objects of a version, each with the tag of the image that it belongs to. These differ if a snapshot was taken
 /// while users applied them.
@@ -78,7 +78,7 @@ impl Tuned {
 }
 
 /// The versions that each cluster's binding has had since the cluster last caught up, latest last.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Offers(BTreeMap<Cluster, Vec<Content>>);
 
 impl Offers {
@@ -98,6 +98,15 @@ impl Offers {
             }
             offers.retain(|it| *it != content);
             offers.push(content);
+        }
+    }
+
+    /// KubeFleet's agent applies the Works of a backup, and these may be behind their binding.
+    pub(super) fn restore(&mut self, fleet: &Fleet, saved: &Self) {
+        for (cluster, earlier) in &saved.0 {
+            if fleet.delivery(cluster) == Delivery::KubeFleet {
+                self.0.entry(cluster).or_default().extend(earlier);
+            }
         }
     }
 

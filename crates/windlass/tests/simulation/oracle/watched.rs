@@ -44,6 +44,7 @@ struct Found {
 #[derive(Clone, Default)]
 struct Saved {
     recorder: Recorder,
+    offers: Offers,
     history: Vec<Entry>,
     /// The position in the current history of the first entry after the backup.
     end: usize,
@@ -234,6 +235,7 @@ impl Watched {
         let it = &mut self.memory;
         it.saved = Saved {
             recorder: it.recorder.clone(),
+            offers: it.offers.clone(),
             history: self.history.clone(),
             end: self.history.len(),
         };
@@ -249,6 +251,7 @@ impl Watched {
         if replaced == Replaced::Rebuilt {
             it.departures.back_up(clock::monotonic());
         } else {
+            it.offers.restore(fleet, &it.saved.offers);
             self.rewind();
         }
     }
