@@ -97,6 +97,8 @@ pub(crate) struct RemovalProgress {
     retained: Vec<RetainedObject>,
     /// The objects that wait only for the end of a retention.
     lingering: Vec<ManifestId>,
+    /// The objects that a rollback leaves, because they hold data.
+    spared: Vec<ManifestId>,
     waits_for_placement: bool,
     /// Whether an object could not be decided, so that `retained` may lack it.
     is_incomplete: bool,
@@ -135,6 +137,11 @@ impl RemovalProgress {
     /// Whether the removal waits for something other than the end of a retention.
     fn has_non_retention_waits(&self) -> bool {
         self.waits.len() > self.lingering.len()
+    }
+
+    /// Whether an object is still on its way out. Namespaces and CRDs wait for that.
+    fn has_pending_deletions(&self) -> bool {
+        self.waits.len() > self.lingering.len() + self.spared.len()
     }
 
     fn record_wait(&mut self, what: String, retry: Option<Duration>, progress: Progress) {
@@ -242,7 +249,7 @@ impl Remover<'_> {
     ) -> ObjectRemovalStates {
         let (barrier, removed) = (&step.barrier, &step.removed);
         let has_dependents = |id: &ManifestId| {
-            barrier.blocks_removal(id) || removed.has_non_retention_waits() && is_container(id)
+            barrier.blocks_removal(id) || removed.has_pending_deletions() && is_container(id)
         };
         let batch = entries_to_read(batch, has_dependents, step.task.intent).await;
         let is_read = |entry: &&_| step.read.contains_key(&id_of(entry));
@@ -257,12 +264,16 @@ impl Remover<'_> {
         for (id, read) in reads {
             match read {
                 Ok(Ok(object)) => {
-                    let mut lingering = removed.lingering.iter();
-                    let holds_one = is_container(&id)
-                        && lingering.any(|inner| contains(&id, &object.live.data, inner));
+                    let holds_any = |all: &[ManifestId]| {
+                        is_container(&id)
+                            && all
+                                .iter()
+                                .any(|inner| contains(&id, &object.live.data, inner))
+                    };
                     found.push(RemovalCandidate {
-                        has_dependents: has_dependents(&id),
-                        serves_retained: holds_one || barrier.blocks_during_retention(&id),
+                        has_dependents: has_dependents(&id) || holds_any(&removed.spared),
+                        serves_retained: holds_any(&removed.lingering)
+                            || barrier.blocks_during_retention(&id),
                         object,
                         id,
                     });
@@ -403,6 +414,9 @@ impl Remover<'_> {
         if *hold == Hold::ForRetained {
             removed.record_retention_wait(id, what, None);
             return DependencyNeed::Nothing;
+        }
+        if *hold == Hold::RolledBack {
+            removed.spared.push(id.clone());
         }
         let is_lasting = matches!(hold, Hold::Protected | Hold::RolledBack);
         let advice = match hold {

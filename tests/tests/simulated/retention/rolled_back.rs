@@ -5,14 +5,15 @@ use windlass_tests::place::App;
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::app::{
-    MEMBER, bind, claim, database, database_in, definition, finalizer, object, operate, running,
+    MEMBER, bind, claim, database, database_in, definition, finalizer, install_operator, object,
+    operate, running,
 };
 use crate::deletions::app::uid;
 
 pub fn tests() -> Group {
     let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("rolled-back", &[MEMBER]) };
         both_go_after_the_operator_has_finalized_its_resource,
-        both_stay_until_the_objects_of_others_are_gone,
+        data_elsewhere_holds_neither_back,
         allow_cascade_deletes_the_objects_of_others,
         allow_cascade_spares_kept_objects,
         allow_cascade_spares_a_placed_resource_with_a_volume,
@@ -119,13 +120,17 @@ fn both_go_after_the_operator_has_finalized_its_resource(fleet: &Fleet) {
     grown.both_go();
 }
 
-fn both_stay_until_the_objects_of_others_are_gone(fleet: &Fleet) {
-    let grown = GrownApp::place(App::new(fleet, "used"), "b", &[]);
-    grown.create_foreign_resource();
+fn data_elsewhere_holds_neither_back(fleet: &Fleet) {
+    install_operator(fleet);
+    let grown = GrownApp::place(
+        App::new(fleet, "used"),
+        "b",
+        &[database("shop", "used", "main")],
+    );
+    let before = operate(fleet, "shop", "used");
     grown.roll_back();
-    grown.both_stay();
-    grown.kubectl(&format!("delete {}", grown.resource()));
     grown.both_go();
+    assert_eq!(uid(fleet, "pvc main-1", "used"), before);
 }
 
 fn allow_cascade_deletes_the_objects_of_others(fleet: &Fleet) {
@@ -158,8 +163,14 @@ fn allow_cascade_spares_a_placed_resource_with_a_volume(fleet: &Fleet) {
     operate(fleet, "e", "e");
     grown.allow_cascade();
     grown.roll_back();
-    grown.both_stay();
-    assert!(grown.has("pvc main-1"));
+    grown.app.says("Database e/main, which holds data");
+    for what in grown
+        .containers()
+        .into_iter()
+        .chain([grown.resource(), "pvc main-1".into()])
+    {
+        assert!(grown.has(&what), "{what}");
+    }
 }
 
 fn allow_cascade_spares_the_volumes_of_others(fleet: &Fleet) {
