@@ -202,7 +202,7 @@ impl<'a> EndedRun<'a> {
 
 /// Whether a cluster of a run has succeeded with the snapshots that have these names now. A placement or an override
 /// that was created again uses the same names for other content.
-fn has_finished(context: &PlanContext<'_>, entry: &ClusterStatus) -> bool {
+pub(super) fn has_finished(context: &PlanContext<'_>, entry: &ClusterStatus) -> bool {
     let end = find(&entry.conditions, RunCondition::Succeeded).map(|it| it.last_transition_time.0);
     let overrides = OverrideSnapshots::from(entry).keys();
     let created = overrides.filter_map(|key| context.versions.override_snapshot(&key)?.created());

@@ -7,8 +7,10 @@ use windlass_api::placement::NamespacedName;
 use windlass_api::{ObjectKey, names};
 use windlass_render::Cluster;
 use windlass_status::assignment::OverrideSnapshots;
+use windlass_status::runs;
 
 use super::context::PlanContext;
+use super::evidence::has_finished;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::overrides::resolved::Lists;
@@ -103,9 +105,12 @@ pub(super) fn is_held_by_window(
     snapshot: &str,
     cluster: &str,
 ) -> bool {
-    let resources = context.observed.groups.by_name(snapshot);
-    let resources =
-        resources.and_then(|(_, it)| it.master.as_ref()?.metadata.creation_timestamp.as_ref());
+    let groups = &context.observed.groups;
+    // A revert gives old content a new snapshot.
+    let resources = groups.by_name(snapshot).and_then(|(_, own)| {
+        let (_, first) = groups.iter().find(|(_, it)| it.hash() == own.hash())?;
+        first.master.as_ref()?.metadata.creation_timestamp.as_ref()
+    });
     let written = context
         .versions
         .override_snapshot(key)
@@ -116,13 +121,16 @@ pub(super) fn is_held_by_window(
                 .windows
                 .is_closed_since(cluster, context.labels(cluster), written.0)
     });
+    // The record of the last success is no proof: it also names overrides that have reached no cluster.
     let has_succeeded = || {
-        context.auto_runs.success.as_ref().is_some_and(|success| {
-            success
-                .version
-                .iter()
-                .any(|it| it.override_keys().any(|it| it == *key))
-                && parent_of_named(key).is_some_and(|it| !success.untried.contains(&it.to_string()))
+        let succeeded = context
+            .gates
+            .runs
+            .iter()
+            .filter(|run| runs::has_succeeded(run));
+        succeeded.flat_map(|run| runs::clusters(run)).any(|entry| {
+            has_finished(context, entry)
+                && OverrideSnapshots::from(entry).keys().any(|it| it == *key)
         })
     };
     let is_bound = |it: &StoredBinding<'_>| named_by(&it.binding.spec).contains(key);
