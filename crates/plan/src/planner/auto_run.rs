@@ -206,10 +206,14 @@ fn start_new_clusters(
         .iter_mut()
         .filter(|it| it.role.is_selected() && it.version_after_plan().is_none())
     {
-        let change = match cluster.record.lost_snapshot {
-            Some(_) => RolloutChange::Replacement,
-            None => RolloutChange::CatchUp,
+        let (change, own) = match cluster.record.lost_snapshot {
+            Some(_) => (
+                RolloutChange::Replacement,
+                LastSucceededVersion::for_replacement(context),
+            ),
+            None => (RolloutChange::CatchUp, None),
         };
+        let succeeded = own.as_ref().unwrap_or(succeeded);
         let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));
         let version = succeeded.version_for_cluster(&cluster.spec());
         if was_selected

@@ -62,21 +62,22 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// Whether this is the last version that succeeded, as a new cluster gets it.
+    /// Whether this is the last version that succeeded, as a replacement gets it.
     pub fn is_last_success(&self, stored: &StoredBinding<'_>, version: &ResolvedVersion) -> bool {
-        self.last_success()
+        LastSucceededVersion::for_replacement(self.context)
             .is_some_and(|it| it.version_for_cluster(&stored.binding.spec) == *version)
     }
 
-    /// As [`Self::is_last_success`], and it has succeeded in the cluster's stage.
+    /// Whether this is the last version that succeeded, and has done so in the cluster's stage.
     pub fn is_last_success_in_stage(
         &self,
         stored: &StoredBinding<'_>,
         version: &ResolvedVersion,
     ) -> bool {
-        self.last_success()
-            .is_some_and(|it| it.has_passed_stage_of(stored))
-            && self.is_last_success(stored, version)
+        self.last_success().is_some_and(|it| {
+            it.has_passed_stage_of(stored)
+                && it.version_for_cluster(&stored.binding.spec) == *version
+        })
     }
 
     /// Whether a version was available on a cluster before, or has succeeded in its stage.

@@ -6,11 +6,12 @@ use std::collections::BTreeSet;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingSpec;
 use windlass_api::collections::StableSort;
+use windlass_api::conditions::RunCondition;
 use windlass_api::names;
 use windlass_api::placement::ApplyStrategy;
 use windlass_status::assignment::Assignment;
 use windlass_status::defaults::EffectiveApply;
-use windlass_status::runs::has_succeeded;
+use windlass_status::runs::{clusters, has_succeeded, is};
 
 use super::context::PlanContext;
 use super::gates::auto_run_record::{RecordedVersion, StageIds};
@@ -55,6 +56,21 @@ impl<'a> LastSucceededVersion<'a> {
             record.preceding.as_ref()?,
             record.preceding_stages.as_ref(),
         )
+    }
+
+    /// The version for a cluster that fills a vacancy. A run also succeeds if all its clusters leave before their turn.
+    /// Its version has then passed no gate, so the cluster starts with the preceding one, and catches up with a run.
+    pub fn for_replacement(context: &'a PlanContext<'a>) -> Option<Self> {
+        let success = context.auto_runs.success.as_ref()?;
+        let mut own = context
+            .gates
+            .runs
+            .iter()
+            .filter(|it| it.metadata.name == success.run);
+        let has_run_nowhere = success.stages.as_ref().is_some_and(StageIds::is_empty)
+            && own.any(|run| !clusters(run).any(|it| is(&it.conditions, RunCondition::Succeeded)));
+        let preceding = has_run_nowhere.then(|| Self::preceding(context));
+        preceding.flatten().or_else(|| Self::of(context))
     }
 
     pub fn from_record(

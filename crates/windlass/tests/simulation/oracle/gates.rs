@@ -264,7 +264,7 @@ impl Case<'_> {
                 // With runs, the cluster that has left may have had a version that has not passed all gates.
                 let is_own =
                     |it| !self.wish.app.is_staged() && of(it).next_back().is_some_and(has_image);
-                vacancies.any(|it| is_success || is_own(it))
+                vacancies.any(|it| self.is_last_success_that_ran(assigned) || is_own(it))
             }
         }
     }

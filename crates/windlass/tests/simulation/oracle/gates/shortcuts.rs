@@ -2,7 +2,7 @@
 //! brings no override that was written during a freeze.
 
 use super::Case;
-use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Past, Phase, Run, Time};
+use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Past, Phase, Run, Time};
 use crate::oracle::verdicts::{Rule, Situation};
 use crate::script::{ClassState, Gate};
 use crate::wish::Version;
@@ -143,6 +143,25 @@ impl Case<'_> {
             && !self.was_open_since(written.since)
             && given().any(|(at, it)| at < written.since && it.version.image == image)
             && given().all(|(_, it)| it.version.tuning < tuning)
+    }
+
+    /// A run also succeeds if all its clusters leave before their turn. That proves nothing about its image.
+    pub(super) fn is_last_success_that_ran(&self, assigned: &Assigned) -> bool {
+        let image = assigned.version.image;
+        if self.is_last_success(assigned) {
+            return self
+                .past
+                .assignments()
+                .any(|(_, it)| it.version.image == image);
+        }
+        let runs = self.past.runs().rev().map(|(_, it)| it);
+        let mut successes =
+            runs.filter(|it| it.phase == Phase::Succeeded && it.origin != Origin::CatchUp);
+        successes.next().is_some_and(|it| it.clusters.is_empty())
+            && successes
+                .find(|it| !it.clusters.is_empty())
+                .and_then(|it| it.version)
+                .is_some_and(|it| it.image == image)
     }
 
     /// A class that the hub can't use has no windows.
