@@ -33,10 +33,12 @@ fn deselected_bindings_with_data(observed: &ObservedState) -> Vec<&Binding> {
 }
 
 /// Schedules so that a cluster with the placement's data wins ties against clusters that the placement got later. It
-/// never displaces a cluster that the current policy has chosen.
+/// never displaces a cluster that the current policy has chosen. The `ineligible` clusters don't come back for their
+/// data, because they can't run the app now.
 pub(super) fn schedule_with_data_affinity<'a>(
     observed: &'a ObservedState,
     existing: &[ExistingBinding<'a>],
+    ineligible: impl FnOnce() -> BTreeSet<String>,
     schedule: impl Fn(&[ExistingBinding<'_>]) -> Schedule,
 ) -> Schedule {
     let (plain, with_data) = (schedule(existing), deselected_bindings_with_data(observed));
@@ -80,7 +82,11 @@ pub(super) fn schedule_with_data_affinity<'a>(
         .iter()
         .map(|it| &*it.spec.target_cluster)
         .collect();
-    names.retain(|name| trial.iter().all(|it| it.cluster != *name));
+    let mut passed_over = ineligible();
+    for decision in &plain.selected {
+        passed_over.remove(&decision.cluster_name);
+    }
+    names.retain(|name| !passed_over.contains(*name) && trial.iter().all(|it| it.cluster != *name));
     trial.extend(names.iter().map(|name| entry(name, false, None)));
     let winners = schedule(&trial).selected;
     let winners = winners.iter().filter_map(|it| {

@@ -241,6 +241,23 @@ fn a_cluster_that_is_selected_again_gets_a_new_binding() {
 }
 
 #[test]
+fn pick_n_returns_to_retained_data_only_on_a_healthy_cluster() {
+    for (is_healthy, copies) in [(true, "a0 b0"), (false, "b0 e0")] {
+        let mut world = World::new(json!({"policy": fixed(&["a", "b"])}), json!({}));
+        world.converge();
+        will_retain(&mut world, "a");
+        world.set_policy(fixed(&["b"]));
+        // Only an interrupted deletion marks the binding as Unscheduled here, as the hub always does.
+        world.step(&mut || false);
+        world.converge();
+        world.set_health("a", is_healthy);
+        world.set_policy(pick(2));
+        world.converge();
+        assert_eq!(running(&mut world), copies);
+    }
+}
+
+#[test]
 fn a_retaining_cluster_can_replace_a_lost_one() {
     let mut world = World::running(2, json!({}));
     will_retain(&mut world, "d");
