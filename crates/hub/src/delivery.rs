@@ -67,6 +67,7 @@ use crate::mirror::ReportBack;
 use crate::observe::log_binding;
 use crate::pull::deliver::Pull;
 use crate::pull::packs::{COMPRESSION, PackCache};
+use crate::restores::WATCH_RETRY;
 use crate::worker::{Next, run_worker};
 use crate::world::World;
 
@@ -156,9 +157,18 @@ impl Delivery {
         let Some(binding) = self.world.bindings.get(key) else {
             return Ok(self.forget(key));
         };
+        let placement = placement_key_of(&binding);
+        // A restored binding may name a snapshot that has other content in the cache.
+        if self
+            .world
+            .restores
+            .blocks(&self.world.placements, &placement)
+        {
+            return Ok(Next::After(WATCH_RETRY));
+        }
         log_binding(&binding);
         let traces = &self.world.observer.traces;
-        let step = traces.start_span(&placement_key_of(&binding), "deliver", precise_now());
+        let step = traces.start_span(&placement, "deliver", precise_now());
         let step = step.with_cluster(&binding.spec.target_cluster);
         // The future is large, and many calls end before it is needed.
         step.finish(Box::pin(self.reconcile(binding, share)).await)

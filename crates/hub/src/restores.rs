@@ -2,11 +2,12 @@
 //!
 //! After an outage, each cache lists its kind again at its own time. Decisions from a mix of restored and undone objects
 //! would downgrade clusters. A restore that undoes a decision also undoes the status of its placement. So placements
-//! wait until their own watch works again, and the process ends if one of them has gone back.
+//! and their deliveries wait until the watch of placements works again, and the process ends if one has gone back.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -19,6 +20,8 @@ use crate::caches::scoped::ScopedCache;
 
 /// How many deleted placements are remembered.
 const MAX_DELETED: usize = 4096;
+/// How often a reconcile that waits for the watch of placements looks at the cache again.
+pub(crate) const WATCH_RETRY: Duration = Duration::from_secs(1);
 
 /// Whether a restore was seen. Clones share their state.
 #[derive(Clone, Default)]
@@ -57,19 +60,15 @@ impl RestoreDetector {
         })
     }
 
-    /// Turns [`Self::blocks_planning`] on, and returns when a restore was seen.
+    /// Turns [`Self::blocks`] on, and returns when a restore was seen.
     pub async fn arm_and_wait_for_restore(&self) {
         self.is_guarded.store(true, Ordering::Relaxed);
         // The sender is in `self`, so the wait can't fail.
         drop(self.is_seen.subscribe().wait_for(|it| *it).await);
     }
 
-    /// Whether a placement must not be planned, because the API server may have been restored.
-    pub fn blocks_planning(
-        &self,
-        placements: &ScopedCache<Placement>,
-        placement: &ObjectKey,
-    ) -> bool {
+    /// Whether a placement must be neither planned nor delivered, because the API server may have been restored.
+    pub fn blocks(&self, placements: &ScopedCache<Placement>, placement: &ObjectKey) -> bool {
         // A list reports its changes before it ends the failure.
         self.is_guarded.load(Ordering::Relaxed)
             && (placements.is_failing(placement) || *self.is_seen.borrow())

@@ -34,10 +34,8 @@ use super::observed_state::permanent_error;
 use super::state::PlacementReconcileState;
 use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::api_in;
+use crate::restores::WATCH_RETRY;
 use crate::worker::{Next, run_worker};
-
-/// How often a placement that waits for its own watch looks at the cache again.
-const WATCH_RETRY: Duration = Duration::from_secs(1);
 
 /// A failed write that changes the plan.
 enum FailedWrite {
@@ -82,7 +80,7 @@ impl Actor {
 
     async fn process(&self, key: &ObjectKey) -> Result<Next, ApiError> {
         let placements = &self.world.placements;
-        if self.world.restores.blocks_planning(placements, key) && placements.get(key).is_some() {
+        if self.world.restores.blocks(placements, key) && placements.get(key).is_some() {
             return Ok(Next::After(WATCH_RETRY));
         }
         self.world.decisions.begin_reconcile(key);
