@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use windlass_api::binding::BindingSpec;
-use windlass_api::collections::CollectMap;
+use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{
     ClusterStatus, FailureKind, FailureThreshold, StageStatus, UpdateRunStatus,
@@ -164,16 +164,11 @@ pub fn advance_rollback(
         .unwrap_or_default();
     let stages = status.stages_status.as_deref().unwrap_or_default();
     let back = RollbackDirection::new(reconcile, stages);
+    let open = status.rollback_status.as_deref_mut().unwrap_or_default();
     let mut verdict = RunVerdict::Done;
     let mut cut_off = None;
-    for stage in status.rollback_status.iter_mut().flatten() {
-        if !stamp::is(&stage.conditions, RunCondition::Succeeded) {
-            let size = stages
-                .iter()
-                .find(|there| there.stage_name == stage.stage_name)
-                .map_or(0, |there| there.clusters.len());
-            verdict = roll_back_stage(&back, size, stage, plan);
-        }
+    for checked in check_stages(&back, stages, open, plan) {
+        verdict = roll_back_stage(&back, checked, plan);
         if let RunVerdict::Moving { found, .. } = &verdict
             && found.unfinished == found.unreachable
         {
@@ -284,33 +279,87 @@ pub fn abort_rollback(stamp: ConditionStamp, status: &mut UpdateRunStatus, why: 
     stamp.set(list, type_, Status::False, reason, message);
 }
 
-/// The next step of the rollback in one stage with `size` clusters.
-fn roll_back_stage(
+/// An unfinished stage of the rollback, after its started clusters were checked.
+struct CheckedStage<'a> {
+    stage: &'a mut StageStatus,
+    found: StageReconcileResult,
+    /// How many of its clusters may be in progress now.
+    limit: usize,
+}
+
+/// Returns the unfinished stages in the order in which they go on. The rollback passes over unreachable clusters, so
+/// one may return while another stage is in progress. It then waits, or the two stages would add up their limits.
+fn check_stages<'a>(
     back: &RollbackDirection<'_>,
-    size: usize,
-    stage: &mut StageStatus,
+    forward: &[StageStatus],
+    stages: &'a mut [StageStatus],
     plan: &mut RunPlan,
-) -> RunVerdict {
-    let reconcile = back.reconcile;
-    let mut configs = reconcile.stages.iter();
-    let config = configs.find(|config| config.name == stage.stage_name);
-    let failures = FailureThreshold {
+) -> Vec<CheckedStage<'a>> {
+    let (failures, mut all) = (rollback_failures(), Vec::new());
+    for stage in stages {
+        if stamp::is(&stage.conditions, RunCondition::Succeeded) {
+            continue;
+        }
+        let there = forward.iter().find(|it| it.stage_name == stage.stage_name);
+        let size = there.map_or(0, |it| it.clusters.len());
+        let mut configs = back.reconcile.stages.iter();
+        let config = configs.find(|it| it.name == stage.stage_name);
+        let limit = config
+            .and_then(|it| concurrency_limit(it, size))
+            .unwrap_or(1);
+        let walk = rollback_walk(back.reconcile, &failures, limit);
+        let found = walk::check_started_clusters(&walk, back, stage, plan);
+        all.push(CheckedStage {
+            stage,
+            found,
+            limit,
+        });
+    }
+    let under_way: usize = all.iter().map(|it| it.found.under_way).sum();
+    for checked in all.iter_mut().filter(|it| it.found.under_way < under_way) {
+        checked.limit = 0;
+    }
+    all.stable_sort_by_key(|it| (it.found.failed.is_empty(), it.found.under_way == 0));
+    all
+}
+
+fn rollback_failures() -> FailureThreshold {
+    FailureThreshold {
         count: Some(vec![FailureKind::ApplyFailed, FailureKind::Timeout]),
         ..FailureThreshold::default()
-    };
-    let walk = StageReconcile {
+    }
+}
+
+fn rollback_walk<'a>(
+    reconcile: &'a RunReconcile<'a>,
+    failures: &'a FailureThreshold,
+    limit: usize,
+) -> StageReconcile<'a> {
+    StageReconcile {
         clusters: &reconcile.clusters,
         stamp: reconcile.stamp,
-        limit: config
-            .and_then(|config| concurrency_limit(config, size))
-            .unwrap_or(1),
+        limit,
         may_begin: reconcile.may_begin,
         is_forward: false,
-        threshold: Some(&failures),
+        threshold: Some(failures),
         longest: room::max_cluster_message_size(reconcile.total),
         waits: &[],
-    };
-    let mut found = walk::check_started_clusters(&walk, back, stage, plan);
+    }
+}
+
+/// The next step of the rollback in one stage.
+fn roll_back_stage(
+    back: &RollbackDirection<'_>,
+    checked: CheckedStage<'_>,
+    plan: &mut RunPlan,
+) -> RunVerdict {
+    let CheckedStage {
+        stage,
+        mut found,
+        limit,
+    } = checked;
+    let (reconcile, failures) = (back.reconcile, rollback_failures());
+    let walk = rollback_walk(reconcile, &failures, limit);
     if let Some(why) = rollback_blocker(stage, &found) {
         plan.moves.clear();
         fail_stage(reconcile.stamp, stage, &why);

@@ -420,6 +420,31 @@ fn unreachable_cluster_does_not_block_the_rollback_of_others() {
     assert_eq!(fleet.says(RolledBack), "True UpdateRunRolledBack");
 }
 
+#[test]
+fn returning_cluster_waits_while_another_stage_goes_back() {
+    let stages = [("a", 2, json!({})), ("b", 2, none_may(&json!(1)))];
+    let mut fleet = Fleet::new(&stages).begun();
+    for cluster in ["a1", "a2", "b1"] {
+        fleet.pass();
+        fleet.works(&[cluster]);
+    }
+    fleet.pass();
+    fleet.fails("b2", "x");
+    assert_eq!(fleet.pass(), ["b-b2"]);
+    fleet.unreachable("b1");
+    fleet.works(&["b2"]);
+    assert_eq!(fleet.pass(), ["b-a2"]);
+    fleet.works(&["b1"]);
+    assert!(fleet.pass().is_empty());
+    fleet.works(&["a2"]);
+    assert_eq!(fleet.pass(), ["b-b1"]);
+    fleet.works(&["b1"]);
+    assert_eq!(fleet.pass(), ["b-a1"]);
+    fleet.works(&["a1"]);
+    fleet.pass();
+    assert_eq!(fleet.says(RolledBack), "True UpdateRunRolledBack");
+}
+
 /// A membership change ends a strict run, but not its rollback.
 #[test]
 fn strict_run_finishes_its_rollback_when_a_cluster_joins() {
