@@ -14,7 +14,7 @@ use windlass_status::defaults::EffectiveApply;
 use windlass_status::runs::{clusters, has_succeeded, is};
 
 use super::context::PlanContext;
-use super::gates::auto_run_record::{RecordedVersion, StageIds};
+use super::gates::auto_run_record::{LastSuccessRecord, RecordedVersion, StageIds};
 use super::stages::StageSelectors;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
@@ -62,14 +62,7 @@ impl<'a> LastSucceededVersion<'a> {
     /// Its version has then passed no gate, so the cluster starts with the preceding one, and catches up with a run.
     pub fn for_replacement(context: &'a PlanContext<'a>) -> Option<Self> {
         let success = context.auto_runs.success.as_ref()?;
-        let mut own = context
-            .gates
-            .runs
-            .iter()
-            .filter(|it| it.metadata.name == success.run);
-        let has_run_nowhere = success.stages.as_ref().is_some_and(StageIds::is_empty)
-            && own.any(|run| !clusters(run).any(|it| is(&it.conditions, RunCondition::Succeeded)));
-        let preceding = has_run_nowhere.then(|| Self::preceding(context));
+        let preceding = has_run_nowhere(context, success).then(|| Self::preceding(context));
         preceding.flatten().or_else(|| Self::of(context))
     }
 
@@ -242,4 +235,15 @@ fn earlier_overrides(context: &PlanContext<'_>, version: &RecordedVersion) -> Ve
     let mut all: Vec<OverrideVersion> = recorded.chain(others).cloned().collect();
     all.stable_sort_by_key(OverrideVersion::precedence);
     all
+}
+
+/// Whether all clusters have left the run of a success before their turn, and no stage has caught up since.
+pub(super) fn has_run_nowhere(context: &PlanContext<'_>, success: &LastSuccessRecord) -> bool {
+    let mut own = context
+        .gates
+        .runs
+        .iter()
+        .filter(|it| it.metadata.name == success.run);
+    success.stages.as_ref().is_some_and(StageIds::is_empty)
+        && own.any(|run| !clusters(run).any(|it| is(&it.conditions, RunCondition::Succeeded)))
 }

@@ -28,6 +28,7 @@ use crate::planner::gates::is_rollback;
 use crate::planner::output::RunsPlan;
 use crate::planner::runs::grace;
 use crate::planner::stored::StoredBinding;
+use crate::planner::succeeded::has_run_nowhere;
 use crate::removal::{is_selected, selected};
 
 /// How many automatic runs are kept after they have ended.
@@ -180,6 +181,8 @@ impl<'a> AutoRunProgress<'a> {
 
     fn record_success(&self, run: &UpdateRun, end: Timestamp, record: &mut AutoRunRecord) {
         let version = self.version_of(run);
+        let last = record.success.as_ref();
+        let keeps_preceding = last.is_some_and(|it| has_run_nowhere(self.context, it));
         let (before, stages_before) = record
             .success
             .take()
@@ -204,7 +207,7 @@ impl<'a> AutoRunProgress<'a> {
         let digest = |it: &Option<RecordedVersion>| it.as_ref().map(|it| it.digest.clone());
         if is_rollback(run, &self.context.observed.bindings) {
             (record.preceding, record.preceding_stages) = (None, None);
-        } else if digest(&before) != digest(&version) {
+        } else if digest(&before) != digest(&version) && !keeps_preceding {
             (record.preceding, record.preceding_stages) = (before, stages_before);
         }
         // Clusters that this run has skipped get another catch-up run.
