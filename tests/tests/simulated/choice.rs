@@ -16,6 +16,7 @@ pub(crate) fn tests() -> Vec<Group> {
         a_tenant_gets_a_new_cluster_only_with_its_namespace,
         two_copies_with_claims_stay_until_one_is_drained,
         a_placement_that_is_restored_without_bindings_picks_the_cluster_with_its_data,
+        a_cluster_cannot_pass_its_taint_by_showing_an_orphan,
         first_picks_wait_for_a_slow_cluster_and_say_so,
         an_agent_reports_the_app_that_a_restored_hub_has_lost,
     };
@@ -162,6 +163,21 @@ fn a_placement_that_is_restored_without_bindings_picks_the_cluster_with_its_data
     lose_placement(&mut fleet);
     fleet.start_hub();
     assert_first_cluster_is_picked(&fleet);
+}
+
+fn a_cluster_cannot_pass_its_taint_by_showing_an_orphan() {
+    let mut fleet = fleets::in_virtual_time::joined("choice-taint", &["member-1", "member-2"]);
+    lose_placement(&mut fleet);
+    let taint = json!({"spec": {"taints": [{"key": "untrusted", "effect": "NoSchedule"}]}});
+    fleet.kubectl(
+        "hub",
+        &format!("patch cluster member-1 --type=merge -p {taint}"),
+    );
+    fleet.start_hub();
+    place_with_claim(&fleet, "member-2");
+    assert_eq!(fleet.get("hub", "crp db", CLUSTERS), "member-2");
+    let app = App::new(&fleet, "db");
+    assert_eq!(app.on("member-1", "pvc data", "{.status.phase}"), "Bound");
 }
 
 fn first_picks_wait_for_a_slow_cluster_and_say_so() {

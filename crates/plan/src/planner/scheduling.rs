@@ -7,6 +7,7 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
+use windlass_api::labels::CORDON_KEY;
 use windlass_api::placement::{PlacementPolicy, PlacementType};
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -297,11 +298,17 @@ fn pick_orphans<'a>(
         return Vec::new();
     }
     let known: BTreeSet<&str> = existing.iter().map(|it| it.cluster).collect();
-    let mut clusters = clusters.to_vec();
+    // Only the cluster says that it runs the app. That must not open a taint which keeps the app's Secrets from it.
+    let mut uncordoned = BTreeMap::new();
+    for cluster in clusters.iter().filter(|it| orphans.contains(it.name)) {
+        let others = cluster.taints.iter().filter(|it| it.key != CORDON_KEY);
+        uncordoned.insert(cluster.name, Vec::from_iter(others.cloned()));
+    }
+    let mut clusters: Vec<ClusterView<'_>> = clusters.to_vec();
     for cluster in clusters.iter_mut().filter(|it| !known.contains(it.name)) {
-        match orphans.contains(cluster.name) {
-            true => cluster.taints = &[],
-            false => mark_unschedulable(cluster),
+        match uncordoned.get(cluster.name) {
+            Some(taints) => cluster.taints = taints,
+            None => mark_unschedulable(cluster),
         }
     }
     let picked = schedule_with_policy(observed, observed.policy(), &clusters, existing).selected;
