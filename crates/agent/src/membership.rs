@@ -38,6 +38,8 @@ const RETRY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs
 const LONGEST_HINT: Duration = Duration::from_secs(300);
 /// Timeout of one probe of the member.
 const PROBE_LIMIT: Duration = Duration::from_secs(10);
+/// The pause between probes while the last heartbeat says that the member doesn't answer.
+const PROBE_RETRY: Duration = Duration::from_secs(5);
 /// How long the first report waits for the properties. Without them, a scheduler might pass the cluster over.
 const LIST_WAIT: Duration = Duration::from_secs(3);
 /// Minimum time between a heartbeat and a report of changes, so that many new nodes cause few writes.
@@ -63,6 +65,8 @@ struct LastHeartbeat {
     version: Option<u64>,
     at: Instant,
     next: Instant,
+    /// Whether its probe has failed.
+    is_unhealthy: bool,
 }
 
 /// The leader's loop.
@@ -120,6 +124,11 @@ impl MembershipController {
                         () = instructions.changed() => {}
                         () = clock::sleep_until(next) => {}
                         () = self.collector.wait_failing(!self.is_failing) => {}
+                        () = self.wait_for_recovery() => {
+                            if let Some(sent) = &mut self.sent {
+                                sent.next = clock::monotonic();
+                            }
+                        }
                         // Adding up all Pods for each new node would be wasteful.
                         () = async { facts.changed().await; clock::sleep(SPACING / 10).await } => {}
                     }
@@ -259,6 +268,7 @@ impl MembershipController {
                 .and_then(windlass_cluster::version),
             at,
             next,
+            is_unhealthy: version.is_err(),
         });
         Ok(if is_listing {
             next.min(at + SPACING)
@@ -280,6 +290,20 @@ impl MembershipController {
         match delivery.possible_orphans().filter(|_| is_due) {
             Some(all) => orphans::to_property(&all),
             None => orphans::reported(object).unwrap_or_default().to_owned(),
+        }
+    }
+
+    /// Returns when a member that was reported as unhealthy answers again. A short hang breaks no watch, so nothing else
+    /// would tell the hub before the next heartbeat.
+    async fn wait_for_recovery(&self) {
+        if self.is_failing || !self.sent.as_ref().is_some_and(|it| it.is_unhealthy) {
+            return std::future::pending().await;
+        }
+        loop {
+            clock::sleep(PROBE_RETRY).await;
+            if self.probe().await.is_ok() {
+                return;
+            }
         }
     }
 
