@@ -132,9 +132,19 @@ impl<'a> ClusterPlan<'a> {
     /// A selected cluster that has no binding; none until the removal of its last one has finished.
     pub fn new(context: &PlanContext<'_>, decision: ClusterDecision) -> Option<Self> {
         let (name, key) = (decision.cluster_name.clone(), context.observed.key());
+        // After an eviction has finished, nothing would show that the next binding is a replacement and needs no window.
+        let is_frozen = || {
+            context.gates.auto_run_settings().is_some()
+                && context
+                    .windows
+                    .hold_for_cluster(&name, context.labels(&name))
+                    .is_some()
+        };
         // A new binding stops such a removal, and takes over the remaining objects.
-        let is_stopped =
-            |it| can_be_called_off(it, context.observed.strategy()) || is_only_retaining_data(it);
+        let is_stopped = |it| {
+            let strategy = context.observed.strategy().filter(|_| !is_frozen());
+            can_be_called_off(it, strategy) || is_only_retaining_data(it)
+        };
         let ending = context.deleting_bindings(&name);
         if !ending.iter().copied().all(is_stopped) && context.predecessor(&name).is_none() {
             return None;
