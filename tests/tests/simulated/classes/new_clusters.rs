@@ -116,11 +116,15 @@ pub fn override_that_has_had_no_run_reaches_a_new_cluster_only_with_one(fleet: &
     select(&[2]).approve("0");
     app.settle("- 1 -");
     override_third(fleet, "untried");
-    eventually("the override is a part of the last success", || {
+    let is_recorded = || {
         fleet
             .get("hub", "crp untried", "{.metadata.annotations}")
             .contains("untried/third")
-    });
+    };
+    eventually("the override is a part of the last success", is_recorded);
+    // A GitOps tool replaces the placement.
+    fleet.kubectl("hub", "annotate crp untried windlass.dev/auto-run-record-");
+    eventually("the record is back", is_recorded);
     select(&[2, 3]).run("+0/Open");
     assert_eq!(app.versions(), "- 1 -");
     app.approve("+0");

@@ -215,10 +215,35 @@ impl<'a> AutoRunProgress<'a> {
         record.success = Some(LastSuccessRecord {
             run: run.metadata.name.clone(),
             time: time(end),
+            untried: version
+                .as_ref()
+                .map(|it| self.untried_overrides(run, it))
+                .unwrap_or_default(),
             version,
             stages: Some(stages),
-            untried: BTreeSet::new(),
         });
+    }
+
+    /// The overrides of a version that were written after its run was created, and that no cluster of the run has.
+    fn untried_overrides(&self, run: &UpdateRun, version: &RecordedVersion) -> BTreeSet<String> {
+        let intended = AutoRunIntent::of(run).map(|it| it.version);
+        let is_later = |key: &ObjectKey| match &intended {
+            Some(it) => !it.is_same_as(version) && it.override_keys().all(|old| old != *key),
+            None => {
+                let snapshot = self.context.versions.override_snapshot(key);
+                snapshot.and_then(|it| it.created()).map(|it| it.0)
+                    > run.creation_timestamp().map(|it| it.0)
+            }
+        };
+        let has_run = |key: &ObjectKey| {
+            clusters(run).any(|entry| OverrideSnapshots::from(entry).keys().any(|it| it == *key))
+        };
+        let untried = version
+            .override_keys()
+            .filter(|key| is_later(key) && !has_run(key));
+        untried
+            .filter_map(|key| Some(parent_of_named(&key)?.to_string()))
+            .collect()
     }
 
     /// Adds the stages through which catch-up runs have taken the last success.
