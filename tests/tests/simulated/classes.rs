@@ -52,6 +52,7 @@ pub(crate) fn tests() -> Vec<Group> {
         decisions::aborting_a_prepared_run_leaves_the_active_one_alone,
         auto_runs::class_reports_a_mistake_and_keeps_its_last_valid_spec,
         decisions::pause_survives_a_replace_and_a_restart,
+        new_clusters::replacement_gets_no_version_from_an_empty_run_that_was_deleted,
         windows::evicted_cluster_is_replaced_during_a_freeze,
         restarts::restored_placement_gets_its_version_without_a_run,
     };

@@ -206,16 +206,13 @@ fn start_new_clusters(
         .iter_mut()
         .filter(|it| it.role.is_selected() && it.version_after_plan().is_none())
     {
-        let (change, own) = match cluster.record.lost_snapshot {
-            Some(_) => (
-                RolloutChange::Replacement,
-                LastSucceededVersion::for_replacement(context),
-            ),
-            None => (RolloutChange::CatchUp, None),
-        };
-        let succeeded = own.as_ref().unwrap_or(succeeded);
+        let (spec, lost) = (cluster.spec(), cluster.record.lost_snapshot.as_ref());
+        let (version, change) =
+            match lost.and_then(|_| LastSucceededVersion::for_replacement(context)) {
+                Some(own) => (own.version_for_cluster(&spec), RolloutChange::Replacement),
+                None => (succeeded.version_for_cluster(&spec), RolloutChange::CatchUp),
+            };
         let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));
-        let version = succeeded.version_for_cluster(&cluster.spec());
         if was_selected
             && !busy.contains(&*cluster.name)
             && let Some(permit) = cluster.request_version(&admission, version, change)

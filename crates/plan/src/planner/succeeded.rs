@@ -6,15 +6,14 @@ use std::collections::BTreeSet;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingSpec;
 use windlass_api::collections::StableSort;
-use windlass_api::conditions::RunCondition;
 use windlass_api::names;
 use windlass_api::placement::ApplyStrategy;
 use windlass_status::assignment::Assignment;
 use windlass_status::defaults::EffectiveApply;
-use windlass_status::runs::{clusters, has_succeeded, is};
+use windlass_status::runs::has_succeeded;
 
 use super::context::PlanContext;
-use super::gates::auto_run_record::{LastSuccessRecord, RecordedVersion, StageIds};
+use super::gates::auto_run_record::{RecordedVersion, StageIds};
 use super::stages::StageSelectors;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
@@ -58,12 +57,13 @@ impl<'a> LastSucceededVersion<'a> {
         )
     }
 
-    /// The version for a cluster that fills a vacancy. A run also succeeds if all its clusters leave before their turn.
-    /// Its version has then passed no gate, so the cluster starts with the preceding one, and catches up with a run.
+    /// The version for a cluster that fills a vacancy. If the last success has run nowhere, the cluster starts with the
+    /// preceding one, if any, and catches up with a run.
     pub fn for_replacement(context: &'a PlanContext<'a>) -> Option<Self> {
-        let success = context.auto_runs.success.as_ref()?;
-        let preceding = has_run_nowhere(context, success).then(|| Self::preceding(context));
-        preceding.flatten().or_else(|| Self::of(context))
+        match context.auto_runs.success.as_ref()?.has_run_nowhere() {
+            true => Self::preceding(context),
+            false => Self::of(context),
+        }
     }
 
     pub fn from_record(
@@ -128,7 +128,7 @@ impl<'a> LastSucceededVersion<'a> {
                 && self.has_same_content(stored)
         };
         let waits = match stored.version {
-            None => record.lost_snapshot.is_none(),
+            None => record.lost_snapshot.is_none() || Self::for_replacement(context).is_none(),
             Some(_) => is_on_trial(),
         };
         waits && !self.has_passed_stage_of(stored)
@@ -235,15 +235,4 @@ fn earlier_overrides(context: &PlanContext<'_>, version: &RecordedVersion) -> Ve
     let mut all: Vec<OverrideVersion> = recorded.chain(others).cloned().collect();
     all.stable_sort_by_key(OverrideVersion::precedence);
     all
-}
-
-/// Whether all clusters have left the run of a success before their turn, and no stage has caught up since.
-pub(super) fn has_run_nowhere(context: &PlanContext<'_>, success: &LastSuccessRecord) -> bool {
-    let mut own = context
-        .gates
-        .runs
-        .iter()
-        .filter(|it| it.metadata.name == success.run);
-    success.stages.as_ref().is_some_and(StageIds::is_empty)
-        && own.any(|run| !clusters(run).any(|it| is(&it.conditions, RunCondition::Succeeded)))
 }

@@ -2,7 +2,8 @@
 
 use windlass_tests::{Fleet, eventually};
 
-use super::{App, BAD, EXTERNAL};
+use super::windows::{END, freeze};
+use super::{App, BAD, EXTERNAL, class};
 
 pub fn new_cluster_gets_the_last_version_that_succeeded(fleet: &Fleet) {
     let app = App::new(fleet, "grow");
@@ -129,4 +130,32 @@ pub fn override_that_has_had_no_run_reaches_a_new_cluster_only_with_one(fleet: &
     assert_eq!(app.versions(), "- 1 -");
     app.approve("+0");
     app.settle("- 1 own");
+}
+
+pub fn replacement_gets_no_version_from_an_empty_run_that_was_deleted(fleet: &Fleet) {
+    let auto = "autoRun: {strategyName: plain}";
+    class(fleet, "empty", auto);
+    let spec = format!("{EXTERNAL}, policy: {{placementType: PickN, numberOfClusters: 1}}");
+    let app = App::new(fleet, "empty").place("windlass.dev/class: empty", &spec);
+    app.settle("- - 1");
+    class(fleet, "empty", &format!("{auto}, {}", freeze(END)));
+    app.push("2");
+    app.wait_for("WindowOpen", "WindowClosed");
+    let evict = |cluster: &str| {
+        fleet.kubectl("hub", &format!(r#"patch cluster {cluster} --type merge -p {{"spec":{{"taints":[{{"key":"k","effect":"NoSchedule"}}]}}}}"#));
+        let head = "apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ClusterResourcePlacementEviction";
+        fleet.apply("hub", &format!("{{{head}, metadata: {{name: empty-{cluster}}}, spec: {{placementName: empty, clusterName: {cluster}}}}}"));
+    };
+    evict("member-3");
+    app.wait_for_versions("- 1 -");
+    app.run("+1/Open");
+    fleet.kubectl("hub", &format!("delete csur {}", app.run("1/True")));
+    evict("member-2");
+    app.wait_for_versions("1 - -");
+    for cluster in ["member-2", "member-3"] {
+        fleet.kubectl(
+            "hub",
+            &format!(r#"patch cluster {cluster} --type merge -p {{"spec":{{"taints":null}}}}"#),
+        );
+    }
 }

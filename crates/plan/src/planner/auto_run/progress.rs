@@ -28,7 +28,6 @@ use crate::planner::gates::is_rollback;
 use crate::planner::output::RunsPlan;
 use crate::planner::runs::grace;
 use crate::planner::stored::StoredBinding;
-use crate::planner::succeeded::has_run_nowhere;
 use crate::removal::{is_selected, selected};
 
 /// How many automatic runs are kept after they have ended.
@@ -182,7 +181,7 @@ impl<'a> AutoRunProgress<'a> {
     fn record_success(&self, run: &UpdateRun, end: Timestamp, record: &mut AutoRunRecord) {
         let version = self.version_of(run);
         let last = record.success.as_ref();
-        let keeps_preceding = last.is_some_and(|it| has_run_nowhere(self.context, it));
+        let keeps_preceding = last.is_some_and(LastSuccessRecord::has_run_nowhere);
         let (before, stages_before) = record
             .success
             .take()
@@ -221,6 +220,8 @@ impl<'a> AutoRunProgress<'a> {
                 .unwrap_or_default(),
             version,
             stages: Some(stages),
+            is_run_empty: !clusters(run)
+                .any(|it| runs::is(&it.conditions, RunCondition::Succeeded)),
         });
     }
 
@@ -350,6 +351,7 @@ impl<'a> AutoRunProgress<'a> {
         known: Option<LastSuccessRecord>,
         version: RecordedVersion,
     ) -> LastSuccessRecord {
+        let is_run_empty = known.as_ref().is_some_and(|it| it.is_run_empty);
         let known = known.map(|it| (it.run, it.version, it.stages, it.untried));
         let (run, before, mut stages, mut untried) = known.unwrap_or_default();
         if !before.as_ref().is_some_and(|it| it.is_same_as(&version)) {
@@ -368,6 +370,7 @@ impl<'a> AutoRunProgress<'a> {
             version: Some(version),
             stages,
             untried,
+            is_run_empty,
         }
     }
 

@@ -81,6 +81,20 @@ pub struct LastSuccessRecord {
     /// time. So the success doesn't count for a cluster to which one of them applies.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub untried: BTreeSet<String>,
+    /// No cluster has finished its run. A run also succeeds if all its clusters leave before their turn.
+    #[serde(
+        default,
+        rename = "emptyRun",
+        skip_serializing_if = "std::ops::Not::not"
+    )]
+    pub is_run_empty: bool,
+}
+
+impl LastSuccessRecord {
+    /// Whether its version has passed no gate: neither in its run, nor in a catch-up run since.
+    pub(crate) fn has_run_nowhere(&self) -> bool {
+        self.is_run_empty && self.stages.as_ref().is_some_and(StageIds::is_empty)
+    }
 }
 
 /// A version of a placement for all its clusters, as it is stored.
