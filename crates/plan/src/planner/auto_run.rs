@@ -41,6 +41,7 @@ use super::gates::hold::RolloutChange;
 use super::gates::report::GateNote;
 use super::gates::runs::unknown_stage_error;
 use super::gates::{Due, GatePlan};
+use super::inherited_version::without_held_overrides;
 use super::observed_state::Writes;
 use super::output::{RunsPlan, sooner};
 use super::protection::is_kept_if_deselected;
@@ -209,7 +210,10 @@ fn start_new_clusters(
         let (spec, lost) = (cluster.spec(), cluster.record.lost_snapshot.as_ref());
         let (version, change) =
             match lost.and_then(|_| LastSucceededVersion::for_replacement(context)) {
-                Some(own) => (own.version_for_cluster(&spec), RolloutChange::Replacement),
+                Some(own) => (
+                    without_held_overrides(context, &cluster.name, own.version_for_cluster(&spec)),
+                    RolloutChange::Replacement,
+                ),
                 None => (succeeded.version_for_cluster(&spec), RolloutChange::CatchUp),
             };
         let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));

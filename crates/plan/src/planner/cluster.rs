@@ -194,6 +194,18 @@ impl<'a> ClusterPlan<'a> {
             .or(self.version_before_plan())
     }
 
+    /// The evicted or deleted binding that it follows, as long as that exists.
+    pub fn lost_binding<'c, 's>(
+        &self,
+        context: &'c PlanContext<'s>,
+    ) -> Option<&'c StoredBinding<'s>> {
+        let uid = self.record.lost_uid.as_ref()?;
+        context
+            .stored
+            .iter()
+            .find(|it| it.binding.metadata.uid.as_ref() == Some(uid))
+    }
+
     /// Whether it runs a copy for which its binding has no version.
     pub fn has_found_copy(&self) -> bool {
         self.stored.is_some_and(|it| it.found.is_some())

@@ -62,12 +62,6 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// Whether this is the last version that succeeded, as a replacement gets it.
-    pub fn is_last_success(&self, stored: &StoredBinding<'_>, version: &ResolvedVersion) -> bool {
-        LastSucceededVersion::for_replacement(self.context)
-            .is_some_and(|it| it.version_for_cluster(&stored.binding.spec) == *version)
-    }
-
     /// Whether this is the last version that succeeded, and has done so in the cluster's stage.
     pub fn is_last_success_in_stage(
         &self,

@@ -132,12 +132,8 @@ fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut Cluste
     let is_lost = |old: &&StoredBinding<'_>| {
         let (spec, uid) = (&old.binding.spec, old.binding.metadata.uid.as_ref());
         let ends = old.is_deleting() || context.is_leaving(old.cluster);
-        // In a rolling update, a successor gets the current overrides, and they may be waiting for a window.
-        let has_overrides =
-            observed.is_external() || Lists::of(spec) == observed.overrides.lists(spec);
         (old.record.evicted.is_some() || ends && spec.state == BindingState::Bound)
             && old.version.is_some()
-            && has_overrides
             && !uid.is_some_and(|uid| followed.contains(uid))
     };
     let mut lost = Vec::from_iter(stored.filter(is_lost));
@@ -146,7 +142,16 @@ fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut Cluste
             scheduled_copies::is_pick_n(observed) || old.cluster == cluster.name
         };
         if let Some(old) = lost.iter().position(fits).map(|at| lost.swap_remove(at)) {
-            cluster.record.lost_snapshot = old.version.as_ref().map(|it| it.snapshot.clone());
+            // Once the lost binding is gone, a rolling update adds the current overrides to this snapshot. They may be
+            // waiting for a window.
+            let spec = &old.binding.spec;
+            let has_overrides =
+                observed.is_external() || Lists::of(spec) == observed.overrides.lists(spec);
+            cluster.record.lost_snapshot = old
+                .version
+                .as_ref()
+                .filter(|_| has_overrides)
+                .map(|it| it.snapshot.clone());
             cluster.record.lost_uid = Some(old.binding.metadata.uid.clone().unwrap_or_default());
         }
     }

@@ -55,10 +55,7 @@ pub(super) fn translate_version(
             let current = context.observed.overrides.current_versions().iter();
             let mut others = rolled_out_overrides(context);
             others.extend(current.map(OverrideVersion::key));
-            // An edited override has no earlier snapshot to use instead, and the copy may not work without any.
-            others.retain(|key| {
-                is_edited(key) || !is_held_by_window(context, key, version.snapshot, cluster)
-            });
+            others.retain(|key| !is_left_out(context, key, version.snapshot, cluster));
             translation.translate_snapshots(version.overrides, others)
         }
     };
@@ -90,6 +87,45 @@ pub(super) fn has_latest_version(context: &PlanContext<'_>, copy: &StoredBinding
     copy.version
         .as_ref()
         .is_some_and(|it| it.matches_ignoring_labels(&latest))
+}
+
+/// A version for a replacement, without the new overrides that wait for its window.
+pub(super) fn without_held_overrides(
+    context: &PlanContext<'_>,
+    cluster: &str,
+    version: ResolvedVersion,
+) -> ResolvedVersion {
+    let (held, others): (Vec<_>, Vec<_>) = version
+        .overrides
+        .keys()
+        .into_iter()
+        .partition(|key| is_left_out(context, key, &version.snapshot, cluster));
+    if held.is_empty() {
+        return version;
+    }
+    let (lists, mut assignment) = (lists_of(others), version.assignment());
+    assignment.overrides = lists.as_snapshots();
+    context
+        .versions
+        .with_labels(cluster, assignment, &context.labels_and_values(cluster))
+}
+
+/// An edited override has no earlier snapshot to use instead, and the copy may not work without any.
+fn is_left_out(context: &PlanContext<'_>, key: &ObjectKey, snapshot: &str, cluster: &str) -> bool {
+    !is_edited(key) && is_held_by_window(context, key, snapshot, cluster)
+}
+
+fn lists_of(keys: Vec<ObjectKey>) -> Lists {
+    let mut lists = Lists::default();
+    for ObjectKey { namespace, name } in keys {
+        if namespace.is_empty() {
+            lists.cluster.get_or_insert_default().push(name);
+        } else {
+            let namespaced = lists.namespaced.get_or_insert_default();
+            namespaced.push(NamespacedName { name, namespace });
+        }
+    }
+    lists
 }
 
 fn is_edited(snapshot: &ObjectKey) -> bool {
@@ -194,20 +230,8 @@ impl OverrideTranslator<'_> {
                 (self.has_rule_for_cluster(&key, self.source) != Some(true)).then_some(key)
             });
         }
-        let mut lists = Lists::default();
-        for key in chosen.into_values().flatten() {
-            if self.has_rule_for_cluster(&key, self.target) == Some(false) {
-                continue;
-            }
-            let ObjectKey { namespace, name } = key;
-            if namespace.is_empty() {
-                lists.cluster.get_or_insert_default().push(name);
-            } else {
-                let namespaced = lists.namespaced.get_or_insert_default();
-                namespaced.push(NamespacedName { name, namespace });
-            }
-        }
-        lists
+        let applies = |key: &ObjectKey| self.has_rule_for_cluster(key, self.target) != Some(false);
+        lists_of(chosen.into_values().flatten().filter(applies).collect())
     }
 
     /// Whether an override snapshot has a rule for a cluster; none if the snapshot is not known.

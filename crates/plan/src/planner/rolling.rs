@@ -20,6 +20,7 @@ use super::context::PlanContext;
 use super::division;
 use super::draft::PlanDraft;
 use super::gates::hold::{RolloutChange, RolloutHold};
+use super::inherited_version::{inherited_version, without_held_overrides};
 use super::paused::PausedRollout;
 use super::protection::is_kept_if_deselected;
 use super::version::ResolvedVersion;
@@ -281,12 +282,13 @@ fn version_of_lost_binding(
     context: &PlanContext<'_>,
     cluster: &ClusterPlan<'_>,
 ) -> Option<ResolvedVersion> {
-    let is_needed = !has_app(cluster) && cluster.holds.iter().any(RolloutHold::is_window);
-    let snapshot = cluster
-        .record
-        .lost_snapshot
-        .as_ref()
-        .filter(|_| is_needed)?;
+    if has_app(cluster) || !cluster.holds.iter().any(RolloutHold::is_window) {
+        return None;
+    }
+    if let Some(lost) = cluster.lost_binding(context) {
+        return inherited_version(context, lost, &cluster.name, None);
+    }
+    let snapshot = cluster.record.lost_snapshot.as_ref()?;
     let (_, group) = context.observed.groups.by_name(snapshot)?;
     let version = || {
         let current = context
@@ -298,9 +300,10 @@ fn version_of_lost_binding(
         if let Some(running) = running.find(|it| it.snapshot == *snapshot) {
             assignment.apply = running.apply;
         }
-        context
+        let version = context
             .versions
-            .with_current_labels(&cluster.name, assignment)
+            .with_current_labels(&cluster.name, assignment);
+        without_held_overrides(context, &cluster.name, version)
     };
     group.is_complete().then(version)
 }

@@ -19,8 +19,11 @@ use crate::planner::evidence::Evidence;
 use crate::planner::gates::auto_run_record::is_catch_up;
 use crate::planner::gates::hold::{HoldScope, RolloutChange, RolloutHold};
 use crate::planner::gates::is_rollback;
-use crate::planner::inherited_version::{inherited_version, is_held_by_window};
+use crate::planner::inherited_version::{
+    inherited_version, is_held_by_window, without_held_overrides,
+};
 use crate::planner::stored::StoredBinding;
+use crate::planner::succeeded::LastSucceededVersion;
 use crate::planner::version::ResolvedVersion;
 
 /// A version that a cluster may get now. Only [`Admission::admit`] makes one.
@@ -125,6 +128,21 @@ impl<'a> Admission<'a> {
         }
     }
 
+    /// Whether a cluster follows a lost binding, and this is that one's snapshot or the last success.
+    fn fills_vacancy(&self, cluster: &ClusterPlan<'_>, version: &ResolvedVersion) -> bool {
+        let context = self.context;
+        let Some(lost) = &cluster.record.lost_snapshot else {
+            return cluster
+                .lost_binding(context)
+                .is_some_and(|it| it.binding.spec.resource_snapshot_name == version.snapshot);
+        };
+        *lost == version.snapshot
+            || LastSucceededVersion::for_replacement(context).is_some_and(|it| {
+                let succeeded = it.version_for_cluster(&cluster.spec());
+                without_held_overrides(context, &cluster.name, succeeded) == *version
+            })
+    }
+
     fn is_proven(
         &self,
         cluster: &ClusterPlan<'_>,
@@ -157,13 +175,7 @@ impl<'a> Admission<'a> {
             }
             RolloutChange::Undo => self.run.is_some(),
             RolloutChange::NewCopy => has.is_none() && record.replaces.is_some(),
-            RolloutChange::Replacement => {
-                let lost = record.lost_snapshot.as_ref().filter(|_| has.is_none());
-                lost.is_some_and(|lost| {
-                    *lost == version.snapshot
-                        || stored.is_some_and(|it| evidence.is_last_success(it, version))
-                })
-            }
+            RolloutChange::Replacement => has.is_none() && self.fills_vacancy(cluster, version),
             RolloutChange::Follow => {
                 let mut all = self.context.stored.iter();
                 all.any(|it| {

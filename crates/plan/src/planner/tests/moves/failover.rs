@@ -415,7 +415,7 @@ fn no_replacement_gets_an_override_of_its_own_that_was_created_during_the_freeze
         ("own-0", false, true, "web-0-snapshot own-0"),
         ("own-0", false, false, "web-0-snapshot own-0"),
         ("own-0", true, true, "web-0-snapshot "),
-        ("own-0", true, false, " "),
+        ("own-0", true, false, "web-0-snapshot "),
         ("own-1", true, true, "web-0-snapshot own-1"),
         ("own-1", true, false, " "),
     ] {
