@@ -161,9 +161,13 @@ fn allow_cascade_spares_a_placed_resource_with_a_volume(fleet: &Fleet) {
         &[database("e", "e", "main")],
     );
     operate(fleet, "e", "e");
+    finalizer(fleet, &grown.resource(), "e", true);
     grown.allow_cascade();
     grown.roll_back();
     grown.app.says("Database e/main, which holds data");
+    eventually("the added workload is gone", || {
+        !grown.has("deploy operator")
+    });
     for what in grown
         .containers()
         .into_iter()
