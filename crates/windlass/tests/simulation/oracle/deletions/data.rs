@@ -162,8 +162,10 @@ impl State {
         };
         let retains = |owner: &&str| {
             let want = ((*owner).to_owned(), spot.clone());
-            let is_mistake =
-                |it: &Demands| !it.stays.contains_key(spot) && !it.given_up.contains(&want);
+            let is_mistake = |it: &Demands| {
+                !it.stays.contains_key(spot)
+                    && (!it.given_up.contains(&want) || it.deselected.contains(&want))
+            };
             self.model.placements[*owner].life == Life::Live
                 && self.since_placed(seen).any(is_mistake)
         };

@@ -166,6 +166,9 @@ pub struct Demands {
     /// The data that each placement may delete at once. A person has deleted that very object, its Namespace or the
     /// placement, or has evicted the placement.
     pub given_up: BTreeSet<(String, Spot)>,
+    /// The data that a policy or an override may take from its cluster. That starts a retention even if the object was
+    /// deleted on the hub, because protection or a pending rollout may have kept that deletion from the cluster.
+    pub deselected: BTreeSet<(String, Spot)>,
 }
 
 #[derive(Debug, Default)]
@@ -401,9 +404,17 @@ impl Model {
             for (member, target) in &placement.targets {
                 let is_ended = placement.life == Life::Deleted || target.evicted.is_some();
                 let data = target.ever.iter().filter(|key| key.may_hold_data());
-                let given_up = data.filter(|key| is_ended || self.is_deleted(key));
-                let given_up = given_up.map(|key| (name.clone(), (*member, key.clone())));
-                demands.given_up.extend(given_up);
+                for key in data {
+                    let want = (name.clone(), (*member, key.clone()));
+                    let is_deselected = target.selected != Selected::Yes
+                        || self.effect(member, key) == Some(Effect::Delete);
+                    if is_deselected && !is_ended {
+                        demands.deselected.insert(want.clone());
+                    }
+                    if is_ended || self.is_deleted(key) {
+                        demands.given_up.insert(want);
+                    }
+                }
                 for (key, entry) in &target.entries {
                     let spot = (*member, key.clone());
                     let reason = self.reason(placement, &spot);
