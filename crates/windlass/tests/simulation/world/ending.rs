@@ -332,9 +332,9 @@ impl World {
         let needs_run = match view::open_run(self.hub(), wish.name) {
             Some(run) => {
                 self.help(wish, &run).await;
+                let has_fix = wish.images.iter().any(|it| it.quality != Quality::Good);
                 self.is_stuck_and_outdated(wish, &run)
-                    && !wish.has(Feature::AutoRuns)
-                    && (is_asked || wish.images.iter().any(|it| it.quality != Quality::Good))
+                    && (is_asked || has_fix && !wish.has(Feature::AutoRuns))
             }
             // An automatic run may be about to start.
             None if wish.has(Feature::AutoRuns) => {
