@@ -15,6 +15,8 @@ use crate::script::{ClassState, Failure};
 
 /// After this time, no query that was planned before a failover is under way.
 const REPLANNED: Duration = Duration::from_secs(20);
+/// The longest time that the hub needs to notice a silent cluster: three heartbeats of our agent.
+const SILENCE_NOTICED: Duration = Duration::from_mins(3);
 /// A pass counts this long after the next measurement is due.
 const GRACE: Duration = Duration::from_secs(5);
 /// The hub stores times in whole seconds, and a query takes a moment.
@@ -320,11 +322,7 @@ impl<'a> Case<'a> {
             .past
             .events_since(since)
             .all(|it| !matches!(it, Event::FailedOver(..)));
-        let is_gone = self
-            .past
-            .failures(sample.cluster, since)
-            .iter()
-            .all(|it| it.is_some_and(Failure::is_silent));
+        let is_gone = self.is_known_silent(sample.cluster, since);
         if sample.check == ERRORS && states == [true] && is_old && is_gone {
             let why = "a check asks for a cluster that has failed over";
             self.require_in(
@@ -334,6 +332,23 @@ impl<'a> Case<'a> {
                 why,
             );
         }
+    }
+
+    /// Whether the hub must have known at this time that a cluster that has failed over is silent. If that has answered
+    /// in between, the hub must first notice the new failure, and counts again after a fault of its own.
+    fn is_known_silent(&self, cluster: Cluster, at: Time) -> bool {
+        let is_silent_since = |time: Time| {
+            let failures = self.past.failures(cluster, time);
+            failures.iter().all(|it| it.is_some_and(Failure::is_silent))
+        };
+        let failover = self
+            .past
+            .all()
+            .rfind(|it| it.event == Event::FailedOver(cluster, true));
+        let start = at.saturating_sub(SILENCE_NOTICED);
+        let is_fault = |it: &Event| matches!(it, Event::HubDied | Event::Trouble(HUB));
+        failover.is_some_and(|it| is_silent_since(it.at))
+            || is_silent_since(start) && !self.past.events_since(start).any(is_fault)
     }
 
     pub(super) fn checks_of(&self, stage: usize) -> impl Iterator<Item = &'a Check> + use<'a> {

@@ -472,6 +472,7 @@ pub const BROKEN_HISTORIES: &[Broken] = &[
         "0 image 8, 1 run pair 8 Created, 2 run pair 8 Active, 3 bind 1 8 pair, 4 ready 1 8, 5 bind 2 8 pair",
     ]),
     broken(Rule::MeasuresLostCluster, STAGED, &[DONE, "30 down 1, 40 fail-over 1, 90 NoData 1"]),
+    broken(Rule::MeasuresLostCluster, STAGED, &[DONE, "40 fail-over 1, 50 down 1, 260 NoData 1"]),
     broken(Rule::StageSkipped, "auto-runs approve-before", &[
         "0 image 1, 1 run canary 1 Created, 2 run canary 1 Active, 9 run canary 1 Succeeded, 20 bind 2 1",
     ]),
