@@ -6,13 +6,14 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
+use windlass_api::health::unhealthy_state;
 use windlass_api::scoped::Binding;
 use windlass_render::data::DataRecord;
 use windlass_scheduler::{ExistingBinding, Schedule};
 
 use super::observed_state::ObservedState;
 use super::scheduled_copies;
-use crate::record::{EVICTED, MOVES_TO};
+use crate::record::{EVICTED, FAILED_OVER, MOVES_TO};
 
 /// The bindings of clusters that a policy has given up, and that still have data of the placement.
 fn deselected_bindings_with_data(observed: &ObservedState) -> Vec<&Binding> {
@@ -33,12 +34,10 @@ fn deselected_bindings_with_data(observed: &ObservedState) -> Vec<&Binding> {
 }
 
 /// Schedules so that a cluster with the placement's data wins ties against clusters that the placement got later. It
-/// never displaces a cluster that the current policy has chosen. The `ineligible` clusters don't come back for their
-/// data, because they can't run the app now.
+/// never displaces a cluster that the current policy has chosen.
 pub(super) fn schedule_with_data_affinity<'a>(
     observed: &'a ObservedState,
     existing: &[ExistingBinding<'a>],
-    ineligible: impl FnOnce() -> BTreeSet<String>,
     schedule: impl Fn(&[ExistingBinding<'_>]) -> Schedule,
 ) -> Schedule {
     let (plain, with_data) = (schedule(existing), deselected_bindings_with_data(observed));
@@ -50,15 +49,9 @@ pub(super) fn schedule_with_data_affinity<'a>(
         return plain;
     };
     let is_established = |binding: &&ExistingBinding<'_>| {
-        let mut all = observed.bindings.iter();
-        let is_older = all.any(|it| {
-            it.spec.target_cluster == binding.cluster
-                && !it.spec.resource_snapshot_name.is_empty()
-                && creation_time(it) <= oldest
-        });
         !binding.deleting
             && binding.state != BindingState::Unscheduled
-            && (binding.current_policy || is_older)
+            && (binding.current_policy || had_app_by(observed, binding.cluster, oldest))
             && plain
                 .selected
                 .iter()
@@ -82,11 +75,7 @@ pub(super) fn schedule_with_data_affinity<'a>(
         .iter()
         .map(|it| &*it.spec.target_cluster)
         .collect();
-    let mut passed_over = ineligible();
-    for decision in &plain.selected {
-        passed_over.remove(&decision.cluster_name);
-    }
-    names.retain(|name| !passed_over.contains(*name) && trial.iter().all(|it| it.cluster != *name));
+    names.retain(|name| trial.iter().all(|it| it.cluster != *name));
     trial.extend(names.iter().map(|name| entry(name, false, None)));
     let winners = schedule(&trial).selected;
     let winners = winners.iter().filter_map(|it| {
@@ -102,6 +91,50 @@ pub(super) fn schedule_with_data_affinity<'a>(
             .cloned(),
     );
     schedule(&all)
+}
+
+fn had_app_by(observed: &ObservedState, cluster: &str, time: Timestamp) -> bool {
+    observed.bindings.iter().any(|it| {
+        it.spec.target_cluster == cluster
+            && !it.spec.resource_snapshot_name.is_empty()
+            && creation_time(it) <= time
+    })
+}
+
+/// The `selected` clusters that are to take the place of deselected ones, but are down and don't have the app yet.
+/// PickN picks such a cluster for its data. One deselected copy keeps serving for each, whatever `maxUnavailable` allows.
+pub(super) fn awaited_clusters<'a>(
+    observed: &ObservedState,
+    selected: impl Iterator<Item = &'a str>,
+) -> BTreeSet<&'a str> {
+    let live = observed
+        .bindings
+        .iter()
+        .filter(|it| it.metadata.deletion_timestamp.is_none());
+    let deselected = live
+        .clone()
+        .filter(|it| it.spec.state == BindingState::Unscheduled);
+    let oldest = deselected.map(|it| creation_time(it)).min();
+    let is_pick_n = scheduled_copies::is_pick_n(observed);
+    // A new hub has not found any cluster unreachable yet, and an agent may answer for one that is down.
+    let unhealthy = observed
+        .clusters
+        .iter()
+        .filter(|it| unhealthy_state(it).is_some());
+    let unhealthy = BTreeSet::from_iter(unhealthy.map(|it| it.name_any()));
+    let is_down = |name: &str| observed.unreachable.contains(name) || unhealthy.contains(name);
+    let down = selected.filter(|it| is_pick_n && is_down(it));
+    let mut awaited = BTreeSet::from_iter(down);
+    for binding in live {
+        let status = binding.status.as_ref();
+        if status.is_some_and(|it| it.observed_resource_snapshot_name.is_some())
+            || FAILED_OVER.is_set(binding)
+            || Some(creation_time(binding)) <= oldest
+        {
+            awaited.remove(&*binding.spec.target_cluster);
+        }
+    }
+    awaited
 }
 
 fn creation_time(binding: &Binding) -> Timestamp {

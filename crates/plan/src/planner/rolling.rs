@@ -3,7 +3,7 @@
 //! Windows don't limit two kinds of change: a return to the version that a cluster had before, and a new binding that
 //! follows a lost one. While the placement is paused, [`PausedRollout`] chooses the versions.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use windlass_api::binding::BindingState;
 use windlass_api::placement::PlacementType;
@@ -17,6 +17,7 @@ use windlass_status::ready;
 use super::cluster::admission::{Admission, Permit};
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement, VersionOrigin};
 use super::context::PlanContext;
+use super::data_affinity::awaited_clusters;
 use super::division;
 use super::draft::PlanDraft;
 use super::gates::hold::{RolloutChange, RolloutHold};
@@ -40,6 +41,7 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         RoleInPlacement::Deselected => !is_protected(context, cluster),
         _ => true,
     };
+    let staying = copies_serving_meanwhile(context, draft);
     let draining = DrainingClusters::of(context, &draft.clusters);
     let clusters = draft.clusters.iter_mut().filter(takes_part);
     let (paused, admission) = (PausedRollout::of(context), Admission::new(context));
@@ -64,10 +66,31 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
             || cluster.role.is_set_aside() && turn.gap != VersionDifference::None
         {
             turn.cluster.waits_for.push(RolloutHold::Turn);
-        } else if removed.contains(name) && turn.cluster.request_change(RolloutChange::Removal) {
+        } else if removed.contains(name)
+            && !staying.contains(name)
+            && turn.cluster.request_change(RolloutChange::Removal)
+        {
             turn.cluster.role = RoleInPlacement::Removed;
         }
     }
+}
+
+/// The bindings of the deselected copies that serve until the [`awaited_clusters`] answer. They are the last ones by
+/// name, because [`plan_rolling`] removes the first ones.
+fn copies_serving_meanwhile(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> HashSet<String> {
+    let observed = context.observed;
+    let serving = draft.clusters.iter().filter(|it| {
+        it.role == RoleInPlacement::Deselected
+            && !observed.unreachable.contains(&it.name)
+            && it.stored.is_some_and(|it| it.is_serving(observed))
+    });
+    let names = BTreeSet::from_iter(serving.map(|it| it.binding_name.clone()));
+    if names.is_empty() {
+        return HashSet::new();
+    }
+    let selected = draft.schedule.selected.iter().map(|it| &*it.cluster_name);
+    let count = awaited_clusters(observed, selected).len();
+    names.into_iter().rev().take(count).collect()
 }
 
 /// The clusters that keep the app until others run their replicas.

@@ -266,12 +266,9 @@ fn choose_clusters(
         ..observed.policy().cloned().unwrap_or_default()
     });
     let policy = raised.as_ref().or(observed.policy());
-    let mut schedule = data_affinity::schedule_with_data_affinity(
-        whole,
-        &existing,
-        || ineligible(observed),
-        |existing| schedule_with_policy(observed, policy, &clusters, existing),
-    );
+    let mut schedule = data_affinity::schedule_with_data_affinity(whole, &existing, |existing| {
+        schedule_with_policy(observed, policy, &clusters, existing)
+    });
     if !followers.is_empty() {
         let unselected = &mut schedule.unselected;
         unselected.retain(|it| !hidden.contains(it.cluster_name.as_str()));

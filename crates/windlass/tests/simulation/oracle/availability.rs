@@ -68,6 +68,8 @@ pub struct Availability {
     ever_bound: BTreeSet<Cluster>,
     /// Those that have got another one while they had the app, and have not reported a version as available since.
     rebound: BTreeSet<Cluster>,
+    /// The clusters to which the app has returned for its retained claim, while they are down and not replaced.
+    awaited: BTreeSet<Cluster>,
     /// The clusters that have had a part in a move since their copy was created.
     moved: BTreeSet<Cluster>,
     /// The cluster for which a move has added each binding, while both exist. They count as one.
@@ -170,6 +172,7 @@ impl Availability {
             (self.promised, self.mismatch) = (0, None);
         }
         (self.replaced, self.bindings, self.homes) = (Some(replaced), bindings, Some(Vec::new()));
+        self.awaited.clear();
         self.silence.forget();
     }
 

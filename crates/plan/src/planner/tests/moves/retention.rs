@@ -9,7 +9,7 @@ use windlass_api::registry::keys;
 use windlass_render::data::is_only_retaining_data;
 use windlass_status::runs::clusters;
 
-use super::world::{RETURN_AFTER, World, parse, pick};
+use super::world::{RETURN_AFTER, World, parse, pick, pick_among};
 use crate::planner::moves::rebalance;
 use crate::planner::other_clusters::OtherClusters;
 use crate::planner::retention::message;
@@ -240,21 +240,46 @@ fn a_cluster_that_is_selected_again_gets_a_new_binding() {
     }
 }
 
+/// A mistake has moved the app from `a` to `b`, and is corrected while `a` is down.
+fn corrected_during_outage() -> World {
+    let mut world = World::new(json!({"policy": fixed(&["a"])}), json!({}));
+    world.converge();
+    will_retain(&mut world, "a");
+    world.pass(1);
+    world.set_policy(fixed(&["b"]));
+    // Only an interrupted deletion marks the binding as Unscheduled here, as the hub always does.
+    world.step(&mut || false);
+    world.converge();
+    world.set_health("a", false);
+    world.pass(1);
+    world.set_policy(pick(1));
+    world.converge();
+    world
+}
+
 #[test]
-fn pick_n_returns_to_retained_data_only_on_a_healthy_cluster() {
-    for (is_healthy, copies) in [(true, "a0 b0"), (false, "b0 e0")] {
-        let mut world = World::new(json!({"policy": fixed(&["a", "b"])}), json!({}));
-        world.converge();
-        will_retain(&mut world, "a");
-        world.set_policy(fixed(&["b"]));
-        // Only an interrupted deletion marks the binding as Unscheduled here, as the hub always does.
-        world.step(&mut || false);
-        world.converge();
-        world.set_health("a", is_healthy);
-        world.set_policy(pick(2));
-        world.converge();
-        assert_eq!(running(&mut world), copies);
-    }
+fn a_copy_serves_until_the_cluster_with_the_retained_data_is_back() {
+    let mut world = corrected_during_outage();
+    // After a restart, the hub knows only the cluster's status.
+    world.observed.unreachable.clear();
+    world.settle();
+    assert_eq!(running(&mut world), "a0 b0");
+    let (_, message) = world.condition("ClusterResourcePlacementScheduled");
+    assert!(
+        message.contains("b (waiting for its successor a"),
+        "{message}"
+    );
+    world.set_health("a", true);
+    world.converge();
+    assert_eq!(running(&mut world), "a0");
+}
+
+#[test]
+fn excluding_the_cluster_with_the_retained_data_ends_the_wait_for_it() {
+    let mut world = corrected_during_outage();
+    world.set_policy(pick_among(1, &["c"]));
+    world.converge();
+    assert_eq!(running(&mut world), "c0");
 }
 
 #[test]

@@ -2,7 +2,8 @@
 
 use super::{Availability, UNNOTICED, as_reported, serves, sum, target};
 use crate::fleet::{Delivery, HUB};
-use crate::oracle::departures::{Departures, Reason};
+use crate::oracle::authored::Policy;
+use crate::oracle::departures::{Departures, Reason, may_have_data};
 use crate::oracle::health::Trouble;
 use crate::oracle::history::RACE;
 use crate::oracle::verdicts::{Rule, Situation, Verdicts};
@@ -111,6 +112,12 @@ impl Availability {
             scene
                 .binding(it)
                 .map_or(scene.copies.contains_key(it), |it| !it.is_available())
+        });
+        self.awaited.retain(|it| {
+            scene.health.is_unreachable(scene.fleet, it)
+                && asked.reason(it, scene.sent) < Some(Reason::Evicted)
+                && scene.binding(it).is_some_and(Bound::is_selected)
+                && !self.twins.values().any(|home| home == it)
         });
         self.excused.retain(|it| {
             scene.is_silent(it) || scene.binding(it).is_some_and(|it| !it.is_available())
@@ -244,6 +251,17 @@ impl Availability {
                 .known_unreachable(scene.fleet, cluster)
                 .is_some_and(|at| at <= scene.sent)
         };
+        // Its data would expire otherwise.
+        let is_return = !binding.stands_in()
+            && scene.wish.picks().is_some()
+            && may_have_data(scene, cluster)
+            && [Reason::Deselected, Reason::Surplus]
+                .into_iter()
+                .any(|it| asked.has(cluster, it, scene.clear - RACE));
+        if is_return && is_dead(cluster) {
+            self.awaited.insert(cluster);
+            return;
+        }
         let healthy = scene
             .wish
             .eligible()
@@ -286,9 +304,12 @@ impl Availability {
                 let is_known =
                     binding.is_available() && since.is_some_and(|it| *it + RACE < scene.sent);
                 verdicts.count(Situation::DeselectedCopyRemoved, is_known);
+                let mut best = scene.authored.policy.iter().flat_map(Policy::best);
+                let is_awaited = best.any(|it| self.awaited.contains(it));
+                let least = self.least_target(scene).saturating_sub(1);
                 !is_known
                     || scene.is_silent(binding.cluster)
-                    || others.count() + 1 >= self.least_target(scene)
+                    || others.count() >= least.max(usize::from(is_awaited))
             }
             Some(_) => true,
         };
