@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | users have deleted the placement | all | they create it again |
 //! | the policy excludes a cluster | that one | it allows it again |
-//! | users have edited a PickN policy | those that are not among its best N. If too many have the app, also those without a bound claim, for one that has it | the hub has seen the edit |
+//! | users have edited a PickN policy | those that are not among its best N. If too many have the app, also those without a bound claim, for one that has it, and those that have failed over or have no version | the hub has seen the edit |
 //! | an eviction | its cluster | it has ended |
 //! | a move has a cause | those with one of its copies | it has ended |
 //! | a rebuild leaves more bindings than the policy asks for | those with a binding | their number is right |
@@ -252,9 +252,15 @@ impl Departures {
         let selected = scene.bindings.iter().filter(|it| it.is_selected());
         let homes = selected
             .clone()
-            .filter(|it| it.says_it_replaces().is_none());
-        if homes.count() <= policy.best().len() {
+            .map(|it| it.says_it_replaces().unwrap_or(it.cluster));
+        if BTreeSet::from_iter(homes).len() <= policy.best().len() {
             return asked;
+        }
+        if self.is_edited && policy.picks.is_some() {
+            let idle = selected
+                .clone()
+                .filter(|it| it.says_it_failed_over() || it.snapshot().is_empty());
+            asked.extend(idle.map(|it| Departure(it.cluster, Reason::Deselected)));
         }
         let clusters = selected.map(|it| it.cluster);
         if self.is_edited
