@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_cluster::Change;
+use windlass_plan::record::CLUSTER_LABELS;
 
 /// The bindings that have such objects, by cluster. Clones share them.
 #[derive(Clone, Default)]
@@ -15,6 +16,7 @@ pub(crate) struct BindingsWithLeftovers(Arc<Mutex<BTreeMap<String, BTreeSet<Obje
 
 impl BindingsWithLeftovers {
     /// Records a change of a binding. If it asks for something new, returns the others with such objects there.
+    /// With its first leftovers, returns the binding itself: another one may have changed during its delivery.
     pub fn record_and_find_affected(&self, change: &Change<Binding>) -> Vec<ObjectKey> {
         let Some(binding) = change.new.as_ref().or(change.old.as_ref()) else {
             return Vec::new();
@@ -35,9 +37,14 @@ impl BindingsWithLeftovers {
             && change
                 .old
                 .as_ref()
-                .is_none_or(|old| old.spec != binding.spec);
+                .is_none_or(|old| old.spec != binding.spec || CLUSTER_LABELS.differs(old, binding));
         let others = all.get(cluster).filter(|_| is_new).into_iter().flatten();
-        others.filter(|key| **key != change.key).cloned().collect()
+        let others = others.filter(|key| **key != change.key);
+        let has_first_leftovers = retains
+            && binding.metadata.deletion_timestamp.is_none()
+            && change.old.as_deref().is_some_and(|old| !has_leftovers(old));
+        let own = has_first_leftovers.then_some(&change.key);
+        others.chain(own).cloned().collect()
     }
 }
 

@@ -13,6 +13,7 @@ mod retention;
 mod watched;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -40,6 +41,9 @@ use windlass_render::revision::ReplicaCountsRevision;
 pub(super) use self::watched::LastPlacementCacheCheck;
 use super::hooks::rollout_direction;
 use super::{Delivery, PreparedDelivery, placement_key_of};
+
+/// The longest delay before the placements are asked again, while one has not decided.
+const UNDECIDED_RETRY: Duration = Duration::from_secs(30);
 
 /// Why a binding drops objects from its cluster.
 pub(super) enum DropTrigger {
@@ -313,6 +317,12 @@ impl Demand for HubReferenceLookup {
                         .wants
                         .push(Want::Undecided(self.placement.clone()));
                 }
+            }
+            // No event reports the decision, and a retained object would otherwise wait for its deadline.
+            let mut wants = all.iter().flat_map(|it| &it.wants);
+            if wants.any(|it| matches!(it, Want::Undecided(_))) {
+                let queue = &self.delivery.world.queues.bindings;
+                queue.add_after(ObjectKey::of(&*self.binding), UNDECIDED_RETRY);
             }
             all
         }
