@@ -193,6 +193,9 @@ impl WorkSync<'_> {
         facts.is_taken = standing == Standing::Taken;
         if let Some(known) = self.known {
             facts.lineage = Lineage::new(&self.desired.work_name, known);
+            facts.has_found_copy = facts.is_taken
+                && known.accepted.is_some()
+                && known.accepted.as_deref() == text_of(&facts.work);
         }
         if let Some(references) = self.references {
             facts.references = Arc::clone(references);

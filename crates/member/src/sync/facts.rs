@@ -30,7 +30,7 @@ pub(crate) struct SyncContext {
     pub is_taken: bool,
     /// How many of those objects are retained, and so stay in the inventory although they are not desired.
     pub inherited: usize,
-    /// The app runs, and this binding has not placed it.
+    /// The app runs, and this binding has not placed it, or a user lets the hub replace its unknown version.
     pub has_found_copy: bool,
     /// What all placements want on the cluster.
     pub references: Arc<dyn Demand>,
