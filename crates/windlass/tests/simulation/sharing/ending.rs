@@ -289,7 +289,7 @@ impl Sharing {
     fn lacks(&self, app: &str) -> Option<Finding> {
         let state = &*self.oracle.state();
         // A conflict can hold up the rollouts of both placements, so nothing else is certain until users resolve it.
-        if state.model.conflict(app).is_some() {
+        if state.model.conflict(app).is_some() || self.holds_refused_object(&state.model, app) {
             return None;
         }
         let mut placements = state
@@ -302,6 +302,18 @@ impl Sharing {
         unfinished
             .or_else(|| missing(state, app))
             .or_else(|| left_over(state, app))
+    }
+
+    /// Whether a placement holds an object that a cluster refuses, and a status says so. That stops its rollout until
+    /// [`Self::resolve_conflicts`].
+    fn holds_refused_object(&self, model: &Model, app: &str) -> bool {
+        let placements = model.live().filter(|(_, it)| it.spec.app == app);
+        placements
+            .flat_map(|(_, it)| [held_conflicts(model, it), mistyped_conflicts(model, it)])
+            .flatten()
+            .any(|(member, key)| {
+                self.net.refused(member, key.path()) > 0 && self.is_named(member, &key)
+            })
     }
 
     fn unfinished(&self, state: &State, name: &str, placement: &Placement) -> Option<Finding> {
