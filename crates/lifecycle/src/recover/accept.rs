@@ -116,7 +116,7 @@ fn cluster_state_message(placement: &ObjectKey, cluster: &str, state: ClusterSta
     match state {
         ClusterState::Known => has,
         ClusterState::NotAvailable => format!("{has}, which is not available there yet"),
-        ClusterState::Failed(why) => {
+        ClusterState::Applying(why) | ClusterState::Failed(why) => {
             format!("cluster {cluster} gets the hub's version of placement {placement}, but: {why}")
         }
         ClusterState::Deselected => {
@@ -371,15 +371,20 @@ async fn wait_until_available(
             return ClusterState::Deselected;
         }
         let state = ClusterState::of(binding.as_deref(), &of.record);
-        match binding.map(|binding| settings.readiness(&binding)) {
-            Some(Readiness::Ready) | None => state,
-            Some(_) if state == ClusterState::Known => ClusterState::NotAvailable,
-            Some(_) => state,
+        match (binding.map(|binding| settings.readiness(&binding)), state) {
+            (Some(Readiness::InProgress), ClusterState::Failed(why)) => ClusterState::Applying(why),
+            (Some(readiness), ClusterState::Known) if readiness != Readiness::Ready => {
+                ClusterState::NotAvailable
+            }
+            (_, state) => state,
         }
     };
     let check = || clusters.iter().map(state).collect::<Vec<_>>();
     let is_over = |states: &Vec<ClusterState>| {
-        !states.contains(&ClusterState::Pending) && !states.contains(&ClusterState::NotAvailable)
+        use ClusterState::{Applying, NotAvailable, Pending};
+        !states
+            .iter()
+            .any(|it| matches!(it, Pending | Applying(_) | NotAvailable))
     };
     bindings.wait_until(check, is_over, until).await
 }

@@ -129,6 +129,8 @@ pub enum ClusterState {
     NotAvailable,
     /// The placement no longer selects the cluster, and the hub has deleted its binding.
     Deselected,
+    /// Some objects are not applied yet, for example until the hub has counted their replicas.
+    Applying(String),
     /// Delivery failed, or the cluster now keeps a different version.
     Failed(String),
 }
