@@ -124,7 +124,11 @@ impl Oracle {
     /// Returns the flags that users have given the hub that starts.
     pub fn hub_starts(&self) -> Flags {
         let flags = self.deletions.state().model.flags;
-        self.state.lock().around.hub.flags = flags;
+        let before = std::mem::replace(&mut self.state.lock().around.hub.flags, flags);
+        // A kind that is no longer excluded brings its objects into the version. Excluding one changes nothing.
+        if before != flags && before != Flags::Default && flags != Flags::AllowFewKinds {
+            self.add_to_all(&Event::Edited);
+        }
         flags
     }
 
