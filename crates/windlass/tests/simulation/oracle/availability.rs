@@ -4,8 +4,8 @@
 //! |---|---|
 //! | updates a running copy | at most one copy is being updated, or enough others run |
 //! | gives a cluster its first version in a rolling update | at most `maxSurge` clusters beyond the target have the app, without those of failovers |
-//! | deletes the binding of a running, undivided copy | after an edit of the policy, at most one copy is missing. In a move, another one is available, and has not been down for long |
-//! | deletes an available, undivided copy | in a move, enough others are available. After an eviction, the budget holds |
+//! | deletes the binding of a running, undivided copy | after an edit of the policy, or an eviction with a budget, at most one copy is missing. In a move, another one is available, and has not been down for long |
+//! | deletes an available, undivided copy | in a move, enough others are available |
 //! | lowers the sum of the bindings' counts, or of the available replicas | it is still the promised number |
 //! | deletes a dependency | the app that needs it is gone from that cluster, or is about to go |
 //! | selects a cluster for PickN | it is healthy, if enough clusters are |
@@ -321,13 +321,11 @@ impl Availability {
 
     /// How many copies must be available after one is deleted for this reason.
     fn least_copies(&self, scene: &Scene<'_>, reason: Option<Reason>) -> usize {
-        let has_budget = scene.wish.has(Feature::Budget) && scene.wish.picks().is_some();
         // A move owes nothing for a copy that has no part in it, and is missing or doesn't serve for its own reasons.
         let selected = scene.bindings.iter().filter(|it| it.is_selected());
         let owed =
             selected.filter(|it| self.moved.contains(it.cluster) || serves(scene.copies, it));
         match reason {
-            Some(Reason::Evicted) if has_budget => scene.wish.copies().saturating_sub(1),
             Some(Reason::Moved) | None => owed.count().min(scene.wish.copies()).max(1),
             // The deletion of its binding was the decision.
             Some(_) => 0,

@@ -295,6 +295,7 @@ impl Availability {
         };
         let reported = as_reported(scene, HUB);
         let others = scene.bindings.iter().filter(|it| serves(&reported, it));
+        let has_budget = scene.wish.has(Feature::Budget) && scene.wish.picks().is_some();
         let holds = match reason {
             Some(Reason::Moved) | None => {
                 !serves(scene.copies, binding) || others.clone().any(|it| !is_long_down(it))
@@ -310,6 +311,10 @@ impl Availability {
                 !is_known
                     || scene.is_silent(binding.cluster)
                     || others.count() >= least.max(usize::from(is_awaited))
+            }
+            Some(Reason::Evicted) if has_budget => {
+                let target = self.least_target(scene).min(scene.wish.copies());
+                !serves(scene.copies, binding) || others.count() + 1 >= target
             }
             Some(_) => true,
         };
