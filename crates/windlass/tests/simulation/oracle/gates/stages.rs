@@ -129,15 +129,25 @@ impl Case<'_> {
             ];
             !ends.iter().any(|it| Past(&all[from..]).has(it))
         };
+        // A move after the end of a failover is a rebalance. The hub may write the replacement before the mark.
+        let is_failover = |home: Cluster, at: usize| {
+            let mark = Event::FailedOver(home, true);
+            let mut earlier = all[..at].iter().map(|it| &it.event);
+            let last = earlier.rfind(|it| matches!(it, Event::FailedOver(of, _) if *of == home));
+            let mut later = all[at..]
+                .iter()
+                .take_while(|it| it.event != Event::Unbound(home));
+            last == Some(&mark) || later.any(|it| it.event == mark)
+        };
         let is_canary = |name| self.wish.members[name].stage == 0;
         all.iter()
             .enumerate()
             .any(|(at, entry)| match &entry.event {
                 Event::FailedOver(canary, true) => is_canary(*canary) && stays(*canary, at),
                 Event::Assigned(it) => {
-                    it.replaces.is_some_and(|home| {
-                        is_canary(home) && self.past.has(&Event::FailedOver(home, true))
-                    }) && stays(it.cluster, at)
+                    it.replaces
+                        .is_some_and(|home| is_canary(home) && is_failover(home, at))
+                        && stays(it.cluster, at)
                 }
                 _ => false,
             })
