@@ -70,8 +70,8 @@ pub struct Availability {
     rebound: BTreeSet<Cluster>,
     /// The clusters to which the app has returned for its retained claim, while they are down and not replaced.
     awaited: BTreeSet<Cluster>,
-    /// The clusters that have had a part in a move since their copy was created.
-    moved: BTreeSet<Cluster>,
+    /// The clusters that have had a part in a move since their copy was created, and where their last one began.
+    moved: BTreeMap<Cluster, Cluster>,
     /// The cluster for which a move has added each binding, while both exist. They count as one.
     twins: BTreeMap<Cluster, Cluster>,
     /// The first clusters, to which the app must return. Empty once a user has moved it.
@@ -215,7 +215,7 @@ impl Availability {
                 .any(|it| it.cluster == *cluster && it.is_leaving());
             verdicts.count(
                 situation,
-                scene.binding(cluster).is_some() && self.moved.contains(cluster),
+                scene.binding(cluster).is_some() && self.moved.contains_key(cluster),
             );
             let stays = scene.copies.contains_key(cluster);
             if moves || !stays {
@@ -264,7 +264,7 @@ impl Availability {
             }
         }
         self.moved
-            .retain(|it| now.contains_key(it) || scene.binding(it).is_some());
+            .retain(|it, _| now.contains_key(it) || scene.binding(it).is_some());
         self.renew_promise(scene);
     }
 
@@ -306,7 +306,7 @@ impl Availability {
                 },
             );
         } else {
-            let least = self.least_copies(scene, reason);
+            let least = self.least_copies(scene, cluster, reason);
             let holds = serving(now) >= serving(before).min(least);
             let situation = scene
                 .binding(cluster)
@@ -320,13 +320,17 @@ impl Availability {
     }
 
     /// How many copies must be available after one is deleted for this reason.
-    fn least_copies(&self, scene: &Scene<'_>, reason: Option<Reason>) -> usize {
+    fn least_copies(&self, scene: &Scene<'_>, cluster: Cluster, reason: Option<Reason>) -> usize {
         // A move owes nothing for a copy that has no part in it, and is missing or doesn't serve for its own reasons.
         let selected = scene.bindings.iter().filter(|it| it.is_selected());
-        let owed =
-            selected.filter(|it| self.moved.contains(it.cluster) || serves(scene.copies, it));
+        let origin = self.moved.get(cluster);
+        let (partners, others): (Vec<&Bound>, Vec<&Bound>) =
+            selected.partition(|it| origin.is_some() && self.moved.get(it.cluster) == origin);
+        let others = others.into_iter().filter(|it| serves(scene.copies, it));
+        // The clusters of one move count as one copy.
+        let owed = others.count() + usize::from(!partners.is_empty());
         match reason {
-            Some(Reason::Moved) | None => owed.count().min(scene.wish.copies()).max(1),
+            Some(Reason::Moved) | None => owed.min(scene.wish.copies()).max(1),
             // The deletion of its binding was the decision.
             Some(_) => 0,
         }
@@ -371,7 +375,7 @@ impl Availability {
         let is_shortcut = |it: &Bound| !it.snapshot().is_empty() && it.run().is_none();
         scene.wish.app.is_staged()
             && self.rebound.contains(cluster)
-            && !self.moved.contains(cluster)
+            && !self.moved.contains_key(cluster)
             && scene.binding(cluster).is_some_and(is_shortcut)
     }
 

@@ -167,7 +167,7 @@ impl Availability {
                 now.role
                     .replaces
                     .into_iter()
-                    .flat_map(|it| [it, now.cluster]),
+                    .flat_map(|it| [(it, it), (now.cluster, it)]),
             );
         }
     }
