@@ -236,6 +236,10 @@ impl Oracle {
     /// Notes that a server fails for at most this long.
     pub fn fails(&self, server: &'static str, how: Failure, lasts: Duration) {
         if how.is_silent() {
+            let lasts = match how {
+                Failure::LockedOut => lasts + lasts.min(health::PROVIDER_BACKOFF),
+                _ => lasts,
+            };
             self.deletions.disturbed(server, lasts);
             self.state.lock().around.outages.add(server, lasts);
         }

@@ -18,6 +18,8 @@ use crate::script::Failure;
 
 /// The threshold is 60 s from the last answer, and that may have come 22 s before the failure.
 const SOONEST: Duration = Duration::from_secs(38);
+/// The hub doubles the pause between the runs of a credential provider that fails, up to this.
+pub const PROVIDER_BACKOFF: Duration = Duration::from_mins(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trouble {
@@ -120,6 +122,9 @@ impl Health {
             .iter_mut()
             .find(|it| it.trouble == trouble && it.until.is_none());
         match (open, is_there) {
+            (Some(open), false) if trouble == Trouble::Failure(Failure::LockedOut) => {
+                open.until = Some(from + (from - open.from).min(PROVIDER_BACKOFF));
+            }
             (Some(open), false) => open.until = Some(from),
             (None, true) => spells.push(Spell {
                 trouble,
