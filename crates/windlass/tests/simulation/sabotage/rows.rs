@@ -174,6 +174,15 @@ fn availability() -> Vec<Row> {
         row(TooManyCopies, 3, "pick=1", [Stop, Bind(2, json!({})), Bind(3, json!({}))]),
         row(CopiesDrop, 3, "last-stage=0", [Stop, Steps("web select first=1 last=1"), Bind(2, json!({})), Bind(3, json!({})), Bind(4, json!({})), Unbind(1)]),
         row(CopiesDrop, 1, "pick=1 on-return=Return", [Steps("member-2 fail how=full seconds=900, web rebalance from=1 to=2, fleet wait seconds=20"), Stop, Unbind(1)]),
+        row(CopiesDrop, 1, "budget pick=2", [
+            OnHub("/apis/placement.kubernetes-fleet.io/v1beta1/clusterresourceplacementdisruptionbudgets/web", json!({ "spec": { "maxUnavailable": 2 } })),
+            Steps("member-1 cordon, member-2 cordon, fleet wait seconds=9, web evict member=1, web evict member=2, fleet wait seconds=20"),
+        ]),
+        // The only copy that serves goes, while the app waits for the cluster with its retained claim.
+        row(CopiesDrop, 1, "claim pick=1", [
+            Steps("web exclude member=1, fleet rest, member-1 fail how=down seconds=900, fleet wait seconds=140"),
+            Steps("web exclude member=0, fleet wait seconds=20"), Stop, Unbind(2),
+        ]),
         row(ReplicasDrop, 1, "divide=6", [Stop, Patch(1, WORKLOAD, json!({ "spec": { "replicas": 1 } }))]),
         row(PlacedOnDeadCluster, 2, "pick=1", [Steps("member-2 fail how=down seconds=900, fleet wait seconds=100"), Stop, Bind(2, json!({}))]),
         row(PlacedOnCordonedCluster, 1, "pick=1", [Steps("member-2 cordon, fleet wait seconds=9"), Stop, Bind(2, json!({}))]),
