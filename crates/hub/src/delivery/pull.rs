@@ -214,7 +214,7 @@ impl Delivery {
             let references = self.reference_lookup(Arc::new(binding.clone()), occasion);
             let verdicts = self
                 .remove_works(
-                    cluster,
+                    binding,
                     cause,
                     &self.pull.read_work_manifests(&works).await?,
                     &*references,

@@ -4,6 +4,7 @@
 //! An agent can't hand an object over. But it lets a Work take over what belongs to a Work that no longer exists, so
 //! that happens when a placement leaves the cluster ([`crate::pull::end`]).
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +18,8 @@ use windlass_plan::planner::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
 use windlass_render::data::{
-    DataRecord, DataReport, DroppedObjects, RemainingObjectsState, RetainedObject, VolumeInventory,
+    AffectedVolumes, DataRecord, DataReport, DroppedObjects, RemainingObjectsState, RetainedObject,
+    VolumeInventory,
 };
 use windlass_render::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
@@ -58,12 +60,14 @@ pub(super) struct DeletionVerdicts {
 
 impl Delivery {
     /// Decides whether each dropped manifest may be deleted. `desired` are those that the placement still places.
+    /// `unseen` may be on the cluster, although no Work has them.
     async fn decide_deletions(
         &self,
         cluster: &str,
         references: &dyn Demand,
         dropped: &[Arc<Manifest>],
         desired: &[Arc<Manifest>],
+        unseen: &[Arc<Manifest>],
         rollout: Rollout,
     ) -> DeletionVerdicts {
         let mut verdicts = DeletionVerdicts::default();
@@ -74,9 +78,10 @@ impl Delivery {
         let assessed = dropped.iter().zip(references.assess(&ids).await);
         let (containers, others): (Vec<_>, Vec<_>) =
             assessed.partition(|(manifest, _)| is_container(&manifest.id));
+        let ending = [dropped, unseen].concat();
         for (manifest, assessment) in others.into_iter().chain(containers) {
             let id = &manifest.id;
-            let mut contents = verdicts.contents_of(manifest, dropped, desired);
+            let mut contents = verdicts.contents_of(manifest, &ending, desired);
             if id.kind == "Namespace" && contents == Contents::Nothing {
                 contents = self.other_placements_objects(&id.name, cluster, references.placement());
             }
@@ -95,7 +100,7 @@ impl Delivery {
                 // This agent reports no owners, claims or Pods. Waiting for them would block every deletion.
                 owners: OwnerFacts::ASSUMED,
                 survey: SurveyFacts::without_survey(
-                    retain::volumes_deleted_with(manifest, &verdicts.staying),
+                    verdicts.volumes_of(manifest, unseen),
                     contents,
                 ),
                 rollout,
@@ -162,6 +167,16 @@ impl DeletionVerdicts {
         DataReport {
             holdings: Some(holdings),
             ..self.data_report(None)
+        }
+    }
+
+    /// The volumes that the agent may delete with an object.
+    fn volumes_of(&self, manifest: &Manifest, unseen: &[Arc<Manifest>]) -> AffectedVolumes {
+        match retain::volumes_deleted_with(manifest, &self.staying) {
+            AffectedVolumes::None if is_container(&manifest.id) => {
+                retain::volumes_deleted_with(manifest, unseen)
+            }
+            known => known,
         }
     }
 
@@ -297,7 +312,7 @@ impl Delivery {
                 .flat_map(|group| group.manifests.clone())
                 .collect();
             verdicts = self
-                .decide_deletions(cluster, references, &dropped, &placed, rollout)
+                .decide_deletions(cluster, references, &dropped, &placed, &[], rollout)
                 .await;
             desired = retain::with(&desired, &plan, &carried, &verdicts.staying);
         }
@@ -308,21 +323,48 @@ impl Delivery {
         Ok((VettedWorks { desired, permits }, verdicts))
     }
 
+    /// The objects that the latest version adds to the Works of a cluster that is behind. The cluster may have them
+    /// from before a restore, and the agent would delete them with their Namespace.
+    async fn unseen_objects(
+        &self,
+        binding: &Binding,
+        carried: &[Arc<Manifest>],
+    ) -> Result<Vec<Arc<Manifest>>, ApiError> {
+        let placement = placement_key_of(binding);
+        let newest = self.world.groups_of(&placement).newest();
+        let Some(newest) = newest.filter(|it| {
+            it.name != binding.spec.resource_snapshot_name
+                && carried.iter().any(|it| is_container(&it.id))
+        }) else {
+            return Ok(Vec::new());
+        };
+        let master = ObjectKey::namespaced(&placement.namespace, &newest.name);
+        let content = self.contents.get_without_caching(&master).await?;
+        let known: HashSet<&ManifestId> = carried.iter().map(|it| &it.id).collect();
+        let latest = content.iter().flat_map(|it| it.manifests.iter());
+        Ok(latest
+            .filter(|it| !known.contains(&it.id))
+            .cloned()
+            .collect())
+    }
+
     /// Deletes the Works of a leaving placement, with those objects that may be deleted. Returns the verdicts.
     pub(super) async fn remove_works(
         &self,
-        cluster: &str,
+        binding: &Binding,
         cause: Cause,
         carried: &[Carried],
         references: &dyn Demand,
     ) -> Result<DeletionVerdicts, ApiError> {
+        let cluster = binding.spec.target_cluster.as_str();
         let manifests = carried.iter().flat_map(|work| &work.manifests);
         let all: Vec<_> = manifests
             .filter(|manifest| manifest.problem.is_none())
             .cloned()
             .collect();
+        let unseen = Box::pin(self.unseen_objects(binding, &all)).await?;
         let verdicts = self
-            .decide_deletions(cluster, references, &all, &[], Rollout::Available)
+            .decide_deletions(cluster, references, &all, &[], &unseen, Rollout::Available)
             .await;
         // Delete the objects even while their Namespace must wait. Otherwise two placements could deadlock.
         let waits_for_others =
