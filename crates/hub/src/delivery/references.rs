@@ -318,7 +318,8 @@ impl Demand for HubReferenceLookup {
                         .push(Want::Undecided(self.placement.clone()));
                 }
             }
-            // No event reports the decision, and a retained object would otherwise wait for its deadline.
+            // Failed requests and timers also leave a placement undecided, so no event is sure to follow. Without this
+            // retry, a retained object would wait for its deadline.
             let mut wants = all.iter().flat_map(|it| &it.wants);
             if wants.any(|it| matches!(it, Want::Undecided(_))) {
                 let queue = &self.delivery.world.queues.bindings;
