@@ -1,6 +1,6 @@
 //! Removes placed objects, stage by stage ([`super::order`]), and sums up what the removal waits for.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -10,13 +10,14 @@ use windlass_api::work::AppliedResourceMeta;
 pub use windlass_api::work::RemovalMode;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::data::{DroppedObjects, RemainingObjectsState, RetainedObject};
-use windlass_render::deletion::{Hold, contains, is_container};
+use windlass_render::deletion::{Hold, contains, is_container, is_crd};
 use windlass_render::manifest::{ManifestId, Problem};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;
 use crate::client::works::AppliedWorkStore;
 use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
+use crate::removal::operators::{OperatorCandidate, operator_objects, spared_groups};
 use crate::removal::order::{
     ObjectsWithFinalizers, RemovalBarrier, RemovalStage, has_controller_finalizer,
 };
@@ -171,6 +172,8 @@ struct StepInProgress<'a> {
     removed: RemovalProgress,
     /// Objects that were read before their stage.
     read: HashMap<ManifestId, EntryReadResult<'a>>,
+    /// What the custom resources need that a rollback spares.
+    operators: HashSet<ManifestId>,
 }
 
 /// Carries out the verdicts about objects that a placement no longer wants.
@@ -199,11 +202,19 @@ impl Remover<'_> {
             barrier: RemovalBarrier::new(&ids, task.intent.max_need()),
             removed: RemovalProgress::default(),
             read: HashMap::new(),
+            operators: HashSet::new(),
         };
         let is_early = |entry: &&_| RemovalStage::of_kind(&id_of(entry)) < RemovalStage::Finalized;
         let (early, late): (Vec<_>, Vec<_>) = entries.iter().partition(is_early);
-        self.run_stages(&mut step, early, &ObjectsWithFinalizers::default())
-            .await?;
+        let (definitions, resources) = early.into_iter().partition(|it| is_crd(&id_of(it)));
+        let by_kind = ObjectsWithFinalizers::default();
+        self.run_stages(&mut step, resources, &by_kind).await?;
+        let groups = spared_groups(&step.removed.spared, &ids);
+        if !groups.is_empty() {
+            let candidates = Box::pin(self.read_operator_candidates(entries)).await?;
+            step.operators = operator_objects(&groups, &candidates, &ids);
+        }
+        self.run_stages(&mut step, definitions, &by_kind).await?;
         if step.barrier.depends_on_finalizers() {
             step.read = self.read_all(&late, task).await.into_iter().collect();
         }
@@ -273,6 +284,7 @@ impl Remover<'_> {
                     found.push(RemovalCandidate {
                         has_dependents: has_dependents(&id) || holds_any(&removed.spared),
                         serves_retained: holds_any(&removed.lingering)
+                            || step.operators.contains(&id)
                             || barrier.blocks_during_retention(&id),
                         object,
                         id,
@@ -465,6 +477,25 @@ impl Remover<'_> {
             .failed(work, id, task.about, &problem, None, now);
         self.memory.record_removal_delay(work, id, delay);
         left
+    }
+
+    async fn read_operator_candidates(
+        &self,
+        entries: &[AppliedResourceMeta],
+    ) -> Result<Vec<OperatorCandidate>, ApiError> {
+        let mut candidates = Vec::new();
+        for entry in entries {
+            let id = id_of(entry);
+            if OperatorCandidate::is_relevant(&id)
+                && let Some((_, live)) = self.connection.read_entry_object(entry).await?
+            {
+                candidates.push(OperatorCandidate {
+                    id,
+                    object: live.data,
+                });
+            }
+        }
+        Ok(candidates)
     }
 
     async fn read_all<'a>(

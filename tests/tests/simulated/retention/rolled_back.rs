@@ -5,14 +5,15 @@ use windlass_tests::place::App;
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 use super::app::{
-    MEMBER, bind, claim, database, database_in, definition, finalizer, install_operator, object,
-    operate, running,
+    MEMBER, bind, claim, database, database_in, definition, deployment, finalizer,
+    install_operator, object, operate, running,
 };
 use crate::deletions::app::uid;
 
 pub fn tests() -> Group {
     let list = scenarios! { || -> Fleet { fleets::in_virtual_time::joined("rolled-back", &[MEMBER]) };
         both_go_after_the_operator_has_finalized_its_resource,
+        only_the_operator_stays_with_a_spared_resource,
         data_elsewhere_holds_neither_back,
         allow_cascade_deletes_the_objects_of_others,
         allow_cascade_spares_kept_objects,
@@ -117,6 +118,67 @@ fn both_go_after_the_operator_has_finalized_its_resource(fleet: &Fleet) {
     });
     assert!(grown.has("deploy operator"));
     finalizer(fleet, &grown.resource(), "a", false);
+    grown.both_go();
+}
+
+/// A Deployment with a Service, a ConfigMap, and one right on the resources of an API group.
+fn workload_with_right(namespace: &str, name: &str, group: &str, verb: &str) -> Vec<Value> {
+    let rbac = |kind| object("rbac.authorization.k8s.io/v1", kind, namespace, name);
+    let core = |kind| object("v1", kind, namespace, name);
+    let (mut role, mut binding, mut service) = (rbac("Role"), rbac("RoleBinding"), core("Service"));
+    role["rules"] = json!([{"apiGroups": [group], "resources": ["*"], "verbs": [verb]}]);
+    binding["roleRef"] =
+        json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
+    binding["subjects"] = json!([{"kind": "ServiceAccount", "name": name}]);
+    service["spec"] = json!({"selector": {"app": name}, "ports": [{"port": 80}]});
+    let pod = json!({"serviceAccountName": name, "volumes": [{"name": "v", "configMap": {"name": name}}]});
+    vec![
+        deployment(namespace, name, &pod),
+        core("ServiceAccount"),
+        core("ConfigMap"),
+        role,
+        binding,
+        service,
+    ]
+}
+
+fn only_the_operator_stays_with_a_spared_resource(fleet: &Fleet) {
+    let mut backups = definition("g", &[("v1", true)]);
+    backups["metadata"]["name"] = json!("backups.g.example.com");
+    backups["spec"]["names"] = json!({"kind": "Backup", "plural": "backups"});
+    let added = [
+        vec![database("g", "g", "main"), backups],
+        workload_with_right("g", "manager", "g.example.com", "patch"),
+        workload_with_right("g", "reader", "g.example.com", "get"),
+        workload_with_right("g", "scaler", "apps", "patch"),
+    ];
+    let grown = GrownApp::place(App::new(fleet, "operated"), "g", &added.concat());
+    let parts = |name: &str| {
+        let kinds = [
+            "deploy",
+            "serviceaccount",
+            "configmap",
+            "role",
+            "rolebinding",
+            "service",
+        ];
+        kinds.map(|kind| grown.has(&format!("{kind} {name}")))
+    };
+    operate(fleet, "g", "g");
+    finalizer(fleet, &grown.resource(), "g", true);
+    grown.roll_back();
+    eventually("the other workloads are gone", || {
+        parts("reader") == [false; 6] && parts("scaler") == [false; 6]
+    });
+    grown.app.says("Database g/main, which holds data");
+    assert_eq!(parts("manager"), [true; 6]);
+    assert!(grown.has("crd backups.g.example.com"));
+
+    grown.kubectl(&format!("delete {} --wait=false", grown.resource()));
+    grown.app.says("Database g/main is still being deleted");
+    assert_eq!(parts("manager"), [true; 6]);
+    finalizer(fleet, &grown.resource(), "g", false);
+    eventually("the operator is gone", || parts("manager") == [false; 6]);
     grown.both_go();
 }
 
