@@ -561,7 +561,7 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that this status describes.'
+                description: 'Extension: resource snapshot that the cluster has applied, in whole or in part.'
                 type: string
               processingDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state that processingSince refers to.'

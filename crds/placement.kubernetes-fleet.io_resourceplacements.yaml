@@ -1143,7 +1143,9 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions describe.
+                      description: |-
+                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        waits for a hook, the conditions describe that one.
                       type: string
                   type: object
                 type: array
@@ -2329,7 +2331,9 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions describe.
+                      description: |-
+                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        waits for a hook, the conditions describe that one.
                       type: string
                   type: object
                 type: array

@@ -148,7 +148,7 @@ pub struct BindingStatus {
     /// Extension: digest (hex SHA-256) of the desired state that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_digest: Option<String>,
-    /// Extension: resource snapshot that this status describes.
+    /// Extension: resource snapshot that the cluster has applied, in whole or in part.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_resource_snapshot_name: Option<String>,
     /// Extension: time since which the cluster has not been ready in its desired state. Unset if the cluster is ready

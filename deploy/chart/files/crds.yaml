@@ -3320,7 +3320,8 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that this status describes.'
+                description: 'Extension: resource snapshot that the cluster has applied,
+                  in whole or in part.'
                 type: string
               processingDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state
@@ -3932,7 +3933,8 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that this status describes.'
+                description: 'Extension: resource snapshot that the cluster has applied,
+                  in whole or in part.'
                 type: string
               processingDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state
@@ -7969,8 +7971,9 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions
-                        describe.
+                      description: |-
+                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        waits for a hook, the conditions describe that one.
                       type: string
                   type: object
                 type: array
@@ -9370,8 +9373,9 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions
-                        describe.
+                      description: |-
+                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        waits for a hook, the conditions describe that one.
                       type: string
                   type: object
                 type: array
@@ -10000,8 +10004,9 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions
-                        describe.
+                      description: |-
+                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        waits for a hook, the conditions describe that one.
                       type: string
                   type: object
                 type: array
@@ -10605,8 +10610,9 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions
-                        describe.
+                      description: |-
+                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        waits for a hook, the conditions describe that one.
                       type: string
                   type: object
                 type: array
@@ -20742,7 +20748,8 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: resource snapshot that this status describes.'
+                description: 'Extension: resource snapshot that the cluster has applied,
+                  in whole or in part.'
                 type: string
               processingDigest:
                 description: 'Extension: digest (hex SHA-256) of the desired state
@@ -23822,8 +23829,9 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions
-                        describe.
+                      description: |-
+                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        waits for a hook, the conditions describe that one.
                       type: string
                   type: object
                 type: array
@@ -25214,8 +25222,9 @@ spec:
                       maxItems: 100
                       type: array
                     observedResourceIndex:
-                      description: Index of the snapshot that this cluster's conditions
-                        describe.
+                      description: |-
+                        Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+                        waits for a hook, the conditions describe that one.
                       type: string
                   type: object
                 type: array

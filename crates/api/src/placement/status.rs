@@ -98,7 +98,8 @@ pub struct PerClusterPlacementStatus {
     /// Name of the cluster. Unset if the scheduler found no cluster for this entry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_name: Option<String>,
-    /// Index of the snapshot that this cluster's conditions describe.
+    /// Index of the snapshot that this cluster has applied, in whole or in part. While the next one fails to arrive or
+    /// waits for a hook, the conditions describe that one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_resource_index: Option<String>,
     /// ResourceOverride snapshots in effect.
