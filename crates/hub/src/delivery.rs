@@ -212,7 +212,7 @@ impl Delivery {
         let Some(placement) = self.world.placements.get(&placement_key_of(&binding)) else {
             return Ok(Next::Event);
         };
-        let sending = match self.prepare(&binding, &placement).await? {
+        let sending = match self.prepare(&binding, &placement, kind).await? {
             ControlFlow::Continue(sending) => sending,
             ControlFlow::Break(next) => return Ok(next),
         };

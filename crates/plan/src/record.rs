@@ -25,7 +25,9 @@ pub use self::values::{
     ParsedShares, PinnedLabels, ReportingCluster, UnreadableShares,
 };
 #[doc(hidden)]
-pub use self::values::{Choice, ContentHistory, InheritedStage, Provisional, RollbackMarker};
+pub use self::values::{
+    Choice, ContentHistory, InheritedStage, Provisional, RollbackMarker, SnapshotHash,
+};
 use crate::effect::Effect;
 
 /// Declares a [`RecordField`] for each row, and [`BindingRecord`] with a field for each.
@@ -85,6 +87,8 @@ schema! {
     ROLLED_BACK, rolled_back: RollbackMarker = keys::ROLLED_BACK;
     /// Its cluster has not had its turn, so its version must not change a copy that runs there.
     PROVISIONAL, provisional: Provisional = keys::PROVISIONAL;
+    /// The content of its resource snapshot. Earlier releases wrote none.
+    SNAPSHOT_HASH, snapshot_hash: SnapshotHash = keys::SNAPSHOT_HASH;
     /// The kept version that the hub may replace, from `windlass recover --accept hub`.
     REPLACE_VERSION, replace_version: String = labels::REPLACE_VERSION;
 
@@ -177,6 +181,14 @@ pub(crate) fn replacement_of(binding: &Binding) -> Option<Replacement> {
     };
     let replacement = || REPLACEMENT.get(binding).unwrap_or_else(served);
     REPLACES.is_set(binding).then(replacement)
+}
+
+/// The content that a binding's snapshot must have; none if another tool or an earlier release has chosen it.
+#[must_use]
+pub fn snapshot_hash_of(binding: &Binding) -> Option<SnapshotHash> {
+    SNAPSHOT_HASH
+        .get(binding)
+        .filter(|it| it.name == binding.spec.resource_snapshot_name)
 }
 
 /// A binding's shares. Those that can't be read count as missing, so that the hub writes them again.

@@ -321,6 +321,9 @@ entries! {
             /// Its version must not change [a copy that already runs](restores.md#copies-without-a-record). `Install`: the
             /// hub takes the cluster for empty. `Recover`: it expects that very version there.
             PROVISIONAL = "windlass.dev/provisional", Annotation(Enum);
+            /// `NAME/HASH`: its resource snapshot, and the start of that one's hash. After
+            /// [a restore](restores.md#clusters-with-kubefleets-agent), the name may stand for other content.
+            SNAPSHOT_HASH = "windlass.dev/snapshot-hash", Annotation(Text);
             /// A move removes it once that is safe; the value is the cluster that stays.
             MOVES_TO = "windlass.dev/moves-to", Annotation(Name);
             /// The eviction that waits until other clusters have its replicas.

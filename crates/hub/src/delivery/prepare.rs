@@ -14,11 +14,13 @@ use windlass_plan::content::Content;
 use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::permission::{self, Effect};
 use windlass_plan::planner::protection::is_protected;
+use windlass_plan::record::snapshot_hash_of;
 use windlass_plan::render::Refusal;
 use windlass_render::manifest::Manifest;
 
 use super::health_rules::BindingHealthRules;
 use super::{Delivery, PreparedDelivery};
+use crate::members::DeliveryKind;
 use crate::worker::Next;
 
 /// The result of a step, or what follows if the step has ended the reconcile.
@@ -38,6 +40,7 @@ impl Delivery {
         &self,
         binding: &'a Arc<Binding>,
         placement: &'a Placement,
+        kind: DeliveryKind,
     ) -> PrepareStepResult<PreparedDelivery<'a>> {
         // The bindings of the placement are deleted next. Until then nothing is applied, so objects that are missing
         // on the cluster are not recreated.
@@ -57,7 +60,7 @@ impl Delivery {
             self.report_undeliverable(binding, own.message).await?;
             return Ok(Break(Next::Event));
         }
-        match self.content_of(binding, placement).await? {
+        match self.content_of(binding, placement, kind).await? {
             Continue(content) => self.render(binding, placement, content).await,
             Break(next) => Ok(Break(next)),
         }
@@ -68,13 +71,29 @@ impl Delivery {
         &self,
         binding: &Binding,
         placement: &Placement,
+        kind: DeliveryKind,
     ) -> PrepareStepResult<Arc<Content>> {
         let (key, name) = (
             ObjectKey::of(placement),
             &binding.spec.resource_snapshot_name,
         );
         let master = ObjectKey::namespaced(&key.namespace, name);
+        // The apply engine compares with the cluster's own record instead.
+        let recorded = snapshot_hash_of(binding).filter(|_| kind == DeliveryKind::KubeFleetAgent);
         let (problem, next) = match self.contents.get(&master).await? {
+            Some(content)
+                if content.placement == key
+                    && recorded
+                        .as_ref()
+                        .is_some_and(|it| !it.matches(&content.hash)) =>
+            {
+                (
+                    "had other content before the hub was restored; roll out the latest version"
+                        .to_owned(),
+                    // The restore may still bring the right one back.
+                    Next::Backoff(Some(Duration::from_secs(1))),
+                )
+            }
             Some(content) if content.placement == key => return Ok(Continue(content)),
             // A user who can edit bindings must not get access to what other placements contain.
             Some(_) => (

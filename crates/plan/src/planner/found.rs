@@ -1,11 +1,12 @@
-//! The step for clusters that run the app although their binding has no version
+//! The step for clusters that run the app although their binding has no version, or has lost its snapshot
 //! (docs/reference/restores.md#copies-without-a-record). It changes nothing on them.
 //!
 //! | the hub has | the binding gets |
 //! |---|---|
 //! | the cluster's last binding, which somebody has deleted | its version and its record |
 //! | the version that delivery has found there | that version |
-//! | neither | no version, until its turn in a rolling update or a run |
+//! | the content of the lost snapshot under another name | that name |
+//! | none of these | no version, until its turn in a rolling update or a run |
 
 use std::cell::LazyCell;
 use std::collections::HashSet;
@@ -30,15 +31,11 @@ pub(super) fn restore_records<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
         Admission::new(context),
         LazyCell::new(|| distinct_versions(context)),
     );
-    for cluster in draft
-        .clusters
-        .iter_mut()
-        .filter(|it| it.version_after_plan().is_none())
-    {
+    for cluster in draft.clusters.iter_mut().filter(|it| it.update.is_none()) {
         let version = match cluster.stored {
             None => inherit_record(context, cluster),
             Some(stored) if stored.found.is_some() => recover_version(context, cluster, &known),
-            Some(_) => None,
+            Some(_) => follow_renumbered_snapshot(context, cluster),
         };
         if let Some(permit) =
             version.and_then(|it| cluster.request_version(&admission, it, RolloutChange::Adopt))
@@ -66,6 +63,17 @@ pub(super) fn inherit_record(
         ..record
     };
     old.version.clone()
+}
+
+/// A deselected cluster needs its version, too: the hub can only scale and remove what is in a Work.
+fn follow_renumbered_snapshot(
+    context: &PlanContext<'_>,
+    cluster: &ClusterPlan<'_>,
+) -> Option<ResolvedVersion> {
+    let stored = cluster
+        .stored
+        .filter(|_| cluster.role.is_decided() && cluster.has_binding_after_plan())?;
+    stored.renumbered_version(&context.versions)
 }
 
 /// The version of a cluster's copy. The hub tries only one, because the cluster may decline that, too.

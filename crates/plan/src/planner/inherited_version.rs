@@ -42,7 +42,8 @@ pub(super) fn translate_version(
     cluster: &str,
     has: Option<&ResolvedVersion>,
 ) -> Option<ResolvedVersion> {
-    let mut version = version.assignment();
+    // Another snapshot may have the name of a lost one.
+    let mut version = version.content.map(|_| version.assignment())?;
     let (_, group) = context.observed.groups.by_name(version.snapshot)?;
     let translation = OverrideTranslator {
         context,

@@ -35,6 +35,7 @@ pub mod protection;
 pub mod reader;
 pub mod readiness;
 mod removals;
+mod renumbered;
 mod replicas;
 pub mod resource_snapshots;
 pub mod retention;

@@ -16,6 +16,7 @@ use windlass_render::variants::VariantTable;
 
 use super::gates;
 use super::observed_state::ObservedState;
+use super::renumbered::names_other_content;
 use super::rollback::reported_index;
 use crate::packing::pack;
 use crate::selection::former::RULES;
@@ -113,7 +114,9 @@ pub fn plan(observed: &ObservedState) -> SnapshotPlan {
         .cloned()
         .collect();
     match observed.groups.latest() {
-        Some((index, group)) if group.hash() == Some(&hash) => {
+        Some((index, group))
+            if group.hash() == Some(&hash) && !is_name_ambiguous(observed, group) =>
+        {
             plan.latest = LatestSnapshot {
                 name: group.name().unwrap_or_default(),
                 index,
@@ -150,6 +153,15 @@ pub fn plan(observed: &ObservedState) -> SnapshotPlan {
     }
     plan.expired = expired_snapshots(observed, &named, &plan);
     plan
+}
+
+/// Whether a restored binding means other content by a group's name. No rollout of that group would change it.
+fn is_name_ambiguous(observed: &ObservedState, group: &Group) -> bool {
+    let name = group.name().unwrap_or_default();
+    observed
+        .bindings
+        .iter()
+        .any(|it| it.spec.resource_snapshot_name == name && names_other_content(observed, it))
 }
 
 fn expired_snapshots(

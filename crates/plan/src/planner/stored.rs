@@ -202,6 +202,18 @@ impl<'a> StoredBinding<'a> {
             && observed.overrides.lists(&self.binding.spec) == Lists::default()
     }
 
+    /// The given version, if its snapshot is lost and another one has the same content.
+    pub fn renumbered_version(&self, versions: &VersionResolver<'_>) -> Option<ResolvedVersion> {
+        let lost = self.version.as_ref().filter(|it| it.content.is_none())?;
+        let snapshot = versions.renumbered_snapshot(self.binding)?;
+        let mut assignment = lost.assignment();
+        assignment.snapshot = &snapshot;
+        Some(match self.pinned_labels() {
+            Some(pinned) => versions.with_labels(self.cluster, assignment, &pinned.labels),
+            None => versions.with_current_labels(self.cluster, assignment),
+        })
+    }
+
     pub fn reported_replicas(&self, workload: &str) -> Option<WorkloadReplicaStatus> {
         self.reported.as_ref()?.get(workload)
     }

@@ -15,10 +15,11 @@ use windlass_status::digest::Digest;
 
 use super::bindings::Digests;
 use super::observed_state::ObservedState;
+use super::renumbered::{names_other_content, snapshot_with_recorded_content};
 use crate::effect::Effect;
 use crate::overrides::resolved::{Lists, effect_on_cluster};
 use crate::overrides::version::Version as OverrideVersion;
-use crate::record::Labels;
+use crate::record::{Labels, SnapshotHash};
 use crate::snapshots::LatestSnapshot;
 
 /// A version of a placement on one cluster. Equal versions also have the same names; see [`Self::has_content_of`].
@@ -85,7 +86,25 @@ impl<'a> VersionResolver<'a> {
     pub fn resolve_binding(&self, binding: &Binding) -> Option<ResolvedVersion> {
         let assignment =
             Some(Assignment::of(&binding.spec)).filter(|it| !it.snapshot.is_empty())?;
-        Some(self.with_effect(assignment, self.observed.overrides.effect_of(binding)))
+        let mut version = self.with_effect(assignment, self.observed.overrides.effect_of(binding));
+        if names_other_content(self.observed, binding) {
+            version.content = None;
+        }
+        Some(version)
+    }
+
+    /// See [`snapshot_with_recorded_content`].
+    pub fn renumbered_snapshot(&self, binding: &Binding) -> Option<String> {
+        snapshot_with_recorded_content(self.observed, self.latest, binding)
+    }
+
+    /// What a binding records about the snapshot that it gets.
+    pub fn snapshot_hash(&self, name: &str) -> Option<SnapshotHash> {
+        let hash = match name == self.latest.name {
+            true => self.latest.hash.as_str(),
+            false => self.observed.groups.by_name(name)?.1.hash()?,
+        };
+        SnapshotHash::new(name, hash)
     }
 
     /// The inverse of [`ResolvedVersion::to_record`].

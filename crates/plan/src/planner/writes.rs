@@ -127,6 +127,9 @@ impl<'a> NextBinding<'a> {
     /// Gives the binding a version, and records where it came from.
     fn assign_version(&mut self, update: &VersionUpdate) {
         let version = update.permit.version();
+        if self.spec.resource_snapshot_name != version.snapshot {
+            self.record.snapshot_hash = self.context.versions.snapshot_hash(&version.snapshot);
+        }
         let has_apply = Assignment::of(&self.spec).apply == version.apply;
         let apply = self.spec.apply_strategy.take().filter(|_| has_apply);
         version.assignment().write_to(&mut self.spec);
@@ -137,6 +140,15 @@ impl<'a> NextBinding<'a> {
         }
         if !matches!(update.origin, VersionOrigin::Adopted) {
             self.record_update(update);
+        } else if let Some(pinned) = self
+            .cluster
+            .stored
+            .filter(|it| it.version.is_some())
+            .and_then(StoredBinding::pinned_labels)
+        {
+            // Only the snapshot's name changes, so a changed label still waits for its run.
+            self.record.cluster_labels =
+                self.pinned_labels_record(pinned.labels.clone(), pinned.before.clone());
         }
     }
 

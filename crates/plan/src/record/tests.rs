@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 28] = [
+const STORED: [(&str, &str); 29] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -37,6 +37,10 @@ const STORED: [(&str, &str); 28] = [
     ("windlass.dev/previous-digest", DIGEST),
     ("windlass.dev/rolled-back", "true"),
     ("windlass.dev/provisional", "Recover"),
+    (
+        "windlass.dev/snapshot-hash",
+        "web-2-snapshot/5feceb66ffc86f38",
+    ),
     ("windlass.dev/replace-version", "d/u/5/h"),
     ("windlass.dev/replaces-snapshot", "web-1-snapshot"),
     ("windlass.dev/replaces-uid", "lost-uid"),

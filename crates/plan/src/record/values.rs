@@ -128,6 +128,41 @@ impl AnnotationValue for LastGoodVersion {
     }
 }
 
+/// A resource snapshot's name, and the start of its hash.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SnapshotHash {
+    pub(super) name: String,
+    prefix: String,
+}
+
+impl SnapshotHash {
+    const DIGITS: usize = 16;
+
+    pub(crate) fn new(name: &str, hash: &str) -> Option<Self> {
+        Some(Self {
+            name: name.to_owned(),
+            prefix: hash.get(..Self::DIGITS)?.to_owned(),
+        })
+    }
+
+    #[must_use]
+    pub fn matches(&self, hash: &str) -> bool {
+        hash.starts_with(&self.prefix)
+    }
+}
+
+impl AnnotationValue for SnapshotHash {
+    fn parse(text: &str) -> Option<Self> {
+        let (name, hash) = text.split_once('/')?;
+        Self::new(name, hash)
+    }
+
+    fn text(&self) -> String {
+        format!("{}/{}", self.name, self.prefix)
+    }
+}
+
 /// Short digests of the content of versions, the most recently used first.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -77,7 +77,7 @@ impl<'a> Admission<'a> {
     /// | `Revert` | the same | a usable class |
     /// | `Undo` | a run asks; its status has the version that it took from the cluster | nothing |
     /// | `NewCopy` | a move has added the cluster, and it has no version | nothing |
-    /// | `Adopt` | its deleted binding has the version, or the cluster records it | nothing |
+    /// | `Adopt` | its deleted binding has the version, or the cluster or its restored binding records it | nothing |
     /// | `Replacement` | it has no version, and gets that of a lost binding, or the last success | the class, dependencies; a window that holds one of its overrides |
     /// | `Follow` | another cluster has the version, with its overrides | the class, dependencies, windows |
     /// | `CatchUp` | under strategy External, the last success has passed its stage, or a run asks | all gates but a pause |
@@ -164,7 +164,11 @@ impl<'a> Admission<'a> {
                     || stored.is_some_and(|it| evidence.proves_rollback(it, version))
             }
             RolloutChange::Adopt => match stored {
-                Some(stored) => stored.may_run(self.context.observed, version),
+                Some(stored) => {
+                    let (observed, versions) = (self.context.observed, &self.context.versions);
+                    stored.may_run(observed, version)
+                        || stored.renumbered_version(versions).as_ref() == Some(version)
+                }
                 None => self
                     .context
                     .predecessor(&cluster.name)

@@ -12,6 +12,7 @@ mod holds;
 mod properties;
 mod readiness;
 mod rebalance;
+mod renumbered;
 mod replicas;
 mod retention;
 mod runs;
