@@ -66,18 +66,10 @@ fn leaked(scene: &Scene<'_>, memory: &Memory) -> Option<String> {
             )
             .is_some()
             || scene.fleet.delivery(cluster) == Delivery::KubeFleet && wish.has(Feature::Claim);
-        // KubeFleet's agent deletes what its Work has lacked since a rebuild only with the Namespace.
-        let is_unlisted = |kind: &str| {
-            is_retained
-                && scene.hub.rebuilt.is_some()
-                && scene.fleet.delivery(cluster) == Delivery::KubeFleet
-                && view::all_bindings(scene.fleet, wish.name)
-                    .any(|it| it.cluster == *cluster && view::lacks_kind(scene.fleet, &it, kind))
-        };
         let parts = [
-            (Part::Workload, is_unlisted("Deployment")),
-            (Part::Config, is_unlisted("ConfigMap")),
-            (Part::Packed, is_unlisted("ResourceEnvelope")),
+            (Part::Workload, false),
+            (Part::Config, false),
+            (Part::Packed, false),
             (Part::Claim, is_retained),
             (Part::Namespace, holds_more),
         ];

@@ -27,6 +27,8 @@ struct Bound {
     snapshot: String,
     /// That snapshot, if it exists.
     resources: Option<Arc<Value>>,
+    /// The start of the hash that its snapshot had when it got it.
+    hash: Option<String>,
     is_available: bool,
     is_failed_over: bool,
     is_kept: bool,
@@ -35,6 +37,24 @@ struct Bound {
 }
 
 impl Bound {
+    /// Whether a restored binding gets its own content back, after a rebuilt hub had given the name to another.
+    fn regains_content(&self, old: &Self) -> bool {
+        let has_old_hash = |bound: &Self| {
+            bound
+                .resources
+                .as_ref()
+                .zip(old.hash.as_deref())
+                .is_some_and(|(it, hash)| {
+                    let own = &it["metadata"]["annotations"]["kubernetes-fleet.io/resource-hash"];
+                    own.as_str().is_some_and(|it| it.starts_with(hash))
+                })
+        };
+        self.run == old.run
+            && self.version.tuning == old.version.tuning
+            && has_old_hash(self)
+            && !has_old_hash(old)
+    }
+
     fn objects(&self) -> Option<&Value> {
         self.resources
             .as_ref()
@@ -117,6 +137,9 @@ impl Recorder {
             version: self.version(binding.snapshot(), &object["spec"], is_canary),
             snapshot: binding.snapshot().to_owned(),
             resources: self.existing.get(binding.snapshot()).cloned(),
+            hash: binding
+                .annotation("snapshot-hash")
+                .and_then(|it| Some(it.split_once('/')?.1.to_owned())),
             is_available: binding.is_available(),
             is_failed_over: binding.is_failed_over(),
             is_kept: binding.keeps_version(),
@@ -150,6 +173,7 @@ impl Recorder {
             let follows = binding.stands_in() && old.is_none()
                 || now.is_failed_over && scene.wish.app.is_staged();
             let by = match now.run.clone() {
+                _ if old.is_some_and(|old| now.regains_content(old)) => Assigner::Adoption,
                 Some(uid) if old.is_some() || is_open(&uid) => Assigner::Run(uid),
                 _ if follows => Assigner::Move,
                 _ if has_it && old.is_none() => Assigner::Adoption,

@@ -137,22 +137,12 @@ impl Rest<'_> {
         let mut detached = later.skip_while(|it| it.event != Event::Class(ClassState::Detached));
         let is_undivided =
             detached.any(|it| matches!(&it.event, Event::Assigned(it) if it.before.is_none()));
-        // KubeFleet's agent has lost its Work, and the new one lacks the workload. The hub can't see that it stays.
-        let is_unseen = |binding: &Bound| {
-            let last = past
-                .assignments()
-                .rfind(|(_, it)| it.cluster == binding.cluster);
-            scene.fleet.delivery(binding.cluster) == Delivery::KubeFleet
-                && past.has(&Event::Rebuilt)
-                && last.is_some_and(|(_, it)| it.version.image == 0)
-        };
         if wish.is_divided() && !is_undivided && view::is_ready(self.placement) {
             let copies = scene
                 .bindings
                 .iter()
                 // A cluster that is declared lost keeps its replicas, although it may answer.
                 .filter(|it| !it.is_failed_over() && !scene.health.has(it.cluster, Trouble::Lost))
-                .filter(|it| !is_unseen(it))
                 .filter_map(|it| scene.copies.get(it.cluster));
             let sum: u64 = copies.map(|it| it.replicas).sum();
             let situation =

@@ -394,7 +394,9 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         let can_be_named = scene.fleet.delivery(cluster) == Delivery::Push
             && records_known_version(scene, placement, cluster);
         let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
-        let has_version = snapshots.iter().any(|it| name_of(it) == binding.snapshot());
+        let is_lost = scene.fleet.delivery(cluster) == Delivery::KubeFleet
+            && view::names_other_content(scene.fleet, binding);
+        let has_version = !is_lost && snapshots.iter().any(|it| name_of(it) == binding.snapshot());
         // The hub can't render the binding's version, so it has not looked at the cluster.
         let has_version =
             has_version && condition(&binding.object["status"], "Overridden") != "False";

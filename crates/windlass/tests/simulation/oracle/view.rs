@@ -304,6 +304,19 @@ pub fn snapshot_of(fleet: &Fleet, binding: &Bound) -> Option<Arc<Value>> {
     snapshots.find(|it| name_of(it) == binding.snapshot())
 }
 
+/// Whether a rebuilt hub has other content under the name of a restored binding's snapshot.
+pub fn names_other_content(fleet: &Fleet, binding: &Bound) -> bool {
+    let recorded = binding
+        .annotation("snapshot-hash")
+        .and_then(|it| it.split_once('/'));
+    snapshot_of(fleet, binding)
+        .zip(recorded)
+        .is_some_and(|(snapshot, (_, hash))| {
+            let own = &snapshot["metadata"]["annotations"]["kubernetes-fleet.io/resource-hash"];
+            own.as_str().is_some_and(|it| !it.starts_with(hash))
+        })
+}
+
 /// Whether a binding names a snapshot without any object of a kind.
 pub fn lacks_kind(fleet: &Fleet, binding: &Bound, kind: &str) -> bool {
     snapshot_of(fleet, binding)
