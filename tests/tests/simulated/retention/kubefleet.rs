@@ -11,6 +11,7 @@ pub fn tests() -> Group {
     let list = scenarios! { || set_up_as("retention-agent");
         a_dropped_claim_stays_in_its_work_until_it_is_confirmed,
         a_deselected_cluster_keeps_the_claim_and_its_namespace,
+        a_cluster_that_is_behind_retains_the_namespace_of_the_latest_claim,
     };
     list.build()
 }
@@ -50,6 +51,37 @@ fn a_dropped_claim_stays_in_its_work_until_it_is_confirmed(Fixture { fleet, .. }
     let advice = words.find(|word| word.starts_with("windlass.dev/delete-retained="));
     fleet.kubectl("hub", &format!("annotate crp drop {}", advice.unwrap()));
     has(fleet, "drop", "drop");
+}
+
+/// The hub's records are the same if the cluster has got the claim, and a restore of etcd has undone that.
+fn a_cluster_that_is_behind_retains_the_namespace_of_the_latest_claim(
+    Fixture { fleet, .. }: &Fixture,
+) {
+    write(fleet, "late", &[running("late", "web")]);
+    select(fleet, "late", "agent-1");
+    is_ready(fleet, "late");
+    let index = || fleet.get("hub", "crp late", "{.status.observedResourceIndex}");
+    let before = index();
+    fleet.kubectl("hub", "annotate crp late windlass.dev/pause=true");
+    eventually("it is paused", || {
+        fleet
+            .get("hub", "crp late", "{.status.conditions}")
+            .contains("is paused")
+    });
+    write(
+        fleet,
+        "late",
+        &[claim("late", "data"), running("late", "web")],
+    );
+    eventually("the claim has its snapshot", || index() != before);
+    select(fleet, "late", "agnt-1");
+    fleet.kubectl("hub", "annotate crp late windlass.dev/pause-");
+    reports(
+        fleet,
+        "late",
+        "Namespace late, which holds data and is retained until",
+    );
+    has(fleet, "late", "late");
 }
 
 fn a_deselected_cluster_keeps_the_claim_and_its_namespace(Fixture { agents, fleet }: &Fixture) {
