@@ -3,6 +3,7 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube_core::{Resource, ResourceExt};
 use windlass_api::binding::BindingSpec;
+use windlass_api::names::{override_snapshot, snapshot_index};
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, labels};
 use windlass_status::assignment::OverrideSnapshots;
@@ -39,6 +40,21 @@ pub fn named_by(spec: &BindingSpec) -> Vec<ObjectKey> {
 pub fn parent_of_named(snapshot: &ObjectKey) -> Option<ObjectKey> {
     let (name, _) = snapshot.name.rsplit_once('-')?;
     Some(ObjectKey::namespaced(&snapshot.namespace, name))
+}
+
+/// The keys that the earlier snapshots of the same override would have, the latest first.
+pub(crate) fn snapshots_before(snapshot: &ObjectKey) -> impl Iterator<Item = ObjectKey> + use<> {
+    let parent = parent_of_named(snapshot);
+    let index = parent
+        .as_ref()
+        .and_then(|it| snapshot_index(&it.name, &snapshot.name));
+    (0..index.unwrap_or(0)).rev().filter_map(move |index| {
+        let parent = parent.as_ref()?;
+        Some(ObjectKey::namespaced(
+            &parent.namespace,
+            override_snapshot(&parent.name, index),
+        ))
+    })
 }
 
 /// The placement that an update run is for. It is in the same namespace, if the run has one.

@@ -211,7 +211,7 @@ fn start_new_clusters(
         let (version, change) =
             match lost.and_then(|_| LastSucceededVersion::for_replacement(context)) {
                 Some(own) => (
-                    without_held_overrides(context, &cluster.name, own.version_for_cluster(&spec)),
+                    without_held_overrides(context, &cluster.name, &own.version_for_cluster(&spec)),
                     RolloutChange::Replacement,
                 ),
                 None => (succeeded.version_for_cluster(&spec), RolloutChange::CatchUp),

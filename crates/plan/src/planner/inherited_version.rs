@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use windlass_api::ObjectKey;
 use windlass_api::placement::NamespacedName;
-use windlass_api::{ObjectKey, names};
 use windlass_render::Cluster;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::runs;
@@ -13,9 +13,9 @@ use super::context::PlanContext;
 use super::evidence::has_finished;
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
-use crate::overrides::resolved::Lists;
+use crate::overrides::resolved::{Lists, placement_key};
 use crate::overrides::version::Version as OverrideVersion;
-use crate::owner::{named_by, parent_of_named};
+use crate::owner::{named_by, parent_of_named, snapshots_before};
 
 /// The version of `source` for another cluster; none if it has no version, or its snapshot is lost. If that cluster
 /// `has` a version, the overrides that concern only that cluster stay as they are.
@@ -56,8 +56,11 @@ pub(super) fn translate_version(
             let current = context.observed.overrides.current_versions().iter();
             let mut others = rolled_out_overrides(context);
             others.extend(current.map(OverrideVersion::key));
-            others.retain(|key| !is_left_out(context, key, version.snapshot, cluster));
-            translation.translate_snapshots(version.overrides, others)
+            let is_held = |key: &_| is_held_by_window(context, key, version.snapshot, cluster);
+            let others = others
+                .into_iter()
+                .filter_map(|key| last_free_snapshot(context, key, is_held));
+            translation.translate_snapshots(version.overrides, others.collect())
         }
     };
     version.overrides = lists.as_snapshots();
@@ -90,30 +93,62 @@ pub(super) fn has_latest_version(context: &PlanContext<'_>, copy: &StoredBinding
         .is_some_and(|it| it.matches_ignoring_labels(&latest))
 }
 
-/// A version for a replacement, without the new overrides that wait for its window.
+/// A version for a replacement, without the changes of overrides that wait for its window.
 pub(super) fn without_held_overrides(
     context: &PlanContext<'_>,
     cluster: &str,
-    version: ResolvedVersion,
+    version: &ResolvedVersion,
 ) -> ResolvedVersion {
-    let (held, others): (Vec<_>, Vec<_>) = version
-        .overrides
-        .keys()
-        .into_iter()
-        .partition(|key| is_left_out(context, key, &version.snapshot, cluster));
-    if held.is_empty() {
-        return version;
+    with_earlier_overrides(context, cluster, version, |key| {
+        is_held_by_window(context, key, &version.snapshot, cluster)
+    })
+}
+
+/// A version in which each override has its [`last_free_snapshot`].
+pub(super) fn with_earlier_overrides(
+    context: &PlanContext<'_>,
+    cluster: &str,
+    version: &ResolvedVersion,
+    is_held: impl Fn(&ObjectKey) -> bool,
+) -> ResolvedVersion {
+    let keys = version.overrides.keys();
+    if !keys.iter().any(&is_held) {
+        return version.clone();
     }
-    let (lists, mut assignment) = (lists_of(others), version.assignment());
+    let free = keys
+        .into_iter()
+        .filter_map(|key| last_free_snapshot(context, key, &is_held))
+        .filter(|key| has_rule_for_cluster(context, key, cluster) != Some(false));
+    let (lists, mut assignment) = (lists_of(free.collect()), version.assignment());
     assignment.overrides = lists.as_snapshots();
     context
         .versions
         .with_labels(cluster, assignment, &context.labels_and_values(cluster))
 }
 
-/// An edited override has no earlier snapshot to use instead, and the copy may not work without any.
-fn is_left_out(context: &PlanContext<'_>, key: &ObjectKey, snapshot: &str, cluster: &str) -> bool {
-    !is_edited(key) && is_held_by_window(context, key, snapshot, cluster)
+/// The last snapshot of an override, up to `key`, that is not held; none if the placement had no such override before.
+/// If that snapshot has expired, `key` stays, because the copy may not work without any.
+fn last_free_snapshot(
+    context: &PlanContext<'_>,
+    key: ObjectKey,
+    is_held: impl Fn(&ObjectKey) -> bool,
+) -> Option<ObjectKey> {
+    if !is_held(&key) {
+        return Some(key);
+    }
+    let placement = context.observed.key();
+    for earlier in snapshots_before(&key) {
+        let Some(found) = context.versions.override_snapshot(&earlier) else {
+            return Some(key);
+        };
+        if !is_held(&earlier) {
+            return found
+                .as_override()
+                .is_for(placement_key(&placement))
+                .then_some(earlier);
+        }
+    }
+    None
 }
 
 fn lists_of(keys: Vec<ObjectKey>) -> Lists {
@@ -127,11 +162,6 @@ fn lists_of(keys: Vec<ObjectKey>) -> Lists {
         }
     }
     lists
-}
-
-fn is_edited(snapshot: &ObjectKey) -> bool {
-    parent_of_named(snapshot).and_then(|it| names::snapshot_index(&it.name, &snapshot.name))
-        > Some(0)
 }
 
 /// Whether an override snapshot is newer than a resource snapshot, was written since a cluster's windows closed, and
@@ -158,6 +188,11 @@ pub(super) fn is_held_by_window(
                 .windows
                 .is_closed_since(cluster, context.labels(cluster), written.0)
     });
+    is_new && !is_rolled_out(context, key)
+}
+
+/// Whether a cluster has an override snapshot, or has had it in a run that succeeded.
+pub(super) fn is_rolled_out(context: &PlanContext<'_>, key: &ObjectKey) -> bool {
     // The record of the last success is no proof: it also names overrides that have reached no cluster.
     let has_succeeded = || {
         let succeeded = context
@@ -171,7 +206,7 @@ pub(super) fn is_held_by_window(
         })
     };
     let is_bound = |it: &StoredBinding<'_>| named_by(&it.binding.spec).contains(key);
-    is_new && !has_succeeded() && !context.stored.iter().any(is_bound)
+    has_succeeded() || context.stored.iter().any(is_bound)
 }
 
 /// The override snapshots that have reached a cluster. The current ones may still wait for a run or a window.
@@ -228,22 +263,20 @@ impl OverrideTranslator<'_> {
         for key in others {
             let entry = chosen.entry(parent_of_named(&key));
             entry.or_insert_with(|| {
-                (self.has_rule_for_cluster(&key, self.source) != Some(true)).then_some(key)
+                (has_rule_for_cluster(self.context, &key, self.source) != Some(true)).then_some(key)
             });
         }
-        let applies = |key: &ObjectKey| self.has_rule_for_cluster(key, self.target) != Some(false);
+        let applies =
+            |key: &ObjectKey| has_rule_for_cluster(self.context, key, self.target) != Some(false);
         lists_of(chosen.into_values().flatten().filter(applies).collect())
     }
+}
 
-    /// Whether an override snapshot has a rule for a cluster; none if the snapshot is not known.
-    fn has_rule_for_cluster(&self, key: &ObjectKey, name: &str) -> Option<bool> {
-        let (context, labels) = (self.context, self.context.labels(name));
-        Some(
-            context
-                .versions
-                .override_snapshot(key)?
-                .as_override()
-                .matches(Cluster { name, labels }),
-        )
-    }
+/// Whether an override snapshot has a rule for a cluster; none if the snapshot is not known.
+fn has_rule_for_cluster(context: &PlanContext<'_>, key: &ObjectKey, name: &str) -> Option<bool> {
+    let (found, labels) = (
+        context.versions.override_snapshot(key)?,
+        context.labels(name),
+    );
+    Some(found.as_override().matches(Cluster { name, labels }))
 }

@@ -326,7 +326,7 @@ fn version_of_lost_binding(
         let version = context
             .versions
             .with_current_labels(&cluster.name, assignment);
-        without_held_overrides(context, &cluster.name, version)
+        without_held_overrides(context, &cluster.name, &version)
     };
     group.is_complete().then(version)
 }

@@ -139,7 +139,7 @@ impl<'a> Admission<'a> {
         *lost == version.snapshot
             || LastSucceededVersion::for_replacement(context).is_some_and(|it| {
                 let succeeded = it.version_for_cluster(&cluster.spec());
-                without_held_overrides(context, &cluster.name, succeeded) == *version
+                without_held_overrides(context, &cluster.name, &succeeded) == *version
             })
     }
 

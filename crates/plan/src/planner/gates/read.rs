@@ -23,7 +23,9 @@ use super::decided::Decided;
 use super::runs::is_rollback;
 use super::source::{GateSource, PreviousPlan};
 use super::{Dependency, Gates};
+use crate::overrides::plan::HISTORY;
 use crate::overrides::version::Version;
+use crate::owner::{named_by, snapshots_before};
 use crate::planner::observed_state::ObservedState;
 use crate::planner::scheduled_copies;
 use crate::record::{LAST_AVAILABLE, MOVES_TO, PREVIOUS_VERSION, REPLACES};
@@ -65,6 +67,9 @@ impl Gates {
         let mut earlier = rollback_override_keys(observed, &decided, record.as_ref());
         if has_failover {
             earlier.extend(failover_override_keys(observed));
+        }
+        if record.is_some() || usable.is_some_and(|it| !it.windows().is_empty()) {
+            earlier.extend(replacement_override_keys(observed));
         }
         let mut earlier_overrides = existing_override_snapshots(earlier, source);
         earlier_overrides.extend(succeeded_overrides.clone());
@@ -176,6 +181,22 @@ fn failover_override_keys(observed: &ObservedState) -> BTreeSet<ObjectKey> {
         let versions = |it: &Arc<Binding>| [LAST_AVAILABLE.get(it), PREVIOUS_VERSION.get(it)];
         for version in observed.bindings.iter().flat_map(versions).flatten() {
             keys.extend(OverrideSnapshots::from(&version).keys());
+        }
+    }
+    keys
+}
+
+/// The override snapshots that a replacement may get instead of current ones that no cluster has.
+fn replacement_override_keys(observed: &ObservedState) -> BTreeSet<ObjectKey> {
+    let (mut keys, current) = (BTreeSet::new(), observed.overrides.current_versions());
+    if scheduled_copies::is_pick_n(observed) && !current.is_empty() {
+        let bound = BTreeSet::from_iter(observed.bindings.iter().flat_map(|it| named_by(&it.spec)));
+        for key in current
+            .iter()
+            .map(Version::key)
+            .filter(|it| !bound.contains(it))
+        {
+            keys.extend(snapshots_before(&key).take(HISTORY - 1));
         }
     }
     keys

@@ -130,8 +130,9 @@ impl Case<'_> {
         else {
             return false;
         };
-        // A move must not wait, and the hub keeps no earlier version of an override that no cluster uses.
-        let has_no_choice = assigned.by == Assigner::Move && earlier > 0;
+        // A move must not wait, and a rebuild loses the earlier versions of an override.
+        let has_no_choice =
+            assigned.by == Assigner::Move && earlier > 0 && self.past.has(&Event::Rebuilt);
         // A rebuilt hub doesn't know when anything was written.
         let is_forgotten = self
             .past

@@ -404,7 +404,8 @@ fn a_replacement_gets_no_override_that_was_written_during_the_freeze() {
         ("490 override 2, 540 evict 1, 550 bind 2 1+2", ""),
         ("510 override 2, 540 evict 1, 550 bind 2 1+2", "window"),
         ("510 override 2, 550 move 1 2 1+2", "window"),
-        ("9 override 2, 510 override 3, 550 move 1 2 1+3", ""),
+        ("9 override 2, 510 override 3, 550 move 1 2 1+3", "window"),
+        ("9 override 2, 510 override 3, 550 move 1 2 1+2", ""),
     ];
     assert_judged("pick=1", "0 image 1, 1 bind 1 1, 2 ready 1 1", &cases);
 }
