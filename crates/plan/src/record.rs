@@ -96,6 +96,8 @@ schema! {
     LOST_SNAPSHOT, lost_snapshot: String = keys::REPLACES_SNAPSHOT;
     /// UID of that binding, so that no other one follows it.
     LOST_UID, lost_uid: String = keys::REPLACES_UID;
+    /// With automatic runs: the version that served there, with the overrides for its own cluster.
+    LOST_VERSION, lost_version: ClusterVersion = keys::REPLACES_VERSION;
 
     /// The original cluster of its scheduled copy, if a move has added it.
     REPLACES, replaces: String = moves::REPLACES;

@@ -302,6 +302,8 @@ entries! {
             REPLACES_SNAPSHOT = "windlass.dev/replaces-snapshot", Annotation(Name);
             /// The UID of that binding, so that it has only one replacement.
             REPLACES_UID = "windlass.dev/replaces-uid", Annotation(Uid);
+            /// With automatic runs: the version that served on that binding's cluster, with the overrides for this one.
+            REPLACES_VERSION = "windlass.dev/replaces-version", Annotation(Json);
             /// The cluster whose copy it [replaces](failover.md). The last copy loses it.
             REPLACES = "windlass.dev/replaces", Annotation(Name);
             /// With `replaces`: the reason of the move, whether the copy has been available, and whether the app had

@@ -207,15 +207,19 @@ fn start_new_clusters(
         .iter_mut()
         .filter(|it| it.role.is_selected() && it.version_after_plan().is_none())
     {
-        let (spec, lost) = (cluster.spec(), cluster.record.lost_snapshot.as_ref());
-        let (version, change) =
-            match lost.and_then(|_| LastSucceededVersion::for_replacement(context)) {
-                Some(own) => (
-                    without_held_overrides(context, &cluster.name, &own.version_for_cluster(&spec)),
-                    RolloutChange::Replacement,
-                ),
-                None => (succeeded.version_for_cluster(&spec), RolloutChange::CatchUp),
-            };
+        let (version, change) = match cluster
+            .stored
+            .and_then(|it| succeeded.version_for_replacement(it))
+        {
+            Some(own) => (
+                without_held_overrides(context, &cluster.name, &own),
+                RolloutChange::Replacement,
+            ),
+            None => (
+                succeeded.version_for_cluster(&cluster.spec()),
+                RolloutChange::CatchUp,
+            ),
+        };
         let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));
         if was_selected
             && !busy.contains(&*cluster.name)

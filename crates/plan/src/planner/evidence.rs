@@ -48,7 +48,7 @@ impl<'a> Evidence<'a> {
         }
     }
 
-    fn last_success(&self) -> Option<&LastSucceededVersion<'a>> {
+    pub fn last_success(&self) -> Option<&LastSucceededVersion<'a>> {
         self.last
             .get_or_init(|| LastSucceededVersion::of(self.context))
             .as_ref()

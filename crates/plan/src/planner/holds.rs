@@ -13,6 +13,7 @@ use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::Due;
 use super::gates::hold::{BlockingGates, RolloutHold};
+use super::moves::version_for_vacancy;
 use super::output::{Missing, sooner};
 use super::scheduled_copies;
 use super::stored::StoredBinding;
@@ -152,6 +153,8 @@ fn mark_lost_binding_successors(context: &PlanContext<'_>, clusters: &mut Cluste
                 .as_ref()
                 .filter(|_| has_overrides)
                 .map(|it| it.snapshot.clone());
+            cluster.record.lost_version =
+                version_for_vacancy(context, old, &cluster.name).map(|it| it.to_record());
             cluster.record.lost_uid = Some(old.binding.metadata.uid.clone().unwrap_or_default());
         }
     }

@@ -57,15 +57,6 @@ impl<'a> LastSucceededVersion<'a> {
         )
     }
 
-    /// The version for a cluster that fills a vacancy. If the last success has run nowhere, the cluster starts with the
-    /// preceding one, if any, and catches up with a run.
-    pub fn for_replacement(context: &'a PlanContext<'a>) -> Option<Self> {
-        match context.auto_runs.success.as_ref()?.has_run_nowhere() {
-            true => Self::preceding(context),
-            false => Self::of(context),
-        }
-    }
-
     pub fn from_record(
         context: &'a PlanContext<'a>,
         version: &'a RecordedVersion,
@@ -128,10 +119,47 @@ impl<'a> LastSucceededVersion<'a> {
                 && self.has_same_content(stored)
         };
         let waits = match stored.version {
-            None => record.lost_snapshot.is_none() || Self::for_replacement(context).is_none(),
+            None => self.version_for_replacement(stored).is_none(),
             Some(_) => is_on_trial(),
         };
         waits && !self.has_passed_stage_of(stored)
+    }
+
+    /// The version for a cluster that fills a vacancy; none if it needs a run. A run also succeeds if the clusters of a
+    /// stage leave before their turn, so the success alone proves nothing. The first of these applies:
+    ///
+    /// 1. This version, if it has passed the cluster's stage with these very overrides.
+    /// 2. The one that served on the lost cluster, if it still exists and is not later than this one.
+    /// 3. This version, if it has passed the stage, or the lost cluster had its index or a later one.
+    pub fn version_for_replacement(&self, stored: &StoredBinding<'_>) -> Option<ResolvedVersion> {
+        let (context, lost) = (self.context, stored.record.lost_snapshot.as_ref()?);
+        let (versions, placement) = (&context.versions, context.observed.placement.name_any());
+        let index = |snapshot: &str| names::master_snapshot_index(&placement, snapshot);
+        let has_passed = self.has_passed_stage_of(stored);
+        let record = stored.record.lost_version.as_ref();
+        let record = record.filter(|_| !(has_passed && self.has_recorded_overrides()));
+        let served = record.and_then(|it| versions.resolve_record(stored.cluster, it));
+        let served = served.filter(|it| {
+            it.content.is_some()
+                && index(&it.snapshot) <= Some(self.version.index)
+                && it
+                    .overrides
+                    .keys()
+                    .iter()
+                    .all(|key| versions.override_snapshot(key).is_some())
+        });
+        served.or_else(|| {
+            (has_passed || index(lost) >= Some(self.version.index))
+                .then(|| self.version_for_cluster(&stored.binding.spec))
+        })
+    }
+
+    /// Whether [`earlier_overrides`] has replaced none of its overrides by the current ones.
+    fn has_recorded_overrides(&self) -> bool {
+        self.overrides.as_ref().is_none_or(|all| {
+            BTreeSet::from_iter(all.iter().map(OverrideVersion::key))
+                == BTreeSet::from_iter(self.version.override_keys())
+        })
     }
 
     /// Its apply strategy, with the defaults filled in.

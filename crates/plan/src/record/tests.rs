@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 29] = [
+const STORED: [(&str, &str); 30] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -44,6 +44,10 @@ const STORED: [(&str, &str); 29] = [
     ("windlass.dev/replace-version", "d/u/5/h"),
     ("windlass.dev/replaces-snapshot", "web-1-snapshot"),
     ("windlass.dev/replaces-uid", "lost-uid"),
+    (
+        "windlass.dev/replaces-version",
+        r#"{"resourceSnapshotName":"web-1-snapshot"}"#,
+    ),
     ("windlass.dev/replaces", "east"),
     (
         "windlass.dev/replacement",

@@ -23,7 +23,6 @@ use crate::planner::inherited_version::{
     inherited_version, is_held_by_window, without_held_overrides,
 };
 use crate::planner::stored::StoredBinding;
-use crate::planner::succeeded::LastSucceededVersion;
 use crate::planner::version::ResolvedVersion;
 
 /// A version that a cluster may get now. Only [`Admission::admit`] makes one.
@@ -78,7 +77,7 @@ impl<'a> Admission<'a> {
     /// | `Undo` | a run asks; its status has the version that it took from the cluster | nothing |
     /// | `NewCopy` | a move has added the cluster, and it has no version | nothing |
     /// | `Adopt` | its deleted binding has the version, or the cluster or its restored binding records it | nothing |
-    /// | `Replacement` | it has no version, and gets that of a lost binding, or the last success | the class, dependencies; a window that holds one of its overrides |
+    /// | `Replacement` | it has no version, and gets that of a lost binding, or the last success of its stage | the class, dependencies; a window that holds one of its overrides |
     /// | `Follow` | another cluster has the version, with its overrides | the class, dependencies, windows |
     /// | `CatchUp` | under strategy External, the last success has passed its stage, or a run asks | all gates but a pause |
     /// | `Update` | none | all gates |
@@ -128,7 +127,7 @@ impl<'a> Admission<'a> {
         }
     }
 
-    /// Whether a cluster follows a lost binding, and this is that one's snapshot or the last success.
+    /// Whether a cluster follows a lost binding, and this is the version for its replacement.
     fn fills_vacancy(&self, cluster: &ClusterPlan<'_>, version: &ResolvedVersion) -> bool {
         let context = self.context;
         let Some(lost) = &cluster.record.lost_snapshot else {
@@ -136,11 +135,13 @@ impl<'a> Admission<'a> {
                 .lost_binding(context)
                 .is_some_and(|it| it.binding.spec.resource_snapshot_name == version.snapshot);
         };
-        *lost == version.snapshot
-            || LastSucceededVersion::for_replacement(context).is_some_and(|it| {
-                let succeeded = it.version_for_cluster(&cluster.spec());
-                without_held_overrides(context, &cluster.name, &succeeded) == *version
-            })
+        if !context.observed.is_external() {
+            return *lost == version.snapshot;
+        }
+        let known = self.evidence.last_success().zip(cluster.stored);
+        known
+            .and_then(|(last, stored)| last.version_for_replacement(stored))
+            .is_some_and(|it| without_held_overrides(context, &cluster.name, &it) == *version)
     }
 
     fn is_proven(

@@ -28,7 +28,7 @@ use crate::overrides::version::Version;
 use crate::owner::{named_by, snapshots_before};
 use crate::planner::observed_state::ObservedState;
 use crate::planner::scheduled_copies;
-use crate::record::{LAST_AVAILABLE, MOVES_TO, PREVIOUS_VERSION, REPLACES};
+use crate::record::{LAST_AVAILABLE, LOST_VERSION, MOVES_TO, PREVIOUS_VERSION, REPLACES};
 use crate::removal::selected;
 
 impl Gates {
@@ -189,6 +189,13 @@ fn failover_override_keys(observed: &ObservedState) -> BTreeSet<ObjectKey> {
 /// The override snapshots that a replacement may get instead of current ones that no cluster has.
 fn replacement_override_keys(observed: &ObservedState) -> BTreeSet<ObjectKey> {
     let (mut keys, current) = (BTreeSet::new(), observed.overrides.current_versions());
+    let empty = observed
+        .bindings
+        .iter()
+        .filter(|it| it.spec.resource_snapshot_name.is_empty());
+    for version in empty.filter_map(|it| LOST_VERSION.get(it)) {
+        keys.extend(OverrideSnapshots::from(&version).keys());
+    }
     if scheduled_copies::is_pick_n(observed) && !current.is_empty() {
         let bound = BTreeSet::from_iter(observed.bindings.iter().flat_map(|it| named_by(&it.spec)));
         for key in current

@@ -8,6 +8,7 @@
 //! 3. The same for the copies that it has replaced, because a replacement may be lost before it serves.
 //! 4. The copy's version.
 
+use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::moves::MoveReason;
@@ -17,7 +18,10 @@ use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, find, has_started_rollback, has_succeeded, index_used, is};
 
 use crate::planner::context::PlanContext;
-use crate::planner::inherited_version::{has_version_of_source, translate_version};
+use crate::planner::gates::auto_run_record::is_catch_up;
+use crate::planner::inherited_version::{
+    has_version_of_source, is_rolled_out, translate_version, with_earlier_overrides,
+};
 use crate::planner::stored::StoredBinding;
 use crate::planner::succeeded::LastSucceededVersion;
 use crate::planner::version::ResolvedVersion;
@@ -48,6 +52,75 @@ pub(super) fn version_for_new_copy(
     })
 }
 
+/// With automatic runs, the version of an evicted or leaving copy for its replacement. It lacks the change of a run
+/// that has not succeeded, because that run could not take it back there.
+pub(in crate::planner) fn version_for_vacancy(
+    context: &PlanContext<'_>,
+    lost: &StoredBinding<'_>,
+    cluster: &str,
+) -> Option<ResolvedVersion> {
+    let is_going_back = context
+        .auto_runs
+        .success
+        .as_ref()
+        .is_some_and(|it| it.version.is_none());
+    if is_going_back
+        || context.gates.auto_run_settings().is_none()
+        || !context.observed.is_external()
+    {
+        return None;
+    }
+    let mut runs = context.gates.runs.iter();
+    let is_unproven = runs.any(|run| lost.is_updated_by(run) && !has_succeeded(run))
+        || is_from_deleted_run(context, lost);
+    let served = match is_unproven && lost.record.rolled_back.is_none() {
+        true => version_before_run(context, lost),
+        false => lost.version.clone(),
+    };
+    let served = served.filter(|it| !has_failed(context, lost.cluster, it))?;
+    let version = translate_version(context, lost.cluster, &served, cluster, None)?;
+    let (had, gets) = (served.overrides.keys(), version.overrides.keys());
+    // If each cluster has an override of its own, the resources without any have served nowhere.
+    let since = last_guarded_run_start(context).filter(|_| had.iter().all(|it| gets.contains(it)));
+    Some(with_earlier_overrides(context, cluster, &version, |key| {
+        let written = context
+            .versions
+            .override_snapshot(key)
+            .and_then(|it| it.created());
+        written
+            .zip(since)
+            .is_some_and(|(written, since)| written.0 > since)
+            && !had.contains(key)
+            && !is_rolled_out(context, key)
+    }))
+}
+
+/// When the last successful run of a version was created, if approvals or checks guard the stages. Without those, a
+/// standby would lack a later override for no benefit.
+fn last_guarded_run_start(context: &PlanContext<'_>) -> Option<Timestamp> {
+    let gates = context.gates;
+    let mut stages = gates.strategy.iter().flat_map(|it| &it.spec.stages);
+    let is_guarded = !gates.class()?.checks().is_empty()
+        || stages.any(|it| it.before_stage_tasks.iter().flatten().next().is_some());
+    let runs = gates
+        .runs
+        .iter()
+        .filter(|run| is_guarded && has_succeeded(run) && !is_catch_up(run));
+    runs.filter_map(|run| Some(run.creation_timestamp()?.0))
+        .max()
+}
+
+/// The version that a copy had before its last run.
+fn version_before_run(
+    context: &PlanContext<'_>,
+    copy: &StoredBinding<'_>,
+) -> Option<ResolvedVersion> {
+    // This record omits the apply strategy of the run, which the binding has since.
+    let apply = copy.binding.spec.apply_strategy.clone().unwrap_or_default();
+    let previous = Assignment::from_record(copy.record.previous_version.as_ref()?, &apply)?;
+    Some(context.versions.with_current_labels(copy.cluster, previous))
+}
+
 /// Whether the version of a copy has been available, there or on another cluster.
 fn has_served(context: &PlanContext<'_>, source: &StoredBinding<'_>) -> bool {
     let proves = |other: &StoredBinding<'_>| {
@@ -66,11 +139,7 @@ fn earlier_versions<'a>(
     let (versions, cluster, spec) = (&context.versions, source.cluster, &source.binding.spec);
     let available = source.record.last_available.as_ref();
     let available = available.and_then(|it| versions.resolve_record(cluster, it));
-    // This record omits the apply strategy of the run, which the binding has since.
-    let apply = spec.apply_strategy.clone().unwrap_or_default();
-    let previous = source.record.previous_version.as_ref();
-    let previous = previous.and_then(|it| Assignment::from_record(it, &apply));
-    let previous = previous.map(|it| versions.with_current_labels(cluster, it));
+    let previous = version_before_run(context, source);
     // This reads all runs, so it waits until no other version is fit.
     let succeeded = std::iter::once_with(move || {
         LastSucceededVersion::of(context)

@@ -153,6 +153,9 @@ impl Case<'_> {
             self.class_is_usable(&assigned.by);
             self.base_is_ready(assigned);
         }
+        if is_staged && is_replacement && assigned.by == Assigner::Other {
+            self.brings_no_untried_override(assigned);
+        }
         match &assigned.by {
             _ if !is_staged => {}
             Assigner::Run(uid) => self.assigned_by_run(assigned, uid),
@@ -264,7 +267,7 @@ impl Case<'_> {
                 // With runs, the cluster that has left may have had a version that has not passed all gates.
                 let is_own =
                     |it| !self.wish.app.is_staged() && of(it).next_back().is_some_and(has_image);
-                vacancies.any(|it| self.is_last_success_that_ran(assigned) || is_own(it))
+                vacancies.any(|it| self.may_fill_vacancy(assigned, it) || is_own(it))
             }
         }
     }

@@ -4,7 +4,7 @@
 use super::Case;
 use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Past, Phase, Run, Time};
 use crate::oracle::verdicts::{Rule, Situation};
-use crate::script::{ClassState, Gate};
+use crate::script::{ClassState, Feature, Gate};
 use crate::wish::Version;
 
 impl Case<'_> {
@@ -146,23 +146,52 @@ impl Case<'_> {
             && given().all(|(_, it)| it.version.tuning < tuning)
     }
 
-    /// A run also succeeds if all its clusters leave before their turn. That proves nothing about its image.
-    pub(super) fn is_last_success_that_ran(&self, assigned: &Assigned) -> bool {
-        let image = assigned.version.image;
-        if self.is_last_success(assigned) {
-            return self
-                .past
-                .assignments()
-                .any(|(_, it)| it.version.image == image);
+    /// Whether an image has succeeded in a run that had a cluster in a stage.
+    pub(super) fn has_succeeded_in(&self, stage: usize, image: u64) -> bool {
+        self.past.runs().any(|(_, it)| {
+            it.phase == Phase::Succeeded
+                && it.version.is_some_and(|it| it.image == image)
+                && it.in_stage(stage).next().is_some()
+        })
+    }
+
+    /// With runs, a replacement gets the last success of its stage, or what the `vacant` cluster had by then. A run also
+    /// succeeds if the clusters of a stage leave before their turn. That proves nothing about its image.
+    pub(super) fn may_fill_vacancy(&self, assigned: &Assigned, vacant: Cluster) -> bool {
+        let (past, image) = (self.past, assigned.version.image);
+        let is_success = |it: &Run| it.phase == Phase::Succeeded && it.origin != Origin::CatchUp;
+        let Some((ended, run)) = past.runs().rfind(|(_, it)| is_success(it)) else {
+            return false;
+        };
+        let own = || past.assignments().filter(|(_, it)| it.cluster == vacant);
+        let has_served = own().any(|(_, it)| it.version.image == image);
+        if !self.is_last_success(assigned) {
+            return has_served
+                && past
+                    .assignments()
+                    .any(|(at, it)| at < ended && it.version.image == image);
         }
-        let runs = self.past.runs().rev().map(|(_, it)| it);
-        let mut successes =
-            runs.filter(|it| it.phase == Phase::Succeeded && it.origin != Origin::CatchUp);
-        successes.next().is_some_and(|it| it.clusters.is_empty())
-            && successes
-                .find(|it| !it.clusters.is_empty())
-                .and_then(|it| it.version)
-                .is_some_and(|it| it.image == image)
+        let was_ahead = run.origin.goes_back() || own().any(|(_, it)| it.version.image > image);
+        has_served
+            || was_ahead
+            || self.has_succeeded_in(self.wish.members[assigned.cluster].stage, image)
+    }
+
+    /// A vacancy takes no override past an approval that was written after the last run began. After failures, the hub
+    /// may not know what served.
+    pub(super) fn brings_no_untried_override(&mut self, assigned: &Assigned) {
+        let (past, tuning) = (self.past, assigned.version.tuning);
+        let Some(written) = past.all().find(|it| it.event == Event::Overridden(tuning)) else {
+            return;
+        };
+        let is_untried = past.assignments().all(|(_, it)| it.version.tuning < tuning)
+            && past.runs().all(|(_, it)| match it.phase {
+                Phase::Succeeded => past.created(it) < written.since,
+                phase => matches!(phase, Phase::Created | Phase::Active),
+            });
+        let is_guarded = self.wish.has(Feature::ApproveBefore) && !past.has(&Event::Rebuilt);
+        let why = "a replacement gets an override that no run has tried";
+        self.require(Rule::StageSkipped, !(is_untried && is_guarded), why);
     }
 
     /// A class that the hub can't use has no windows.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Case;
-use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Past, Phase, Run};
+use crate::oracle::history::{Assigned, Assigner, Cluster, Event, Origin, Past, Run};
 use crate::oracle::rules::SOAK;
 use crate::oracle::verdicts::{Rule, Situation};
 use crate::script::Feature;
@@ -159,14 +159,7 @@ impl Case<'_> {
         let is_gated = self.wish.has(Feature::ApproveBefore)
             || stage == 0 && self.wish.has(Feature::ApproveAfter)
             || self.checks_of(stage).next().is_some();
-        let has_image = |run: &Run| {
-            run.version
-                .is_some_and(|it| it.image == assigned.version.image)
-        };
-        let mut runs = self.past.runs().map(|(_, it)| it);
-        let has_passed = runs.any(|it| {
-            it.phase == Phase::Succeeded && has_image(it) && it.in_stage(stage).next().is_some()
-        });
+        let has_passed = self.has_succeeded_in(stage, assigned.version.image);
         if is_gated && self.has_usable_class() {
             let situation = match has_passed {
                 true => Situation::JoinedPassedStage,

@@ -450,6 +450,9 @@ const DONE: &str = "0 image 1, 1 run a 1 Created, 2 run a 1 Active, 3 bind 1 1 a
     21 bind 2 1 a, 22 ready 2 1, 23 bind 3 1 a, 24 ready 3 1, 25 run a 1 Succeeded";
 /// Run `b` has given version 2 to the first cluster.
 const NEXT: &str = "30 image 2, 31 run b 2 Created, 32 run b 2 Active, 33 bind 1 2 b";
+/// Version 2 has succeeded only in the first stage.
+const PARTLY: &str = "30 image 2, 31 run canary 2 Created, 32 run canary 2 Active, 33 bind 1 2 canary, 34 ready 1 2, \
+    35 run canary 2 Succeeded";
 /// A rolling update has brought version 2 to the first of two clusters.
 const HALF: &str =
     "0 image 1, 1 bind 1 1, 1 bind 2 1, 2 ready 1 1, 2 ready 2 1, 9 image 2, 10 bind 1 2";
@@ -508,6 +511,8 @@ pub const BROKEN_HISTORIES: &[Broken] = &[
     broken(Rule::WrongVersion, "auto-runs", &[DONE, "26 unbind 2, 30 image 2, 40 move 1 2 2"]),
     broken(Rule::WrongVersion, "auto-runs", &[DONE, "50 run rollback 1 Created, 51 run rollback 1 Active, 52 bind 1 2 rollback"]),
     broken(Rule::PauseIgnored, "", &[HALF, "11 revert 1 2, 12 bind 1 1, 13 image 3, 14 bind 1 3, 15 pause, 20 bind 3 3"]),
+    broken(Rule::WindowClosed, "auto-runs pick=2", &[DONE, "26 unbind 3", PARTLY, "540 evict 2, 550 bind 3 2"]),
+    broken(Rule::StageSkipped, "auto-runs approve-before pick=2", &[DONE, "26 unbind 3, 30 override 2, 40 evict 2, 50 bind 3 1+2"]),
     broken(Rule::PauseIgnored, "", &[HALF, "11 pause, 20 bind 3 2"]),
     broken(Rule::Downgraded, "", &[HALF, "20 bind 1 1, 21 back 1 2 1"]),
     broken(Rule::Downgraded, "", &[HALF, "20 revert 1 2, 20 image 1, 21 bind 1 1, 30 image 3, 40 bind 1 3, 50 bind 1 1, 51 back 1 3 1"]),
