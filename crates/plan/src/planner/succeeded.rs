@@ -107,6 +107,12 @@ impl<'a> LastSucceededVersion<'a> {
             && (self.untried.is_empty() || !gets_untried())
     }
 
+    /// Whether a catch-up run would be an ordinary update for a cluster: it runs other content, and this version has
+    /// not passed its stage.
+    pub fn is_update_for(&self, stored: &StoredBinding<'_>) -> bool {
+        stored.has_copy() && !self.has_passed_stage_of(stored) && !self.has_same_content(stored)
+    }
+
     /// Whether a cluster needs a run that takes this version through the gates of its stage. That lasts until the run
     /// succeeds. Otherwise each failure would be followed by a run for the remaining clusters.
     pub fn is_first_in_stage(&self, stored: &StoredBinding<'_>) -> bool {

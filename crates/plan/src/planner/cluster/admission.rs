@@ -79,7 +79,7 @@ impl<'a> Admission<'a> {
     /// | `Adopt` | its deleted binding has the version, or the cluster or its restored binding records it | nothing |
     /// | `Replacement` | it has no version, and gets that of a lost binding, or the last success of its stage | the class, dependencies; a window that holds one of its overrides |
     /// | `Follow` | another cluster has the version, with its overrides | the class, dependencies, windows |
-    /// | `CatchUp` | under strategy External, the last success has passed its stage, or a run asks | all gates but a pause |
+    /// | `CatchUp` | under strategy External, the last success has passed its stage, or a run asks for an empty cluster | all gates but a pause |
     /// | `Update` | none | all gates |
     ///
     /// Without its proof, a change waits for all gates. Under strategy External, it then needs a run. A cluster on
@@ -95,6 +95,10 @@ impl<'a> Admission<'a> {
     ) -> Result<Permit, Vec<RolloutHold>> {
         let is_held =
             |key: &_| is_held_by_window(self.context, key, &version.snapshot, &cluster.name);
+        let is_update = || {
+            let known = self.evidence.last_success().zip(cluster.stored);
+            known.is_some_and(|(last, stored)| last.is_update_for(stored))
+        };
         let change = match self.run {
             _ if self.is_proven(cluster, &version, asked) => match asked {
                 RolloutChange::Replacement if version.overrides.keys().iter().any(is_held) => {
@@ -102,6 +106,7 @@ impl<'a> Admission<'a> {
                 }
                 _ => asked,
             },
+            Some(_) if asked == RolloutChange::CatchUp && is_update() => RolloutChange::Update,
             Some(run) => gated_change(self.context, run, asked),
             None if self.context.observed.is_external() => return Err(vec![RolloutHold::Stage]),
             // The pause is a part of the rollback.

@@ -32,6 +32,7 @@ use crate::planner::gates::hold::{HoldScope, RolloutChange, RolloutHold};
 use crate::planner::gates::report::GateNote;
 use crate::planner::gates::runs::unknown_stage_error;
 use crate::planner::output::sooner;
+use crate::planner::succeeded::LastSucceededVersion;
 use crate::planner::wanted::{self, RunDisposition};
 
 /// Clusters that have started together finish within moments. One measurement then serves them all.
@@ -56,6 +57,8 @@ pub(super) struct GatedRun<'a> {
     asked: RolloutChange,
     /// In a rollback, the clusters that wait for their gates.
     pub unproven: BTreeSet<&'a str>,
+    /// In a catch-up run, the clusters that wait for the end of a pause.
+    paused: BTreeSet<&'a str>,
 }
 
 impl<'a> GatedRun<'a> {
@@ -69,6 +72,16 @@ impl<'a> GatedRun<'a> {
             ),
             _ => (BTreeSet::new(), context.windows.common_closed_window()),
         };
+        let mut paused = BTreeSet::new();
+        if asked == RolloutChange::CatchUp
+            && context.gates.decided.is_paused()
+            && let Some(last) = LastSucceededVersion::of(context)
+        {
+            let updated = context
+                .selected_bindings()
+                .filter(|it| last.is_update_for(it));
+            paused.extend(updated.map(|it| it.cluster));
+        }
         Some(Self {
             context,
             run,
@@ -76,6 +89,7 @@ impl<'a> GatedRun<'a> {
             closed,
             asked,
             unproven,
+            paused,
         })
     }
 
@@ -88,6 +102,7 @@ impl<'a> GatedRun<'a> {
     pub fn change_on(&self, cluster: &str) -> RolloutChange {
         match self.unproven.contains(cluster) {
             true => gated_change(self.context, self.run, self.asked),
+            false if self.paused.contains(cluster) => RolloutChange::Update,
             false => self.asked,
         }
     }
@@ -103,7 +118,8 @@ impl<'a> GatedRun<'a> {
             .filter(|it| {
                 it.scope() == HoldScope::Cluster
                     || change == RolloutChange::Removal
-                    || it.scope() == HoldScope::Placement && self.asks_for_rollback()
+                    || it.scope() == HoldScope::Placement
+                        && (self.asks_for_rollback() || change != self.asked)
             })
             .filter(|it| !(self.closed.is_some() && it.is_window()))
             .find_map(|it| it.to_run_wait(self.context.gates, &cluster.name))

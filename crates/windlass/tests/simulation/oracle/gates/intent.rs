@@ -120,10 +120,11 @@ impl Case<'_> {
             return;
         }
         let is_repair = match &assigned.by {
-            Assigner::Run(uid) => self
-                .past
-                .run(uid)
-                .any(|(_, it)| it.origin == Origin::CatchUp),
+            Assigner::Run(uid) => self.past.run(uid).any(|(_, it)| {
+                it.origin == Origin::CatchUp
+                    && it.clusters.contains_key(assigned.cluster)
+                    && !self.is_new_to_stage(assigned, it)
+            }),
             Assigner::Move => true,
             _ => assigned.before.is_none(),
         };
@@ -139,6 +140,13 @@ impl Case<'_> {
             is_repair && is_known,
             why,
         );
+    }
+
+    /// Whether a run replaces a cluster's image by one that has not succeeded in its stage.
+    fn is_new_to_stage(&self, assigned: &Assigned, run: &Run) -> bool {
+        let (image, turn) = (assigned.version.image, run.clusters.get(assigned.cluster));
+        assigned.before.is_some_and(|it| it.image != image)
+            && turn.is_some_and(|it| !self.has_succeeded_in(it.stage, image))
     }
 
     /// An image is as old as its last publication before a cluster got it. So a revert makes it newer than its tag says.
