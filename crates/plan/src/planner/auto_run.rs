@@ -246,12 +246,15 @@ impl AutoRunPlanner<'_> {
             is_return: catch_up.is_none() && wanted::is_revert_to_good_version(self.context),
             catch_up,
         };
-        let active = self.progress.active_run();
+        let (active, is_behind) = (self.progress.active_run(), catch_up.is_some());
         let is_held = is_new && !self.context.gates.allows_change(RolloutChange::NewTarget);
         let next = match &self.succeeded {
             _ if is_new && !is_held => Some(intent(latest, None)),
             Some(succeeded)
-                if active.is_none() && catch_up.is_some() && catch_up != record.catch_up =>
+                if active.is_none()
+                    && is_behind
+                    && catch_up != record.catch_up
+                    && self.can_catch_up(succeeded) =>
             {
                 Some(intent(succeeded.version, catch_up))
             }
@@ -288,7 +291,7 @@ impl AutoRunPlanner<'_> {
                 GateNote::new(GateReason::Paused, &message)
             }
             (_, Some(next)) => self.plan_run_creation(&next, plan),
-            (_, None) => self.idle_note(),
+            (_, None) => self.idle_note(is_behind),
         }
     }
 
@@ -463,19 +466,29 @@ impl AutoRunPlanner<'_> {
             json!([stored.binding.metadata.uid, effect.map(Effect::variables)])
         };
         let mut work: Vec<_> = succeeded.bindings_needing_catch_up().map(update).collect();
-        let deselected = self.context.stored.iter().filter(|it| {
-            it.binding.spec.state == BindingState::Unscheduled
-                && !it.is_deleting()
-                && it.version.is_some()
-                && !is_kept_if_deselected(&observed.placement, it.binding)
-        });
-        let removals: Vec<_> = deselected
+        let removals: Vec<_> = self
+            .bindings_to_remove()
             .map(|it| json!(it.binding.metadata.uid))
             .collect();
         if !removals.is_empty() && (!work.is_empty() || self.are_replacements_ready()) {
             work.extend(removals);
         }
         (!work.is_empty()).then(|| digest(&json!([succeeded.snapshot, work])))
+    }
+
+    fn bindings_to_remove(&self) -> impl Iterator<Item = &StoredBinding<'_>> {
+        self.context.stored.iter().filter(|it| {
+            it.binding.spec.state == BindingState::Unscheduled
+                && !it.is_deleting()
+                && it.version.is_some()
+                && !is_kept_if_deselected(&self.context.observed.placement, it.binding)
+        })
+    }
+
+    /// Whether a catch-up run has anything to do that doesn't wait for a user's retry.
+    fn can_catch_up(&self, succeeded: &LastSucceededVersion<'_>) -> bool {
+        succeeded.bindings_for_next_catch_up().next().is_some()
+            || self.bindings_to_remove().next().is_some() && self.are_replacements_ready()
     }
 
     /// Whether the clusters that got their version without a run are ready, so that those they replace can be removed.
@@ -493,11 +506,11 @@ impl AutoRunPlanner<'_> {
     }
 
     /// The note while no run is active or due.
-    fn idle_note(&self) -> GateNote {
+    fn idle_note(&self, is_behind: bool) -> GateNote {
         let (record, latest) = (&self.context.auto_runs, self.context.latest_version());
         let what = if record.last_succeeded_version() != Some(latest) && self.needs_run() {
             format!("Index {} was not rolled out", latest.index)
-        } else if record.catch_up.is_some() {
+        } else if is_behind {
             "Some clusters could not catch up".to_owned()
         } else if self.has_work() {
             return GateNote::new(GateReason::UpToDate, "No update run is needed");

@@ -6,15 +6,19 @@ use std::collections::BTreeSet;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingSpec;
 use windlass_api::collections::StableSort;
+use windlass_api::conditions::RunCondition;
 use windlass_api::names;
 use windlass_api::placement::ApplyStrategy;
+use windlass_rollout::run::is_over;
 use windlass_status::assignment::Assignment;
 use windlass_status::defaults::EffectiveApply;
-use windlass_status::runs::has_succeeded;
+use windlass_status::runs::{has_succeeded, is};
 
 use super::context::PlanContext;
-use super::gates::auto_run_record::{RecordedVersion, StageIds};
-use super::stages::StageSelectors;
+use super::gates::auto_run_record::{
+    AutoRunIntent, RecordedVersion, StageId, StageIds, is_catch_up,
+};
+use super::stages::{StageSelectors, configured_stages};
 use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::overrides::resolved::{Lists, Resolved};
@@ -205,6 +209,48 @@ impl<'a> LastSucceededVersion<'a> {
                 self.is_outdated(it) && !self.has_same_content(it) || self.is_first_in_stage(it)
             }
         })
+    }
+
+    /// Those of [`Self::bindings_needing_catch_up`] that a run may take without a user's retry.
+    pub fn bindings_for_next_catch_up(&self) -> impl Iterator<Item = &'a StoredBinding<'a>> {
+        let failed = self.failed_stages();
+        self.bindings_needing_catch_up().filter(move |it| {
+            let is_elsewhere = || {
+                self.selectors
+                    .stage_of(it)
+                    .is_none_or(|it| !failed.contains(it))
+            };
+            failed.is_empty()
+                || self.has_passed_stage_of(it)
+                || !self.stages().is_empty() && is_elsewhere()
+        })
+    }
+
+    /// The stages that a catch-up run has failed to update to this version. That was the version's one run there.
+    fn failed_stages(&self) -> StageIds {
+        let runs = || self.context.gates.runs.iter();
+        let successes = runs().filter(|run| has_succeeded(run) && !is_catch_up(run));
+        let since = successes.filter_map(|run| run.creation_timestamp()).max();
+        let failed = runs().filter(|run| {
+            is_catch_up(run)
+                && is_over(run)
+                && !has_succeeded(run)
+                && !run
+                    .status
+                    .iter()
+                    .any(|it| is(&it.conditions, RunCondition::Superseded))
+                && run.creation_timestamp() >= since
+                && AutoRunIntent::of(run).is_some_and(|it| it.version.is_same_as(self.version))
+        });
+        let stages = failed
+            .flat_map(|run| configured_stages(run))
+            .filter(|(_, it)| !it.clusters.is_empty());
+        let mut stages = StageIds::from_iter(stages.map(|(config, _)| StageId::of(config)));
+        stages.retain(|stage| {
+            let mut all = self.context.stored.iter();
+            all.any(|it| self.selectors.stage_of(it) == Some(stage) && self.is_update_for(it))
+        });
+        stages
     }
 
     /// The clusters that have this content under the names of other snapshots. They need no run.

@@ -80,7 +80,7 @@ impl<'a> RunPlanner<'a> {
         let succeeded = is_catch_up(run)
             .then(|| LastSucceededVersion::of(self.context))?
             .filter(|it| Some(it.version.index) == self.facts.index_for(run))?;
-        let lagging = succeeded.bindings_needing_catch_up().map(|it| it.cluster);
+        let lagging = succeeded.bindings_for_next_catch_up().map(|it| it.cluster);
         let lagging = lagging
             .filter(|it| self.facts.selected.contains(it))
             .collect();

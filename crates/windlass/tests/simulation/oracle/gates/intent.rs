@@ -149,6 +149,20 @@ impl Case<'_> {
             && turn.is_some_and(|it| !self.has_succeeded_in(it.stage, image))
     }
 
+    /// A catch-up run that updates a stage is the version's one run there, until another run succeeds.
+    pub(super) fn is_no_second_attempt(&mut self, assigned: &Assigned, run: &Run) {
+        let events = self.past.all().rev().map(|it| &it.event);
+        let mut recent = events.take_while(|event| match event {
+            Event::Run(it) => it.origin == Origin::CatchUp && it.phase != Phase::Deleted,
+            _ => !matches!(event, Event::Edited | Event::Rebuilt),
+        });
+        let has_failed = recent.any(|event| {
+            matches!(event, Event::Run(it) if it.phase == Phase::Failed && it.uid != run.uid && self.is_new_to_stage(assigned, it))
+        });
+        let why = "a catch-up run repeats an update that has failed or was aborted";
+        self.require(Rule::FailedVersionSpreads, !has_failed, why);
+    }
+
     /// An image is as old as its last publication before a cluster got it. So a revert makes it newer than its tag says.
     fn is_oldest(&self, assigned: &Assigned) -> bool {
         let age = |cluster: Cluster, image: u64| {

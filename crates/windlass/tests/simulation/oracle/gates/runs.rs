@@ -109,6 +109,7 @@ impl Case<'_> {
         self.is_measured_in_time(run, assigned);
         self.has_done_tasks(run, turn.stage);
         self.is_still_wanted(assigned, run);
+        self.is_no_second_attempt(assigned, run);
         let changed = self.past.changes_by(run).map(|(_, it)| it.cluster);
         let beside = changed
             .filter(|it| *it != assigned.cluster && run.in_stage(turn.stage).any(|of| of == *it));

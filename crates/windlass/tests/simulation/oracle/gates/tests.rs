@@ -84,7 +84,7 @@ fn run(uid: &str, image: &str, phase: &str) -> Run {
         uid: uid.to_owned(),
         name: uid.to_owned(),
         origin: match uid {
-            "catch-up" => Origin::CatchUp,
+            "catch-up" | "again" => Origin::CatchUp,
             "rollback" => Origin::Rollback,
             _ => Origin::NewVersion,
         },
@@ -514,6 +514,10 @@ pub const BROKEN_HISTORIES: &[Broken] = &[
     broken(Rule::WindowClosed, "auto-runs pick=2", &[DONE, "26 unbind 3", PARTLY, "540 evict 2, 550 bind 3 2"]),
     broken(Rule::StageSkipped, "auto-runs approve-before pick=2", &[DONE, "26 unbind 3, 30 override 2, 40 evict 2, 50 bind 3 1+2"]),
     broken(Rule::PauseIgnored, "auto-runs", &[DONE, PARTLY, "40 pause, 50 run catch-up 2 Created, 51 run catch-up 2 Active, 52 bind 2 2 catch-up"]),
+    broken(Rule::FailedVersionSpreads, "auto-runs", &[
+        DONE, PARTLY, "50 run catch-up 2 Created, 51 run catch-up 2 Active, 52 run catch-up 2 Failed",
+        "60 run again 2 Created, 61 run again 2 Active, 62 bind 2 2 again",
+    ]),
     broken(Rule::PauseIgnored, "", &[HALF, "11 pause, 20 bind 3 2"]),
     broken(Rule::Downgraded, "", &[HALF, "20 bind 1 1, 21 back 1 2 1"]),
     broken(Rule::Downgraded, "", &[HALF, "20 revert 1 2, 20 image 1, 21 bind 1 1, 30 image 3, 40 bind 1 3, 50 bind 1 1, 51 back 1 3 1"]),
