@@ -1,6 +1,9 @@
 //! Which policy has chosen the cluster of a binding.
 
 use kube_core::ResourceExt;
+use windlass_api::placement::{
+    PlacementPolicy, PreferredClusterSelector, TopologySpreadConstraint,
+};
 use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_status::kubefleet::policy_hash;
@@ -59,6 +62,22 @@ impl<'a> CurrentPolicy<'a> {
         }
     }
 
+    /// Whether an edit has replaced a binding's policy with one that ranks clusters in the same way.
+    pub fn differs_only_in_filters(&self, binding: &Binding) -> bool {
+        let name = &binding.spec.scheduling_policy_snapshot_name;
+        let mut known = self.observed.policies.iter();
+        let earlier = known.find(|it| it.metadata.name.as_ref() == Some(name));
+        let both = earlier
+            .and_then(|it| it.spec.policy.as_ref())
+            .zip(self.observed.policy());
+        self.chosen_under(binding) == ChosenUnder::Earlier
+            && both.is_some_and(|(old, new)| {
+                old.placement_type == new.placement_type
+                    && preferences(old) == preferences(new)
+                    && topology_spread(old) == topology_spread(new)
+            })
+    }
+
     /// The record for a cluster that it keeps.
     pub fn confirm(&self, first: Option<Choice>, surplus: bool) -> Choice {
         Choice {
@@ -68,4 +87,24 @@ impl<'a> CurrentPolicy<'a> {
             ..first.unwrap_or_default()
         }
     }
+}
+
+fn preferences(policy: &PlacementPolicy) -> &[PreferredClusterSelector] {
+    let affinity = policy
+        .affinity
+        .as_ref()
+        .and_then(|it| it.cluster_affinity.as_ref());
+    affinity
+        .and_then(|it| {
+            it.preferred_during_scheduling_ignored_during_execution
+                .as_deref()
+        })
+        .unwrap_or_default()
+}
+
+fn topology_spread(policy: &PlacementPolicy) -> &[TopologySpreadConstraint] {
+    policy
+        .topology_spread_constraints
+        .as_deref()
+        .unwrap_or_default()
 }

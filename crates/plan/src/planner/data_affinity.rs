@@ -15,22 +15,25 @@ use super::observed_state::ObservedState;
 use super::scheduled_copies;
 use crate::record::{EVICTED, FAILED_OVER, MOVES_TO};
 
-/// The bindings of clusters that a policy has given up, and that still have data of the placement.
-fn deselected_bindings_with_data(observed: &ObservedState) -> Vec<&Binding> {
+/// The bindings of clusters that a policy has given up, and that still have the app or its data.
+pub(super) fn given_up_bindings(observed: &ObservedState) -> impl Iterator<Item = &Binding> {
     let is_pick_n = scheduled_copies::is_pick_n(observed);
-    let has_data = |binding: &Binding| {
-        let record = DataRecord::of(binding);
-        record.has_volumes || !record.retained.is_empty()
-    };
-    let is_preferred = |binding: &&Binding| {
-        binding.spec.state == BindingState::Unscheduled
-            && !EVICTED.is_set(binding)
-            && !MOVES_TO.is_set(binding)
-            && !scheduled_copies::is_copy(binding)
-            && has_data(binding)
-    };
-    let all = observed.bindings.iter().filter(|_| is_pick_n);
-    all.map(|binding| &**binding).filter(is_preferred).collect()
+    observed
+        .bindings
+        .iter()
+        .map(|it| &**it)
+        .filter(move |binding| {
+            is_pick_n
+                && binding.spec.state == BindingState::Unscheduled
+                && !EVICTED.is_set(binding)
+                && !MOVES_TO.is_set(binding)
+                && (binding.metadata.deletion_timestamp.is_none() || has_data(binding))
+        })
+}
+
+fn has_data(binding: &Binding) -> bool {
+    let record = DataRecord::of(binding);
+    record.has_volumes || !record.retained.is_empty()
 }
 
 /// Schedules so that a cluster with the placement's data wins ties against clusters that the placement got later. It
@@ -40,7 +43,8 @@ pub(super) fn schedule_with_data_affinity<'a>(
     existing: &[ExistingBinding<'a>],
     schedule: impl Fn(&[ExistingBinding<'_>]) -> Schedule,
 ) -> Schedule {
-    let (plain, with_data) = (schedule(existing), deselected_bindings_with_data(observed));
+    let plain = schedule(existing);
+    let with_data = Vec::from_iter(given_up_bindings(observed).filter(|it| has_data(it)));
     let Some(oldest) = with_data
         .iter()
         .map(|original| creation_time(original))

@@ -260,6 +260,7 @@ fn choose_clusters(
         .for_each(mark_unschedulable);
     let contenders = contenders(observed, current, &clusters, &existing, &followers);
     let surplus = surplus::resolve(&current.choice, contenders, &mut existing);
+    keep_after_filter_edit(whole, current, &clusters, &mut existing);
     existing.extend(pick_orphans(observed, &clusters, &existing, orphans));
     let raised = surplus.as_ref().map(|it| PlacementPolicy {
         number_of_clusters: i32::try_from(it.copies).ok(),
@@ -281,6 +282,73 @@ fn choose_clusters(
     ChosenClusters {
         schedule,
         has_surplus,
+    }
+}
+
+/// After an edit that leaves the ranking as it is, PickN keeps the clusters that pass the filters, even if others score
+/// higher. They compete only with each other, and with those that an earlier edit has given up, so that users can take
+/// a mistake back.
+fn keep_after_filter_edit<'a>(
+    whole: &'a ObservedState,
+    current: &CurrentPolicy<'_>,
+    clusters: &[ClusterView<'_>],
+    existing: &mut Vec<ExistingBinding<'a>>,
+) {
+    let is_chosen =
+        |it: &ExistingBinding<'_>| !it.deleting && it.state != BindingState::Unscheduled;
+    let is_edited = existing
+        .iter()
+        .any(|it| is_chosen(it) && !it.current_policy);
+    let Some(number) = current.choice.number.filter(|_| is_edited) else {
+        return;
+    };
+    let edited = whole
+        .bindings
+        .iter()
+        .filter(|it| scheduled_copies::is_copy(it) && current.differs_only_in_filters(it));
+    let edited: BTreeSet<&str> = edited.map(|it| &*it.spec.target_cluster).collect();
+    if edited.is_empty() {
+        return;
+    }
+    let mut kept = existing.clone();
+    kept.retain(|it| is_chosen(it) && (it.current_policy || edited.contains(it.cluster)));
+    let given_up = data_affinity::given_up_bindings(whole);
+    let given_up = given_up.map(|it| existing_binding_for(&it.spec.target_cluster, false));
+    let rivals = Vec::from_iter(kept.iter().cloned().chain(given_up));
+    let mut staying = allowed_clusters(whole, clusters, &rivals);
+    if staying.len() > number {
+        let mut views = clusters.to_vec();
+        views
+            .iter_mut()
+            .filter(|it| !staying.contains(it.name))
+            .for_each(mark_unschedulable);
+        let best = data_affinity::schedule_with_data_affinity(whole, existing, |existing| {
+            schedule_with_policy(whole, whole.policy(), &views, existing)
+        });
+        staying = best
+            .selected
+            .iter()
+            .map(|it| it.cluster_name.clone())
+            .collect();
+        let chosen: BTreeSet<&str> = kept.iter().map(|it| it.cluster).collect();
+        let returning = best
+            .selected
+            .iter()
+            .filter(|it| !chosen.contains(&*it.cluster_name));
+        existing.extend(returning.filter_map(|won| {
+            let cluster = rivals
+                .iter()
+                .find(|it| it.cluster == won.cluster_name)?
+                .cluster;
+            Some(ExistingBinding {
+                score: won.cluster_score,
+                ..existing_binding_for(cluster, true)
+            })
+        }));
+    }
+    for binding in existing.iter_mut().filter(|it| is_chosen(it)) {
+        binding.current_policy |=
+            edited.contains(binding.cluster) && staying.contains(binding.cluster);
     }
 }
 

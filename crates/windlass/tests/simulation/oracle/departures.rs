@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | users have deleted the placement | all | they create it again |
 //! | the policy excludes a cluster | that one | it allows it again |
-//! | users have edited a PickN policy | those that are not among its best N. If too many have the app, also those without a bound claim, for one that has it, and those that have failed over or have no version | the hub has seen the edit |
+//! | users have edited a PickN policy, and have ever lowered N, allowed another cluster or restored the hub | those that are not among its best N. If too many have the app, also those without a bound claim, for one that has it, and those that have failed over or have no version | the hub has seen the edit |
 //! | an eviction | its cluster | it has ended |
 //! | a move has a cause | those with one of its copies | it has ended |
 //! | a rebuild leaves more bindings than the policy asks for | those with a binding | their number is right |
@@ -58,6 +58,9 @@ pub struct Departures {
     policy: Option<Policy>,
     /// Whether the hub has yet to act on that policy.
     is_edited: bool,
+    /// Whether more than N clusters may have a right to the app. The preferences never change, so only then does an
+    /// edit cost an allowed cluster its place.
+    has_rivals: bool,
     pub purged: Option<Cluster>,
     /// The UIDs of the bindings that users have deleted.
     unbound: BTreeSet<String>,
@@ -225,12 +228,21 @@ impl Departures {
         self.note_vacancies(scene, &evicted)
     }
 
+    fn note_rivals(&mut self, scene: &Scene<'_>) {
+        let both = self.policy.as_ref().zip(scene.authored.policy.as_ref());
+        self.has_rivals |= scene.sight == Sight::Backup
+            || both.is_some_and(|(old, new)| {
+                new.picks < old.picks || new.eligible.iter().any(|it| !old.eligible.contains(it))
+            });
+    }
+
     fn asked_by_policy(&mut self, scene: &Scene<'_>) -> Vec<Departure> {
         let (members, mut asked) = (scene.wish.members.keys(), Vec::new());
         let placement = view::placement(scene.fleet.server(HUB), scene.wish.name);
         if !scene.wish.is_placed || placement.as_deref().is_some_and(view::is_deleted) {
             asked.extend(members.clone().map(|it| Departure(it, Reason::Removed)));
         }
+        self.note_rivals(scene);
         let Some(policy) = &scene.authored.policy else {
             return asked;
         };
@@ -243,7 +255,7 @@ impl Departures {
         } else if placement.as_deref().is_some_and(is_scheduled) && !scene.is_silent(HUB) {
             self.is_edited = false;
         }
-        let staying = match self.is_edited {
+        let staying = match self.is_edited && self.has_rivals {
             true => policy.best(),
             false => &policy.eligible,
         };

@@ -75,6 +75,70 @@ fn a_tainted_cluster_loses_the_placement_only_if_the_edit_is_about_it() {
     }
 }
 
+fn preferring(mut policy: Value, label: &str) -> Value {
+    policy["affinity"]["clusterAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"] =
+        json!([{"weight": 9, "preference": {"labelSelector": {"matchLabels": {label: "yes"}}}}]);
+    policy
+}
+
+fn label(world: &mut World, cluster: &str, key: &str) {
+    world
+        .cluster(cluster)
+        .labels_mut()
+        .insert(key.to_owned(), "yes".to_owned());
+}
+
+#[test]
+fn a_better_cluster_displaces_a_chosen_one_only_if_the_ranking_is_edited() {
+    let same = |policy| preferring(policy, "best");
+    let mut spread = same(pick(2));
+    spread["topologySpreadConstraints"] = json!([{"topologyKey": "name", "maxSkew": 1}]);
+    for (after, expected) in [
+        (same(with_toleration(pick(2))), "d0 e0"),
+        (same(pick_among(2, &["a", "b", "d", "e"])), "d0 e0"),
+        (same(pick_among(2, &["a", "b", "d"])), "b0 d0"),
+        (same(with_toleration(pick(3))), "b0 d0 e0"),
+        (same(with_toleration(pick(1))), "e0"),
+        (preferring(pick(2), "cheap"), "c0 e0"),
+        (spread, "a0 b0"),
+    ] {
+        for has_record in [true, false] {
+            let mut world = placed(same(pick(2)));
+            label(&mut world, "a", "best");
+            label(&mut world, "b", "best");
+            label(&mut world, "c", "cheap");
+            taint(&mut world, "d");
+            if !has_record {
+                CHOSEN_BY.set(binding_mut(&mut world, "d"), None);
+                CHOSEN_BY.set(binding_mut(&mut world, "e"), None);
+            }
+            world.set_policy(after.clone());
+            world.converge();
+            assert_eq!(world.copies(), expected, "{after} {has_record}");
+        }
+    }
+}
+
+#[test]
+fn a_better_cluster_that_was_excluded_by_mistake_returns_while_it_has_the_app() {
+    for (is_removed, expected) in [(false, "e0"), (true, "d0")] {
+        let policy = preferring(pick(1), "best");
+        let spec = json!({"policy": policy, "strategy": {"rollingUpdate": {"maxUnavailable": 0}}});
+        let mut world = World::new(spec, json!({}));
+        label(&mut world, "e", "best");
+        world.converge();
+        world.set_policy(preferring(pick_among(1, &["d"]), "best"));
+        world.settle();
+        assert!(world.copies().contains('e'));
+        if is_removed {
+            world.converge();
+        }
+        world.set_policy(policy);
+        world.converge();
+        assert_eq!(world.copies(), expected);
+    }
+}
+
 #[test]
 fn a_policy_with_properties_waits_for_a_first_report_that_will_come() {
     let mut sorted = pick(1);
