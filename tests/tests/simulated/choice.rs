@@ -17,6 +17,7 @@ pub(crate) fn tests() -> Vec<Group> {
         two_copies_with_claims_stay_until_one_is_drained,
         a_placement_that_is_restored_without_bindings_picks_the_cluster_with_its_data,
         a_cluster_cannot_pass_its_taint_by_showing_an_orphan,
+        a_restored_pick_all_placement_updates_the_cordoned_clusters_that_run_it,
         first_picks_wait_for_a_slow_cluster_and_say_so,
         an_agent_reports_the_app_that_a_restored_hub_has_lost,
     };
@@ -178,6 +179,51 @@ fn a_cluster_cannot_pass_its_taint_by_showing_an_orphan() {
     assert_eq!(fleet.get("hub", "crp db", CLUSTERS), "member-2");
     let app = App::new(&fleet, "db");
     assert_eq!(app.on("member-1", "pvc data", "{.status.phase}"), "Bound");
+}
+
+fn a_restored_pick_all_placement_updates_the_cordoned_clusters_that_run_it() {
+    let mut fleet = fleets::in_virtual_time::with_crds("choice-all", 3);
+    fleet.start_hub();
+    fleets::join(&fleet, &["member-1", "member-3"]);
+    fleet.join_pull("member-2", &[]);
+    let app = App::new(&fleet, "web");
+    for member in ["member-1", "member-2", "member-3"] {
+        app.run(&format!("windlass cordon {member}")).unwrap();
+    }
+    fleet.control("backup", "hub");
+    let running = ["member-1", "member-2"];
+    for member in running {
+        app.run(&format!("windlass uncordon {member}")).unwrap();
+    }
+    let roll_out = |app: App<'_>, version: &str| {
+        app.select(&[&deployment("web", "", &format!("hostname: {version},"))]);
+        eventually("the clusters with the app have the version", || {
+            running.map(|it| app.on(it, "deploy web", "{.spec.template.spec.hostname}"))
+                == [version; 2]
+        });
+    };
+    roll_out(app, "old");
+    app.wait();
+    fleet.kill_hub();
+    fleet.control("restore", "hub");
+    roll_out(App::new(&fleet, "web"), "old");
+    // The first plan must come before the hub knows what this cluster runs.
+    fleet.control("pause", "member-1");
+    fleet.start_hub_with(&["--leader-elect=false"]);
+    eventually("the placement is scheduled", || {
+        fleet.condition("crp web", "ClusterResourcePlacementScheduled", "status") == "True"
+    });
+    fleet.control("resume", "member-1");
+    eventually("only the empty cluster is left out", || {
+        fleet.get("hub", "crp web", CLUSTERS) == "member-1 member-2"
+    });
+    let app = App::new(&fleet, "web");
+    app.wait();
+    roll_out(app, "new");
+    app.wait();
+    app.run("windlass drain member-2").unwrap();
+    drop(fleet.settled(|line| !line.contains("memberclusters")));
+    assert_eq!(fleet.get("hub", "crp web", CLUSTERS), "member-1");
 }
 
 fn first_picks_wait_for_a_slow_cluster_and_say_so() {

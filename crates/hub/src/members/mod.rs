@@ -28,7 +28,7 @@ pub mod status;
 mod tokens;
 mod trial;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -116,6 +116,8 @@ pub struct Members {
     /// When this process saw its first ResourcePlacement.
     namespaces_asked: Arc<OnceLock<Instant>>,
     unlisted: Arc<Mutex<orphans::UnlistedClusters>>,
+    /// What the placements have last been woken for, by cordoned cluster.
+    cordoned: Arc<Mutex<BTreeMap<String, orphans::KnownOrphans>>>,
     healthy: IntGaugeVec,
     claimed: IntGaugeVec,
     token_series: TokenSeries,
@@ -178,6 +180,7 @@ impl Members {
             identities: Arc::default(),
             agents_located: Arc::default(),
             namespaces_asked: Arc::default(),
+            cordoned: Arc::default(),
             unlisted: Arc::default(),
             healthy: gauge(
                 "windlass_member_healthy",
@@ -204,6 +207,7 @@ impl Members {
         run_worker(queue, "cluster", |name| async move {
             let next = this.reconcile(&name).await;
             this.end_list_wait_if_due(&name);
+            this.wake_for_cordoned_orphans(&name);
             next
         })
         .await;

@@ -13,6 +13,7 @@ use windlass_api::registry::condition_types;
 use windlass_api::scoped::Placement;
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::Member;
+use windlass_plan::cluster::is_cordoned;
 use windlass_plan::works::agent::orphans;
 use windlass_plan::works::names::parent;
 use windlass_status::conditions::is_true;
@@ -31,6 +32,13 @@ pub(super) struct UnlistedClusters {
     deadlines: BTreeMap<String, Instant>,
     /// The placements that wait for them.
     waiting: BTreeSet<ObjectKey>,
+}
+
+/// How the hub knows the orphans of a cluster.
+#[derive(PartialEq, Eq)]
+pub(super) enum KnownOrphans {
+    Listed,
+    Reported(String),
 }
 
 impl Members {
@@ -62,6 +70,36 @@ impl Members {
             .filter(has_orphan)
             .map(|it| it.name_any())
             .collect()
+    }
+
+    /// Wakes the placements when the hub learns what a cordoned cluster runs. They have passed it over until then.
+    pub(super) fn wake_for_cordoned_orphans(&self, name: &str) {
+        let cordoned = self.world.cluster(name).filter(|it| is_cordoned(it));
+        let known = cordoned.and_then(|it| self.known_orphans(&it));
+        let mut all = self.cordoned.lock();
+        match known {
+            None => drop(all.remove(name)),
+            Some(known) if all.get(name) == Some(&known) => {}
+            Some(known) => {
+                all.insert(name.to_owned(), known);
+                self.world.triggers.silence_ended(&self.world.placements);
+            }
+        }
+    }
+
+    fn known_orphans(&self, cluster: &MemberCluster) -> Option<KnownOrphans> {
+        let name = cluster.name_any();
+        match self.delivery_kind(cluster) {
+            DeliveryKind::Push => {
+                let running = self.connections.get(&name)?.member.running_placements();
+                running.map(|_| KnownOrphans::Listed)
+            }
+            DeliveryKind::WindlassAgent if !self.awaits_new_agent(&name) => {
+                let agent = self.world.pull.agent(&name)?;
+                orphans::reported(&agent).map(|it| KnownOrphans::Reported(it.to_owned()))
+            }
+            DeliveryKind::WindlassAgent | DeliveryKind::KubeFleetAgent => None,
+        }
     }
 
     /// A cluster for which a placement must wait with its first picks, or it would get those that answer first. The
@@ -99,6 +137,7 @@ impl Members {
                 () = clock::sleep_until(deadline) => {}
             }
             this.end_list_wait_if_due(&name);
+            this.wake_for_cordoned_orphans(&name);
         });
     }
 

@@ -75,7 +75,7 @@ pub struct Gates {
     pub(super) succeeded_overrides: BTreeMap<ObjectKey, Version>,
     /// Whether the selection counts as unknown because an edit is held ([`crate::selection::emptied`]).
     pub(super) is_edit_held: bool,
-    /// [`GateSource::clusters_with_orphan`]. It is read only while PickN could add a cluster.
+    /// [`GateSource::clusters_with_orphan`]. It is read only while the policy could add such a cluster.
     pub(super) orphans: BTreeSet<String>,
     /// [`GatePlan::due`] of the previous plan.
     pub due: Option<Due>,

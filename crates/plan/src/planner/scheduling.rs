@@ -352,7 +352,7 @@ fn keep_after_filter_edit<'a>(
     }
 }
 
-/// Fills the vacancies of PickN with clusters that run the app without a binding, as far as the policy allows them.
+/// Adds the clusters that run the app without a binding, as far as the policy allows them.
 fn pick_orphans<'a>(
     observed: &ObservedState,
     clusters: &[ClusterView<'_>],

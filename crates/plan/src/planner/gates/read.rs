@@ -23,6 +23,7 @@ use super::decided::Decided;
 use super::runs::is_rollback;
 use super::source::{GateSource, PreviousPlan};
 use super::{Dependency, Gates};
+use crate::cluster::is_cordoned;
 use crate::overrides::plan::HISTORY;
 use crate::overrides::version::Version;
 use crate::owner::{named_by, snapshots_before};
@@ -122,9 +123,13 @@ fn clusters_with_orphan(observed: &ObservedState, source: &dyn GateSource) -> BT
     let wanted = observed
         .policy()
         .and_then(|it| usize::try_from(it.number_of_clusters?).ok());
-    match wanted
-        .is_some_and(|it| selected(&observed.bindings).count() < it.min(observed.clusters.len()))
-    {
+    let bound = selected(&observed.bindings).count();
+    let may_add = match wanted {
+        Some(wanted) => bound < wanted,
+        // PickAll takes the other clusters anyway.
+        None => observed.clusters.iter().any(|it| is_cordoned(it)),
+    };
+    match may_add && bound < observed.clusters.len() {
         true => source.clusters_with_orphan(),
         false => BTreeSet::new(),
     }
