@@ -123,7 +123,13 @@ pub async fn plan(hub: &Writer, request: &Request) -> Result<Result<Rollback, Un
                 && !rejected.contains(index)
                 && (now.is_none() || hashes.get(index) != now)
         });
-        let index = choose_target_index(&key.name, request.to, &indexes, &running, &ran)?;
+        let index = match request
+            .to
+            .filter(|it| indexes.contains(it) && running.contains(it))
+        {
+            Some(index) if bindings.iter().any(may_run_any_version) => index,
+            _ => choose_target_index(&key.name, request.to, &indexes, &running, &ran)?,
+        };
         (index, history.run_after(index))
     };
     let undoes = undone.map(|(_, run)| run);
@@ -286,6 +292,12 @@ pub(crate) async fn list_bindings(hub: &Writer, key: &ObjectKey) -> Result<Vec<B
     let (api, selector) = api_and_selector::<Binding>(hub, key);
     let list = objects::list(&api, Some(&selector)).await;
     list.map_err(|error| api_failure("reading the bindings", &error))
+}
+
+/// A cluster that has joined again shows its version only when a run reaches it.
+fn may_run_any_version(binding: &Binding) -> bool {
+    binding.spec.state != BindingState::Unscheduled
+        && binding.spec.resource_snapshot_name.is_empty()
 }
 
 /// The indexes that the placement's bindings refer to.

@@ -1,9 +1,11 @@
 //! A cluster that runs an app waits for its turn, even if the hub has lost its record.
 
-use windlass_tests::place::{App, config_map, deployment};
+use windlass_tests::manifests::placement;
+use windlass_tests::place::{App, NAMESPACE, config_map, deployment};
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
+const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
 const BROKEN: &str = "hostname: broken, nodeSelector: {pool: missing},";
 
 pub(crate) fn tests() -> Vec<Group> {
@@ -12,6 +14,10 @@ pub(crate) fn tests() -> Vec<Group> {
         binding_that_vanishes_gets_the_running_version_back,
         rejoined_cluster_is_repaired_while_it_waits,
         rejoined_cluster_loses_the_objects_of_a_deleted_snapshot,
+        aborted_run_takes_a_rejoined_cluster_back,
+        rollback_does_not_upgrade_a_rejoined_cluster,
+        named_rollback_reaches_a_cluster_that_has_missed_the_first_one,
+        catch_up_run_leaves_a_later_version_to_the_next_rollback,
         recreated_placement_updates_orphans_one_at_a_time,
         status_follows_a_copy_that_waits_without_a_version,
         restored_hub_keeps_the_later_version_of_a_cluster_that_had_left,
@@ -123,6 +129,145 @@ fn rejoined_cluster_loses_the_objects_of_a_deleted_snapshot(fleet: &mut Fleet) {
     eventually("the cluster has exactly the last version", || {
         versions(app) == ["c"; 2] && app.on("member-2", "cm dropped", "{.kind}").is_empty()
     });
+}
+
+/// An app with strategy External, and a stage for each cluster.
+fn staged_app<'a>(fleet: &'a Fleet, name: &'a str) -> App<'a> {
+    let app = App::new(fleet, name);
+    let stages = MEMBERS.map(|it| {
+        let stage = it.replace('-', "");
+        fleet.kubectl(
+            "hub",
+            &format!("label cluster {it} stage={stage} --overwrite"),
+        );
+        format!("{{name: {stage}, labelSelector: {{matchLabels: {{stage: {stage}}}}}}}")
+    });
+    let strategy = format!(
+        "{{{API}, kind: ClusterStagedUpdateStrategy, metadata: {{name: $NS}}, spec: {{stages: [{}]}}}}",
+        stages.join(", ")
+    );
+    let (first, spec) = (
+        deployment("web", "", "hostname: a,"),
+        placement(name, "strategy: {type: External}"),
+    );
+    fleet.apply("hub", &app.text(&[NAMESPACE, &first, &strategy, &spec]));
+    app
+}
+
+fn publish(app: App<'_>, pod: &str) {
+    app.fleet
+        .apply("hub", &app.text(&[&deployment("web", "", pod)]));
+}
+
+fn start_run(app: App<'_>, suffix: &str) {
+    let run = format!(
+        "{{{API}, kind: ClusterStagedUpdateRun, metadata: {{name: $NS-{suffix}}},
+        spec: {{placementName: $NS, stagedRolloutStrategyName: $NS, state: Run}}}}"
+    );
+    app.fleet.apply("hub", &app.text(&[&run]));
+}
+
+fn run_to(app: App<'_>, version: &str) {
+    publish(app, &format!("hostname: {version},"));
+    start_run(app, version);
+    eventually("the run succeeds", || {
+        app.fleet.condition(
+            &format!("csur {}-{version}", app.name),
+            "Succeeded",
+            "status",
+        ) == "True"
+    });
+}
+
+fn rejoin(app: App<'_>) {
+    fleets::join(app.fleet, &["member-2"]);
+    app.fleet
+        .kubectl("hub", "label cluster member-2 stage=member2 --overwrite");
+    eventually("the cluster has a binding", || {
+        app.fleet
+            .get("hub", &bindings(app), "{.items[*].spec.targetCluster}")
+            .contains("member-2")
+    });
+}
+
+/// Waits until the bindings ask for these indexes, and checks what the clusters then run.
+fn assert_settles(app: App<'_>, indexes: &[u64], expected: [&str; 2]) {
+    let names = Vec::from_iter(
+        indexes
+            .iter()
+            .map(|it| format!("{}-{it}-snapshot", app.name)),
+    );
+    eventually("the bindings ask for what the clusters run", || {
+        app.fleet
+            .get(
+                "hub",
+                &bindings(app),
+                "{.items[*].spec.resourceSnapshotName}",
+            )
+            .trim()
+            == names.join(" ")
+            && versions(app) == expected
+    });
+    drop(app.fleet.settled(|_| true));
+    assert_eq!(versions(app), expected);
+}
+
+fn aborted_run_takes_a_rejoined_cluster_back(fleet: &mut Fleet) {
+    let app = staged_app(fleet, "aborted");
+    run_to(app, "a");
+    fleet.leave("member-2", &[]).unwrap();
+    run_to(app, "b");
+    rejoin(app);
+    fleet.kubectl("hub", "label cluster member-2 stage=member1 --overwrite");
+    fleet.kubectl("hub", "label cluster member-1 stage=member2 --overwrite");
+    publish(app, BROKEN);
+    start_run(app, "broken");
+    assert_settles(app, &[1, 2], ["b", "broken"]);
+    app.run("windlass run abort $NS").unwrap();
+    assert_settles(app, &[1, 0], ["b", "a"]);
+}
+
+fn rollback_does_not_upgrade_a_rejoined_cluster(fleet: &mut Fleet) {
+    let app = staged_app(fleet, "behind");
+    run_to(app, "a");
+    fleet.leave("member-2", &[]).unwrap();
+    run_to(app, "b");
+    run_to(app, "c");
+    rejoin(app);
+    app.run("windlass rollback $NS").unwrap();
+    assert_settles(app, &[1, 0], ["b", "a"]);
+}
+
+/// Rolls version `b` back while the second cluster is away.
+fn miss_rollback(app: App<'_>) {
+    app.fleet.leave("member-2", &[]).unwrap();
+    app.run("windlass rollback $NS").unwrap();
+    assert_settles(app, &[0], ["a", "b"]);
+    rejoin(app);
+}
+
+fn named_rollback_reaches_a_cluster_that_has_missed_the_first_one(fleet: &mut Fleet) {
+    let app = staged_app(fleet, "missed");
+    run_to(app, "a");
+    run_to(app, "b");
+    miss_rollback(app);
+    app.run("windlass rollback $NS --to 0").unwrap();
+    assert_settles(app, &[0, 0], ["a"; 2]);
+}
+
+fn catch_up_run_leaves_a_later_version_to_the_next_rollback(fleet: &mut Fleet) {
+    let app = staged_app(fleet, "ahead");
+    let class = "{apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {name: ahead},
+        spec: {autoRun: {strategyName: ahead}}}";
+    fleet.apply("hub", class);
+    fleet.kubectl("hub", "annotate crp ahead windlass.dev/class=ahead");
+    assert_settles(app, &[0, 0], ["a"; 2]);
+    publish(app, "hostname: b,");
+    assert_settles(app, &[1, 1], ["b"; 2]);
+    miss_rollback(app);
+    assert_settles(app, &[0, 1], ["a", "b"]);
+    app.run("windlass rollback $NS").unwrap();
+    assert_settles(app, &[0, 0], ["a"; 2]);
 }
 
 fn recreated_placement_updates_orphans_one_at_a_time(fleet: &mut Fleet) {

@@ -35,6 +35,8 @@ pub(super) struct ClusterPlan<'a> {
     pub decision: Option<ClusterDecision>,
     /// The version that it gets in this plan. See [`Self::version_after_plan`].
     pub update: Option<VersionUpdate>,
+    /// The version of the copy that was found on it, if the hub has that.
+    pub found_version: Option<ResolvedVersion>,
     /// Its part in moves and evictions, and its counts. What depends on its version follows from `update`.
     pub record: BindingRecord,
     /// What would hold back a change.
@@ -123,6 +125,7 @@ impl<'a> ClusterPlan<'a> {
             role: RoleInPlacement::Undecided,
             decision: None,
             update: None,
+            found_version: None,
             record: stored.record.clone(),
             holds: Vec::new(),
             waits_for: Vec::new(),
@@ -171,6 +174,7 @@ impl<'a> ClusterPlan<'a> {
             role: RoleInPlacement::Selected,
             decision: Some(decision),
             update: None,
+            found_version: None,
             record: BindingRecord {
                 chosen_by: Some(context.policy.choice.clone()),
                 stopped_removal,

@@ -11,6 +11,8 @@
 use std::cell::LazyCell;
 use std::collections::HashSet;
 
+use windlass_render::revision::Revision;
+use windlass_rollout::run::has_nothing_to_go_back_to;
 use windlass_status::runs::{clusters, index_used};
 
 use super::cluster::admission::Admission;
@@ -84,6 +86,7 @@ fn recover_version(
 ) -> Option<ResolvedVersion> {
     let stored = cluster.stored?;
     let revision = stored.found.as_ref()?.applied_revision()?;
+    cluster.found_version = identify_version(context, stored, &revision, known);
     let record = &mut cluster.record;
     // The copy can't be scaled without a version, so no share is kept free for it.
     record.replicas = None;
@@ -93,6 +96,18 @@ fn recover_version(
     {
         return None;
     }
+    let version = cluster.found_version.clone()?;
+    record.provisional = Some(Provisional::Recover);
+    record.overrides_may = version.effect;
+    Some(version)
+}
+
+fn identify_version(
+    context: &PlanContext<'_>,
+    stored: &StoredBinding<'_>,
+    revision: &Revision,
+    known: &[ClusterVersionRef<'_>],
+) -> Option<ResolvedVersion> {
     let (_, group) = context
         .observed
         .groups
@@ -111,10 +126,7 @@ fn recover_version(
     let others = others
         .filter_map(|it| translate_version(context, it.cluster, it.version, stored.cluster, None));
     let mut candidates = [current, plain].into_iter().chain(others);
-    let version = candidates.find(|it| stored.may_run(context.observed, it))?;
-    record.provisional = Some(Provisional::Recover);
-    record.overrides_may = version.effect;
-    Some(version)
+    candidates.find(|it| stored.may_run(context.observed, it))
 }
 
 /// A run would take a new version for somebody else's change, or would take the cluster back from it.
@@ -125,7 +137,7 @@ fn is_left_to_run(context: &PlanContext<'_>, stored: &StoredBinding<'_>, index: 
             // The run may start the cluster in this plan, with the version that it has declined.
             !stored.binding.spec.resource_snapshot_name.is_empty()
                 || is_in_progress(it)
-                || index_used(&open.run) < Some(index)
+                || index_used(&open.run) < Some(index) && !has_nothing_to_go_back_to(it)
         })
     })
 }

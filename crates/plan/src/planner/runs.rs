@@ -2,6 +2,7 @@
 
 mod facts;
 mod fallback;
+mod found;
 mod gates;
 mod input;
 pub mod measured;

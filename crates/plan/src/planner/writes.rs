@@ -108,14 +108,25 @@ impl<'a> NextBinding<'a> {
         self.spec.resource_snapshot_name.clear();
         self.spec.cluster_resource_override_snapshots = None;
         self.spec.resource_override_snapshots = None;
+        if self.record.update_run.take().is_some() {
+            (self.record.previous_version, self.record.rolled_back) = (None, None);
+        }
         self.record.lost_snapshot = None;
     }
 
-    /// Whether a version is meant for an empty cluster. A run gives each cluster its turn, and a move must not wait.
+    /// Whether a version is meant for an empty cluster. A move must not wait.
     fn assumes_empty_cluster(&self, update: &VersionUpdate) -> bool {
         match (&update.origin, self.cluster.stored) {
             _ if self.cluster.has_found_copy() || self.record.is_moving() => false,
-            (VersionOrigin::Run(_) | VersionOrigin::Adopted, _) => false,
+            (VersionOrigin::Adopted, _) => false,
+            // The cluster has its turn, but the run must learn which of the hub's versions it replaces.
+            (VersionOrigin::Run(run), _) => {
+                let has_other_versions = self.context.observed.groups.iter().nth(1).is_some()
+                    || !update.permit.version().overrides.keys().is_empty();
+                has_other_versions
+                    && run.direction != RunDirection::Undoing
+                    && self.cluster.version_before_plan().is_none()
+            }
             (_, None) => true,
             (VersionOrigin::RollingUpdate(_), Some(stored)) => !has_delivered(stored.binding),
             (VersionOrigin::Inherited, Some(stored)) => {
@@ -286,8 +297,11 @@ impl<'a> NextBinding<'a> {
             pinned.and_then(|it| it.before.as_ref()).or(old)
         } else {
             let apply = self.spec.apply_strategy.clone().unwrap_or_default();
-            let ran = Assignment::of(&stored.binding.spec).to_record(&apply);
-            self.record.previous_version = Some(ran);
+            let ran = match &self.cluster.found_version {
+                Some(found) => found.assignment(),
+                None => Assignment::of(&stored.binding.spec),
+            };
+            self.record.previous_version = Some(ran.to_record(&apply));
             old
         };
         self.record.cluster_labels =

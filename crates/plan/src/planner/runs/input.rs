@@ -161,6 +161,7 @@ impl RunClusterReader<'_> {
             let before = stored.pinned_labels().and_then(|it| it.before.as_ref());
             cluster.is_relabelled_back |= before.is_some_and(changes);
             if let Some(ran) = &stored.record.previous_version
+                && stored.found.is_none()
                 && entry().and_then(|it| it.previous.as_ref()) != Some(ran)
                 && !entry().is_some_and(|it| is_recreated(stored, it, ran))
             {

@@ -15,17 +15,19 @@ use windlass_status::runs::emptied_clusters;
 use crate::planner::context::PlanContext;
 use crate::planner::succeeded::LastSucceededVersion;
 
+pub(super) fn is_only_back(run: &UpdateRun) -> bool {
+    run.annotations()
+        .get(keys::ONLY_BACK)
+        .is_some_and(|it| it == "true")
+}
+
 /// Skips the clusters that have an earlier index or wait for their stage, in the first status of such a run.
 pub(super) fn skip_earlier_clusters(
     context: &PlanContext<'_>,
     run: &UpdateRun,
     status: &mut UpdateRunStatus,
 ) {
-    if run
-        .annotations()
-        .get(keys::ONLY_BACK)
-        .is_none_or(|it| it != "true")
-    {
+    if !is_only_back(run) {
         return;
     }
     let used = status.resource_snapshot_index_used.as_deref();

@@ -22,7 +22,7 @@ use super::facts::{
     wants_latest,
 };
 use super::gates::GatedRun;
-use super::{fallback, input, notes, only_back, replacements};
+use super::{fallback, found, input, notes, only_back, replacements};
 use crate::overrides::resolved::Resolved;
 use crate::planner::bindings::{apply_strategy, on};
 use crate::planner::cluster::ClusterPlans;
@@ -173,6 +173,7 @@ impl<'a> RunPlanner<'a> {
         requests: &[Arc<ApprovalRequest>],
         superseded_by: Option<&str>,
     ) -> RunPlan {
+        let run = &*found::with_found_copies(self.context, run, clusters);
         let requests: Vec<&ApprovalRequest> = requests.iter().map(|request| &**request).collect();
         let unfit = unfit(&self.facts.picture.placement);
         let view = RunView {

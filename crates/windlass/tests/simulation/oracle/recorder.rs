@@ -1,5 +1,6 @@
 //! Finds the events of an app's history. It compares the objects on the hub with those that it saw last.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -289,7 +290,10 @@ impl Recorder {
                 && !self.absent.has(it, scene.clear - RACE)
                 && (is_whole || is_listed(it))
                 && !(run.origin == Origin::Rollback
-                    && (is_behind(scene, it, object) || awaits_catch_up(it)))
+                    && (compare_index(scene, it, object) == Some(Ordering::Less)
+                        || awaits_catch_up(it)))
+                && !(run.origin == Origin::CatchUp
+                    && compare_index(scene, it, object) == Some(Ordering::Greater))
         });
         let missing = Vec::from_iter(missing.filter(|_| scene.sight != Sight::Backup));
         run.misplaced.extend(missing);
@@ -343,18 +347,23 @@ impl Recorder {
     }
 }
 
-/// Whether a cluster has an earlier index than a run.
-fn is_behind(scene: &Scene<'_>, cluster: Cluster, run: &Value) -> bool {
-    let target = text(run, "/status/resourceSnapshotIndexUsed")
-        .parse::<u64>()
-        .ok();
-    let has = scene.binding(cluster).and_then(|it| {
-        let reported = text(&it.object, "/status/observedResourceSnapshotName");
-        [it.snapshot(), reported]
-            .into_iter()
-            .find_map(|name| name.rsplit('-').nth(1)?.parse::<u64>().ok())
-    });
-    has.is_some() && has < target
+/// Compares the index that a cluster has with that of a run.
+fn compare_index(scene: &Scene<'_>, cluster: Cluster, run: &Value) -> Option<Ordering> {
+    let target: u64 = text(run, "/status/resourceSnapshotIndexUsed")
+        .parse()
+        .ok()?;
+    let binding = scene.binding(cluster)?;
+    let given = (!binding.is_declined()).then(|| binding.snapshot());
+    let reported = text(&binding.object, "/status/observedResourceSnapshotName");
+    let named = given
+        .into_iter()
+        .chain([reported])
+        .find_map(|name| name.rsplit('-').nth(1));
+    // The snapshot of a copy that was found may have expired.
+    let recorded = text(&binding.object, "/status/keptVersion")
+        .split('/')
+        .nth(2);
+    Some(named.or(recorded)?.parse::<u64>().ok()?.cmp(&target))
 }
 
 /// The deleted bindings whose clusters are still selected. A successor with the same version continues such a binding.
