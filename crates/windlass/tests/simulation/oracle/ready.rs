@@ -11,6 +11,7 @@ use windlass_cluster::clock::{self, Instant};
 use windlass_sim::text;
 
 use super::authored::Authored;
+use super::health::Trouble;
 use super::history::{Cluster, RACE};
 use super::verdicts::{Rule, Situation, Verdicts};
 use super::versions::serial_of;
@@ -124,6 +125,13 @@ impl Readiness {
     ) {
         let seen = scene.clear - RACE - grace;
         let heard = scene.health.last_heard(cluster, scene.sent) - report_lag(scene, cluster);
+        let is_restored = scene.hub.restored.is_some_and(|at| at >= heard);
+        // A fault delays the report that replaces the one from the backup.
+        let is_delayed = is_restored
+            && scene.fleet.delivery(cluster) != Delivery::Push
+            && scene.health.has_had(cluster, Trouble::Fault, heard);
+        let backup = scene.hub.restored_from.filter(|_| is_delayed);
+        let heard = backup.map_or(heard, |at| heard.min(at));
         let ran = self.ran.get(cluster).into_iter().flatten();
         let ran = ran.filter(|(_, last)| *last + RACE + grace >= heard);
         let has_run = |it: &Authored| {
@@ -141,7 +149,6 @@ impl Readiness {
         let mut authored = self.authored.iter();
         let is_right =
             authored.any(|(it, until)| until.is_none_or(|until| until >= seen) && has_run(it));
-        let is_restored = scene.hub.restored.is_some_and(|at| at >= heard);
         if is_restored && scene.health.is_unreachable(scene.fleet, cluster) {
             // Until the threshold is over, the hub has nothing but the report from the backup.
             return;
