@@ -153,7 +153,7 @@ impl Case<'_> {
             self.class_is_usable(&assigned.by);
             self.base_is_ready(assigned);
         }
-        if is_staged && is_replacement && assigned.by == Assigner::Other {
+        if is_staged && is_replacement {
             self.brings_no_untried_override(assigned);
         }
         match &assigned.by {

@@ -146,6 +146,14 @@ impl Case<'_> {
             && given().all(|(_, it)| it.version.tuning < tuning)
     }
 
+    /// Whether a cluster gets an override although users have written a later one.
+    fn brings_earlier_override(&self, assigned: &Assigned) -> bool {
+        let own = assigned.version.tuning;
+        self.past
+            .all()
+            .any(|it| matches!(it.event, Event::Overridden(later) if later > own))
+    }
+
     /// Whether an image has succeeded in a run that had a cluster in a stage.
     pub(super) fn has_succeeded_in(&self, stage: usize, image: u64) -> bool {
         self.past.runs().any(|(_, it)| {
@@ -184,12 +192,18 @@ impl Case<'_> {
         let Some(written) = past.all().find(|it| it.event == Event::Overridden(tuning)) else {
             return;
         };
+        self.count(
+            Situation::ReplacedWithEarlierOverride,
+            !self.is_open() && self.brings_earlier_override(assigned),
+        );
         let is_untried = past.assignments().all(|(_, it)| it.version.tuning < tuning)
             && past.runs().all(|(_, it)| match it.phase {
                 Phase::Succeeded => past.created(it) < written.since,
                 phase => matches!(phase, Phase::Created | Phase::Active),
             });
-        let is_guarded = self.wish.has(Feature::ApproveBefore) && !past.has(&Event::Rebuilt);
+        let is_guarded = assigned.by == Assigner::Other
+            && self.wish.has(Feature::ApproveBefore)
+            && !past.has(&Event::Rebuilt);
         let why = "a replacement gets an override that no run has tried";
         self.require(Rule::StageSkipped, !(is_untried && is_guarded), why);
     }
