@@ -419,7 +419,8 @@ impl Case<'_> {
 
     /// The versions that the hub may have known as the last one that succeeded.
     fn last_successes(&self) -> Vec<Version> {
-        self.past
+        let mut versions = self
+            .past
             .values_since(self.entry.since, |event| match event {
                 Event::Run(run)
                     if run.phase == Phase::Succeeded && run.origin != Origin::CatchUp =>
@@ -427,7 +428,9 @@ impl Case<'_> {
                     run.version
                 }
                 _ => None,
-            })
+            });
+        versions.extend(self.reverted_without_run());
+        versions
     }
 
     fn is_last_success(&self, assigned: &Assigned) -> bool {

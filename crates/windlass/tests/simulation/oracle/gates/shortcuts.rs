@@ -154,6 +154,23 @@ impl Case<'_> {
             .any(|it| matches!(it.event, Event::Overridden(later) if later > own))
     }
 
+    /// An earlier success to which users have reverted while no cluster has had the last one. That needs no run.
+    pub(super) fn reverted_without_run(&self) -> Option<Version> {
+        let runs = self.past.runs().rev();
+        let mut successes =
+            runs.filter(|(_, it)| it.phase == Phase::Succeeded && it.origin != Origin::CatchUp);
+        let (ended, last) = successes.next()?;
+        let mut later = self.past.assignments().filter(|(at, _)| *at >= ended);
+        let image = last.version?.image;
+        if !last.clusters.is_empty() || later.any(|(_, it)| it.version.image == image) {
+            return None;
+        }
+        successes.filter_map(|(_, it)| it.version).find(|earlier| {
+            let mut published = self.past.publications();
+            published.any(|(at, it)| at > ended && it == earlier.image)
+        })
+    }
+
     /// Whether an image has succeeded in a run that had a cluster in a stage.
     pub(super) fn has_succeeded_in(&self, stage: usize, image: u64) -> bool {
         self.past.runs().any(|(_, it)| {
