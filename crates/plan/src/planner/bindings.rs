@@ -28,7 +28,7 @@ pub struct BindingPlan {
     pub replace: Vec<Binding>,
     /// Bindings to delete.
     pub delete: Vec<Arc<Binding>>,
-    /// Names of bindings that the rollout's bounds hold back.
+    /// Names of bindings that the rollout's bounds or a failed write hold back.
     pub held: BTreeSet<String>,
     /// When to decide again even if nothing changes.
     pub wake_at: Option<Timestamp>,

@@ -43,8 +43,10 @@ use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::division_report::{DivisionReport, Reason};
 use super::gates::hold::RolloutHold;
+use super::observed_state::Writes;
 use super::output::sooner;
 use super::replicas;
+use crate::record::BindingRecord;
 use crate::shares::key_of;
 use crate::workloads::{Workload, Workloads, any_asks};
 
@@ -75,6 +77,26 @@ pub(super) fn divide_replicas<'a>(context: &'a PlanContext<'a>, draft: &mut Plan
         };
         DivisionReport::new(Reason::CountsKept, why)
     };
+    report_unwritten_counts(context, draft);
+}
+
+/// The report describes the planned counts. After a failed write, it must not let the placement be ready with others.
+fn report_unwritten_counts(context: &PlanContext<'_>, draft: &mut PlanDraft<'_>) {
+    let serial = |record: &BindingRecord| record.shares().map(|it| it.serial);
+    let changes = |cluster: &ClusterPlan<'_>| {
+        cluster
+            .stored
+            .is_some_and(|it| serial(&it.record) != serial(&cluster.record))
+    };
+    let report = &mut draft.gates.report.division;
+    if context.observed.writes != Writes::Expected
+        && report.allows_ready()
+        && draft.clusters.iter().any(changes)
+    {
+        let why =
+            "Some replica counts stay until the hub can write their bindings; it keeps trying";
+        *report = DivisionReport::new(Reason::CountsKept, why);
+    }
 }
 
 /// Whether the replicas of deselected clusters can't move any further until another cluster gets its first version.

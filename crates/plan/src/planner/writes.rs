@@ -17,6 +17,7 @@ use super::cluster::{
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::gates::hold::{RolloutChange, RolloutHold};
+use super::observed_state::Writes;
 use super::protection::is_protected;
 use super::stored::StoredBinding;
 use crate::binding_status::found::{has_delivered, is_provisional};
@@ -32,7 +33,7 @@ use crate::replaced::reporter_of;
 pub(crate) fn plan_binding_writes(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> BindingPlan {
     let mut plan = BindingPlan::default();
     for cluster in draft.clusters.iter() {
-        if cluster.waits_for.contains(&RolloutHold::Turn) {
+        if cluster.waits_for.contains(&RolloutHold::Turn) || is_update_unwritten(context, cluster) {
             plan.held.insert(cluster.binding_name.clone());
         }
         match (cluster.stored, cluster.role) {
@@ -54,6 +55,14 @@ pub(crate) fn plan_binding_writes(context: &PlanContext<'_>, draft: &PlanDraft<'
         false => draft.wake_at,
     };
     plan
+}
+
+/// Whether a cluster has its turn in a rolling update, but a write has failed. The status then shows the stored
+/// binding, which looks up to date if only its overrides or its apply strategy change.
+fn is_update_unwritten(context: &PlanContext<'_>, cluster: &ClusterPlan<'_>) -> bool {
+    context.observed.writes != Writes::Expected
+        && !context.observed.is_external()
+        && cluster.update.is_some()
 }
 
 /// The spec and the record of a binding after a plan.

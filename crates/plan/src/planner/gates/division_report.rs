@@ -27,7 +27,7 @@ pub enum Reason {
     WaitingForClusters,
     /// Clusters keep replicas until others are available.
     Moving,
-    /// The workloads, the class or its rules are unknown, so all counts stay.
+    /// The workloads, the class or its rules are unknown, or a write has failed, so counts stay.
     CountsKept,
     /// No replica is available, or a cluster can't run its share.
     Unavailable,
@@ -128,6 +128,13 @@ impl DivisionReport {
 
     pub fn reason(&self) -> Option<Reason> {
         self.note.as_ref().map(|(reason, _)| *reason)
+    }
+
+    /// Whether it has a condition with which the placement can be ready.
+    pub(crate) fn allows_ready(&self) -> bool {
+        REASONS
+            .iter()
+            .any(|(reason, .., state)| Some(*reason) == self.reason() && state.is_none())
     }
 
     /// Sets or removes the condition.

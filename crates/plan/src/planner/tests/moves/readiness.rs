@@ -1,8 +1,13 @@
 //! What ends `Ready`, although every binding still reports that it is available.
 
-use serde_json::json;
+use std::sync::Arc;
 
-use super::world::{World, frozen, pick};
+use serde_json::{Value, json};
+
+use super::replicas::divided;
+use super::world::{World, frozen, parse, pick};
+use crate::planner::observed_state::Writes;
+use crate::planner::tests::overrides::{cro, rule};
 
 #[test]
 fn ready_is_true_only_if_the_hubs_version_is_known_to_run_everywhere() {
@@ -48,5 +53,48 @@ fn ready_is_true_only_if_the_hubs_version_is_known_to_run_everywhere() {
         world.settle();
         let (found, message) = world.condition("Ready");
         assert_eq!(found, format!("False {reason}"), "{message}");
+    }
+}
+
+#[test]
+fn change_that_cannot_be_written_to_a_binding_ends_ready() {
+    type Change = fn(&mut World);
+    let rows: [(Change, &str); 4] = [
+        (|_| {}, "True"),
+        (
+            |world| world.set_overrides(&[cro("o-0", &[rule(&["e"], "1")])]),
+            "False Progressing",
+        ),
+        (
+            |world| {
+                let strategy = parse(json!({"applyStrategy": {"whenToTakeOver": "Never"}}));
+                Arc::make_mut(&mut world.observed.placement).spec.strategy = Some(strategy);
+            },
+            "False Progressing",
+        ),
+        (
+            |world| {
+                world.gates.workloads = divided(json!({"policy": pick(1)}), Value::Null, 8)
+                    .gates
+                    .workloads;
+            },
+            "False ReplicaCountsKept",
+        ),
+    ];
+    for (row, (change, expected)) in rows.into_iter().enumerate() {
+        for writes in [
+            Writes::Failed,
+            Writes::Rejected("a webhook denies it".to_owned()),
+        ] {
+            let mut world = divided(json!({"policy": pick(1)}), Value::Null, 5);
+            change(&mut world);
+            world.observed.writes = writes;
+            world.step(&mut || false);
+            let (found, message) = world.condition("Ready");
+            assert!(found.starts_with(expected), "row {row}: {found}: {message}");
+            world.observed.writes = Writes::Expected;
+            world.converge();
+            assert!(world.condition("Ready").0.starts_with("True"), "row {row}");
+        }
     }
 }
