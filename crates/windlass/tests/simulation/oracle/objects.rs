@@ -436,23 +436,14 @@ fn precedes(scene: &Scene<'_>, record: &str, wanted: &Value) -> bool {
         return false;
     };
     let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
-    let index = text(
-        wanted,
-        "/metadata/labels/kubernetes-fleet.io~1resource-index",
-    );
-    let index = index.parse::<u64>().unwrap_or_default();
+    let index = wanted["metadata"]["labels"]["kubernetes-fleet.io/resource-index"].as_str();
+    let index: u64 = index.and_then(|it| it.parse().ok()).unwrap_or_default();
     let has_next =
         view::snapshot_at(&snapshots, scene.wish.name, &(index + 1).to_string()).is_some();
     !digest.is_empty()
         && (0..index + u64::from(has_next))
             .filter_map(|it| view::snapshot_at(&snapshots, scene.wish.name, &it.to_string()))
-            .any(|it| {
-                text(
-                    it,
-                    "/metadata/annotations/kubernetes-fleet.io~1resource-hash",
-                )
-                .starts_with(hash)
-            })
+            .any(|it| view::hash_of(it).is_some_and(|it| it.starts_with(hash)))
 }
 
 /// Whether an inventory lists the ConfigMap again, or the workload has no field that a version may drop.

@@ -45,10 +45,7 @@ impl Bound {
                 .resources
                 .as_ref()
                 .zip(old.hash.as_deref())
-                .is_some_and(|(it, hash)| {
-                    let own = &it["metadata"]["annotations"]["kubernetes-fleet.io/resource-hash"];
-                    own.as_str().is_some_and(|it| it.starts_with(hash))
-                })
+                .is_some_and(|(it, hash)| view::hash_of(it).is_some_and(|it| it.starts_with(hash)))
         };
         self.run == old.run
             && self.version.tuning == old.version.tuning

@@ -304,6 +304,10 @@ pub fn snapshot_of(fleet: &Fleet, binding: &Bound) -> Option<Arc<Value>> {
     snapshots.find(|it| name_of(it) == binding.snapshot())
 }
 
+pub fn hash_of(snapshot: &Value) -> Option<&str> {
+    snapshot["metadata"]["annotations"]["kubernetes-fleet.io/resource-hash"].as_str()
+}
+
 /// Whether a rebuilt hub has other content under the name of a restored binding's snapshot.
 pub fn names_other_content(fleet: &Fleet, binding: &Bound) -> bool {
     let recorded = binding
@@ -312,8 +316,7 @@ pub fn names_other_content(fleet: &Fleet, binding: &Bound) -> bool {
     snapshot_of(fleet, binding)
         .zip(recorded)
         .is_some_and(|(snapshot, (_, hash))| {
-            let own = &snapshot["metadata"]["annotations"]["kubernetes-fleet.io/resource-hash"];
-            own.as_str().is_some_and(|it| !it.starts_with(hash))
+            hash_of(&snapshot).is_some_and(|it| !it.starts_with(hash))
         })
 }
 
