@@ -200,6 +200,7 @@ impl WorkSync<'_> {
         if let Some(references) = self.references {
             facts.references = Arc::clone(references);
         }
+        facts.has_found_copy |= facts.has_unknown_counts();
         self.converge(items, facts).await
     }
 

@@ -30,7 +30,7 @@ pub(crate) struct SyncContext {
     pub is_taken: bool,
     /// How many of those objects are retained, and so stay in the inventory although they are not desired.
     pub inherited: usize,
-    /// The app runs, and this binding has not placed it, or a user lets the hub replace its unknown version.
+    /// The app runs, and this binding has not placed or counted it, or a user lets the hub replace its unknown version.
     pub has_found_copy: bool,
     /// What all placements want on the cluster.
     pub references: Arc<dyn Demand>,
@@ -74,6 +74,19 @@ impl SyncContext {
         ids: impl Iterator<Item = &'a ManifestId>,
     ) -> Vec<AppliedResourceMeta> {
         self.inventory.surplus(ids.chain(&self.hooks))
+    }
+
+    /// Whether the binding has lost the counts that it gave this cluster. After a restore, an edit may raise its
+    /// generation so far that they don't look like an unknown version.
+    pub fn has_unknown_counts(&self) -> bool {
+        let (Some(revision), Some(wanted)) = (&self.revision, self.references.counts()) else {
+            return false;
+        };
+        let recorded = version_of(&self.work).and_then(|it| it.replica_counts);
+        recorded.is_some_and(|it| it.serial >= wanted.serial && it.digest != wanted.counts)
+            && Record::read(&self.work)
+                .revision
+                .is_some_and(|it| !it.is_of_other_binding(revision))
     }
 
     /// The record to write after everything is applied. An equal record stays as it is, so a snapshot with the same
