@@ -407,7 +407,11 @@ async fn wait_for_budget(
             return 1;
         }
         let mut all = bindings.cache.list();
-        all.retain(|binding| binding.metadata.deletion_timestamp.is_none());
+        // A deselected cluster gets no new version, so it may never be ready, and it may leave only after these clusters.
+        all.retain(|binding| {
+            binding.metadata.deletion_timestamp.is_none()
+                && binding.spec.state != BindingState::Unscheduled
+        });
         let keeps = |binding: &Binding| {
             rest.iter()
                 .any(|kept| kept.cluster() == binding.spec.target_cluster)
