@@ -9,12 +9,14 @@ use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::collections::StableSort;
+use windlass_api::conditions::RunCondition;
 use windlass_api::placement::RolloutStrategyType;
-use windlass_api::scoped::{Binding, Placement};
+use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_client::kubernetes::ApiErrorContext;
 use windlass_client::member_clusters::{Members, Use};
 use windlass_client::stdio::print_line;
 use windlass_client::{Failure, suggest};
+use windlass_cluster::cache::once;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Writer};
@@ -23,8 +25,10 @@ use windlass_hub::caches::scoped::api_in;
 use windlass_plan::owner::named_by;
 use windlass_plan::record::FAILED_OVER;
 use windlass_rollout::resolve;
+use windlass_rollout::run::holder;
 use windlass_status::defaults::{EffectiveRolling, rollout_type};
 use windlass_status::ready::{Facts, Readiness, classify};
+use windlass_status::runs;
 use windlass_views::placement::is_external;
 
 use super::differences::read_applied_work;
@@ -58,6 +62,7 @@ pub async fn deliver_hub_version(
             }
             needs_run.extend(back.first().map(|_| placement.to_string()));
             kept.retain(|kept| back.iter().all(|back| back.cluster != kept.cluster()));
+            sort_by_run_order(hub.client(), &placement, &mut kept).await;
         }
         // The rollout passes over a cluster that is deselected or has failed over, so the others must not wait for it.
         kept.stable_sort_by_key(|kept| is_deselected(kept) || FAILED_OVER.is_set(&kept.binding));
@@ -105,6 +110,28 @@ pub async fn deliver_hub_version(
         return Err(problem.into());
     }
     Ok(())
+}
+
+/// During a run, a cluster takes the hub's version only in its turn, and the run waits for it. So any other order would
+/// stop both. The order stays if the runs can't be listed, because the command needs no right to them otherwise.
+async fn sort_by_run_order(hub: &Client, placement: &ObjectKey, kept: &mut [&ClusterKeptVersion]) {
+    let api = api_in::<UpdateRun>(hub.clone(), &placement.namespace);
+    let all = once::list(&api, None).await.unwrap_or_default().objects;
+    let own = Vec::from_iter(
+        all.iter()
+            .filter(|it| it.spec.placement_name == placement.name),
+    );
+    let Some(run) = holder(&own) else {
+        return;
+    };
+    kept.stable_sort_by_key(|kept| {
+        runs::clusters(run)
+            .position(|it| {
+                it.cluster_name == kept.cluster()
+                    && !runs::is(&it.conditions, RunCondition::Skipped)
+            })
+            .unwrap_or(usize::MAX)
+    });
 }
 
 fn is_deselected(kept: &ClusterKeptVersion) -> bool {
