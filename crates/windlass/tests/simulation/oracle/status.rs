@@ -396,10 +396,13 @@ fn names_all_copies(scene: &Scene<'_>, placement: &Value, verdicts: &mut Verdict
         let snapshots = view::of_both_scopes(scene.fleet.server(HUB), "resourcesnapshots");
         let is_lost = scene.fleet.delivery(cluster) == Delivery::KubeFleet
             && view::names_other_content(scene.fleet, binding);
-        let has_version = !is_lost && snapshots.iter().any(|it| name_of(it) == binding.snapshot());
+        let snapshot = snapshots
+            .iter()
+            .find(|it| name_of(it) == binding.snapshot());
         // The hub can't render the binding's version, so it has not looked at the cluster.
-        let has_version =
-            has_version && condition(&binding.object["status"], "Overridden") != "False";
+        let has_version = !is_lost
+            && snapshot.is_some_and(|it| !Content::of_snapshot(it).has_invalid_envelope)
+            && condition(&binding.object["status"], "Overridden") != "False";
         let installs = text(
             view::find(&binding.object["status"], "HooksSucceeded"),
             "/message",
