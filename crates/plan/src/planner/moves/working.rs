@@ -74,7 +74,8 @@ pub(in crate::planner) fn version_for_vacancy(
     let is_unproven = runs.any(|run| lost.is_updated_by(run) && !has_succeeded(run))
         || is_from_deleted_run(context, lost);
     let served = match is_unproven && lost.record.rolled_back.is_none() {
-        true => version_before_run(context, lost),
+        true => version_before_run(context, lost)
+            .filter(|it| !has_only_unsuccessful_runs(context, lost.cluster, it)),
         false => lost.version.clone(),
     };
     let served = served.filter(|it| !has_failed(context, lost.cluster, it))?;
@@ -175,22 +176,44 @@ fn with_existing_overrides(
     context.versions.with_current_labels(cluster, assignment)
 }
 
-/// Whether a version of a cluster has failed a run, and has succeeded in none.
-pub(super) fn has_failed(
+/// Whether a run is about this version of a cluster.
+fn rolls_out(
     context: &PlanContext<'_>,
+    run: &UpdateRun,
     cluster: &str,
     version: &ResolvedVersion,
 ) -> bool {
     let observed = context.observed;
     let hash = |name: &str| observed.groups.by_name(name).and_then(|(_, it)| it.hash());
-    let is_about = |run: &&UpdateRun| match clusters(run).find(|it| it.cluster_name == cluster) {
+    match clusters(run).find(|it| it.cluster_name == cluster) {
         Some(entry) => context
             .version_from_run(run, entry)
             .is_some_and(|it| it.matches_ignoring_labels(version)),
         None => index_used(run).is_some_and(|it| {
             hash(&master_snapshot(&run.spec.placement_name, it)) == hash(&version.snapshot)
         }),
-    };
+    }
+}
+
+/// Whether a version of a cluster has had runs, and none has succeeded. That includes runs that were taken over.
+fn has_only_unsuccessful_runs(
+    context: &PlanContext<'_>,
+    cluster: &str,
+    version: &ResolvedVersion,
+) -> bool {
+    let runs = context.gates.runs.iter();
+    let mut own = runs
+        .filter(|run| rolls_out(context, run, cluster, version))
+        .peekable();
+    own.peek().is_some() && !own.any(|run| has_succeeded(run))
+}
+
+/// Whether a version of a cluster has failed a run, and has succeeded in none.
+pub(super) fn has_failed(
+    context: &PlanContext<'_>,
+    cluster: &str,
+    version: &ResolvedVersion,
+) -> bool {
     let is_failure = |run: &UpdateRun| {
         let conditions = run.status.as_ref().map_or(&None, |it| &it.conditions);
         let result = find(conditions, RunCondition::Succeeded);
@@ -210,7 +233,12 @@ pub(super) fn has_failed(
             })
         })
     };
-    let runs = context.gates.runs.iter().map(|run| &**run).filter(is_about);
+    let runs = context
+        .gates
+        .runs
+        .iter()
+        .map(|run| &**run)
+        .filter(|run| rolls_out(context, run, cluster, version));
     // Without a last success, a version whose result is unknown is all that can serve.
     let may_have_failed = || {
         let mut own = context

@@ -315,7 +315,9 @@ impl Case<'_> {
                     open = open.saturating_sub(1);
                 }
                 Event::Assigned(it)
-                    if it.before.is_none() && self.was_selected_beside(it, &vacant) =>
+                    if it.before.is_none()
+                        && (self.was_selected_beside(it, &vacant)
+                            || it.replaces.is_some_and(|home| !vacant.contains(&home))) =>
                 {
                     bound.push(it.cluster);
                 }

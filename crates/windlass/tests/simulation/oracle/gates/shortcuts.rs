@@ -191,7 +191,18 @@ impl Case<'_> {
         let own = || past.assignments().filter(|(_, it)| it.cluster == vacant);
         let has_served = own().any(|(_, it)| it.version.image == image);
         if !self.is_last_success(assigned) {
+            let has_ended = |phase| {
+                past.runs().any(|(_, it)| {
+                    it.phase == phase && it.version.is_some_and(|it| it.image == image)
+                })
+            };
+            let is_given_up = has_ended(Phase::Abandoned)
+                && !has_ended(Phase::Succeeded)
+                && own()
+                    .next_back()
+                    .is_some_and(|(_, it)| it.version.image != image);
             return has_served
+                && !is_given_up
                 && past
                     .assignments()
                     .any(|(at, it)| at < ended && it.version.image == image);
