@@ -193,6 +193,8 @@ impl Delivery {
         let binding = self.reset_if_cluster_replaced(binding).await?;
         if binding.metadata.deletion_timestamp.is_some() {
             drop(share);
+            self.members
+                .note_evicted_orphan(&binding, &placement_key_of(&binding));
             return self.remove(&binding).await;
         }
         self.wake_predecessors(&binding);

@@ -118,6 +118,8 @@ pub struct Members {
     unlisted: Arc<Mutex<orphans::UnlistedClusters>>,
     /// What the placements have last been woken for, by cordoned cluster.
     cordoned: Arc<Mutex<BTreeMap<String, orphans::KnownOrphans>>>,
+    /// By cluster, the UIDs of the placements that were evicted while its agent still reported their orphan.
+    evicted_orphans: Arc<Mutex<BTreeMap<String, BTreeSet<String>>>>,
     healthy: IntGaugeVec,
     claimed: IntGaugeVec,
     token_series: TokenSeries,
@@ -181,6 +183,7 @@ impl Members {
             agents_located: Arc::default(),
             namespaces_asked: Arc::default(),
             cordoned: Arc::default(),
+            evicted_orphans: Arc::default(),
             unlisted: Arc::default(),
             healthy: gauge(
                 "windlass_member_healthy",
@@ -208,6 +211,7 @@ impl Members {
             let next = this.reconcile(&name).await;
             this.end_list_wait_if_due(&name);
             this.wake_for_cordoned_orphans(&name);
+            this.forget_evicted_orphans(&name);
             next
         })
         .await;

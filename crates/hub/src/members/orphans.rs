@@ -10,10 +10,11 @@ use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementType;
 use windlass_api::registry::condition_types;
-use windlass_api::scoped::Placement;
+use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::Member;
 use windlass_plan::cluster::is_cordoned;
+use windlass_plan::record::EVICTED;
 use windlass_plan::works::agent::orphans;
 use windlass_plan::works::names::parent;
 use windlass_status::conditions::is_true;
@@ -56,11 +57,14 @@ impl Members {
                     .get(&name)
                     .is_some_and(|it| it.member.runs_earlier_placement(&parent, &uid)),
                 DeliveryKind::WindlassAgent => {
-                    let agent = self.world.pull.agent(&name);
-                    let listed = agent.as_deref().and_then(orphans::reported);
-                    listed.is_some_and(|it| {
-                        orphans::has_earlier_placement(it, &parent.placement, &uid)
-                    }) && !self.awaits_new_agent(&name)
+                    let is_evicted = self
+                        .evicted_orphans
+                        .lock()
+                        .get(&name)
+                        .is_some_and(|it| it.contains(&uid));
+                    !is_evicted
+                        && self.reports_orphan(&name, &parent.placement, &uid)
+                        && !self.awaits_new_agent(&name)
                 }
                 DeliveryKind::KubeFleetAgent => false,
             }
@@ -70,6 +74,32 @@ impl Members {
             .filter(has_orphan)
             .map(|it| it.name_any())
             .collect()
+    }
+
+    fn reports_orphan(&self, cluster: &str, placement: &ObjectKey, uid: &str) -> bool {
+        let agent = self.world.pull.agent(cluster);
+        let listed = agent.as_deref().and_then(orphans::reported);
+        listed.is_some_and(|it| orphans::has_earlier_placement(it, placement, uid))
+    }
+
+    /// An agent's report may lag behind an eviction. It must not bring the placement back past a cordon.
+    pub(crate) fn note_evicted_orphan(&self, binding: &Binding, placement: &ObjectKey) {
+        let cluster = &binding.spec.target_cluster;
+        if EVICTED.is_set(binding)
+            && let Some(uid) = self.world.placements.get(placement).and_then(|it| it.uid())
+            && self.reports_orphan(cluster, placement, &uid)
+        {
+            let mut all = self.evicted_orphans.lock();
+            all.entry(cluster.clone()).or_default().insert(uid);
+        }
+    }
+
+    /// Drops those records once the cluster reports no orphans.
+    pub(super) fn forget_evicted_orphans(&self, cluster: &str) {
+        let agent = self.world.pull.agent(cluster);
+        if agent.as_deref().and_then(orphans::reported).is_none() {
+            self.evicted_orphans.lock().remove(cluster);
+        }
     }
 
     /// Wakes the placements when the hub learns what a cordoned cluster runs. They have passed it over until then.
