@@ -116,10 +116,7 @@ pub struct Members {
     /// When this process saw its first ResourcePlacement.
     namespaces_asked: Arc<OnceLock<Instant>>,
     unlisted: Arc<Mutex<orphans::UnlistedClusters>>,
-    /// What the placements have last been woken for, by cordoned cluster.
-    cordoned: Arc<Mutex<BTreeMap<String, orphans::KnownOrphans>>>,
-    /// By cluster, the UIDs of the placements that were evicted while its agent still reported their orphan.
-    evicted_orphans: Arc<Mutex<BTreeMap<String, BTreeSet<String>>>>,
+    orphans: Arc<Mutex<BTreeMap<String, orphans::ClusterOrphans>>>,
     healthy: IntGaugeVec,
     claimed: IntGaugeVec,
     token_series: TokenSeries,
@@ -182,8 +179,7 @@ impl Members {
             identities: Arc::default(),
             agents_located: Arc::default(),
             namespaces_asked: Arc::default(),
-            cordoned: Arc::default(),
-            evicted_orphans: Arc::default(),
+            orphans: Arc::default(),
             unlisted: Arc::default(),
             healthy: gauge(
                 "windlass_member_healthy",
@@ -210,8 +206,7 @@ impl Members {
         run_worker(queue, "cluster", |name| async move {
             let next = this.reconcile(&name).await;
             this.end_list_wait_if_due(&name);
-            this.wake_for_cordoned_orphans(&name);
-            this.forget_evicted_orphans(&name);
+            this.refresh_orphans(&name);
             next
         })
         .await;

@@ -35,9 +35,18 @@ pub(super) struct UnlistedClusters {
     waiting: BTreeSet<ObjectKey>,
 }
 
+/// What the hub remembers about the orphans of one cluster.
+#[derive(Default, PartialEq, Eq)]
+pub(super) struct ClusterOrphans {
+    /// What the placements have last been woken for, while the cluster is cordoned.
+    announced: Option<KnownOrphans>,
+    /// The UIDs of the placements that were evicted while the agent still reported their orphan.
+    evicted: BTreeSet<String>,
+}
+
 /// How the hub knows the orphans of a cluster.
 #[derive(PartialEq, Eq)]
-pub(super) enum KnownOrphans {
+enum KnownOrphans {
     Listed,
     Reported(String),
 }
@@ -58,10 +67,10 @@ impl Members {
                     .is_some_and(|it| it.member.runs_earlier_placement(&parent, &uid)),
                 DeliveryKind::WindlassAgent => {
                     let is_evicted = self
-                        .evicted_orphans
+                        .orphans
                         .lock()
                         .get(&name)
-                        .is_some_and(|it| it.contains(&uid));
+                        .is_some_and(|it| it.evicted.contains(&uid));
                     !is_evicted
                         && self.reports_orphan(&name, &parent.placement, &uid)
                         && !self.awaits_new_agent(&name)
@@ -89,31 +98,28 @@ impl Members {
             && let Some(uid) = self.world.placements.get(placement).and_then(|it| it.uid())
             && self.reports_orphan(cluster, placement, &uid)
         {
-            let mut all = self.evicted_orphans.lock();
-            all.entry(cluster.clone()).or_default().insert(uid);
+            let mut all = self.orphans.lock();
+            all.entry(cluster.clone()).or_default().evicted.insert(uid);
         }
     }
 
-    /// Drops those records once the cluster reports no orphans.
-    pub(super) fn forget_evicted_orphans(&self, cluster: &str) {
-        let agent = self.world.pull.agent(cluster);
-        if agent.as_deref().and_then(orphans::reported).is_none() {
-            self.evicted_orphans.lock().remove(cluster);
-        }
-    }
-
-    /// Wakes the placements when the hub learns what a cordoned cluster runs. They have passed it over until then.
-    pub(super) fn wake_for_cordoned_orphans(&self, name: &str) {
+    /// Wakes the placements when the hub learns what a cordoned cluster runs; they have passed it over until then.
+    /// Forgets evictions once the cluster reports no orphans.
+    pub(super) fn refresh_orphans(&self, name: &str) {
         let cordoned = self.world.cluster(name).filter(|it| is_cordoned(it));
         let known = cordoned.and_then(|it| self.known_orphans(&it));
-        let mut all = self.cordoned.lock();
-        match known {
-            None => drop(all.remove(name)),
-            Some(known) if all.get(name) == Some(&known) => {}
-            Some(known) => {
-                all.insert(name.to_owned(), known);
-                self.world.triggers.silence_ended(&self.world.placements);
-            }
+        let agent = self.world.pull.agent(name);
+        let mut all = self.orphans.lock();
+        let mut record = all.remove(name).unwrap_or_default();
+        if known.is_some() && known != record.announced {
+            self.world.triggers.silence_ended(&self.world.placements);
+        }
+        record.announced = known;
+        if agent.as_deref().and_then(orphans::reported).is_none() {
+            record.evicted.clear();
+        }
+        if record != ClusterOrphans::default() {
+            all.insert(name.to_owned(), record);
         }
     }
 
@@ -167,7 +173,7 @@ impl Members {
                 () = clock::sleep_until(deadline) => {}
             }
             this.end_list_wait_if_due(&name);
-            this.wake_for_cordoned_orphans(&name);
+            this.refresh_orphans(&name);
         });
     }
 
