@@ -115,6 +115,8 @@ pub struct StageReconcileResult {
     pub unfinished: usize,
     /// Unfinished clusters that were started.
     pub under_way: usize,
+    /// Started clusters whose binding a gate holds back. They count against the limit.
+    pub reserved: usize,
     /// Unreachable clusters that don't count as in progress.
     pub unreachable: usize,
     /// Clusters that still wait for a binding.
@@ -237,6 +239,7 @@ fn check_cluster_progress(
         set_in_reach_condition(walk, cluster, Some(RunReason::BindingUnwritten));
         // The hub may have been down since it recorded the start.
         if walk.hold_if_gated(cluster, found) {
+            found.reserved += 1;
             return;
         }
         plan.moves.push(change);
@@ -358,7 +361,7 @@ fn start_cluster(
         found.unreachable += 1;
         return;
     }
-    if !walk.may_begin || found.under_way >= walk.limit {
+    if !walk.may_begin || found.under_way + found.reserved >= walk.limit {
         found.unfinished += 1;
         return;
     }
