@@ -117,6 +117,20 @@ fn has_successor(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
     next.is_some_and(|next| !is_over(next) && (is_automatic(run) || !is_initialized(next)))
 }
 
+/// Whether a run has changed a cluster. It records the start before it writes the binding.
+fn has_changed_cluster(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
+    let mut started = clusters(run).filter(|it| is_changed_by_run(it));
+    started.any(|entry| {
+        let stored = context.stored.iter();
+        let mut bindings = stored
+            .filter(|it| it.cluster == entry.cluster_name)
+            .peekable();
+        runs::find(&entry.conditions, RunCondition::Succeeded).is_some()
+            || bindings.peek().is_none()
+            || bindings.any(|it| it.is_updated_by(run))
+    })
+}
+
 pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> RunDisposition {
     let (observed, settings) = (context.observed, context.gates.auto_run_settings());
     let is_ours = is_automatic(run) || run.annotations().contains_key(keys::RETRY_OF);
@@ -132,8 +146,7 @@ pub(super) fn run_disposition(context: &PlanContext<'_>, run: &UpdateRun) -> Run
         return RunDisposition::Finishes;
     }
     let is_replaceable = || {
-        !clusters(run).any(is_changed_by_run)
-            || settings.on_new_version == Some(OnNewVersion::Replace)
+        !has_changed_cluster(context, run) || settings.on_new_version == Some(OnNewVersion::Replace)
     };
     // A change that waits for its snapshot is a new version in a moment. A window must not open for the old one.
     let is_changing = observed.snapshot_waits && observed.refused.is_none()
