@@ -8,13 +8,13 @@ use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 use windlass_render::found::{FoundCopy, MayReplace};
-use windlass_status::conditions::find;
+use windlass_status::conditions::{find, is_true};
 use windlass_status::ready::{Left, left};
 
 use super::refused::filled;
 use super::report::apply_or_diff_condition;
 use crate::content::Content;
-use crate::record::{PROVISIONAL, REPLACES, ROLLED_BACK};
+use crate::record::{PROVISIONAL, ROLLED_BACK, replacement_of};
 
 fn has_result(binding: &Binding) -> bool {
     binding
@@ -45,6 +45,14 @@ pub fn is_provisional(binding: &Binding) -> bool {
     PROVISIONAL.is_set(binding) && !has_result(binding)
 }
 
+/// After the first delivery, another copy can only come from a later binding that a restore has lost.
+fn is_undelivered_replacement(binding: &Binding) -> bool {
+    let status = binding.status.as_ref();
+    let conditions = status.and_then(|it| it.conditions.as_deref());
+    replacement_of(binding).is_some_and(|it| !it.was_available)
+        && !is_true(conditions.unwrap_or_default(), Stage::Applied.as_str())
+}
+
 /// Which copies a binding's content may change that the binding has not placed.
 #[must_use]
 pub fn may_replace(binding: &Binding, content: &Content) -> MayReplace {
@@ -52,7 +60,7 @@ pub fn may_replace(binding: &Binding, content: &Content) -> MayReplace {
         return MayReplace::Nothing;
     }
     // A replacement gets the version that served, also over a later one that has failed.
-    if ROLLED_BACK.is_set(binding) || REPLACES.is_set(binding) {
+    if ROLLED_BACK.is_set(binding) || is_undelivered_replacement(binding) {
         return MayReplace::Anything;
     }
     let delivered = delivered_snapshot(binding)

@@ -61,8 +61,9 @@ impl Case<'_> {
             is_forgotten(at) <= is_forgotten(asked) && !Past(&all[at..asked]).has(&Event::Rebuilt)
         });
         let last = all.iter().rposition(|it| gives(it, from)).unwrap_or(0);
-        // A replacement gets the version that served, whatever its cluster has.
-        let replaces = matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by == Assigner::Move);
+        // A replacement gets the version that served, whatever its cluster had before.
+        let replaces = last <= asked
+            && matches!(&all[asked].event, Event::Assigned(it) if it.before.is_none() && it.by == Assigner::Move);
         let has_cause = replaces
             || self.is_reverted(cluster, from, to)
             || Past(&all[last..]).has(&Event::Accepted(cluster))
