@@ -360,21 +360,19 @@ impl<'a> ReplicaDivision<'a> {
         let (key, mut sum, mut outgoing) = (&workload.key, 0, Vec::new());
         for (party, next) in self.parties.iter().zip(&mut self.next) {
             if self.versions.divides_workload(party, key) {
+                let is_outgoing = matches!(party.role, DivisionRole::Outgoing { .. });
                 let earlier = party.replica_availability(self.context, key).earlier;
                 let all = party
                     .stored_replica_count(key)
                     .map(|it| it.all)
-                    .max(earlier)
+                    .max(earlier.filter(|_| !is_outgoing))
                     .unwrap_or_default();
                 next.insert(
                     key.clone(),
                     new_share(workload, ReplicaCount { all, settled: all }),
                 );
                 sum += u64::from(all);
-                outgoing.extend(
-                    (all > 0 && matches!(party.role, DivisionRole::Outgoing { .. }))
-                        .then_some(party.cluster()),
-                );
+                outgoing.extend((all > 0 && is_outgoing).then_some(party.cluster()));
             }
         }
         WorkloadDivisionStatus::for_frozen_counts(workload, sum, &outgoing)

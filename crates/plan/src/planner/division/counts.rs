@@ -142,6 +142,17 @@ pub struct UnassignedReplicas {
     pub missing: u32,
 }
 
+/// Once the others have their targets, an outgoing cluster may leave although it has never accepted a count.
+fn release_earlier_replicas(seats: &mut [ClusterAllocation<'_>]) {
+    if seats.iter().all(|it| it.reliable_replicas() >= it.target) {
+        for seat in seats {
+            if matches!(seat.role, DivisionRole::Outgoing { .. }) {
+                seat.supply.earlier = None;
+            }
+        }
+    }
+}
+
 /// Takes the next step towards the division of `total`. Without `is_gradual`, all counts go to their targets at once.
 pub fn advance_replica_counts(
     workload: &str,
@@ -150,6 +161,7 @@ pub fn advance_replica_counts(
     is_gradual: bool,
 ) -> UnassignedReplicas {
     let unplaced = set_target_counts(workload, total, seats);
+    release_earlier_replicas(seats);
     for seat in seats.iter_mut() {
         if let Some((count, earlier)) = seat.count.as_mut().zip(seat.supply.earlier) {
             (count.all, count.settled) = (count.all.max(earlier), count.settled.max(earlier));

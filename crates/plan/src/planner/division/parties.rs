@@ -93,9 +93,9 @@ impl<'a> DivisionParticipant<'a> {
             self.stored_replica_count(workload),
         );
         let (running, all) = (reported.running, count.map_or(0, |it| it.all));
-        let stays = !matches!(self.role, DivisionRole::Outgoing { .. });
+        let is_counted = self.role != DivisionRole::Outgoing { is_ill: true };
         let mut supply = ReplicaAvailability {
-            earlier: (running.rival == Some(ReplicaConflict::Earlier) && stays)
+            earlier: (running.rival == Some(ReplicaConflict::Earlier) && is_counted)
                 .then_some(running.replicas),
             // With failover, that decides when the others take over.
             room: (context.failover_settings().is_none() && self.has_no_nodes(context))
