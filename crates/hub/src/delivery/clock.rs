@@ -53,7 +53,7 @@ impl Delivery {
         } else if self.world.awaited.set(binding, &status) {
             self.world
                 .triggers
-                .on_binding_status_change(placement_key_of(binding));
+                .on_unwritten_status_change(placement_key_of(binding));
         }
         Ok(again)
     }
@@ -172,7 +172,7 @@ impl Delivery {
         if self.world.awaited.forget(&ObjectKey::of(binding)) {
             self.world
                 .triggers
-                .on_binding_status_change(placement_key_of(binding));
+                .on_unwritten_status_change(placement_key_of(binding));
         }
         if written.is_none() {
             skipped(Skipped::Binding(Scope::of(binding)));

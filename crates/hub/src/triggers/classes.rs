@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kube::{Resource, ResourceExt};
+use windlass_api::ObjectKey;
 use windlass_api::class::DEPENDS_ON;
 use windlass_api::class::status::StoredClass;
 use windlass_api::scoped::{Binding, MetricCheck, Placement};
@@ -112,6 +113,15 @@ impl Triggers {
         for dependent in self.queues.dependents.take_binding_subscribers(placement) {
             self.on_binding_status_change(dependent);
         }
+    }
+
+    /// Call this when a binding's status in memory appears, changes or ends. No watch reports that.
+    pub(crate) fn on_unwritten_status_change(&self, placement: ObjectKey) {
+        let dependents = &self.queues.dependents;
+        for dependent in dependents.take_binding_subscribers(|| Some(placement.clone())) {
+            self.on_binding_status_change(dependent);
+        }
+        self.on_binding_status_change(placement);
     }
 
     /// Enqueues all placements with dependencies if a change can add or remove a dependency or a cycle. `alias` returns
