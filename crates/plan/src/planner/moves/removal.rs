@@ -152,6 +152,13 @@ fn why_removal_waits(
         } else if !copy.request_change(RolloutChange::Removal) {
             return Some("when the placement's gates allow it".to_owned());
         }
+        // After a crash, the mark may be older than the cluster's recovery.
+        if keeper.move_reason() == Some(MoveReason::Failover)
+            && let ClusterRecoveryState::At(at) = cluster_recovery_state(context, copy)
+        {
+            moves.requeue_at(at);
+            return Some(format!("at {at:.0}, if {} stays healthy", copy.name));
+        }
         match cluster_recovery_state(context, keeper) {
             _ if move_reason(keeper) != MoveReason::Return => {}
             ClusterRecoveryState::RateLimited => {
