@@ -1,6 +1,6 @@
 //! Keeps a copy that has failed over at the version of the one that does its work.
 
-use windlass_status::runs::has_started_rollback;
+use windlass_status::runs::{clusters, has_started_rollback};
 
 use super::scheduled_copy::{ClusterCopy, active_run_name};
 use super::working::{has_failed, is_from_deleted_run};
@@ -69,5 +69,10 @@ pub(super) fn catch_up_with_active_copy(
 /// Whether the run that has given a copy its version goes on. Its replacement is then merely behind.
 fn is_being_rolled_out(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool {
     let mut runs = context.observed.runs.iter();
-    runs.any(|it| copy.stored.is_updated_by(&it.run) && !has_started_rollback(&it.run))
+    runs.any(|it| {
+        // A run records the start of a cluster before it writes the binding.
+        let has_started =
+            clusters(&it.run).any(|it| it.cluster_name == copy.name && it.previous.is_some());
+        (has_started || copy.stored.is_updated_by(&it.run)) && !has_started_rollback(&it.run)
+    })
 }
