@@ -42,17 +42,21 @@ impl<'a> Case<'a> {
                 _ => return None,
             };
             let mut states = self.past.run(uid).filter(|_| *uid == run.uid);
-            states.find_map(|(_, it)| Some((it.clusters.get(cluster)?.stage, entry.at)))
+            states.find_map(|(_, it)| Some((it.clusters.get(cluster)?.stage, entry.at, cluster)))
         });
         let changes: Vec<_> = changes.collect();
         // The checks of a stage apply until a later stage changes a cluster.
-        let first = changes.iter().map(|(stage, _)| *stage).max().unwrap_or(0);
+        let first = changes.iter().map(|(stage, ..)| *stage).max().unwrap_or(0);
         for stage in first..next.unwrap_or(STAGES.len()) {
-            let changed = changes.iter().rfind(|(of, _)| *of == stage);
-            let changed = changed.map_or(self.past.created(run), |(_, at)| *at);
+            let mut own = changes.iter().filter(|(of, ..)| *of == stage);
+            let kept = own.clone().rfind(|(.., it)| run.clusters.contains_key(it));
+            let [kept, changed] = [kept, own.next_back()]
+                .map(|it| it.map_or(self.past.created(run), |(_, at, _)| *at));
             for check in self.checks_in(run, stage) {
                 self.has_not_failed_on_lost(run, check, stage, changed);
-                self.has_passed(run, check, stage, changed, next.is_some());
+                // A cluster that is skipped after its start restarts the passes, but not the delay.
+                let since = kept.max(changed.saturating_sub(check.initial_delay));
+                self.has_passed(run, check, stage, since, next.is_some());
             }
         }
     }
