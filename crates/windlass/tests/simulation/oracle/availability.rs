@@ -206,7 +206,7 @@ impl Availability {
         };
         for cluster in needed
             .iter()
-            .filter(|it| before.contains_key(*it))
+            .filter(|it| before.contains_key(*it) && !is_workload_undone(scene, it))
             .filter(is_kept)
         {
             let moves = self
