@@ -25,7 +25,8 @@
 //! | is the event `PlacementMissing` | delete the orphans |
 //! | has one of [`ASKS_FOR_RUN`] | retry the version, or create a run |
 //!
-//! One run must be enough, unless a cluster joins the placement later, or a fault has affected that run.
+//! One run must be enough, unless a cluster joins the placement later, a fault has affected that run, or users
+//! resume an older one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -331,6 +332,11 @@ impl World {
         }
         let needs_run = match view::open_run(self.hub(), wish.name) {
             Some(run) => {
+                // A run that names its index may undo the one that users have created since.
+                let names_index = !text(&run, "/spec/resourceSnapshotIndex").is_empty();
+                if run["spec"]["state"] == "Stop" && names_index && !wish.has(Feature::AutoRuns) {
+                    runs.remove(wish.name);
+                }
                 self.help(wish, &run).await;
                 let has_fix = wish.images.iter().any(|it| it.quality != Quality::Good);
                 self.is_stuck_and_outdated(wish, &run)
