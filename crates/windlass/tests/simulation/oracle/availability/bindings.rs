@@ -209,7 +209,7 @@ impl Availability {
             verdicts.require_in(
                 self.mismatch,
                 Rule::ReplicasDrop,
-                new >= self.promised,
+                new + uncounted_replicas(scene) >= self.promised,
                 || format!("the counts drop from {old} to {new} of {}", self.promised),
             );
         }
@@ -398,4 +398,24 @@ impl Availability {
         );
         self.returns.judge(scene, old, now, verdicts);
     }
+}
+
+/// The replicas that clusters ran before, and keep until their counts include them.
+fn uncounted_replicas(scene: &Scene<'_>) -> u64 {
+    let waits_for_count = |it: &&Bound| {
+        let divided = it.object["status"]["observedReplicas"]["divided"].as_array();
+        it.is_selected()
+            && divided.is_some_and(|all| all.iter().any(|it| it["conflict"] == "Earlier"))
+    };
+    let surplus = |it: &Bound| {
+        Some(
+            scene
+                .copies
+                .get(it.cluster)?
+                .replicas
+                .saturating_sub(it.count()),
+        )
+    };
+    let waiting = scene.bindings.iter().filter(waits_for_count);
+    waiting.filter_map(surplus).sum()
 }
