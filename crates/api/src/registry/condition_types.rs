@@ -75,6 +75,9 @@ entries! {
             /// True while a cluster [lacks objects that belong to the app](selection.md#what-an-app-lacks). It doesn't
             /// affect `Ready`. Absent otherwise.
             RESOURCES_MISSING = "ResourcesMissing", Condition;
+            /// True while Pods [keep an old value](config-changes.md#without-the-setting) of a ConfigMap or Secret. It
+            /// doesn't affect `Ready`. Absent otherwise.
+            RESTART_REQUIRED = "RestartRequired", Condition;
             /// Whether the class's [health rules](health-rules.md) decide availability. Absent if no rule is for a
             /// placed kind. A placement has it only while it is False.
             HEALTH_RULES_APPLIED = "HealthRulesApplied", Condition;

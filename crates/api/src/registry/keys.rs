@@ -48,6 +48,8 @@ entries! {
             DEPENDS_ON = "windlass.dev/depends-on", Annotation(List);
             /// `true`: removals run no [`pre-delete` hooks](hooks.md#before-a-deletion).
             SKIP_DELETE_HOOKS = "windlass.dev/skip-delete-hooks", Annotation(Boolean);
+            /// `true`: a workload [restarts](config-changes.md) when a placed ConfigMap or Secret that it uses changes.
+            RESTART_ON_CONFIG_CHANGE = "windlass.dev/restart-on-config-change", Annotation(Boolean);
         }
         on "a placement" by "`rebalance`" {
             /// The moves that [`windlass rebalance`](failover.md#rebalance) has requested. The hub removes it when they
@@ -403,6 +405,9 @@ entries! {
             NAMESPACES = "windlass.dev/namespaces", Annotation(List);
             /// The namespaces that its objects are in, separated by commas.
             IN_NAMESPACES = "windlass.dev/in-namespaces", Annotation(List);
+            /// With KubeFleet's agent: digests of [the values that each workload uses](config-changes.md), and its
+            /// last restart. Among a placement's Works, the highest `serial` counts.
+            USED_CONFIG = "windlass.dev/used-config", Annotation(Json);
             /// On a placement's first Work: what our agent must do.
             ORDER = "windlass.dev/order", Annotation(Json);
             /// On a placement's first Work: which placements want the objects that our agent has asked about.
@@ -439,6 +444,10 @@ entries! {
             /// added](drift.md#keys-that-a-controller-adds-to-an-atomic-map) to atomic maps.
             KEPT_KEYS = "windlass.dev/kept-keys", Annotation(List);
         }
+        on "a Pod template" by "the hub or our agent" {
+            /// Gets a new value for each [restart](config-changes.md). It is not derived from any ConfigMap or Secret.
+            CONFIG_RESTART = "windlass.dev/config-restart", Annotation(Text);
+        }
         on "a DaemonSet" by "the hub or our agent" {
             /// Its number of Pods before a version chose its nodes differently. Removed once that choice finds a node.
             HAD_PODS = "windlass.dev/had-pods", Annotation(Integer);
@@ -453,6 +462,8 @@ entries! {
             /// The last [event](hooks.md#events), a digest of its manifests, its progress, and the manifests of
             /// `pre-delete` hooks.
             HOOKS = "windlass.dev/hooks", Annotation(Json);
+            /// The workloads whose Pods are older than [a value that they use](config-changes.md).
+            CONFIG_CHANGES = "windlass.dev/config-changes", Annotation(Json);
             /// The hub must release its objects first.
             RELEASE = "windlass.dev/release", Finalizer;
         }

@@ -60,6 +60,10 @@ entries! {
             /// The placement doesn't select the missing objects.
             NOT_SELECTED = "NotSelected", Reason;
         }
+        on "`RestartRequired`" by "the hub" {
+            /// A ConfigMap or Secret has changed since the Pods started.
+            CONFIG_CHANGED = "ConfigChanged", Reason;
+        }
         on "`HealthRulesApplied`" by "the hub" {
             /// True: the rules decide availability.
             RULES_EVALUATED = "RulesEvaluated", Reason;
