@@ -109,6 +109,10 @@ impl ServerState {
         }
         for uid in owner_uids(old) {
             if let Some(place) = self.store.find_by_uid(uid).cloned() {
+                let owner = self.store.get_by_resource(&place.resource, &place.key);
+                if owner.is_some_and(|it| crate::pods::has_earlier_template(old, it)) {
+                    self.enqueue(ControllerTask::Workload(place.clone()));
+                }
                 self.enqueue(ControllerTask::Finish(place));
             }
         }

@@ -15,7 +15,7 @@
 //! | `roles`, `admission` | enforce RBAC and admission policies |
 //! | `custom`, `structural` | serve and validate custom resources |
 //! | `fields`, `typed`, `managed` | track managedFields, and implement server-side apply |
-//! | `control`, `workloads`, `pods`, `accounts` | simulate the cluster's controllers |
+//! | `control`, `workloads`, `pods`, `crashes`, `accounts` | simulate the cluster's controllers |
 //! | `service`, `listen`, `served` | accept requests in-process and over TLS, and count them |
 //!
 //! # Where a change goes
@@ -30,6 +30,7 @@ mod call;
 mod checks;
 mod conditions;
 mod control;
+mod crashes;
 mod custom;
 mod decode;
 mod defaults;

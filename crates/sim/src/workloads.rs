@@ -1,15 +1,27 @@
 //! Simulates the status of workloads, which become ready after a delay or never. Only a workload that can't run gets a
 //! Pod ([`crate::pods`]).
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use windlass_api::quantity::nanos;
+use windlass_api::registry::keys;
 use windlass_cluster::clock;
 
 use crate::conditions::{condition, keep_transition_times};
+use crate::crashes::seconds_until_crash;
 use crate::kinds::{JsonObjectExt, Kind, text};
 use crate::pods::PodFailureCause;
 use crate::state::{ControllerTask, ServerState};
 use crate::store::{StorageKey, namespaced_name};
+
+/// The fields of a status that count ready Pods.
+const READY_COUNTS: [&str; 4] = [
+    "readyReplicas",
+    "availableReplicas",
+    "numberReady",
+    "numberAvailable",
+];
 
 pub(crate) fn is_workload(kind: &Kind) -> bool {
     let apps = ["deployments", "statefulsets", "daemonsets", "replicasets"];
@@ -23,7 +35,7 @@ fn selects_node(pod: &Value, node: &Value) -> bool {
 
 impl ServerState {
     /// On how many nodes a DaemonSet wants a Pod. A cluster without nodes counts as having one.
-    fn selected_node_count(&self, pod: &Value) -> usize {
+    pub(crate) fn selected_node_count(&self, pod: &Value) -> usize {
         let mut nodes = self.store.list("nodes", "").peekable();
         match nodes.peek() {
             Some(_) => nodes.filter(|(_, node)| selects_node(pod, node)).count(),
@@ -46,7 +58,8 @@ impl ServerState {
         }
     }
 
-    /// Returns why a Pod can't run: it fits on no node, or an image is missing. A cluster without nodes fits every Pod.
+    /// Returns why a Pod can't run: it fits on no node, an image is missing, or it crashes. A cluster without nodes
+    /// fits every Pod.
     fn pod_failure_cause(&self, pod: &Value) -> Option<PodFailureCause> {
         let containers = || pod["containers"].items();
         let is_missing = |container: &Value| {
@@ -75,6 +88,30 @@ impl ServerState {
         containers()
             .any(is_missing)
             .then_some(PodFailureCause::MissingImage)
+            .or_else(|| {
+                let after_seconds = containers().find_map(seconds_until_crash)?;
+                Some(PodFailureCause::Crash { after_seconds })
+            })
+    }
+
+    /// Whether a StatefulSet has a broken Pod of an earlier template. Like the real controller, it never replaces that.
+    fn waits_for_earlier_pod(&self, set: &Value) -> bool {
+        let spec = &set["spec"];
+        if set["kind"] != "StatefulSet"
+            || spec["podManagementPolicy"] == "Parallel"
+            || spec["replicas"] == 0
+        {
+            return false;
+        }
+        let owned = self.store.owned_by(text(set, "/metadata/uid")).into_iter();
+        let mut pods = owned.filter_map(|it| self.store.get_by_resource(&it.resource, &it.key));
+        pods.any(|pod| {
+            let mut conditions = pod["status"]["conditions"].items();
+            pod["metadata"]["annotations"][keys::SIMULATED] == "true"
+                && pod["metadata"]["labels"]["controller-revision-hash"] != revision(set)
+                && !conditions.any(|it| it["type"] == "Ready" && it["status"] == "True")
+                && self.pod_failure_cause(&pod["spec"]).is_some()
+        })
     }
 
     /// Creates a StatefulSet's PersistentVolumeClaims. They have no owner, so they outlive the StatefulSet.
@@ -127,15 +164,24 @@ impl ServerState {
         let obstacle = self
             .pod_failure_cause(pod)
             .filter(|_| nodes > 0 || object["kind"] != "DaemonSet");
-        let runs = obstacle.is_none();
-        if self.workloads.ready_after.is_some() {
+        let is_stuck = self.waits_for_earlier_pod(&object);
+        let runs = !is_stuck && matches!(obstacle, None | Some(PodFailureCause::Crash { .. }));
+        let mut crash = None;
+        if self.workloads.ready_after.is_some() && !is_stuck {
             let wants_pods = object["spec"]["replicas"] != 0 && object["spec"]["suspend"] != true;
-            self.reconcile_pod(&object, &revision(&object), obstacle.filter(|_| wants_pods));
+            crash =
+                self.reconcile_pod(&object, &revision(&object), obstacle.filter(|_| wants_pods));
         }
         let ready_after = self.workloads.ready_after.filter(|_| runs);
         let is_ready = ready_after.is_some_and(|after| after.is_zero() || !is_new);
         self.update_as_controller(place, "status", |object| {
-            let status = status_of(object, nodes, is_ready);
+            let mut status = status_of(object, nodes, is_ready);
+            if let Some(fields) = status
+                .as_object_mut()
+                .filter(|_| is_stuck || crash.is_some_and(|it| !it.is_running))
+            {
+                fields.retain(|name, _| !READY_COUNTS.contains(&&**name));
+            }
             let conditions = keep_transition_times(
                 &object["status"]["conditions"],
                 status["conditions"].clone(),
@@ -145,6 +191,9 @@ impl ServerState {
         });
         if let Some(after) = ready_after.filter(|_| is_new && !is_ready) {
             self.schedule(ControllerTask::Workload(place.clone()), after);
+        } else if let Some(phase) = crash {
+            let left = Duration::from_secs(phase.ends.abs_diff(clock::now().as_second()));
+            self.schedule(ControllerTask::Workload(place.clone()), left);
         }
     }
 }
