@@ -29,6 +29,9 @@ func recoverPlane(ctx context.Context, command, dir, plane string) error {
 	if present == nil {
 		return fmt.Errorf("no fleet in %s", dir)
 	}
+	if present.RealNodes {
+		return fmt.Errorf("%s does not work with real nodes", command)
+	}
 	if !slices.Contains(clusterNames(present.Members), plane) {
 		return fmt.Errorf("no control plane %q in %s", plane, dir)
 	}
@@ -81,17 +84,34 @@ func restore(ctx context.Context, etcd *process, plane string) error {
 	if !exists(saved) {
 		return fmt.Errorf("there is no backup of %s", plane)
 	}
-	all, err := loadProcesses(dir)
+	all, err := processesOfPlane(dir, plane)
 	if err != nil {
 		return err
 	}
-	all = slices.DeleteFunc(all, func(p *process) bool { return !isOfPlane(p.Name, plane) })
 	killAll(all)
 	data := etcdData(dir, etcd.Name)
 	if err := os.RemoveAll(data); err != nil {
 		return err
 	}
 	if err := os.CopyFS(data, os.DirFS(saved)); err != nil {
+		return err
+	}
+	return restartPlane(ctx, dir, plane)
+}
+
+func processesOfPlane(dir, plane string) ([]*process, error) {
+	all, err := loadProcesses(dir)
+	return slices.DeleteFunc(all, func(p *process) bool { return !isOfPlane(p.Name, plane) }), err
+}
+
+// restartPlane runs the ended processes of a control plane with its own etcd as they ran before.
+func restartPlane(ctx context.Context, dir, plane string) error {
+	all, err := processesOfPlane(dir, plane)
+	if err != nil {
+		return err
+	}
+	etcd, err := loadProcess(dir, etcdName(plane))
+	if err != nil {
 		return err
 	}
 	if err := restartEtcd(ctx, etcd); err != nil {

@@ -17,6 +17,7 @@ import (
 const (
 	etcdVersion       = "v3.6.16"
 	kwokVersion       = "v0.8.0"
+	corednsVersion    = "v1.12.1"
 	helmVersion       = "v3.22.1"
 	registryVersion   = "v3.1.2"
 	prometheusVersion = "v0.316.0"
@@ -38,7 +39,7 @@ type recipe struct {
 
 func recipeOf(name, kubernetes string) (recipe, error) {
 	switch name {
-	case "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet":
+	case "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet", "kube-proxy":
 		rest := strings.TrimPrefix(kubernetes, "v1.")
 		minor, _, _ := strings.Cut(rest, ".")
 		// Without its version, a server calls itself v0.0.0-master.
@@ -47,6 +48,8 @@ func recipeOf(name, kubernetes string) (recipe, error) {
 		return recipe{module: "k8s.io/kubernetes", pkg: "/cmd/" + name, version: kubernetes, ldflags: stamp, staging: "v0." + rest}, nil
 	case "etcd":
 		return recipe{module: "go.etcd.io/etcd/server/v3", version: etcdVersion}, nil
+	case "coredns":
+		return recipe{module: "github.com/coredns/coredns", version: corednsVersion}, nil
 	case "kwok":
 		return recipe{module: "sigs.k8s.io/kwok", pkg: "/cmd/kwok", version: kwokVersion}, nil
 	case "helm":

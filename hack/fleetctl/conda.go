@@ -7,26 +7,48 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
 
-// inConda lists the programs that come from conda-forge. Its etcd is too old.
-var inConda = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet"}
+// inConda lists the Kubernetes programs that come from conda-forge. Its etcd is too old.
+var inConda = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet", "kube-proxy"}
 
 // condaRetry is how long a failure is remembered. The network may recover, and conda-forge may get the version.
 const condaRetry = 24 * time.Hour
 
-// conda returns the folder with conda-forge's programs, or "" if another source must provide them.
+// condaEnvironment is a set of packages that are installed together.
+type condaEnvironment struct {
+	title    string
+	folder   string
+	packages []string
+	verify   func(ctx context.Context, bin string) error
+}
+
+var corednsPackage = condaEnvironment{"CoreDNS", "coredns", []string{"coredns"}, func(ctx context.Context, bin string) error {
+	_, err := output(exec.CommandContext(ctx, filepath.Join(bin, "coredns"), "-version"))
+	return err
+}}
+
+// conda installs the programs in inConda.
 func (f *finder) conda(ctx context.Context) string {
-	dir := filepath.Join(f.cache, "conda-forge", f.kubernetes)
-	if micromamba, err := exec.LookPath("micromamba"); err == nil && !f.triedConda {
-		f.triedConda = true
+	// "=1.34" selects the newest 1.34.x. The server's package depends on that of the kubelet and kube-proxy.
+	version := strings.TrimPrefix(f.kubernetes, "v")
+	packages := []string{"kubernetes-server=" + version, "kubernetes-client=" + version}
+	return f.installFromConda(ctx, condaEnvironment{"Kubernetes " + f.kubernetes, f.kubernetes, packages, haveOneRelease})
+}
+
+// installFromConda returns the folder with the programs, or "" if another source must provide them.
+func (f *finder) installFromConda(ctx context.Context, env condaEnvironment) string {
+	dir := filepath.Join(f.cache, "conda-forge", env.folder)
+	if micromamba, err := exec.LookPath("micromamba"); err == nil && !slices.Contains(f.triedConda, env.folder) {
+		f.triedConda = append(f.triedConda, env.folder)
 		err := createOnce(ctx, dir, func(work string) error {
 			return unlessFailedRecently(ctx, dir+".failed", func() error {
 				waiting := func() string { return "waiting for micromamba" }
-				return f.report.step("installing Kubernetes "+f.kubernetes+" from conda-forge", waiting, func() error {
-					return f.runMicromamba(ctx, micromamba, filepath.Join(work, "env"))
+				return f.report.step("installing "+env.title+" from conda-forge", waiting, func() error {
+					return env.runMicromamba(ctx, micromamba, filepath.Join(work, "env"))
 				})
 			})
 		})
@@ -54,19 +76,17 @@ func unlessFailedRecently(ctx context.Context, record string, task func() error)
 }
 
 // runMicromamba installs the packages. Their programs contain no absolute paths, so the folder can move afterwards.
-func (f *finder) runMicromamba(ctx context.Context, micromamba, prefix string) error {
+func (env condaEnvironment) runMicromamba(ctx context.Context, micromamba, prefix string) error {
 	ctx, cancel := context.WithTimeout(ctx, downloadLimit)
 	defer cancel()
-	// "=1.34" selects the newest 1.34.x. The server's package depends on the kubelet's.
-	version := strings.TrimPrefix(f.kubernetes, "v")
-	command := exec.CommandContext(ctx, micromamba, "create", "--yes", "--quiet", "--prefix", prefix,
-		"--override-channels", "--channel", "conda-forge", "kubernetes-server="+version, "kubernetes-client="+version)
+	args := []string{"create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel", "conda-forge"}
+	command := exec.CommandContext(ctx, micromamba, append(args, env.packages...)...)
 	// The temporary folder must not appear in the user's list of environments.
 	command.Env = append(os.Environ(), "MAMBA_REGISTER_ENVS=false")
 	if _, err := output(command); err != nil {
 		return err
 	}
-	return haveOneRelease(ctx, filepath.Join(prefix, "bin"))
+	return env.verify(ctx, filepath.Join(prefix, "bin"))
 }
 
 // haveOneRelease checks that all programs run on this machine, and that they belong to the same release.

@@ -16,12 +16,12 @@ const fakeMicromamba = `#!/bin/sh
 PATH=/usr/bin:/bin
 echo "$*" >>"$0.calls"
 case "$* " in
-  *" kubernetes-server=1.34 "* | *" kubernetes-server=1.34.3 "*) ;;
+  *" kubernetes-server=1.34 "* | *" kubernetes-server=1.34.3 "* | *" coredns "*) ;;
   *) echo "no such package" >&2; exit 1 ;;
 esac
 while [ "$1" != --prefix ]; do shift; done
 mkdir -p "$2/bin"
-for name in etcd kube-apiserver kube-controller-manager kube-scheduler kubectl kubelet; do
+for name in etcd kube-apiserver kube-controller-manager kube-scheduler kubectl kubelet kube-proxy coredns; do
   [ "$name" != "$MISSING" ] || continue
   version=v1.34.3
   [ "$name" != "$ODD" ] || version=v1.34.2
@@ -79,13 +79,19 @@ func expectOutcome(t *testing.T, program string, parts ...string) {
 func TestOneInstallationProvidesAllKubernetesPrograms(t *testing.T) {
 	dir := withMicromamba(t, "")
 	dir.add(t, "setup-envtest", fakeEnvtest)
-	for _, name := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet"} {
+	for _, name := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kubelet", "kube-proxy"} {
 		expectOutcome(t, name, "v1.34.3 # conda-forge")
 	}
 	const want = " --override-channels --channel conda-forge kubernetes-server=1.34 kubernetes-client=1.34\n"
 	if got := dir.expectCalls(t, 1); !strings.HasSuffix(got, want) {
 		t.Fatal(got)
 	}
+}
+
+func TestCoreDNSDoesNotDependOnTheKubernetesVersion(t *testing.T) {
+	dir := withMicromamba(t, "1.31")
+	expectOutcome(t, "coredns", "# conda-forge")
+	dir.expectCalls(t, 1)
 }
 
 func TestConcurrentCallersRunMicromambaOnlyOnce(t *testing.T) {

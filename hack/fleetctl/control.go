@@ -42,13 +42,15 @@ func removeFleet(dir string) error {
 	if err != nil {
 		return err
 	}
+	if present.RealNodes {
+		if err := killWithContainers(all); err != nil {
+			return err
+		}
+	}
 	// Clients first and etcd last: an API server that has lost etcd takes longer to end.
 	var clients, servers, stores []*process
 	for _, p := range all {
 		switch {
-		case p.Name == nodeProcess:
-			// unshare ignores SIGTERM while it waits for its child.
-			killNode(p)
 		case isEtcd(p.Name):
 			stores = append(stores, p)
 		case isAPIServer(p.Name):
@@ -109,9 +111,10 @@ func control(ctx context.Context, command, dir, name string) error {
 	if cluster, found := strings.CutSuffix(name, "-controller-manager"); found && (command == "pause" || command == "resume") {
 		name, running = cluster, name
 	}
-	if name == nodeProcess && (command == "stop" || command == "start") {
-		running = name
-	} else if !slices.Contains(clusterNames(present.Members), name) {
+	if present.RealNodes && (command == "stop" || command == "start") {
+		return fmt.Errorf("%s does not work with real nodes; use power-off and power-on", command)
+	}
+	if !slices.Contains(clusterNames(present.Members), name) {
 		return fmt.Errorf("no control plane %q in %s", name, dir)
 	}
 	unlock, err := lockDirectory(dir)
@@ -154,11 +157,7 @@ func stop(p *process) error {
 	if err := p.save(); err != nil {
 		return err
 	}
-	if p.Name == nodeProcess {
-		killNode(p)
-	} else {
-		killAll([]*process{p})
-	}
+	killAll([]*process{p})
 	if p.alive() {
 		return fmt.Errorf("%s (pid %d) does not end", p.Name, p.Pid)
 	}
@@ -168,9 +167,6 @@ func stop(p *process) error {
 // startAgain runs an API server as it ran before, on the same port and data. While it was stopped, some
 // connection may have been given its port; such a one soon goes.
 func startAgain(ctx context.Context, p *process) error {
-	if p.Name == nodeProcess {
-		return startNode(ctx, p.dir, p.Command)
-	}
 	api, err := clientOf(p)
 	if err != nil {
 		return err

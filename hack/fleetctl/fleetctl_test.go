@@ -113,7 +113,7 @@ func TestServingCertificateIsTrustedForLoopback(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	if err := authority.writeServing(dir); err != nil {
+	if err := authority.writeServing(dir, loopback); err != nil {
 		t.Fatal(err)
 	}
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "serving.crt"), filepath.Join(dir, "serving.key"))

@@ -8,115 +8,112 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
 
-// nodeProcess is the name of the process that contains containerd, the kubelet and all Pods.
-const nodeProcess = "node"
-
-// nodeStartLimit includes the import of all images, which takes more than a minute on a busy machine.
-const nodeStartLimit = 5 * time.Minute
-
 //go:embed node.sh
 var nodeScript []byte
 
-// addNode joins a real kubelet to the hub. Its Pods must use hostNetwork, because it has no Pod network.
-func addNode(ctx context.Context, dir string, images []string) error {
-	if os.Geteuid() != 0 {
-		return errors.New("a node needs root")
+// nodeName names the process that contains a cluster's containerd, kubelet, kube-proxy, DNS and Pods.
+func nodeName(cluster string) string { return cluster + "-node" }
+func isNode(name string) bool        { return strings.HasSuffix(name, "-node") }
+
+// nodeMounts are the folders that node.sh hides behind its own.
+var nodeMounts = []string{"/run", "/var/lib", "/var/log", "/srv"}
+
+// checkMachine says what prevents real nodes that use these folders.
+func checkMachine(user int, folders ...string) error {
+	if user != 0 {
+		return errors.New("--real-nodes needs root")
 	}
-	for _, name := range []string{"containerd", "runc", "buildah", "unshare", "cc"} {
-		if _, err := exec.LookPath(name); err != nil {
-			return fmt.Errorf("a node needs %s in PATH", name)
+	for _, folder := range folders {
+		for _, mount := range nodeMounts {
+			if strings.HasPrefix(folder+"/", mount+"/") {
+				return fmt.Errorf("a node has its own %s, and can't see %s; choose another directory", mount, folder)
+			}
 		}
 	}
-	if !exists(stateFile(dir)) {
-		return fmt.Errorf("no fleet in %s", dir)
-	}
-	f, err := newFinder(ctx)
-	if err != nil {
-		return err
-	}
-	bin, err := f.folder(ctx, []string{"kubelet", "kube-scheduler"})
-	if err != nil {
-		return err
-	}
-	unlock, err := lockDirectory(dir)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	script, err := prepareNode(dir, images)
-	if err != nil {
-		return err
-	}
-	config := kubeconfigFile(dir, "hub")
-	if _, err := startProcess(dir, "hub-scheduler", schedulerCommand(filepath.Join(bin, "kube-scheduler"), config)); err != nil {
-		return err
-	}
-	// With its own PID and mount namespaces, everything on the node ends together with this one process.
-	return startNode(ctx, dir, []string{
-		"unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
-		"env", "PATH=" + bin + ":" + os.Getenv("PATH"), "bash", script, config,
+	missing := slices.DeleteFunc([]string{"ip", "iptables", "nsenter", "runc"}, func(name string) bool {
+		_, err := exec.LookPath(name)
+		return err == nil
 	})
+	if len(missing) > 0 {
+		return fmt.Errorf("--real-nodes needs %s in PATH; run hack/install-tools", strings.Join(missing, ", "))
+	}
+	return nil
 }
 
-// prepareNode creates the node's folder, and returns the path of its script.
-func prepareNode(dir string, images []string) (string, error) {
-	home := filepath.Join(dir, "data", nodeProcess)
+func (c cluster) createNode(ctx context.Context, programs programs) error {
+	home := filepath.Join(c.dir, "data", nodeName(c.name))
 	if err := os.Mkdir(home, 0o700); err != nil {
-		return "", fmt.Errorf("a fleet can have only one node: %w", err)
+		return err
 	}
-	for i, image := range images {
-		path, err := filepath.Abs(image)
-		if err == nil {
-			err = os.Symlink(path, filepath.Join(home, fmt.Sprintf("image-%d.tar", i)))
-		}
-		if err != nil {
-			return "", err
-		}
+	if err := writeBusyboxImage(ctx, programs.path("busybox"), filepath.Join(home, "busybox.tar")); err != nil {
+		return err
 	}
 	script := filepath.Join(home, "node.sh")
-	return script, os.WriteFile(script, nodeScript, 0o600)
+	if err := os.WriteFile(script, nodeScript, 0o600); err != nil {
+		return err
+	}
+	_, err := startProcess(c.dir, nodeName(c.name), []string{"bash", script, c.name, c.address(), c.podNetwork(), programs.bin})
+	return err
 }
 
-func startNode(ctx context.Context, dir string, command []string) error {
-	server, err := loadProcess(dir, "hub-apiserver")
+// waitForNode must run in the cluster's network namespace.
+func (c cluster) waitForNode(ctx context.Context) error {
+	server, err := loadProcess(c.dir, c.name+"-apiserver")
 	if err != nil {
 		return err
 	}
-	hub, err := clientOf(server)
+	api, err := clientOf(server)
 	if err != nil {
 		return err
 	}
-	node, err := startProcess(dir, nodeProcess, command)
+	node, err := loadProcess(c.dir, nodeName(c.name))
 	if err != nil {
 		return err
 	}
-	return node.waitReadyWithin(ctx, nodeStartLimit, func(ctx context.Context) error {
-		nodes, err := hub.get(ctx, "/api/v1/nodes")
-		if err == nil && !strings.Contains(nodes, `"reason":"KubeletReady"`) {
+	local := newClient("http://127.0.0.1:", "", nil)
+	return node.waitReady(ctx, func(ctx context.Context) error {
+		// After a power cut, the Node still has its old status. So ask the kubelet, kube-proxy and DNS, too.
+		for _, probe := range []string{"10248/healthz", "10256/healthz", "8181/ready"} {
+			if _, err := local.get(ctx, probe); err != nil {
+				return err
+			}
+		}
+		text, err := api.get(ctx, "/api/v1/nodes")
+		if err == nil && (!strings.Contains(text, `"reason":"KubeletReady"`) || strings.Contains(text, notReadyTaint)) {
 			return errors.New("the node is not ready")
 		}
 		return err
 	})
 }
 
-// killNode ends the node, and deletes the cgroups of its containers, which would outlive it.
-func killNode(node *process) {
-	killAll([]*process{node})
-	containers, _ := filepath.Glob(filepath.Join(node.dir, "data", nodeProcess, "containerd/io.containerd.grpc.v1.cri/*/*"))
-	for _, container := range containers {
-		v1, _ := filepath.Glob("/sys/fs/cgroup/*/k8s.io/" + filepath.Base(container))
-		for _, cgroup := range append(v1, "/sys/fs/cgroup/k8s.io/"+filepath.Base(container)) {
-			// A cgroup is busy until its processes have ended. An empty one that stays does no harm.
-			_ = waitUntil(context.Background(), 2*time.Second, func(context.Context) error {
-				if !exists(cgroup) {
-					return nil
-				}
-				return os.Remove(cgroup)
-			})
+// killWithContainers ends processes, and deletes the cgroups of the nodes' containers, which would outlive them.
+func killWithContainers(all []*process) error {
+	killAll(all)
+	// A node ends only after all its processes, and after its file systems are unmounted.
+	waitGone(all, time.Minute)
+	for _, p := range all {
+		if p.alive() {
+			return fmt.Errorf("%s (pid %d) does not end", p.Name, p.Pid)
 		}
+		if isNode(p.Name) {
+			removeCgroups(p)
+		}
+	}
+	return nil
+}
+
+func removeCgroups(node *process) {
+	containers, _ := filepath.Glob(filepath.Join(node.dir, "data", node.Name, "containerd/io.containerd.grpc.v1.cri/*/*"))
+	v1, _ := filepath.Glob("/sys/fs/cgroup/*/k8s.io")
+	for _, parent := range append(v1, "/sys/fs/cgroup/k8s.io") {
+		for _, container := range containers {
+			removeEmpty(filepath.Join(parent, filepath.Base(container)))
+		}
+		removeEmpty(parent)
 	}
 }

@@ -87,7 +87,7 @@ func (f *fleet) startAPIServer(ctx context.Context, name string, flags ...string
 	if err := os.MkdirAll(p.dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := f.ca.writeServing(p.dir); err != nil {
+	if err := f.ca.writeServing(p.dir, f.address); err != nil {
 		return nil, err
 	}
 	token, err := randomToken()
@@ -114,7 +114,7 @@ func (f *fleet) startAPIServer(ctx context.Context, name string, flags ...string
 	if err != nil {
 		return nil, err
 	}
-	text := kubeconfig(name, localURL("https", ports[0]), f.ca.pem, token)
+	text := kubeconfig(name, fmt.Sprintf("https://%s:%d", f.address, ports[0]), f.ca.pem, token)
 	return p, os.WriteFile(kubeconfigFile(f.dir, name), []byte(text), 0o600)
 }
 
@@ -150,6 +150,8 @@ func (f *fleet) startControllerManager(p *plane, controllers string, flags ...st
 
 const nodesPerMember = 2
 
+const notReadyTaint = `"key":"node.kubernetes.io/not-ready"`
+
 const nodeTemplate = `{"apiVersion":"v1","kind":"Node","metadata":{"name":"%[1]s",` +
 	`"annotations":{"kwok.x-k8s.io/node":"fake"},"labels":{"type":"kwok",` +
 	`"kubernetes.io/hostname":"%[1]s","kubernetes.io/os":"linux","kubernetes.io/arch":"amd64",` +
@@ -174,7 +176,7 @@ func (p *plane) addNodes(ctx context.Context, number int, needed []*process) err
 		}
 		ready := strings.Count(text, `"reason":"KubeletReady"`)
 		// The taint that new nodes are born with goes when the controller-manager sees them ready.
-		tainted := strings.Count(text, `"key":"node.kubernetes.io/not-ready"`)
+		tainted := strings.Count(text, notReadyTaint)
 		if ready < nodesPerMember || tainted > 0 {
 			return fmt.Errorf("%d of %d nodes are ready, %d tainted", ready, nodesPerMember, tainted)
 		}
@@ -208,4 +210,4 @@ func (p *plane) wait(ctx context.Context, needed []*process, check func(context.
 }
 
 // startLimit is far beyond what a start takes, for machines that are busy with builds.
-const startLimit = 90 * time.Second
+const startLimit = 3 * time.Minute

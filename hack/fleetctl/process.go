@@ -40,7 +40,7 @@ func startProcess(dir, name string, command []string) (*process, error) {
 	child.Dir = dir
 	child.Stdout, child.Stderr = log, log
 	child.Env = append(os.Environ(), garbageSettings(name)...)
-	child.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	child.SysProcAttr = attributesOf(name)
 	if err := child.Start(); err != nil {
 		return nil, fmt.Errorf("starting %s: %w", name, err)
 	}
@@ -61,6 +61,20 @@ func startProcess(dir, name string, command []string) (*process, error) {
 		return nil, err
 	}
 	return started, nil
+}
+
+// attributesOf gives the router and the nodes their namespaces.
+func attributesOf(name string) *syscall.SysProcAttr {
+	attributes := &syscall.SysProcAttr{Setsid: true}
+	switch {
+	case name == routerProcess:
+		attributes.Cloneflags = syscall.CLONE_NEWNET
+	case isNode(name):
+		// All processes and mounts of the node end with this process. Go makes unshared mounts private.
+		attributes.Cloneflags = syscall.CLONE_NEWPID | syscall.CLONE_NEWIPC | syscall.CLONE_NEWUTS
+		attributes.Unshareflags = syscall.CLONE_NEWNS
+	}
+	return attributes
 }
 
 // garbageSettings trades time for memory in members, which are idle and may be many. etcd and the hub are

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,10 +26,11 @@ var patches = map[string]string{"v1.34": "4", "v1.35": "4", "v1.36": "3", "v1.37
 
 var (
 	// inEnvtest lists the programs in envtest's archives.
-	inEnvtest    = []string{"etcd", "kube-apiserver", "kubectl"}
-	forHub       = slices.Concat(inEnvtest, []string{"kube-controller-manager"})
-	controlPlane = slices.Concat(forHub, []string{"kube-scheduler", "kwok"})
-	chartTools   = []string{"helm", "registry"}
+	inEnvtest     = []string{"etcd", "kube-apiserver", "kubectl"}
+	forHub        = slices.Concat(inEnvtest, []string{"kube-controller-manager"})
+	controlPlane  = slices.Concat(forHub, []string{"kube-scheduler", "kwok"})
+	withRealNodes = slices.Concat(forHub, []string{"kube-scheduler", "kubelet", "kube-proxy", "coredns"}, slices.Sorted(maps.Keys(inDebian)))
+	chartTools    = []string{"helm", "registry"}
 
 	chosenVersion = regexp.MustCompile(`^v1\.[0-9]+(\.[0-9]+)?$`)
 	release       = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
@@ -44,7 +46,8 @@ type finder struct {
 	kubernetes string
 	report     reporter
 	// triedConda and triedDownload prevent a second attempt for the next program.
-	triedConda, triedDownload bool
+	triedConda    []string // the folders of the environments
+	triedDownload bool
 }
 
 func newFinder(ctx context.Context) (*finder, error) {
@@ -83,6 +86,9 @@ func newFinder(ctx context.Context) (*finder, error) {
 
 // find returns the path of a program.
 func (f *finder) find(ctx context.Context, name string) (string, error) {
+	if inDebian[name] != "" && f.arch == runtime.GOARCH {
+		return fromDebian(ctx, name)
+	}
 	recipe, err := recipeOf(name, f.releaseToBuild())
 	if err != nil {
 		return "", err
@@ -94,6 +100,11 @@ func (f *finder) find(ctx context.Context, name string) (string, error) {
 	}
 	if native && slices.Contains(inConda, name) {
 		if bin := f.conda(ctx); bin != "" {
+			return filepath.Join(bin, name), nil
+		}
+	}
+	if native && name == "coredns" {
+		if bin := f.installFromConda(ctx, corednsPackage); bin != "" {
 			return filepath.Join(bin, name), nil
 		}
 	}
@@ -219,19 +230,24 @@ type programs struct {
 
 func (p programs) path(name string) string { return filepath.Join(p.bin, name) }
 
-// ensurePrograms gets only the programs that a fleet of this size runs.
-func ensurePrograms(ctx context.Context, members int) (programs, error) {
-	f, err := newFinder(ctx)
+// ensurePrograms gets only the programs that this fleet runs.
+func (f *fleet) ensurePrograms(ctx context.Context) (programs, error) {
+	sources, err := newFinder(ctx)
 	if err != nil {
 		return programs{}, err
 	}
-	found, names := programs{kubernetes: f.kubernetes}, forHub
-	if members > 0 {
+	found, names := programs{kubernetes: sources.kubernetes}, forHub
+	switch {
+	case f.realNodes:
+		names = withRealNodes
+		err = checkMachine(os.Geteuid(), f.dir, sources.cache)
+	case f.members > 0:
 		names = controlPlane
-		if found.stages, err = f.stages(ctx); err != nil {
-			return programs{}, err
-		}
+		found.stages, err = sources.stages(ctx)
 	}
-	found.bin, err = f.folder(ctx, names)
+	if err != nil {
+		return programs{}, err
+	}
+	found.bin, err = sources.folder(ctx, names)
 	return found, err
 }

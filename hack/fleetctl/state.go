@@ -13,6 +13,9 @@ import (
 type state struct {
 	Members    int    `json:"members"`
 	Kubernetes string `json:"kubernetes"`
+	RealNodes  bool   `json:"realNodes,omitempty"`
+	// Bin is the folder with its programs.
+	Bin string `json:"bin"`
 	// Complete is false while up works, and for ever if it was killed.
 	Complete bool `json:"complete"`
 }

@@ -13,12 +13,17 @@ import (
 	"time"
 )
 
+const loopback = "127.0.0.1"
+
 // fleet is a directory in which a hub and its members run.
 type fleet struct {
 	dir     string
 	members int
 	// hubControllers is what the hub's controller-manager gets as --controllers.
 	hubControllers string
+	realNodes      bool
+	owner          int    // the pid with which it ends, or 0
+	address        string // where clients reach the API servers that this process starts
 	programs       programs
 	ca             *authority
 	etcd           string // its URL; none if each control plane has its own
@@ -26,9 +31,10 @@ type fleet struct {
 
 // up starts a fleet. A directory that already runs the same fleet is left alone; a stale one is cleaned
 // up first; whatever a failing start made is removed again.
-func up(ctx context.Context, dir string, members int, controllers string) error {
-	programs, err := ensurePrograms(ctx, members)
-	if err != nil {
+func (f *fleet) up(ctx context.Context) error {
+	dir := f.dir
+	var err error
+	if f.programs, err = f.ensurePrograms(ctx); err != nil {
 		return err
 	}
 	unlock, err := lockDirectory(dir)
@@ -36,7 +42,6 @@ func up(ctx context.Context, dir string, members int, controllers string) error 
 		return err
 	}
 	defer unlock()
-	f := &fleet{dir: dir, members: members, hubControllers: controllers, programs: programs}
 	running, err := f.alreadyUp(ctx)
 	if err != nil {
 		return err
@@ -47,7 +52,7 @@ func up(ctx context.Context, dir string, members int, controllers string) error 
 		return nil
 	}
 	began := time.Now()
-	wanted := state{Members: members, Kubernetes: f.programs.kubernetes}
+	wanted := state{Members: f.members, Kubernetes: f.programs.kubernetes, RealNodes: f.realNodes, Bin: f.programs.bin}
 	if err := wanted.claim(dir); err != nil {
 		return err
 	}
@@ -64,7 +69,7 @@ func up(ctx context.Context, dir string, members int, controllers string) error 
 		removeEmpty(dir)
 		return err
 	}
-	fmt.Printf("fleet: a hub and %d members up in %.1f s\n", members, time.Since(began).Seconds())
+	fmt.Printf("fleet: a hub and %d members up in %.1f s\n", f.members, time.Since(began).Seconds())
 	f.summary()
 	return nil
 }
@@ -75,9 +80,12 @@ func (f *fleet) summary() {
 		fmt.Printf("  %-10s %s\n", name, kubeconfigFile(f.dir, name))
 	}
 	fmt.Printf("  %-10s %s\n", "kubectl", f.programs.path("kubectl"))
+	if f.realNodes {
+		fmt.Printf("To reach the clusters: hack/fleet run %s COMMAND\n", f.dir)
+	}
 }
 
-// alreadyUp looks at what an earlier up left. API servers that were stopped or paused on purpose run
+// alreadyUp looks at what an earlier up left. Whatever was stopped or paused on purpose runs
 // again afterwards; after any other loss only a fresh start is sure to be whole.
 func (f *fleet) alreadyUp(ctx context.Context) (bool, error) {
 	previous, err := loadState(f.dir)
@@ -106,30 +114,51 @@ func (f *fleet) alreadyUp(ctx context.Context) (bool, error) {
 		return false, fmt.Errorf("%s runs a fleet of %d members with Kubernetes %s; end it first: hack/fleet down %s",
 			f.dir, previous.Members, previous.Kubernetes, f.dir)
 	}
+	if previous.RealNodes != f.realNodes {
+		return false, fmt.Errorf("%s runs a fleet with --real-nodes=%t; end it first: hack/fleet down %[1]s", f.dir, previous.RealNodes)
+	}
 	for _, p := range all {
-		switch p.condition() {
-		case "paused":
+		switch condition := p.condition(); {
+		case condition == "paused":
 			err = p.signal(syscall.SIGCONT)
-		case "stopped":
+		case condition == "stopped" && !f.realNodes:
 			err = startAgain(ctx, p)
 		}
 		if err != nil {
 			return false, err
 		}
 	}
+	if f.realNodes {
+		return true, f.startClusters(ctx)
+	}
 	return true, nil
 }
 
 func (f *fleet) start(ctx context.Context) error {
-	var err error
-	if f.ca, err = newAuthority(); err != nil {
-		return err
-	}
-	if !ownEtcd() {
-		if f.etcd, err = f.startEtcd(ctx, "etcd"); err != nil {
+	if f.owner != 0 {
+		if err := startWatchdog(f.dir, f.owner); err != nil {
 			return err
 		}
 	}
+	if err := f.startShared(ctx); err != nil {
+		return err
+	}
+	return f.startClusters(ctx)
+}
+
+// startShared starts what all clusters use.
+func (f *fleet) startShared(ctx context.Context) error {
+	if f.realNodes {
+		return startRouter(ctx, f.dir, clusterNames(f.members))
+	}
+	var err error
+	if f.ca, err = newAuthority(); err == nil && !ownEtcd() {
+		f.etcd, err = f.startEtcd(ctx, "etcd")
+	}
+	return err
+}
+
+func (f *fleet) startClusters(ctx context.Context) error {
 	names := clusterNames(f.members)
 	results := make(chan error, len(names))
 	// More at once would only make each slower, until its deadline is too short.
@@ -143,6 +172,8 @@ func (f *fleet) start(ctx context.Context) error {
 			switch {
 			case ctx.Err() != nil:
 				results <- ctx.Err()
+			case f.realNodes:
+				results <- cluster{f.dir, name, i}.powerOn(ctx)
 			case i == 0:
 				results <- f.startHub(ctx)
 			default:
@@ -191,11 +222,7 @@ func (f *fleet) startWithPorts(ctx context.Context, name string, ports int,
 
 // waitReady waits until a program that was just started serves, or has ended.
 func (p *process) waitReady(ctx context.Context, ready func(context.Context) error) error {
-	return p.waitReadyWithin(ctx, startLimit, ready)
-}
-
-func (p *process) waitReadyWithin(ctx context.Context, limit time.Duration, ready func(context.Context) error) error {
-	err := waitUntil(ctx, limit, func(ctx context.Context) error {
+	err := waitUntil(ctx, startLimit, func(ctx context.Context) error {
 		if !p.alive() {
 			return p.ended()
 		}
