@@ -24,6 +24,7 @@ mod kubectl;
 pub mod manifests;
 pub mod metrics;
 mod mode;
+pub mod nodes;
 mod operator;
 pub mod pages;
 #[doc(hidden)]
