@@ -15,6 +15,7 @@ mod agent_rights;
 mod agent_takeover;
 mod attacks;
 mod authors;
+mod bad_week;
 mod chart_discover;
 mod cli;
 mod components;
@@ -44,6 +45,7 @@ fn main() -> std::process::ExitCode {
         agent_takeover::tests(),
         attacks::tests(),
         authors::tests(),
+        bad_week::tests(),
         cli::tests(),
         components::tests(),
         crash::tests(),
