@@ -3,59 +3,27 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use windlass_tests::programs::{free_port, packaged};
-use windlass_tests::{Fleet, Group, pages, scenarios, within};
+use windlass_tests::nodes::{BUSYBOX, NodeFleet};
+use windlass_tests::{Group, scenarios, within};
 
-/// The only program of the image. Its output must never reach the hub.
-const PROGRAM: &str = r#"
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-int main(int count, char **args) {
-  if (count == 1) return pause();
-  if (!strcmp(args[1], "succeed")) return 0;
-  if (!strcmp(args[1], "eat")) for (int i = 0; i < 256; i++) memset(malloc(1 << 20), 1, 1 << 20);
-  puts("hunter2");
-  return 3;
-}"#;
-
-/// A hub, and a cluster with a node.
-struct Fleets {
-    hub: Fleet,
-    cluster: Fleet,
-}
+/// Its output must never reach the hub, so the script doesn't contain that word.
+const CRASH: [&str; 3] = ["sh", "-c", "printf hunter%s 2; exit 3"];
 
 pub(super) fn tests() -> Group {
     scenarios! { set_up; hub_reports_the_cause_of_each_pod_failure, hook_job_decides_whether_the_app_is_applied, }.build()
 }
 
-fn set_up() -> Fleets {
-    let cluster = Fleet::with_hub_controllers("causes-node", 0);
-    std::fs::write(cluster.kubeconfig("hub").with_file_name("app.c"), PROGRAM).unwrap();
-    let script = format!(
-        "set -e; cc -static -o app app.c
-         buildah=\"buildah --root $PWD/store --runroot $PWD/store-run --storage-driver vfs\"
-         container=$($buildah from scratch)
-         $buildah copy $container app /app
-         $buildah commit --quiet $container docker-archive:app.tar:localhost/app:1
-         PATH={}:$PATH $REPO/hack/fleet node . app.tar
-         kubectl create namespace rejected
-         kubectl label namespace rejected pod-security.kubernetes.io/enforce=baseline",
-        packaged("containerd").with_file_name("").display()
+fn set_up() -> NodeFleet {
+    let mut fleet = NodeFleet::up("causes", 1);
+    fleet.kubectl("member-1", "create namespace rejected");
+    fleet.kubectl(
+        "member-1",
+        "label namespace rejected pod-security.kubernetes.io/enforce=baseline",
     );
-    drop(pages::run(&cluster, &script));
-    let mut hub = Fleet::up("causes-hub", 0);
-    hub.apply("hub", &hub.windlass(&["crds"]).unwrap());
-    // The node has no Pod network, so the hook in an envelope needs the host's.
-    hub.start_hub_with(&["--allowed-in-namespaced-placements=pod-security"]);
-    let member = cluster.kubeconfig("hub");
-    let join = format!(
-        "windlass join node --member-kubeconfig {}",
-        member.display()
-    );
-    drop(pages::run(&hub, &join));
-    Fleets { hub, cluster }
+    fleet.apply("hub", &fleet.windlass(&["crds"]).unwrap());
+    fleet.start_hub();
+    fleet.join("member-1");
+    fleet
 }
 
 /// A workload in its own namespace, with its own placement.
@@ -88,16 +56,16 @@ fn case(
 }
 
 fn of_containers() -> Vec<Case> {
-    let image = format!("127.0.0.1:{}/web:3", free_port());
+    let image = "127.0.0.1:5000/web:3";
     let pull = format!("can't pull image \"{image}\" (ImagePullBackOff)");
     let with = |container: Value| [container, json!({})];
-    let crash = json!({"args": ["crash"], "terminationMessagePolicy": "FallbackToLogsOnError"});
-    let eat = json!({"args": ["eat"], "resources": {"limits": {"memory": "32Mi"}}});
-    let init = json!({"initContainers": [{"name": "init", "image": "localhost/app:1", "command": ["/app", "crash"]}]});
+    let crash = json!({"command": CRASH, "terminationMessagePolicy": "FallbackToLogsOnError"});
+    let eat = ["dd", "if=/dev/zero", "of=/dev/null", "bs=256M", "count=1"];
+    let eat = json!({"command": eat, "resources": {"limits": {"memory": "32Mi"}}});
+    let init = json!({"initContainers": [{"name": "init", "image": BUSYBOX, "command": CRASH}]});
     let secret = json!({"envFrom": [{"secretRef": {"name": "db"}}]});
-    let ready =
-        json!({"readinessProbe": {"exec": {"command": ["/app", "crash"]}, "periodSeconds": 2}});
-    let port = json!({"host": "127.0.0.1", "port": free_port()});
+    let ready = json!({"readinessProbe": {"exec": {"command": CRASH}, "periodSeconds": 2}});
+    let port = json!({"port": 80});
     let live = json!({"livenessProbe": {"tcpSocket": port, "periodSeconds": 1}, "readinessProbe": {"tcpSocket": port}});
     vec![
         case(
@@ -204,7 +172,7 @@ fn of_pods() -> Vec<Case> {
         case(
             "rejected",
             "DaemonSet",
-            with(json!({})),
+            with(json!({"hostNetwork": true})),
             "PodRejected",
             "can't create Pods: violates PodSecurity \"baseline:latest\"",
         ),
@@ -225,8 +193,8 @@ impl Case {
             fields.extend(more.as_object().unwrap().clone());
             object
         };
-        let container = json!({"name": "app", "image": "localhost/app:1", "command": ["/app"]});
-        let pod = json!({"hostNetwork": true, "terminationGracePeriodSeconds": 1,
+        let container = json!({"name": "app", "image": BUSYBOX});
+        let pod = json!({"terminationGracePeriodSeconds": 1,
             "containers": [extended(container, &self.container)]});
         let labels = json!({"app": "app"});
         let mut spec =
@@ -250,13 +218,13 @@ impl Case {
     }
 }
 
-fn hub_reports_the_cause_of_each_pod_failure(Fleets { hub, .. }: &Fleets) {
+fn hub_reports_the_cause_of_each_pod_failure(fleet: &NodeFleet) {
     let mut open: Vec<Case> = of_containers().into_iter().chain(of_pods()).collect();
-    hub.apply("hub", &open.iter().map(Case::manifests).collect::<String>());
+    fleet.apply("hub", &open.iter().map(Case::manifests).collect::<String>());
     let path = "{range .items[*].status.conditions[?(@.type==\"WorkloadFailing\")]}{.reason}: {.message}{\"\\n\"}{end}";
     let mut last = String::new();
     within(Duration::from_secs(240), "each cause is found", || {
-        let told = hub.get("hub", "clusterresourcebindings", path);
+        let told = fleet.get("hub", "clusterresourcebindings", path);
         for line in told.lines().filter(|line| !last.contains(line)) {
             println!("{line}");
         }
@@ -269,19 +237,18 @@ fn hub_reports_the_cause_of_each_pod_failure(Fleets { hub, .. }: &Fleets) {
         last = told;
         open.is_empty()
     });
-    let everything = hub.kubectl("hub", "get clusterresourcebindings,crp,events -A -o json");
-    assert!(!everything.contains("hunter2") && !hub.log().contains("hunter2"));
+    let everything = fleet.kubectl("hub", "get clusterresourcebindings,crp,events -A -o json");
+    assert!(!everything.contains("hunter2") && !fleet.log().contains("hunter2"));
 }
 
-fn hook_job_decides_whether_the_app_is_applied(Fleets { hub, cluster }: &Fleets) {
+fn hook_job_decides_whether_the_app_is_applied(fleet: &NodeFleet) {
     let api = "placement.kubernetes-fleet.io/v1beta1";
-    let send = |argument: &str| {
-        let container =
-            json!({"name": "app", "image": "localhost/app:1", "command": ["/app", argument]});
+    let send = |program: &str| {
+        let container = json!({"name": "app", "image": BUSYBOX, "command": [program]});
         let job = json!({"apiVersion": "batch/v1", "kind": "Job",
             "metadata": {"name": "migrate", "namespace": "hook", "annotations": {"windlass.dev/hook": "pre-install"}},
             "spec": {"backoffLimit": 0, "ttlSecondsAfterFinished": 0,
-                "template": {"spec": {"hostNetwork": true, "restartPolicy": "Never", "containers": [container]}}}});
+                "template": {"spec": {"restartPolicy": "Never", "containers": [container]}}}});
         let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "app", "namespace": "hook"}});
         let all = [
             json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "hook"}}),
@@ -290,20 +257,21 @@ fn hook_job_decides_whether_the_app_is_applied(Fleets { hub, cluster }: &Fleets)
             json!({"apiVersion": api, "kind": "ClusterResourcePlacement", "metadata": {"name": "hook"},
                 "spec": {"resourceSelectors": [{"group": "", "version": "v1", "kind": "Namespace", "name": "hook"}]}}),
         ];
-        hub.apply("hub", &all.map(|it| it.to_string()).join("\n---\n"));
+        fleet.apply("hub", &all.map(|it| it.to_string()).join("\n---\n"));
     };
     let exists = |what: &str| {
-        !cluster
-            .get("hub", &format!("{what} -n hook"), "{.metadata.uid}")
+        !fleet
+            .get("member-1", &format!("{what} -n hook"), "{.metadata.uid}")
             .is_empty()
     };
-    send("fail");
+    send("false");
     within(Duration::from_secs(120), "the hook has failed", || {
-        hub.get("hub", "crp hook", "{.status.conditions}")
+        fleet
+            .get("hub", "crp hook", "{.status.conditions}")
             .contains("hook Job hook/migrate has failed")
     });
     assert!(exists("job migrate") && !exists("configmap app"));
-    send("succeed");
+    send("true");
     within(Duration::from_secs(120), "the hook has succeeded", || {
         exists("configmap app") && !exists("job migrate")
     });

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use serde_json::Value;
+use windlass_tests::nodes::{ARCH, image};
 use windlass_tests::programs::{documents, run};
 use windlass_tests::{Group, scenarios};
 
@@ -23,7 +24,7 @@ fn podman_runs_the_image() {
         );
         run("podman", &all.split(' ').collect::<Vec<_>>(), "").unwrap()
     };
-    let (archive, version) = (super::node::image(), env!("CARGO_PKG_VERSION"));
+    let (archive, version) = (image(), env!("CARGO_PKG_VERSION"));
     let name = format!("windlass:{version}");
     podman(&format!("load --input {}", archive.display()));
     let start = "run --rm --pull never --read-only --network host --ulimit nofile=1024:1024 --ulimit nproc=1024:1024";
@@ -86,8 +87,7 @@ fn krew_manifest_installs_a_working_plugin() {
     let manifest =
         std::fs::read_to_string(folder.join("windlass.yaml")).expect("run hack/krew first");
     let spec = &documents(&manifest)[0]["spec"];
-    let is_ours =
-        |platform: &&Value| platform["selector"]["matchLabels"]["arch"] == super::node::ARCH;
+    let is_ours = |platform: &&Value| platform["selector"]["matchLabels"]["arch"] == ARCH;
     let platform = spec["platforms"]
         .as_array()
         .unwrap()

@@ -1,14 +1,15 @@
 //! A real Prometheus discovers and scrapes the hub's Pod with the chart's configuration.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use windlass_tests::programs::{Background, built, documents, free_port};
-use windlass_tests::{condition, eventually, pages, within};
+use windlass_tests::nodes::{CLIENT, Link, NodeFleet};
+use windlass_tests::programs::{built, documents, free_port};
+use windlass_tests::{condition, eventually, within};
 
-use super::node::{CHART, Cluster};
+use super::CHART;
+use super::pods::fetch;
 
 /// One of each problem: a placement that fails, a run that waits, a run that fails, an Addon without a chart,
 /// placements that each kind of gate holds back, and a claim that will be retained.
@@ -35,7 +36,7 @@ const PROBLEMS: &str = "
 {API, kind: ClusterStagedUpdateRun, metadata: {name: fails},
  spec: {placementName: broken, stagedRolloutStrategyName: ask, state: Run}}
 ---
-{apiVersion: addons.windlass.dev/v1alpha1, kind: AddonRepository, metadata: {name: down}, spec: {url: 'http://127.0.0.1:PORT'}}
+{apiVersion: addons.windlass.dev/v1alpha1, kind: AddonRepository, metadata: {name: down}, spec: {url: 'http://SERVER'}}
 ---
 {apiVersion: addons.windlass.dev/v1alpha1, kind: Addon, metadata: {name: dns},
  spec: {chart: {repository: down, name: dns, version: 1.0.0}, namespace: dns, placement: {inline: {}}}}
@@ -44,7 +45,7 @@ const PROBLEMS: &str = "
 ---
 {apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {name: gated}, spec: {
  autoRun: {strategyName: at-once}, notifications: [{secretRef: {name: without-url}}],
- checks: [{name: up, prometheus: {url: 'http://127.0.0.1:PORT/missing'}, query: up, min: '1', interval: 1s}]}}
+ checks: [{name: up, prometheus: {url: 'http://SERVER/missing'}, query: up, min: '1', interval: 1s}]}}
 ---
 {API, kind: ClusterStagedUpdateStrategy, metadata: {name: at-once},
  spec: {stages: [{name: all, labelSelector: {}, maxConcurrency: 100%}]}}
@@ -71,36 +72,25 @@ const PROBLEMS: &str = "
  strategy: {rollingUpdate: {maxUnavailable: 100%, unavailablePeriodSeconds: 1}}}}
 ";
 
-/// Sends a GET request, and returns the response. Empty if there is none.
-pub fn fetch(port: u16, path: &str) -> String {
-    let mut response = String::new();
-    if let Ok(mut stream) = TcpStream::connect(("127.0.0.1", port)) {
-        let request = format!("GET {path} HTTP/1.0\r\n\r\n");
-        drop(
-            stream
-                .write_all(request.as_bytes())
-                .and_then(|()| stream.read_to_string(&mut response)),
-        );
-    }
-    response
-}
-
 fn has_data(port: u16, expression: &str) -> bool {
     let encoded: String = expression
         .bytes()
         .map(|byte| format!("%{byte:02X}"))
         .collect();
-    let response = fetch(port, &format!("/api/v1/query?query={encoded}"));
+    let response = fetch(
+        SocketAddr::new(CLIENT.into(), port),
+        &format!("/api/v1/query?query={encoded}"),
+    );
     response.matches(r#""value":"#).count() > response.matches(r#""NaN""#).count()
 }
 
 /// Drops the claim through a selector. Deleting its envelope would delete it at once.
-fn retain_the_claim(cluster: &Cluster, port: u16) {
+fn retain_the_claim(fleet: &NodeFleet, port: u16) {
     eventually("the claim is placed", || {
-        condition(&cluster.fleet, "data", "Applied", "status") == "True"
+        condition(fleet, "data", "Applied", "status") == "True"
     });
     let patch = json!([{"op": "add", "path": "/spec/resourceSelectors/0/selectionScope", "value": "NamespaceOnly"}]);
-    cluster.run(&format!("kubectl patch crp data --type=json -p '{patch}'"));
+    fleet.run(&format!("kubectl patch crp data --type=json -p '{patch}'"));
     eventually("the claim is retained", || {
         has_data(port, "windlass_retained_deadline_timestamp_seconds")
     });
@@ -134,15 +124,22 @@ fn expressions(value: &Value) -> Vec<String> {
     }
 }
 
-pub fn every_alert_and_dashboard_query_returns_data(cluster: &Cluster) {
+pub fn every_alert_and_dashboard_query_returns_data(fleet: &NodeFleet) {
     // A provider has its series before its first run.
     let provider = r#"credentialProviders.providers=[{"name":"a","execConfig":{"command":"a"},"allowedHosts":["a.test"]}]"#;
-    cluster.run(&format!(
-        "helm upgrade {CHART} --set monitoring.prometheusConfig=true,monitoring.grafanaDashboard=true --set-json '{provider}'"
-    ));
+    super::change_release(
+        fleet,
+        &format!(
+            "upgrade {CHART} --set monitoring.prometheusConfig=true,monitoring.grafanaDashboard=true \
+         --set flags.cluster-unhealthy-threshold=10s --set-json '{provider}'"
+        ),
+    );
     let file = |map: &str, name: &str| {
-        let data =
-            documents(&cluster.get(&format!("cm windlass-{map} -n fleet-system"), "{.data}"));
+        let data = documents(&fleet.get(
+            "hub",
+            &format!("cm windlass-{map} -n fleet-system"),
+            "{.data}",
+        ));
         documents(data[0][name].as_str().unwrap()).remove(0)
     };
     let (mut config, rules) = (
@@ -151,26 +148,27 @@ pub fn every_alert_and_dashboard_query_returns_data(cluster: &Cluster) {
     );
     // This Prometheus runs outside the cluster, with short intervals.
     config["scrape_configs"][0]["kubernetes_sd_configs"][0]["kubeconfig_file"] =
-        json!(cluster.fleet.kubeconfig("hub"));
+        json!(fleet.kubeconfig("hub"));
     config["global"] = json!({"scrape_interval": "2s", "evaluation_interval": "2s"});
-    cluster.write("prometheus.yml", &config.to_string());
-    cluster.write("rules.yml", &rules.to_string());
+    fleet.write("prometheus.yml", &config.to_string());
+    fleet.write("rules.yml", &rules.to_string());
     let (program, port) = (built("prometheus"), free_port());
     let flags = "--config.file=prometheus.yml --storage.tsdb.path=tsdb --log.level=warn";
     let command = format!(
-        "exec {} {flags} --web.listen-address=127.0.0.1:{port}",
+        "{} {flags} --web.listen-address={CLIENT}:{port}",
         program.display()
     );
-    let _prometheus = Background(pages::shell(&cluster.fleet, &command).spawn().unwrap());
+    let _prometheus = super::in_background(fleet, &command);
     eventually("Prometheus scrapes the leader", || {
         has_data(port, "windlass_leader{pod=~'windlass-hub-.*'} == 1")
     });
 
-    super::roll_out(cluster, "measured");
+    super::roll_out(fleet, "measured");
     let problems = PROBLEMS.replace("API", "apiVersion: placement.kubernetes-fleet.io/v1beta1");
-    cluster
-        .fleet
-        .apply("hub", &problems.replace("PORT", &port.to_string()));
+    fleet.apply(
+        "hub",
+        &problems.replace("SERVER", &format!("{CLIENT}:{port}")),
+    );
     eventually("an alert is pending", || {
         has_data(port, "ALERTS{alertname='WindlassPlacementFailing'}")
     });
@@ -180,10 +178,10 @@ pub fn every_alert_and_dashboard_query_returns_data(cluster: &Cluster) {
             "rate(windlass_check_measurements_total{outcome='error'}[1m]) > 0",
         )
     });
-    retain_the_claim(cluster, port);
+    retain_the_claim(fleet, port);
     // The version of a deleted run counts as not rolled out.
-    cluster.run("kubectl delete csur -l windlass.dev/auto-run");
-    cluster.fleet.control("pause", "member-2");
+    fleet.run("kubectl delete csur -l windlass.dev/auto-run");
+    fleet.set_link("member-2", Link::Disconnected);
     let all = [
         expressions(&rules),
         expressions(&file("dashboard", "windlass.json")),
@@ -195,6 +193,6 @@ pub fn every_alert_and_dashboard_query_returns_data(cluster: &Cluster) {
             has_data(port, &expression)
         });
     }
-    cluster.fleet.control("resume", "member-2");
-    super::roll_out(cluster, "resumed");
+    fleet.set_link("member-2", Link::Connected);
+    super::roll_out(fleet, "resumed");
 }

@@ -4,10 +4,11 @@
 
 use serde_json::json;
 use windlass_tests::agents::Agents;
-use windlass_tests::programs::{free_port, kustomize};
+use windlass_tests::nodes::{BUSYBOX, NodeFleet, image};
+use windlass_tests::programs::kustomize;
 use windlass_tests::{Group, pages, scenarios};
 
-use super::node::{CHART, Cluster};
+use super::CHART;
 use crate::kubefleet::stored::{Objects, changes, load, now_stored};
 
 const HUB: &str = "deploy hub-agent -n fleet-system";
@@ -23,10 +24,8 @@ spec:
   template:
     metadata: {labels: {app: hub-agent}}
     spec:
-      hostNetwork: true
-      tolerations: [{key: hub}]
       terminationGracePeriodSeconds: 2
-      containers: [{name: hub-agent, image: 'localhost/sandbox:1', imagePullPolicy: Never, args: [--enable-workload=false]}]
+      containers: [{name: hub-agent, image: 'IMAGE', command: [sh, -c, sleep infinity, sh], args: [--enable-workload=false]}]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -35,21 +34,22 @@ webhooks:
   - name: placements.example.com
     admissionReviewVersions: [v1]
     sideEffects: None
-    clientConfig: {url: 'https://127.0.0.1:PORT'}
+    clientConfig: {service: {name: missing, namespace: fleet-system}}
     rules: [{apiGroups: [placement.kubernetes-fleet.io], apiVersions: ['*'], operations: [UPDATE], resources: ['*/*']}]
 ";
 
 pub(super) fn tests() -> Group {
-    scenarios! { || Cluster::up("takeover", 0);
+    scenarios! { || NodeFleet::up("takeover", 0);
         helm_install_replaces_kubefleet_and_uninstall_restores_it,
     }
     .build()
 }
 
-fn helm_install_replaces_kubefleet_and_uninstall_restores_it(cluster: &Cluster) {
-    install_kubefleet(cluster);
-    let before = delivered(cluster);
-    let replicas = || cluster.get(HUB, "{.spec.replicas}");
+fn helm_install_replaces_kubefleet_and_uninstall_restores_it(fleet: &NodeFleet) {
+    fleet.load_image("hub", &image());
+    install_kubefleet(fleet);
+    let before = delivered(fleet);
+    let replicas = || fleet.get("hub", HUB, "{.spec.replicas}");
     let commands = pages::commands("operations/move-from-kubefleet.md");
     let documented = |start: &str| {
         commands
@@ -60,7 +60,7 @@ fn helm_install_replaces_kubefleet_and_uninstall_restores_it(cluster: &Cluster) 
     let take_over = documented("helm upgrade").replace("windlass deploy/chart", CHART)
         + " --set image.registry= --set flags.allowed-in-namespaced-placements=quota";
 
-    let refused = cluster.run(&format!(
+    let refused = fleet.run(&format!(
         "! helm install {CHART} --set kubefleet.deployment=other 2>&1"
     ));
     assert!(refused.contains("set kubefleet.takeOver=true"), "{refused}");
@@ -68,8 +68,9 @@ fn helm_install_replaces_kubefleet_and_uninstall_restores_it(cluster: &Cluster) 
         ("enable-workload", "flags.enable-workload"),
         ("typo", "would not start"),
     ] {
-        cluster.run(&format!("! {take_over} --set flags.{flag}=true"));
-        let why = cluster.get(
+        fleet.run(&format!("! {take_over} --set flags.{flag}=true"));
+        let why = fleet.get(
+            "hub",
             "pods -n fleet-system",
             "{.items[*].status.containerStatuses[0].state.terminated.message}",
         );
@@ -77,40 +78,40 @@ fn helm_install_replaces_kubefleet_and_uninstall_restores_it(cluster: &Cluster) 
         assert_eq!(replicas(), "2");
     }
 
-    cluster.run(&take_over);
+    fleet.run(&take_over);
     assert_eq!(replicas(), "0");
-    cluster.run("kubectl wait --for=condition=Ready crp/shop crp/blog crp/tools --timeout 2m");
-    let status = cluster.run(documented("windlass status"));
+    fleet.run("kubectl wait --for=condition=Ready crp/shop crp/blog crp/tools --timeout 2m");
+    let status = fleet.run(documented("windlass status"));
     for placement in ["bank", "blog", "shop", "team-a/team-settings"] {
         // Only the age differs from the documented output.
         let mut parts = documented(placement).split("4d");
         assert!(parts.all(|part| status.contains(part.trim())), "{status}");
     }
-    assert_eq!(changes(&before, &delivered(cluster)), [""; 0]);
+    assert_eq!(changes(&before, &delivered(fleet)), [""; 0]);
 
-    let agents = Agents::start(&cluster.fleet);
-    cluster.run(r#"kubectl patch cm posts -n blog -p '{"data":{"first":"2"}}'; windlass wait blog --timeout 2m"#);
+    let agents = Agents::start(fleet);
+    fleet.run(r#"kubectl patch cm posts -n blog -p '{"data":{"first":"2"}}'; windlass wait blog --timeout 2m"#);
     drop(agents);
-    let changed = delivered(cluster);
+    let changed = delivered(fleet);
     assert_ne!(changed, before);
 
     // Later upgrades can change any flag, and a return to KubeFleet stays possible.
-    cluster.run(&format!(
-        "{take_over} --set flags.skipped-propagating-namespaces=unused; helm upgrade {CHART}"
+    fleet.run(&format!(
+        "{take_over} --set flags.skipped-propagating-namespaces=unused; helm upgrade {CHART} --reset-values"
     ));
-    cluster.run(documented("helm uninstall"));
+    fleet.run(documented("helm uninstall"));
     assert_eq!(replicas(), "2");
-    cluster.run(super::ROLLED_OUT);
-    assert_eq!(changes(&changed, &delivered(cluster)), [""; 0]);
+    fleet.run(super::ROLLED_OUT);
+    assert_eq!(changes(&changed, &delivered(fleet)), [""; 0]);
     assert!(
-        !cluster
-            .get("crp", "{.items[*].status.conditions[*].type}")
+        !fleet
+            .get("hub", "crp", "{.items[*].status.conditions[*].type}")
             .contains("Ready")
     );
 }
 
 /// The CRDs belong to another release, and lack a field without which Windlass doesn't start.
-fn install_kubefleet(cluster: &Cluster) {
+fn install_kubefleet(fleet: &NodeFleet) {
     let mut crds = kustomize("crds");
     crds.retain(|crd| {
         crd["spec"]["group"]
@@ -131,30 +132,28 @@ fn install_kubefleet(cluster: &Cluster) {
             }
         }
     }
-    cluster.run("mkdir -p kubefleet/templates");
-    cluster.write(
+    fleet.run("mkdir -p kubefleet/templates");
+    fleet.write(
         "kubefleet/Chart.yaml",
         "{apiVersion: v2, name: hub-agent, version: 0.1.0}",
     );
-    cluster.write(
+    fleet.write(
         "kubefleet/templates/crds.yaml",
         &json!({"apiVersion": "v1", "kind": "List", "items": crds}).to_string(),
     );
-    cluster.run("helm install hub-agent kubefleet -n default --wait");
-    load(&cluster.fleet);
-    cluster.fleet.apply(
+    fleet.run("helm install hub-agent kubefleet -n default --wait");
+    load(fleet);
+    fleet.apply(
         "hub",
         "{apiVersion: v1, kind: Namespace, metadata: {name: fleet-system}}",
     );
-    cluster
-        .fleet
-        .apply("hub", &KUBEFLEET.replace("PORT", &free_port().to_string()));
-    cluster.run(super::ROLLED_OUT);
+    fleet.apply("hub", &KUBEFLEET.replace("IMAGE", BUSYBOX));
+    fleet.run(super::ROLLED_OUT);
 }
 
 /// The fields that agents and KubeFleet's hub act on. While they stay the same, nothing restarts on a member.
-fn delivered(cluster: &Cluster) -> Objects {
-    let mut all = now_stored(&cluster.fleet);
+fn delivered(fleet: &NodeFleet) -> Objects {
+    let mut all = now_stored(fleet);
     all.retain(|_, object| {
         object["apiVersion"]
             .as_str()

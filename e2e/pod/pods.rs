@@ -1,0 +1,69 @@
+//! Looks at running Pods from outside their cluster.
+
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::time::Duration;
+
+use windlass_tests::nodes::NodeFleet;
+
+/// Sends a GET request, and returns the response. Empty if there is none.
+pub fn fetch(server: SocketAddr, path: &str) -> String {
+    let mut response = String::new();
+    if let Ok(mut stream) = TcpStream::connect_timeout(&server, Duration::from_secs(2)) {
+        let request = format!("GET {path} HTTP/1.0\r\n\r\n");
+        drop(
+            stream
+                .set_read_timeout(Some(Duration::from_secs(30)))
+                .and_then(|()| stream.write_all(request.as_bytes()))
+                .and_then(|()| stream.read_to_string(&mut response)),
+        );
+    }
+    response
+}
+
+/// The Pods of the hub or of an agent.
+pub struct Pods {
+    pub cluster: &'static str,
+    /// The arguments of `kubectl get`.
+    pub query: &'static str,
+}
+
+impl Pods {
+    /// A field of each Pod that has it.
+    pub fn each(&self, fleet: &NodeFleet, field: &str) -> Vec<String> {
+        let all = fleet.get(self.cluster, self.query, &format!("{{.items[*].{field}}}"));
+        all.split_whitespace().map(str::to_owned).collect()
+    }
+
+    /// The name of a Pod whose metrics have this line.
+    pub fn reporting(&self, fleet: &NodeFleet, line: &str) -> Option<String> {
+        self.each(fleet, "metadata.name").into_iter().find(|name| {
+            let pod = format!("pod {name} -n fleet-system");
+            let ip = fleet.get(self.cluster, &pod, "{.status.podIP}");
+            ip.parse()
+                .is_ok_and(|ip| fetch(SocketAddr::new(ip, 8080), "/metrics").contains(line))
+        })
+    }
+
+    pub fn leader(&self, fleet: &NodeFleet) -> Option<String> {
+        self.reporting(fleet, "\nwindlass_leader 1")
+    }
+
+    /// Reads the privileges from the kernel, not from the Pod's spec.
+    pub fn assert_unprivileged(&self, fleet: &NodeFleet) {
+        let ids = self.each(fleet, "status.containerStatuses[0].containerID");
+        let id = ids[0].replace("containerd://", "");
+        let facts = fleet.run(&format!(
+            "cd $(dirname $(grep -ls {id} /proc/[0-9]*/cgroup)); cat status mounts"
+        ));
+        for fact in [
+            "Uid:\t65532",
+            "CapBnd:\t0000000000000000",
+            "NoNewPrivs:\t1",
+            "Seccomp:\t2",
+            " / overlay ro,",
+        ] {
+            assert!(facts.contains(fact), "{fact}: {facts}");
+        }
+    }
+}
