@@ -645,7 +645,9 @@ spec:
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
                         default: 60
-                        description: Seconds before resources whose readiness can't be tracked count as ready.
+                        description: |-
+                          Seconds before resources whose readiness can't be tracked count as ready. If an update replaces Pods, its
+                          first batch must also stay available for this long, but at most 60 seconds, before other clusters follow.
                         minimum: 0
                         type: integer
                     type: object
@@ -1839,7 +1841,9 @@ spec:
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
                         default: 60
-                        description: Seconds before resources whose readiness can't be tracked count as ready.
+                        description: |-
+                          Seconds before resources whose readiness can't be tracked count as ready. If an update replaces Pods, its
+                          first batch must also stay available for this long, but at most 60 seconds, before other clusters follow.
                         minimum: 0
                         type: integer
                     type: object

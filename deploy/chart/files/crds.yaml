@@ -1167,8 +1167,9 @@ spec:
                                 x-kubernetes-int-or-string: true
                               unavailablePeriodSeconds:
                                 default: 60
-                                description: Seconds before resources whose readiness
-                                  can't be tracked count as ready.
+                                description: |-
+                                  Seconds before resources whose readiness can't be tracked count as ready. If an update replaces Pods, its
+                                  first batch must also stay available for this long, but at most 60 seconds, before other clusters follow.
                                 minimum: 0
                                 type: integer
                             type: object
@@ -7381,8 +7382,9 @@ spec:
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
                         default: 60
-                        description: Seconds before resources whose readiness can't
-                          be tracked count as ready.
+                        description: |-
+                          Seconds before resources whose readiness can't be tracked count as ready. If an update replaces Pods, its
+                          first batch must also stay available for this long, but at most 60 seconds, before other clusters follow.
                         minimum: 0
                         type: integer
                     type: object
@@ -8783,8 +8785,9 @@ spec:
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
                         default: 60
-                        description: Seconds before resources whose readiness can't
-                          be tracked count as ready.
+                        description: |-
+                          Seconds before resources whose readiness can't be tracked count as ready. If an update replaces Pods, its
+                          first batch must also stay available for this long, but at most 60 seconds, before other clusters follow.
                         minimum: 0
                         type: integer
                     type: object
@@ -23247,8 +23250,9 @@ spec:
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
                         default: 60
-                        description: Seconds before resources whose readiness can't
-                          be tracked count as ready.
+                        description: |-
+                          Seconds before resources whose readiness can't be tracked count as ready. If an update replaces Pods, its
+                          first batch must also stay available for this long, but at most 60 seconds, before other clusters follow.
                         minimum: 0
                         type: integer
                     type: object
@@ -24640,8 +24644,9 @@ spec:
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
                         default: 60
-                        description: Seconds before resources whose readiness can't
-                          be tracked count as ready.
+                        description: |-
+                          Seconds before resources whose readiness can't be tracked count as ready. If an update replaces Pods, its
+                          first batch must also stay available for this long, but at most 60 seconds, before other clusters follow.
                         minimum: 0
                         type: integer
                     type: object

@@ -90,7 +90,8 @@ pub struct RollingUpdateConfig {
     #[schemars(with = "Option<schema::IntOrString>")]
     #[schemars(extend("default" = "25%", "pattern" = "^((100|[0-9]{1,2})%|[0-9]+)$"))]
     pub max_surge: Option<IntOrString>,
-    /// Seconds before resources whose readiness can't be tracked count as ready.
+    /// Seconds before resources whose readiness can't be tracked count as ready. If an update replaces Pods, its
+    /// first batch must also stay available for this long, but at most 60 seconds, before other clusters follow.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0), extend("default" = 60), transform = crate::raw::remove_integer_format)]
     pub unavailable_period_seconds: Option<i64>,

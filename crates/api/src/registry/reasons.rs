@@ -9,6 +9,8 @@ entries! {
         on "a placement's `Ready`" by "the hub" {
             /// The rollout continues, and nothing blocks it.
             PROGRESSING = "Progressing", Reason;
+            /// The first batch of a rolling update must stay available before other clusters follow.
+            BAKING = "Baking", Reason;
             /// Only unreachable clusters keep it from being ready.
             READY_WHERE_REACHABLE = "ReadyWhereReachable", Reason;
             /// The policy selects no cluster.
