@@ -130,12 +130,9 @@ pub(super) fn drain_lists_remaining_placements_and_can_be_resumed(fleet: &Fleet)
     fleet.kubectl("hub", "delete crp tolerant");
     let external = app(
         "later",
-        "{placementType: PickAll, tolerations: [{operator: Exists}]}",
+        "{placementType: PickAll, tolerations: [{operator: Exists}]}\n  strategy: {type: External}",
     );
-    fleet.apply(
-        "hub",
-        &(external.trim_end().to_owned() + "\n  strategy: {type: External}\n"),
-    );
+    fleet.apply("hub", &external);
     eventually("it is scheduled", || {
         let bindings = "crb -l kubernetes-fleet.io/parent-CRP=later";
         fleet

@@ -13,7 +13,7 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// A placement with the default policy and strategy.
+    /// A placement with the default policy. Unless the test sets `unavailablePeriodSeconds`, that is 0.
     pub fn new(name: &str) -> Self {
         Self {
             kind: "ClusterResourcePlacement",
@@ -100,6 +100,7 @@ impl Placement {
             selectors,
             spec,
         } = self;
+        let spec = without_bake_time(spec);
         format!(
             "
 apiVersion: placement.kubernetes-fleet.io/v1beta1
@@ -110,6 +111,24 @@ spec:
 {spec}"
         )
     }
+}
+
+/// Adds `unavailablePeriodSeconds: 0` to the lines of a spec, if it has a rolling update without that field.
+fn without_bake_time(spec: &str) -> String {
+    const PERIOD: &str = "unavailablePeriodSeconds";
+    if spec.contains(PERIOD) || spec.contains("External") {
+        return spec.to_owned();
+    }
+    let insert = |parent: &str, field: &str| {
+        let (before, rest) = spec.split_once(parent)?;
+        let (colon, fields) = rest.split_once('{')?;
+        assert!(!colon.contains('\n'), "write {parent} with braces");
+        Some(format!("{before}{parent}{colon}{{{field}, {fields}"))
+    };
+    let rolling = format!("rollingUpdate: {{{PERIOD}: 0}}");
+    insert("rollingUpdate", &format!("{PERIOD}: 0"))
+        .or_else(|| insert("strategy:", &rolling))
+        .unwrap_or_else(|| format!("  strategy: {{{rolling}}}\n{spec}"))
 }
 
 /// A [`Placement`] with these lines in its spec.

@@ -22,7 +22,7 @@ kind: ClusterResourcePlacement
 metadata: {name: chat}
 spec:
   resourceSelectors: [{group: '', version: v1, kind: Namespace, name: ai}]
-  strategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: 1}}
+  strategy: {type: RollingUpdate, rollingUpdate: {maxUnavailable: 1, unavailablePeriodSeconds: 0}}
 ";
 
 /// The status and message of a cluster's Available condition in the placement.

@@ -287,7 +287,10 @@ fn budget_also_protects_clusters_that_are_still_rolling_out(fleet: &Fleet) {
 }
 
 fn evictions_work_with_the_external_strategy(fleet: &Fleet) {
-    let manifests = app("ext", "{placementType: PickAll}") + "  strategy: {type: External}\n";
+    let manifests = app(
+        "ext",
+        "{placementType: PickAll}\n  strategy: {type: External}",
+    );
     fleet.apply("hub", &manifests);
     let of_first = || binding(fleet, "ext", "member-1");
     eventually("it is scheduled", || !of_first().is_empty());

@@ -45,7 +45,7 @@ pub fn placement(hub: &Server, name: &str, policy: &Value, strategy: &Value) {
 
 /// A rolling update with this `maxUnavailable`.
 pub fn rolling(unavailable: &Value) -> Value {
-    json!({ "type": "RollingUpdate", "rollingUpdate": { "maxUnavailable": unavailable } })
+    json!({ "type": "RollingUpdate", "rollingUpdate": { "maxUnavailable": unavailable, "unavailablePeriodSeconds": 0 } })
 }
 
 pub fn write_class(hub: &Server, name: &str, spec: &Value) {

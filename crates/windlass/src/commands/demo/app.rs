@@ -1,7 +1,7 @@
 //! The apps that the demo places, and the labels of its clusters.
 
 use kube::core::DynamicObject;
-use serde_json::json;
+use serde_json::{Value, json};
 use windlass_client::Failure;
 use windlass_client::kubernetes::{ApiErrorContext, resource_of};
 use windlass_cluster::{Writer, files};
@@ -24,18 +24,19 @@ pub fn cluster_labels(position: usize, clusters: usize) -> [String; 2] {
 
 /// Applies the app `web` with an image, and the placement that brings it to every cluster.
 pub async fn place_web(hub: &Writer, image: &str) -> Result<(), Failure> {
-    let budget = ("/spec/strategy/rollingUpdate/maxUnavailable", "20%");
-    apply(hub, &[APP, PLACEMENT], &[(IMAGE, image), budget]).await
+    let quick = json!({"maxUnavailable": "20%", "unavailablePeriodSeconds": 0});
+    let rolling = ("/spec/strategy/rollingUpdate", quick);
+    apply(hub, &[APP, PLACEMENT], &[(IMAGE, json!(image)), rolling]).await
 }
 
 /// Applies the app `shop` with an image, its placement, and a class whose check asks the server at `prometheus`.
 pub async fn place_shop(hub: &Writer, image: &str, prometheus: &str) -> Result<(), Failure> {
-    let url = ("/spec/checks/0/prometheus/url", prometheus);
-    apply(hub, &[SHOP], &[(IMAGE, image), url]).await
+    let url = ("/spec/checks/0/prometheus/url", json!(prometheus));
+    apply(hub, &[SHOP], &[(IMAGE, json!(image)), url]).await
 }
 
 /// Applies manifests. Each change is a JSON pointer and a value, for the objects that have this field.
-async fn apply(hub: &Writer, texts: &[&str], changes: &[(&str, &str)]) -> Result<(), Failure> {
+async fn apply(hub: &Writer, texts: &[&str], changes: &[(&str, Value)]) -> Result<(), Failure> {
     let mut objects = Vec::new();
     for text in texts {
         objects.extend(files::values(text)?);
@@ -43,7 +44,7 @@ async fn apply(hub: &Writer, texts: &[&str], changes: &[(&str, &str)]) -> Result
     for mut object in objects {
         for (pointer, value) in changes {
             if let Some(field) = object.pointer_mut(pointer) {
-                *field = json!(value);
+                field.clone_from(value);
             }
         }
         let object: DynamicObject = serde_json::from_value(object)?;
