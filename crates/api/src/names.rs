@@ -85,6 +85,7 @@ pub fn binding(placement: &str, cluster: &str, suffix: &str) -> String {
 
 /// Name of the eviction with which a drain removes a placement from a cluster: `drain-eviction-`, both names, and
 /// `unique`. That is 8 hexadecimal digits derived from what is evicted, so that a second drain reuses the eviction.
+/// The hub recognizes a drain by this name.
 #[must_use]
 pub fn drain_eviction(placement: &str, cluster: &str, unique: &str) -> String {
     let rest = "drain-eviction---".len() + cluster.len() + unique.len();

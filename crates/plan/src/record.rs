@@ -116,7 +116,7 @@ schema! {
 
     /// Its share of each divided workload.
     REPLICAS, replicas: ParsedShares = division::REPLICAS;
-    /// The eviction that waits until other clusters have its replicas.
+    /// The eviction that waits until other clusters have its replicas, or its replacement is available.
     EVICTING, evicting: String = division::EVICTING;
 
     /// Why its cluster was chosen. Earlier releases wrote none.

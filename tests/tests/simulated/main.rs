@@ -33,6 +33,7 @@ mod health_rules;
 mod hooks;
 mod jobs;
 mod join_pull;
+mod last_copy;
 mod lifecycle;
 mod matching;
 mod member;
@@ -94,6 +95,7 @@ fn main() -> std::process::ExitCode {
         hooks::tests(),
         jobs::tests(),
         join_pull::tests(),
+        last_copy::tests(),
         lifecycle::tests(),
         matching::tests(),
         member::tests(),

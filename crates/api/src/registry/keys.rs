@@ -333,7 +333,7 @@ entries! {
             SNAPSHOT_HASH = "windlass.dev/snapshot-hash", Annotation(Text);
             /// A move removes it once that is safe; the value is the cluster that stays.
             MOVES_TO = "windlass.dev/moves-to", Annotation(Name);
-            /// The eviction that waits until other clusters have its replicas.
+            /// The eviction that waits until other clusters have its replicas, or its replacement is available.
             EVICTING = "windlass.dev/evicting", Annotation(Name);
         }
         on "a binding" by "`recover`" {

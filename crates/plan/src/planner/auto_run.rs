@@ -42,6 +42,7 @@ use super::gates::report::GateNote;
 use super::gates::runs::unknown_stage_error;
 use super::gates::{Due, GatePlan};
 use super::inherited_version::without_held_overrides;
+use super::last_copy::LastCopy;
 use super::observed_state::Writes;
 use super::output::{RunsPlan, sooner};
 use super::protection::is_kept_if_deselected;
@@ -503,6 +504,7 @@ impl AutoRunPlanner<'_> {
             is_selected && !binding.deleting && binding.moved_by.is_none()
         });
         new.all(|it| it.is_ready())
+            && LastCopy::among_deselected(self.context, &self.facts.selected).is_none()
     }
 
     /// The note while no run is active or due.

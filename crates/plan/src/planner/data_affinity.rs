@@ -6,14 +6,13 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::health::unhealthy_state;
 use windlass_api::scoped::Binding;
 use windlass_render::data::DataRecord;
 use windlass_scheduler::{ExistingBinding, Schedule};
 
 use super::observed_state::ObservedState;
 use super::scheduled_copies;
-use crate::record::{EVICTED, FAILED_OVER, MOVES_TO};
+use crate::record::{EVICTED, MOVES_TO};
 
 /// The bindings of clusters that a policy has given up, and that still have the app or its data.
 pub(super) fn given_up_bindings(observed: &ObservedState) -> impl Iterator<Item = &Binding> {
@@ -103,42 +102,6 @@ fn had_app_by(observed: &ObservedState, cluster: &str, time: Timestamp) -> bool 
             && !it.spec.resource_snapshot_name.is_empty()
             && creation_time(it) <= time
     })
-}
-
-/// The `selected` clusters that are to take the place of deselected ones, but are down and don't have the app yet.
-/// PickN picks such a cluster for its data. One deselected copy keeps serving for each, whatever `maxUnavailable` allows.
-pub(super) fn awaited_clusters<'a>(
-    observed: &ObservedState,
-    selected: impl Iterator<Item = &'a str>,
-) -> BTreeSet<&'a str> {
-    let live = observed
-        .bindings
-        .iter()
-        .filter(|it| it.metadata.deletion_timestamp.is_none());
-    let deselected = live
-        .clone()
-        .filter(|it| it.spec.state == BindingState::Unscheduled);
-    let oldest = deselected.map(|it| creation_time(it)).min();
-    let is_pick_n = scheduled_copies::is_pick_n(observed);
-    // A new hub has not found any cluster unreachable yet, and an agent may answer for one that is down.
-    let unhealthy = observed
-        .clusters
-        .iter()
-        .filter(|it| unhealthy_state(it).is_some());
-    let unhealthy = BTreeSet::from_iter(unhealthy.map(|it| it.name_any()));
-    let is_down = |name: &str| observed.unreachable.contains(name) || unhealthy.contains(name);
-    let down = selected.filter(|it| is_pick_n && is_down(it));
-    let mut awaited = BTreeSet::from_iter(down);
-    for binding in live {
-        let status = binding.status.as_ref();
-        if status.is_some_and(|it| it.observed_resource_snapshot_name.is_some())
-            || FAILED_OVER.is_set(binding)
-            || Some(creation_time(binding)) <= oldest
-        {
-            awaited.remove(&*binding.spec.target_cluster);
-        }
-    }
-    awaited
 }
 
 fn creation_time(binding: &Binding) -> Timestamp {

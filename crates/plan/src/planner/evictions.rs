@@ -1,6 +1,6 @@
 //! Which evictions of a placement can be carried out now, and what is reported for the others.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -9,6 +9,7 @@ use windlass_api::binding::BindingState;
 use windlass_api::conditions::Stage;
 use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
+use windlass_api::names;
 use windlass_api::scoped::Binding;
 use windlass_rollout::{
     EvictionBinding, EvictionPlan, EvictionTarget, EvictionView, Outcome, Readiness, Verdict, Why,
@@ -19,12 +20,13 @@ use windlass_status::freshness;
 use windlass_status::freshness::Freshness;
 
 use super::bindings::Digests;
-use super::context::PlanContext;
+use super::context::{PlanContext, PlannerInput};
 use super::draft::PlanDraft;
 use super::gates::Gates;
+use super::last_copy::LastCopy;
 use super::observed_state::ObservedState;
 use super::open::OpenEvictions;
-use super::replicas;
+use super::{policy, replicas, scheduling};
 use crate::binding_status::found::waiting_copy;
 use crate::record::{EVICTING, shares_of};
 use crate::removal::is_selected;
@@ -32,10 +34,18 @@ use crate::snapshots::LatestSnapshot;
 
 /// Decides the evictions of a placement. An eviction waits until other clusters have the divided replicas of its
 /// cluster. Once they have begun to move, it waits for the budget, too, because the move itself makes clusters
-/// unavailable for a moment.
+/// unavailable for a moment. The eviction of a drain also waits for the replacement of the last serving copy.
 #[must_use]
 pub fn plan(observed: &ObservedState, gates: &Gates, latest: &LatestSnapshot) -> EvictionPlan {
     let mut plan = verdicts(observed, latest);
+    let mut waits = HashMap::new();
+    if observed.evictions.all.iter().any(|it| is_from_drain(it)) {
+        let input = PlannerInput::new(observed, gates);
+        let context = &PlanContext::new(&input, latest, "");
+        for held in held_drains(context, &plan.verdicts) {
+            waits.insert(held.eviction.clone(), held.message(context));
+        }
+    }
     for verdict in &mut plan.verdicts {
         let is_marked =
             |binding: &Arc<Binding>| EVICTING.get(binding).as_ref() == Some(&verdict.eviction);
@@ -48,6 +58,12 @@ pub fn plan(observed: &ObservedState, gates: &Gates, latest: &LatestSnapshot) ->
                 ),
                 details: format!("see the condition {REPLICAS_DIVIDED} of {}", observed.key()),
             };
+        } else if let Some(message) = waits.remove(&verdict.eviction) {
+            verdict.outcome = Outcome::Waiting;
+            verdict.why = Why {
+                message,
+                details: String::new(),
+            };
         } else if verdict.outcome == Outcome::NotExecuted && observed.bindings.iter().any(is_marked)
         {
             verdict.outcome = Outcome::Waiting;
@@ -57,10 +73,12 @@ pub fn plan(observed: &ObservedState, gates: &Gates, latest: &LatestSnapshot) ->
     plan
 }
 
-/// Marks the clusters whose replicas must move before their eviction, and unmarks those whose eviction is withdrawn.
+/// Marks the clusters that must be replaced before their eviction, and unmarks those whose eviction is withdrawn.
 pub(super) fn mark_evicting_clusters<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
     let mut records = context.stored.iter().map(|it| &it.record);
-    if !records.any(|it| it.replicas.is_some() || it.evicting.is_some()) {
+    if !records.any(|it| it.replicas.is_some() || it.evicting.is_some())
+        && context.observed.evictions.all.is_empty()
+    {
         return;
     }
     let verdicts = verdicts(context.observed, context.latest).verdicts;
@@ -74,7 +92,12 @@ pub(super) fn mark_evicting_clusters<'a>(context: &'a PlanContext<'a>, draft: &m
         let binding = binding_to_drain_first(context.observed, context.gates, verdict)?;
         Some((binding.name_any(), &verdict.eviction))
     });
-    let moving: HashMap<_, _> = moving.collect();
+    let mut moving: HashMap<_, _> = moving.collect();
+    let drains = held_drains(context, &verdicts);
+    for held in drains.iter().filter(|it| it.is_selected) {
+        held.copy.report(held.message(context), draft);
+        moving.insert(held.copy.stored.name.to_owned(), &held.eviction);
+    }
     for cluster in draft.clusters.iter_mut() {
         let was_selected = cluster.stored.is_some_and(|it| is_selected(it.binding));
         let (mark, next) = (
@@ -87,6 +110,81 @@ pub(super) fn mark_evicting_clusters<'a>(context: &'a PlanContext<'a>, draft: &m
             draft.continues = true;
         }
     }
+}
+
+/// The eviction of a drain that waits for the replacement of the last serving copy.
+struct HeldDrain<'a> {
+    eviction: String,
+    copy: LastCopy<'a>,
+    /// If not, the policy has chosen the replacement already.
+    is_selected: bool,
+}
+
+impl HeldDrain<'_> {
+    fn message(&self, context: &PlanContext<'_>) -> String {
+        format!(
+            "{}. To try another cluster, exclude that one in spec.policy; to remove the copy now, create an eviction \
+             by hand",
+            self.copy.describe(context)
+        )
+    }
+}
+
+/// Whether `windlass drain` has created an eviction. KubeFleet's tool uses such names, too, but can't ask for a wait.
+fn is_from_drain(eviction: &Eviction) -> bool {
+    let (spec, name) = (&eviction.spec, eviction.name_any());
+    let unique = name.rsplit('-').next().unwrap_or_default();
+    spec.waits() && name == names::drain_eviction(&spec.placement_name, &spec.cluster_name, unique)
+}
+
+/// The drains that wait. None relies on a copy that an earlier one removes, or an eviction by hand.
+fn held_drains<'a>(context: &'a PlanContext<'a>, verdicts: &[Verdict]) -> Vec<HeldDrain<'a>> {
+    let (mut drains, mut evicted) = (Vec::new(), BTreeSet::new());
+    let open = context.observed.evictions.all.iter();
+    let open: HashMap<_, _> = open.map(|it| (it.name_any(), it)).collect();
+    for verdict in verdicts {
+        let Some(eviction) = open.get(&verdict.eviction) else {
+            continue;
+        };
+        let mut live = context.stored.iter().filter(|it| !it.is_deleting());
+        let Some(stored) = live.find(|it| it.cluster == eviction.spec.cluster_name) else {
+            continue;
+        };
+        let goes = matches!(verdict.outcome, Outcome::Evict(_) | Outcome::Executed);
+        // Its own replacement may use up the disruption budget while it starts.
+        let has_begun = verdict.outcome == Outcome::Waiting && stored.record.evicting.is_some();
+        if is_from_drain(eviction) && !context.are_replicas_still_needed(stored) {
+            drains.extend(
+                (matches!(verdict.outcome, Outcome::Evict(_)) || has_begun)
+                    .then_some((verdict, stored)),
+            );
+        } else if goes {
+            evicted.insert(stored.cluster);
+        }
+    }
+    drains.retain(|(_, it)| !evicted.contains(it.cluster));
+    if drains.is_empty() {
+        return Vec::new();
+    }
+    // A cluster counts as soon as it is selected, even if its binding could not be written yet.
+    let schedule = scheduling::select(context.whole, &policy::plan(context.whole).latest);
+    let selected = BTreeSet::from_iter(schedule.selected.iter().map(|it| &*it.cluster_name));
+    let mut staying = &selected - &evicted;
+    let held = drains.into_iter().filter_map(|(verdict, stored)| {
+        let is_selected = selected.contains(stored.cluster);
+        staying.remove(stored.cluster);
+        let copy = match is_selected {
+            true => LastCopy::of_drained(context, stored, &staying),
+            false => LastCopy::among_deselected(context, &selected)
+                .filter(|it| it.stored.name == stored.name),
+        }?;
+        Some(HeldDrain {
+            eviction: verdict.eviction.clone(),
+            copy,
+            is_selected,
+        })
+    });
+    held.collect()
 }
 
 /// The binding that a verdict would evict, if it still has replicas that are needed.

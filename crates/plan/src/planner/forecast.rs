@@ -31,7 +31,7 @@ use super::gates::{GatePlan, GateSource, Gates};
 use super::observed_state::ObservedState;
 use super::output::PlacementPlan;
 use super::steps::ROLLOUT;
-use crate::record::{FAILED_OVER, MOVES_TO, REPLACES, REPLICAS};
+use crate::record::{EVICTING, FAILED_OVER, MOVES_TO, REPLACES, REPLICAS};
 use crate::removal::selected;
 use crate::snapshots::{Groups, meta_of};
 
@@ -134,6 +134,7 @@ pub fn can_move(observed: &ObservedState, gates: &Gates) -> bool {
     let has_record = |binding: &Arc<Binding>| {
         REPLACES.is_set(binding)
             || FAILED_OVER.is_set(binding)
+            || EVICTING.is_set(binding)
             || MOVES_TO.is_set(binding)
             || REPLICAS.is_set(binding)
     };

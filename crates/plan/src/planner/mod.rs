@@ -24,6 +24,7 @@ pub mod history;
 pub(crate) mod holds;
 mod inherited_version;
 mod lag;
+mod last_copy;
 pub mod moves;
 pub mod observed_state;
 pub mod open;

@@ -79,7 +79,13 @@ pub(super) fn readiness_of_plan(
         gates,
         status,
     );
-    if let Some(removals) = removals_by_runs_message(observed) {
+    let last_copy = gates.last_copy.as_ref().map(|it| it.message.clone());
+    // The message of Scheduled has it, too, and may be quoted already.
+    let last_copy = last_copy.filter(|it| !readiness.message.contains(it.as_str()));
+    for removals in removals_by_runs_message(observed)
+        .into_iter()
+        .chain(last_copy)
+    {
         let message = format!("{}. {removals}.", readiness.message.trim_end_matches('.'));
         readiness = Readiness::new(readiness.state, &readiness.reason, &message);
     }

@@ -1,7 +1,6 @@
 //! The clusters from which a placement is being removed, or will be. A status has entries only for selected clusters,
 //! so its condition Scheduled names these.
 
-use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
@@ -11,7 +10,6 @@ use windlass_api::work::RemovalMode;
 use windlass_api::{labels, text};
 use windlass_status::runs::{emptied_clusters, has_started_rollback};
 
-use super::data_affinity::awaited_clusters;
 use super::observed_state::ObservedState;
 use super::protection::protects_all;
 use super::waiting::wait_reason;
@@ -29,14 +27,13 @@ const ROOM: &str = "waiting until the rollout strategy allows it";
 /// The notes about removals; none if there is no removal.
 pub(super) fn removal_messages(observed: &ObservedState) -> Vec<String> {
     let (mut begun, mut planned) = (BTreeMap::new(), BTreeMap::new());
-    let wait = LazyCell::new(|| rollout_wait_message(observed));
     for binding in bindings_being_removed(observed) {
         let cluster = binding.spec.target_cluster.as_str();
         if binding.metadata.deletion_timestamp.is_some() {
             begun.insert(cluster, removal_progress_message(observed, binding));
         } else if !observed.is_external() {
             // Under External, another note names these bindings.
-            planned.insert(cluster, why_removal_not_started(observed, cluster, &wait));
+            planned.insert(cluster, why_removal_not_started(observed, cluster));
         }
     }
     [("is being removed", begun), ("will be removed", planned)]
@@ -112,26 +109,15 @@ fn removal_progress_message(observed: &ObservedState, binding: &Binding) -> Stri
     }
 }
 
-/// What a rolling update waits for before it removes a copy that serves.
-fn rollout_wait_message(observed: &ObservedState) -> String {
-    let selected = observed.bindings.iter().filter(|it| is_selected(it));
-    match awaited_clusters(observed, selected.map(|it| &*it.spec.target_cluster)).first() {
-        Some(cluster) => format!(
-            "waiting for its successor {cluster} to be reachable; if that cluster is lost, exclude it in spec.policy"
-        ),
-        None => ROOM.to_owned(),
-    }
-}
-
 /// Why a removal has not begun.
-fn why_removal_not_started(observed: &ObservedState, cluster: &str, rollout_wait: &str) -> String {
+fn why_removal_not_started(observed: &ObservedState, cluster: &str) -> String {
     let protection = labels::DELETION_PROTECTION;
     if protects_all(&observed.placement) {
         format!("held by the annotation {protection}")
     } else if observed.unreachable.contains(cluster) {
         format!("{ROOM}, and {}", unreachable_message(cluster))
     } else {
-        rollout_wait.to_owned()
+        ROOM.to_owned()
     }
 }
 

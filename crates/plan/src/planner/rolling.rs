@@ -3,7 +3,7 @@
 //! Windows don't limit two kinds of change: a return to the version that a cluster had before, and a new binding that
 //! follows a lost one. While the placement is paused, [`PausedRollout`] chooses the versions.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 
 use windlass_api::binding::BindingState;
 use windlass_api::placement::PlacementType;
@@ -17,11 +17,11 @@ use windlass_status::ready;
 use super::cluster::admission::{Admission, Permit};
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement, VersionOrigin};
 use super::context::PlanContext;
-use super::data_affinity::awaited_clusters;
 use super::division;
 use super::draft::PlanDraft;
 use super::gates::hold::{RolloutChange, RolloutHold};
 use super::inherited_version::{inherited_version, without_held_overrides};
+use super::output::sooner;
 use super::paused::PausedRollout;
 use super::protection::is_kept_if_deselected;
 use super::version::ResolvedVersion;
@@ -41,7 +41,8 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         RoleInPlacement::Deselected => !is_protected(context, cluster),
         _ => true,
     };
-    let staying = copies_serving_meanwhile(context, draft);
+    let last_copy = draft.gates.report.last_copy.as_ref();
+    let last_copy = last_copy.map(|it| it.cluster.clone());
     let draining = DrainingClusters::of(context, &draft.clusters);
     let clusters = draft.clusters.iter_mut().filter(takes_part);
     let (paused, admission) = (PausedRollout::of(context), Admission::new(context));
@@ -53,7 +54,7 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         // The replicas need more clusters than `maxSurge` allows. They must not stop, so that budget gives way.
         plan.bind = plan_within_budget(context, &turns, &[]).bind;
     }
-    draft.wake_at = plan.wake_at;
+    draft.wake_at = sooner(draft.wake_at, plan.wake_at);
     let updated: HashSet<&String> = plan.update.iter().chain(&plan.bind).collect();
     let (removed, held): (HashSet<_>, HashSet<_>) =
         (plan.remove.iter().collect(), plan.held.iter().collect());
@@ -67,30 +68,12 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         {
             turn.cluster.waits_for.push(RolloutHold::Turn);
         } else if removed.contains(name)
-            && !staying.contains(name)
+            && last_copy.as_ref() != Some(&cluster.name)
             && turn.cluster.request_change(RolloutChange::Removal)
         {
             turn.cluster.role = RoleInPlacement::Removed;
         }
     }
-}
-
-/// The bindings of the deselected copies that serve until the [`awaited_clusters`] answer. They are the last ones by
-/// name, because [`plan_rolling`] removes the first ones.
-fn copies_serving_meanwhile(context: &PlanContext<'_>, draft: &PlanDraft<'_>) -> HashSet<String> {
-    let observed = context.observed;
-    let serving = draft.clusters.iter().filter(|it| {
-        it.role == RoleInPlacement::Deselected
-            && !observed.unreachable.contains(&it.name)
-            && it.stored.is_some_and(|it| it.is_serving(observed))
-    });
-    let names = BTreeSet::from_iter(serving.map(|it| it.binding_name.clone()));
-    if names.is_empty() {
-        return HashSet::new();
-    }
-    let selected = draft.schedule.selected.iter().map(|it| &*it.cluster_name);
-    let count = awaited_clusters(observed, selected).len();
-    names.into_iter().rev().take(count).collect()
 }
 
 /// The clusters that keep the app until others run their replicas.

@@ -102,6 +102,7 @@ pub(super) fn status_after_decision(
     replicas::append_counts_to_reasons(&observed.bindings, &mut decisions);
     let mut message = vec![schedule.message.clone()];
     message.extend(scheduling_notes(observed));
+    message.extend(gates.last_copy.iter().map(|it| it.message.clone()));
     message.extend(schedule.trouble.iter().cloned());
     message.extend(observed.overrides.notes(&observed.bindings));
     let refused = observed.refused.as_ref();

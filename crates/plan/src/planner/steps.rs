@@ -6,7 +6,8 @@
 use super::context::PlanContext;
 use super::draft::PlanDraft;
 use super::{
-    auto_run, decisions, division, evictions, found, holds, lag, moves, rolling, runs, scheduling,
+    auto_run, decisions, division, evictions, found, holds, lag, last_copy, moves, rolling, runs,
+    scheduling,
 };
 
 pub(crate) type PlannerStep = for<'a> fn(&'a PlanContext<'a>, &mut PlanDraft<'a>);
@@ -22,6 +23,8 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
         moves::plan_moves,
         // Gives a binding the version that its cluster already runs.
         found::restore_records,
+        // Notes the deselected copy that serves until its replacement is available.
+        last_copy::hold_last_copy,
         // Under strategy RollingUpdate, gives clusters the latest version, and removes deselected ones.
         rolling::advance_rolling_update,
     ],
@@ -34,7 +37,7 @@ pub(crate) const STEPS: &[&[PlannerStep]] = &[
         decisions::record_user_decisions,
         // Tells the placements that depend on this one which clusters lack its latest version.
         lag::report_lag_to_dependents,
-        // Marks the copies whose replicas must move before their eviction.
+        // Marks the copies that must be replaced before their eviction.
         evictions::mark_evicting_clusters,
         // Gives each cluster its share of the replicas. That depends on its role and version, so it comes late.
         division::divide_replicas,

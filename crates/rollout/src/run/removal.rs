@@ -131,6 +131,11 @@ fn why_it_stays(reconcile: &RunReconcile<'_>, cluster: &str) -> Option<&'static 
             "The placement no longer selects the cluster, but protection keeps its resources",
         );
     }
+    if own.lacks_replacement {
+        return Some(
+            "The cluster stays until the next update run, because it has the last serving copy, and its replacement is not available",
+        );
+    }
     // The stages are over, so this run gives no further cluster a version. Waiting would hold the next one back.
     let is_left = own.is_draining
         && reconcile.clusters.input.needs_new_cluster

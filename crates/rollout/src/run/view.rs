@@ -113,6 +113,8 @@ pub struct RunCluster {
     pub lacks_replicas: bool,
     /// It must not be removed yet, because others have not taken over its replicas.
     pub is_draining: bool,
+    /// It has the last copy that serves, and its replacement is not starting.
+    pub lacks_replacement: bool,
     /// It is no longer selected, but protection keeps its resources.
     pub is_protected: bool,
 }
@@ -138,6 +140,7 @@ impl RunCluster {
         is_absent: false,
         lacks_replicas: false,
         is_draining: false,
+        lacks_replacement: false,
         is_protected: false,
     };
 }

@@ -29,7 +29,7 @@ use crate::overrides::version::Version;
 use crate::owner::{named_by, snapshots_before};
 use crate::planner::observed_state::ObservedState;
 use crate::planner::scheduled_copies;
-use crate::record::{LAST_AVAILABLE, LOST_VERSION, MOVES_TO, PREVIOUS_VERSION, REPLACES};
+use crate::record::{EVICTING, LAST_AVAILABLE, LOST_VERSION, MOVES_TO, PREVIOUS_VERSION, REPLACES};
 use crate::removal::selected;
 
 impl Gates {
@@ -66,7 +66,7 @@ impl Gates {
         let succeeded_overrides =
             existing_override_snapshots(succeeded.flat_map(RecordedVersion::override_keys), source);
         let mut earlier = rollback_override_keys(observed, &decided, record.as_ref());
-        if has_failover {
+        if has_failover || observed.bindings.iter().any(|it| EVICTING.is_set(it)) {
             earlier.extend(failover_override_keys(observed));
         }
         if record.is_some() || usable.is_some_and(|it| !it.windows().is_empty()) {
@@ -157,7 +157,10 @@ fn find_update_strategy(
 
 fn is_moving(observed: &ObservedState) -> bool {
     observed.placement.annotations().contains_key(REBALANCE)
-        || observed.bindings.iter().any(|it| REPLACES.is_set(it))
+        || observed
+            .bindings
+            .iter()
+            .any(|it| REPLACES.is_set(it) || EVICTING.is_set(it))
 }
 
 /// The override snapshots that a rollback, the open runs and the record's preceding version name.

@@ -62,6 +62,13 @@ impl GateNote {
     }
 }
 
+/// The last serving copy, whose removal waits for its replacement.
+#[derive(Debug)]
+pub(crate) struct LastCopyNote {
+    pub cluster: String,
+    pub message: String,
+}
+
 /// The state of a placement's gates. A gate without a note has no condition.
 #[derive(Debug, Default)]
 pub struct Report {
@@ -92,6 +99,7 @@ pub struct Report {
     pub held: BlockingGates,
     pub division: DivisionReport,
     pub moves: MoveReport,
+    pub(crate) last_copy: Option<LastCopyNote>,
     /// The selectors find nothing, and that edit is held.
     pub is_edit_held: bool,
     /// The message about retained objects.

@@ -7,6 +7,8 @@
 //!    succeeded.
 //! 3. The same for the copies that it has replaced, because a replacement may be lost before it serves.
 //! 4. The copy's version.
+//!
+//! With automatic runs, the replacement of a drained copy first tries [`version_for_vacancy`].
 
 use jiff::Timestamp;
 use kube_core::ResourceExt;
@@ -34,6 +36,12 @@ pub(super) fn version_for_new_copy(
     reason: MoveReason,
     cluster: &str,
 ) -> Option<ResolvedVersion> {
+    let is_drained =
+        |it: &&&StoredBinding<'_>| reason == MoveReason::Eviction && it.record.replicas.is_none();
+    let drained = copies.first().filter(is_drained);
+    if let Some(version) = drained.and_then(|it| version_for_vacancy(context, it, cluster)) {
+        return Some(version);
+    }
     let translate = |source: &StoredBinding<'_>, version: &ResolvedVersion| {
         let is_fit = !has_failed(context, source.cluster, version);
         is_fit.then(|| translate_version(context, source.cluster, version, cluster, None))?

@@ -12,7 +12,7 @@ use windlass_api::registry::{keys, reasons};
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{
-    ClusterUnavailability, RunAbortReason, RunBinding, RunCluster, RunInput, RunView,
+    ClusterUnavailability, RunAbortReason, RunBinding, RunCluster, RunInput, RunView, Wait,
 };
 use windlass_status::conditions::is_true;
 use windlass_status::processing::reachable_since;
@@ -28,6 +28,7 @@ use crate::planner::context::PlanContext;
 use crate::planner::division;
 use crate::planner::gates::auto_run_record::{is_automatic, is_catch_up};
 use crate::planner::gates::hold::RolloutChange;
+use crate::planner::last_copy::LastCopy;
 use crate::planner::stored::StoredBinding;
 use crate::planner::summary;
 use crate::planner::wanted::{self, RunDisposition};
@@ -91,7 +92,27 @@ pub(super) fn build_run_input<'a>(
             Some(ClusterUnavailability { since: None });
     }
     replacements::add_replacements_to_input(context, run, &mut input);
+    keep_last_copy(context, view, &mut input);
     input
+}
+
+/// A run waits only for a replacement that is starting. Any other may need the next run, which it would hold back.
+fn keep_last_copy<'a>(context: &PlanContext<'_>, view: &RunView<'a>, input: &mut RunInput<'a>) {
+    let Some(last) = LastCopy::among_deselected(context, view.selected).filter(|_| view.is_settled)
+    else {
+        return;
+    };
+    for binding in view
+        .bindings
+        .iter()
+        .filter(|it| it.name == last.stored.name)
+    {
+        let name = binding.spec.target_cluster.as_str();
+        let cluster = input.cluster_mut(name);
+        cluster.lacks_replacement = !last.has_starting_replacement(context);
+        let wait = Wait::on_cluster("for the replacement of the last serving copy", name);
+        cluster.removal_wait.get_or_insert(wait);
+    }
 }
 
 /// Reads the plans of clusters for one run.

@@ -9,6 +9,7 @@ mod choice;
 mod failback;
 mod failover;
 mod holds;
+mod last_copy;
 mod properties;
 mod readiness;
 mod rebalance;

@@ -266,7 +266,8 @@ fn a_copy_serves_until_the_cluster_with_the_retained_data_is_back() {
     assert_eq!(running(&mut world), "a0 b0");
     let (_, message) = world.condition("ClusterResourcePlacementScheduled");
     assert!(
-        message.contains("b (waiting for its successor a"),
+        message
+            .contains("stays on b until its replacement on a is available, but a is not healthy"),
         "{message}"
     );
     world.set_health("a", true);

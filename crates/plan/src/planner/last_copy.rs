@@ -1,0 +1,347 @@
+//! Planned work adds before it removes: the last copy that serves stays until its replacement is available
+//! (docs/reference/rolling-updates.md#the-last-serving-copy).
+//!
+//! Rolling updates, update runs and the evictions of a drain ask here. Each plan decides again from the reports.
+
+use std::collections::{BTreeSet, HashMap};
+
+use jiff::Timestamp;
+use kube_core::ResourceExt;
+use windlass_api::health::{Cause, are_nodes_down, unhealthy_state};
+use windlass_api::text;
+use windlass_rollout::resolve;
+use windlass_scheduler::{ClusterView, Health, Membership};
+use windlass_status::ready::{Readiness, only_drifted};
+
+use super::context::PlanContext;
+use super::draft::PlanDraft;
+use super::gates::report::LastCopyNote;
+use super::output::sooner;
+use super::scheduled_copies::{CopyHealth, is_pick_n};
+use super::scheduling::{
+    cluster_views, existing_binding_for, mark_unschedulable, schedule_with_policy,
+};
+use super::stored::StoredBinding;
+use crate::binding_status::kept;
+use crate::binding_status::replicas::{Reported, has_waiting_pods};
+
+/// How many replacements a message names.
+const NAMED: usize = 3;
+
+/// A copy that stays until one of its replacements is available.
+pub(super) struct LastCopy<'a> {
+    pub stored: &'a StoredBinding<'a>,
+    replacements: Vec<Successor<'a>>,
+}
+
+/// A cluster that has the app after the removal, or is to get it.
+struct Successor<'a> {
+    cluster: String,
+    stored: Option<&'a StoredBinding<'a>>,
+}
+
+/// The step that notes which deselected copy stays.
+pub(super) fn hold_last_copy<'a>(context: &'a PlanContext<'a>, draft: &mut PlanDraft<'a>) {
+    if context.observed.unselected.is_some()
+        || draft.clusters.iter().all(|it| it.role.is_selected())
+    {
+        return;
+    }
+    let selected = draft.schedule.selected.iter().map(|it| &*it.cluster_name);
+    if let Some(last) = LastCopy::among_deselected(context, &selected.collect()) {
+        let way_out = match context.observed.is_external() {
+            true => "delete its binding",
+            false => "set spec.strategy.rollingUpdate.maxSurge to 0",
+        };
+        let mut advice = "If that can't happen, choose other clusters in spec.policy".to_owned();
+        if allows_surge(context) {
+            advice = format!("{advice}; to remove the copy now, {way_out}");
+        }
+        last.report(format!("{}. {advice}", last.describe(context)), draft);
+    }
+}
+
+impl<'a> LastCopy<'a> {
+    /// The best of the deselected copies, if it must stay. The others may go, and so make room within `maxSurge`.
+    pub fn among_deselected(
+        context: &'a PlanContext<'a>,
+        selected: &BTreeSet<&str>,
+    ) -> Option<Self> {
+        let observed = context.observed;
+        let deselected = live_bindings(context).filter(|it| !selected.contains(it.cluster));
+        // Divided replicas keep their clusters anyway.
+        let mut all = deselected.clone();
+        if all.any(|it| context.are_replicas_still_needed(it)) {
+            return None;
+        }
+        let serving = deselected.filter(|it| may_serve(context, it));
+        let stored = serving.max_by_key(|it| {
+            (
+                context.health(it.cluster) == CopyHealth::Healthy,
+                it.last_reported_readiness(observed) == Readiness::Ready,
+                has_ever_been_available(context, it),
+                it.name,
+            )
+        })?;
+        let mut replacements = unavailable_successors(context, selected)?;
+        replacements.retain(|it| it.replaces_deselected(context, stored));
+        if !allows_surge(context) {
+            // PickN returns to a cluster for its data even if that is down. It runs no second copy meanwhile.
+            replacements.retain(|it| {
+                is_pick_n(observed) && context.health(&it.cluster) != CopyHealth::Healthy
+            });
+        } else if replacements.is_empty() {
+            replacements = passed_over_clusters(context, selected);
+        }
+        Self::waiting_for(stored, replacements)
+    }
+
+    /// A copy that a drain evicts, if it must stay. `staying` are the selected clusters that no eviction empties.
+    pub fn of_drained(
+        context: &'a PlanContext<'a>,
+        stored: &'a StoredBinding<'a>,
+        staying: &BTreeSet<&str>,
+    ) -> Option<Self> {
+        if !may_serve(context, stored) || context.is_leaving(stored.cluster) {
+            return None;
+        }
+        let mut replacements = unavailable_successors(context, staying)?;
+        replacements.retain(|it| it.replaces_drained(context, stored));
+        if replacements.is_empty() && is_pick_n(context.observed) && !stored.has_any_zero_share() {
+            replacements = free_cluster(context, staying);
+        }
+        Self::waiting_for(stored, replacements)
+    }
+
+    fn waiting_for(
+        stored: &'a StoredBinding<'a>,
+        replacements: Vec<Successor<'a>>,
+    ) -> Option<Self> {
+        (!replacements.is_empty()).then_some(Self {
+            stored,
+            replacements,
+        })
+    }
+
+    /// Whether a replacement may become available without another update run.
+    pub fn has_starting_replacement(&self, context: &PlanContext<'_>) -> bool {
+        let mut bound = self.replacements.iter().filter_map(|it| it.stored);
+        bound.any(|it| {
+            it.version.is_some()
+                && context.is_healthy(it.cluster)
+                && !matches!(it.served.readiness, Readiness::Failed(_))
+        })
+    }
+
+    /// What it waits for, as a sentence.
+    pub fn describe(&self, context: &PlanContext<'_>) -> String {
+        let names = self.replacements.iter().map(|it| &it.cluster);
+        let mut obstacles = self
+            .replacements
+            .iter()
+            .filter_map(|it| Some(format!(", but {} {}", it.cluster, it.obstacle(context)?)));
+        format!(
+            "The last serving copy stays on {} until its replacement on {} is available{}",
+            self.stored.cluster,
+            text::some_of(names, NAMED),
+            obstacles.next().unwrap_or_default()
+        )
+    }
+
+    /// Puts the wait into the status.
+    pub fn report(&self, message: String, draft: &mut PlanDraft<'_>) {
+        draft.wake_at = sooner(draft.wake_at, self.next_period_end());
+        let cluster = self.stored.cluster.to_owned();
+        let note = &mut draft.gates.report.last_copy;
+        note.get_or_insert(LastCopyNote { cluster, message });
+    }
+
+    /// Objects that can't be tracked are available after a period, and no event says so.
+    fn next_period_end(&self) -> Option<Timestamp> {
+        let end = |it: &Successor<'_>| match it.stored?.served.readiness {
+            Readiness::ReadyAt(at) => Some(at),
+            _ => None,
+        };
+        self.replacements.iter().filter_map(end).min()
+    }
+}
+
+impl Successor<'_> {
+    /// A cluster that has served beside the old copy from the start replaces nothing.
+    fn replaces_deselected(&self, context: &PlanContext<'_>, old: &StoredBinding<'_>) -> bool {
+        self.stored.is_none_or(|it| {
+            it.record.failed_over.is_none() && (is_younger(it, old) || is_starting(context, it))
+        })
+    }
+
+    /// Whether it belongs to the same scheduled copy, or is on its way for another reason, such as an earlier drain.
+    fn replaces_drained(&self, context: &PlanContext<'_>, old: &StoredBinding<'_>) -> bool {
+        self.stored.is_none_or(|it| {
+            let is_lost = !it.record.is_in_service() && !context.is_healthy(it.cluster);
+            let is_new = is_younger(it, old) && is_starting(context, it);
+            !is_lost && (original_cluster(it) == original_cluster(old) || is_new)
+        })
+    }
+
+    /// Why it makes no progress, as the end of a sentence about its cluster.
+    fn obstacle(&self, context: &PlanContext<'_>) -> Option<String> {
+        if context.health(&self.cluster) != CopyHealth::Healthy {
+            return Some("is not healthy".to_owned());
+        }
+        if let Some(stored) = self.stored.filter(|it| it.has_copy()) {
+            let has_failed = matches!(stored.served.readiness, Readiness::Failed(_));
+            return has_failed.then(|| "has failed".to_owned());
+        }
+        if let Some(problem) = context.gates.problem_blocking_moves() {
+            return Some(format!("waits because {}", problem.message));
+        }
+        let dependency = context.gates.dependency_wait_message(&self.cluster)?;
+        Some(format!("waits {dependency}"))
+    }
+}
+
+fn live_bindings<'a>(
+    context: &'a PlanContext<'a>,
+) -> impl Iterator<Item = &'a StoredBinding<'a>> + Clone {
+    let all = context.stored.iter();
+    all.filter(|it| !it.is_deleting() && !context.is_leaving(it.cluster))
+}
+
+/// The clusters that stay; none if the app is available on one of them.
+fn unavailable_successors<'a>(
+    context: &'a PlanContext<'a>,
+    staying: &BTreeSet<&str>,
+) -> Option<Vec<Successor<'a>>> {
+    let bound = live_bindings(context).filter(|it| staying.contains(it.cluster));
+    if bound.clone().any(|it| is_available(context, it)) {
+        return None;
+    }
+    let bound: HashMap<_, _> = bound.map(|it| (it.cluster, it)).collect();
+    let all = staying.iter().map(|cluster| Successor {
+        cluster: (*cluster).to_owned(),
+        stored: bound.get(cluster).copied(),
+    });
+    Some(all.collect())
+}
+
+/// The clusters that the policy would also select if they were not down.
+fn passed_over_clusters<'a>(
+    context: &PlanContext<'_>,
+    selected: &BTreeSet<&str>,
+) -> Vec<Successor<'a>> {
+    let now = context.observed.now;
+    let membership = Membership {
+        reported: true,
+        joined: true,
+        health: Some(Health {
+            healthy: true,
+            since: now,
+        }),
+        last_heartbeat: Some(now),
+    };
+    let views = cluster_views(context.observed).map(|it| ClusterView { membership, ..it });
+    further_clusters(context, views.collect(), selected, None)
+}
+
+/// The healthy cluster that PickN would add to those that stay.
+fn free_cluster<'a>(context: &PlanContext<'_>, staying: &BTreeSet<&str>) -> Vec<Successor<'a>> {
+    let mut views = Vec::from_iter(cluster_views(context.observed));
+    for view in &mut views {
+        if !context.is_healthy(view.name) || context.member(view.name).is_some_and(are_nodes_down) {
+            mark_unschedulable(view);
+        }
+    }
+    further_clusters(
+        context,
+        views,
+        staying,
+        i32::try_from(staying.len() + 1).ok(),
+    )
+}
+
+/// The clusters without a binding that the scheduler adds to `staying`. `number` overrides that of the policy.
+fn further_clusters<'a>(
+    context: &PlanContext<'_>,
+    mut views: Vec<ClusterView<'_>>,
+    staying: &BTreeSet<&str>,
+    number: Option<i32>,
+) -> Vec<Successor<'a>> {
+    let bound = context.stored.iter().filter(|it| !it.is_deleting());
+    let bound = BTreeSet::from_iter(bound.map(|it| it.cluster));
+    let taken = views.iter_mut().filter(|it| bound.contains(it.name));
+    taken.for_each(mark_unschedulable);
+    let mut policy = context.observed.policy().cloned().unwrap_or_default();
+    policy.number_of_clusters = number.or(policy.number_of_clusters);
+    let existing = Vec::from_iter(staying.iter().map(|it| existing_binding_for(it, true)));
+    let schedule = schedule_with_policy(context.observed, Some(&policy), &views, &existing);
+    let names = schedule.selected.into_iter().map(|it| it.cluster_name);
+    let added = names.filter(|it| !staying.contains(it.as_str()));
+    let added = added.map(|cluster| Successor {
+        cluster,
+        stored: None,
+    });
+    added.collect()
+}
+
+fn allows_surge(context: &PlanContext<'_>) -> bool {
+    let strategy = context.observed.strategy();
+    let max_surge = strategy.and_then(|it| it.rolling_update.as_ref()?.max_surge.as_ref());
+    resolve(max_surge, 1) > 0
+}
+
+/// Whether the app is known to work on a cluster that no eviction is about to empty.
+fn is_available(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
+    let works = match kept::readiness(stored.binding, stored.served.readiness) {
+        Readiness::Ready | Readiness::Undisturbed | Readiness::Withheld => true,
+        Readiness::Failed(_) => only_drifted(stored.binding) == Some(0),
+        Readiness::InProgress => stored.found.as_ref().is_some_and(|it| it.is_available),
+        Readiness::ReadyAt(_) | Readiness::Unreachable => false,
+    };
+    works && context.is_healthy(stored.cluster) && stored.record.evicting.is_none()
+}
+
+/// Whether a copy may answer requests. Its cluster's silence is no evidence against that.
+fn may_serve(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
+    let state = context.member(stored.cluster).and_then(unhealthy_state);
+    if stored.reports_diff()
+        || state.is_some_and(|it| matches!(it.cause, Cause::Lost | Cause::NoNodes))
+    {
+        return false;
+    }
+    if let Some(found) = &stored.found {
+        return found.is_available;
+    }
+    let has_pods = stored
+        .reported
+        .as_ref()
+        .and_then(Reported::has_available_pods);
+    // Without divided replicas left, its other workloads may still run.
+    stored.last_reported_readiness(context.observed) == Readiness::Ready
+        || has_pods.unwrap_or_else(|| {
+            has_ever_been_available(context, stored)
+                || stored.served.snapshot.is_some() && !has_waiting_pods(stored.binding)
+        })
+}
+
+fn has_ever_been_available(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
+    let record = &stored.record;
+    // A new copy inherits the history of the one that it replaces.
+    let has_history = record.last_available.is_some()
+        || record.available_digests.is_some() && !record.is_pending_replacement();
+    has_history || stored.has_been_available(context.observed)
+}
+
+fn is_starting(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
+    matches!(stored.served.readiness, Readiness::ReadyAt(_))
+        || !has_ever_been_available(context, stored)
+}
+
+/// A binding without a creation time is one that this plan creates.
+fn is_younger(binding: &StoredBinding<'_>, other: &StoredBinding<'_>) -> bool {
+    let created = binding.binding.creation_timestamp();
+    created.is_none() || created > other.binding.creation_timestamp()
+}
+
+fn original_cluster<'a>(stored: &'a StoredBinding<'_>) -> &'a str {
+    stored.record.replaces.as_deref().unwrap_or(stored.cluster)
+}
