@@ -361,6 +361,8 @@ pub enum Incident {
     /// Somebody sets `windlass.dev/lost`.
     DeclareLost,
     Cordon,
+    /// `windlass drain`, which the user follows only for a moment.
+    Drain,
     Uncordon,
     Leave,
     Join,

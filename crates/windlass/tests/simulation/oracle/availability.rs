@@ -5,6 +5,7 @@
 //! | updates a running copy | at most one copy is being updated, or enough others run |
 //! | gives a cluster its first version in a rolling update | at most `maxSurge` clusters beyond the target have the app, without those of failovers |
 //! | deletes the binding of a running, undivided copy | after an edit of the policy, or an eviction with a budget, at most one copy is missing. In a move, another one is available, and has not been down for long |
+//! | deletes the binding of the last copy that serves | no edit of the policy and no drain has a replacement for it |
 //! | deletes an available, undivided copy | in a move, enough others are available |
 //! | lowers the sum of the bindings' counts, or of the available replicas | it is still the promised number |
 //! | deletes a dependency | the app that needs it is gone from that cluster, or is about to go |
@@ -14,6 +15,7 @@
 //! The promised number is the last total that was available as a whole, or any lower one that a user has set since.
 
 mod bindings;
+mod last_copy;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -62,6 +64,8 @@ pub struct Availability {
     excused: BTreeSet<Cluster>,
     /// Since when each copy has run without interruption.
     running_since: BTreeMap<Cluster, Instant>,
+    /// The clusters whose copy has run at some time.
+    has_run: BTreeSet<Cluster>,
     /// The clusters that had no version in the backup that was restored, and have not reported one as available since.
     forgotten: BTreeSet<Cluster>,
     /// The clusters that have ever had a binding.
@@ -251,6 +255,8 @@ impl Availability {
                 .entry(cluster)
                 .or_insert_with(clock::monotonic);
         }
+        self.has_run.retain(|it| now.contains_key(it));
+        self.has_run.extend(self.running_since.keys());
         for (cluster, old) in before {
             let shrinks = now.get(cluster).map(|it| it.replicas) < Some(old.replicas);
             if shrinks && !asked.is_hurried(scene, cluster) && scene.sight != Sight::Edit(cluster) {

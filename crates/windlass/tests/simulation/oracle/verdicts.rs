@@ -30,7 +30,7 @@ rules! {
     AgentMisbehaves DependencyRemoved
     // No step of the hub lowers what is available below what the user asked for.
     TooManyUnavailable TooManyCopies CopiesDrop ReplicasDrop PlacedOnDeadCluster PlacedOnCordonedCluster SilenceMoves
-    ChosenBeforeReport
+    ChosenBeforeReport LastCopyRemoved
     // A failover has a cause, keeps its timers, and works.
     FailoverWithoutCause LockedOutFailsOver BrakeIgnored ReturnsTooEarly WrongCopyStays ReturnsOutdated
     MeasuresLostCluster FailoverServesNothing BrokenVersionCopied CandidateOverlooked NoOverflow
@@ -84,7 +84,7 @@ situations! {
         DeselectedCopyRemoved EditedDuringCordon ClusterLeft PartlyRemoved ObjectPruned DataRetained RetentionEnded
         SurplusWithData SurplusWithWorkload ExcludedClaimInherited OrphansDeleted ReselectedAfterRemoval
         DismissedAfterFailedRun ClaimOfUnusedBinding ProtectedClusterReselected InheritedObjectPruned
-        UnhealthyClusterNamedAgain TenantChoseNewCluster
+        UnhealthyClusterNamedAgain TenantChoseNewCluster LastCopyDeselected LastCopyDrained
         // Restores.
         NameTaken NameTakenDuringRun
         RestoreUnnoticed RestoredBeforeFirstVersion RestoredAfterScaling RebuiltAfterScaling RebuiltWithoutSnapshot

@@ -183,6 +183,8 @@ fn availability() -> Vec<Row> {
             Steps("web exclude member=1, fleet rest, member-1 fail how=down seconds=900, fleet wait seconds=140"),
             Steps("web exclude member=0, fleet wait seconds=20"), Stop, Unbind(2),
         ]),
+        row(Rule::LastCopyRemoved, 1, "fixed pick=1", [Steps("fleet wait seconds=9"), Stop, Steps("web exclude member=1"), Unbind(1)]),
+        row(Rule::LastCopyRemoved, 1, "pick=1", [Steps("fleet wait seconds=9"), Stop, Steps("member-1 drain"), Unbind(1)]),
         row(ReplicasDrop, 1, "divide=6", [Stop, Patch(1, WORKLOAD, json!({ "spec": { "replicas": 1 } }))]),
         row(PlacedOnDeadCluster, 2, "pick=1", [Steps("member-2 fail how=down seconds=900, fleet wait seconds=100"), Stop, Bind(2, json!({}))]),
         row(PlacedOnCordonedCluster, 1, "pick=1", [Steps("member-2 cordon, fleet wait seconds=9"), Stop, Bind(2, json!({}))]),

@@ -41,6 +41,8 @@ impl World {
                 &json!("true"),
             ),
             Incident::Cordon => self.windlass(&format!("cordon {member}")).await.ok()?,
+            // The hub continues after the timeout.
+            Incident::Drain => drop(self.windlass(&format!("drain {member} --timeout=3s")).await),
             Incident::Uncordon => self.windlass(&format!("uncordon {member}")).await.ok()?,
             Incident::Leave if !self.migrating.contains(member) => {
                 self.windlass(&format!("leave {member} --timeout=60s"))

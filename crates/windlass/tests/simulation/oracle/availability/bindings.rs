@@ -122,6 +122,9 @@ impl Availability {
         self.excused.retain(|it| {
             scene.is_silent(it) || scene.binding(it).is_some_and(|it| !it.is_available())
         });
+        for old in &before {
+            self.judge_last_copy(scene, asked, old, verdicts);
+        }
         for old in before.iter().filter(|it| !scene.has_binding(it)) {
             verdicts.count(Situation::CopyRemoved, !old.snapshot().is_empty());
             if !scene.wish.is_divided() {

@@ -201,7 +201,7 @@ impl Draw {
         let incident = match self.random.below(14) {
             0 if !shares => Incident::Leave,
             11 if !shares && self.once_in(2) => Incident::Replace,
-            12 if !shares => Incident::Cordon,
+            12 if !shares => self.one_of(&[Incident::Cordon, Incident::Drain, Incident::Drain]),
             13 => return self.most_fail(),
             1 | 2 => Incident::Migrate {
                 to: self.one_of(&[Delivery::Push, Delivery::Agent]),
@@ -228,7 +228,7 @@ impl Draw {
         self.script.steps.push(Step::Member(member, incident));
         let sequel = match incident {
             Incident::Leave => Incident::Join,
-            Incident::Cordon if self.once_in(3) => Incident::Uncordon,
+            Incident::Cordon | Incident::Drain if self.once_in(3) => Incident::Uncordon,
             Incident::Fail { .. } if self.once_in(8) => Incident::DeclareLost,
             Incident::Fail { seconds, .. } if self.once_in(2) => {
                 return self.fleet(Happening::Wait {
