@@ -5,8 +5,10 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
+use windlass_api::conditions::{Stage, Status};
 use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::Rebalance;
@@ -16,6 +18,8 @@ use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_api::values;
 use windlass_gates::{Class, Failover};
 use windlass_status::assignment::Assignment;
+use windlass_status::conditions;
+use windlass_status::processing::reachable_since;
 use windlass_status::runs::index_used;
 
 use super::choice::CurrentPolicy;
@@ -164,6 +168,14 @@ impl<'a> PlanContext<'a> {
         self.member(cluster)
             .map(|it| values::labels_and_values(it))
             .unwrap_or_default()
+    }
+
+    /// Since when a cluster has been available and reachable, by the hub's clock.
+    pub(super) fn available_since(&self, stored: &StoredBinding<'_>) -> Option<Timestamp> {
+        let available = conditions::find(stored.conditions(), Stage::Available.as_str())
+            .filter(|it| conditions::status(it) == Status::True)?;
+        let reachable = self.member(stored.cluster).and_then(reachable_since);
+        reachable.max(Some(available.last_transition_time.0))
     }
 
     /// Whether a cluster is in the fleet, and not unhealthy.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use jiff::SignedDuration;
+use windlass_api::Condition;
 use windlass_api::division::Share;
 use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, UpdateRun};
@@ -260,6 +261,13 @@ impl<'a> StoredBinding<'a> {
     /// Whether the status is about the last change of the spec. If that goes A → B → A, an old report about A is not.
     pub fn is_status_current(&self) -> bool {
         lag(self.binding) == 0
+    }
+
+    pub fn conditions(&self) -> &'a [Condition] {
+        let status = self.binding.status.as_ref();
+        status
+            .and_then(|it| it.conditions.as_deref())
+            .unwrap_or_default()
     }
 
     pub fn is_deleting(&self) -> bool {

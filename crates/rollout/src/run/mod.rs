@@ -39,8 +39,8 @@ pub use room::may_be_compressed;
 #[doc(hidden)]
 pub use stamp::ConditionStamp;
 pub use view::{
-    Ask, ClusterUnavailability, Member, Move, RunAbortReason, RunBinding, RunCluster, RunInput,
-    RunPlan, RunView, Target, version_of,
+    Ask, ClusterUnavailability, MAX_BAKE_TIME, Member, Move, RunAbortReason, RunBinding,
+    RunCluster, RunInput, RunPlan, RunView, Stability, Target, version_of,
 };
 
 pub use crate::compat::run::{Exceptions, Gates, advance, advance_with};

@@ -7,11 +7,12 @@ use windlass_api::text;
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::is_changed_by_run;
 
+use super::clusters::RunParticipation;
 use super::gates::Wait;
 use super::reconcile::{NAMED, RunReconcile, RunVerdict};
 use super::stamp::{self, ConditionStamp};
 use super::threshold::{action_if_exceeded, resolve_int_or_percent};
-use super::view::{RunBinding, RunPlan, has_no_version, version_of};
+use super::view::{RunBinding, RunPlan, Stability, has_no_version, is_bound_to, version_of};
 use super::walk::{self, StageReconcile, StageReconcileResult, UpdateDirection, finished_at};
 use super::{room, tasks};
 
@@ -267,7 +268,10 @@ fn advance_after_stage_tasks(
         return mark_stopped(reconcile.stamp, stage);
     }
     let finished = stage.clusters.iter().filter_map(finished_at).max();
-    let finished = finished.unwrap_or(reconcile.stamp.now);
+    let finished = &tasks::FinishedClusters {
+        at: finished.unwrap_or(reconcile.stamp.now),
+        least_stable: least_stable_cluster(reconcile, stage),
+    };
     match tasks::check_after_stage_tasks(
         reconcile.view,
         reconcile.stamp,
@@ -286,6 +290,26 @@ fn advance_after_stage_tasks(
             RunVerdict::Done
         }
     }
+}
+
+/// Only the clusters that still have the run's version count.
+fn least_stable_cluster(
+    reconcile: &RunReconcile<'_>,
+    stage: &StageStatus,
+) -> Option<(Stability, String)> {
+    let updated = stage.clusters.iter().filter(|it| walk::is_done(it));
+    let counted = updated.filter_map(|entry| {
+        let name = &entry.cluster_name;
+        let RunParticipation::Bound(binding) = reconcile.clusters.participation(name) else {
+            return None;
+        };
+        let own = reconcile.clusters.get(name);
+        (!own.is_absent && is_bound_to(binding.spec, reconcile.assignment(entry)))
+            .then_some((own.stability, name))
+    });
+    counted
+        .max()
+        .map(|(stability, name)| (stability, name.clone()))
 }
 
 /// How many clusters of a stage can be in progress; none if the value is neither a number nor a percentage.

@@ -10,7 +10,7 @@ use windlass_status::duration;
 use windlass_status::runs::find_custom_condition;
 
 use super::stamp::{self, ConditionStamp};
-use super::view::{Ask, RunPlan, RunView};
+use super::view::{Ask, MAX_BAKE_TIME, RunPlan, RunView, Stability};
 use super::walk::{finished_at, is_done};
 
 /// Why a rollback skips all its tasks; none unless a user has asked for that, and an approver has agreed. An approval
@@ -83,13 +83,20 @@ pub fn check_before_stage_tasks(
     Ok(waits)
 }
 
-/// Checks the tasks after a stage whose last cluster finished at `finished`.
+/// The clusters of a stage, after the last one has finished.
+pub struct FinishedClusters {
+    pub at: Timestamp,
+    /// The updated cluster that has been available for the shortest time.
+    pub least_stable: Option<(Stability, String)>,
+}
+
+/// Checks the tasks after a stage.
 pub fn check_after_stage_tasks(
     view: &RunView<'_>,
     stamp: ConditionStamp,
     config: &StageConfig,
     stage: &mut StageStatus,
-    finished: Timestamp,
+    finished: &FinishedClusters,
     plan: &mut RunPlan,
 ) -> Result<Vec<String>, String> {
     let mut waits = Vec::new();
@@ -114,12 +121,13 @@ pub fn check_after_stage_tasks(
     Ok(waits)
 }
 
-/// Checks a timed wait, which starts when the stage's last cluster finishes. Neither a stop nor a restart extends it.
+/// Checks a timed wait, which starts when the stage's last cluster finishes. Only a cluster that was unavailable
+/// towards its end extends it.
 fn check_timed_wait(
     stamp: ConditionStamp,
     config: &StageConfig,
     task: &mut TaskStatus,
-    finished: Timestamp,
+    finished: &FinishedClusters,
     plan: &mut RunPlan,
 ) -> Option<String> {
     if stamp::is(&task.conditions, RunCondition::WaitTimeElapsed) || is_skipped(task) {
@@ -131,11 +139,26 @@ fn check_timed_wait(
         .find(|task| task.type_ == TaskType::TimedWait)
         .and_then(|task| task.wait_time.as_deref());
     let length = text.and_then(duration::parse).unwrap_or_default();
-    let until = finished.checked_add(length).unwrap_or(Timestamp::MAX);
+    let until = finished.at.checked_add(length).unwrap_or(Timestamp::MAX);
     if until > stamp.now {
         plan.requeue_at(until);
         let until = Timestamp::from_second(until.as_second()).unwrap_or(until);
         return Some(format!("until {until} ({})", duration::show(length)));
+    }
+    match &finished.least_stable {
+        Some((Stability::Unavailable, name)) => {
+            return Some(format!("for cluster {name} to recover and stay available"));
+        }
+        Some((Stability::AvailableSince(since), name)) => {
+            let until = since.checked_add(length.min(MAX_BAKE_TIME)).ok();
+            if let Some(until) = until.filter(|it| *it > stamp.now) {
+                plan.requeue_at(until);
+                return Some(format!(
+                    "until {until:.0} for cluster {name} to stay available"
+                ));
+            }
+        }
+        Some((Stability::Stable, _)) | None => {}
     }
     stamp.set(
         &mut task.conditions,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use windlass_api::Condition;
 use windlass_api::binding::{BindingSpec, BindingState};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
@@ -99,6 +99,8 @@ pub struct RunCluster {
     pub unapplied_since: Option<Timestamp>,
     /// Set if it is not available. If the run has finished it, it holds the run.
     pub unavailable: Option<ClusterUnavailability>,
+    /// Whether it lets the waiting time of its stage end.
+    pub stability: Stability,
     /// Until this time, its name stood for another cluster.
     pub reports_since: Option<Timestamp>,
     /// Another cluster has taken over its work. The run skips it.
@@ -133,6 +135,7 @@ impl RunCluster {
         is_failing: false,
         unapplied_since: None,
         unavailable: None,
+        stability: Stability::Stable,
         reports_since: None,
         is_replaced: false,
         replacement: None,
@@ -143,6 +146,21 @@ impl RunCluster {
         lacks_replacement: false,
         is_protected: false,
     };
+}
+
+/// The longest time for which a cluster must be available without interruption before others follow. Scaling
+/// interrupts it, so a healthy app may never manage the hours that a stage can wait.
+#[doc(hidden)]
+pub const MAX_BAKE_TIME: SignedDuration = SignedDuration::from_secs(60);
+
+/// How long a cluster has been available without interruption. A greater value is worse.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Stability {
+    /// For at least [`MAX_BAKE_TIME`], as far as the hub knows.
+    Stable,
+    AvailableSince(Timestamp),
+    Unavailable,
 }
 
 /// A cluster that is not available.

@@ -12,7 +12,8 @@ use windlass_api::registry::{keys, reasons};
 use windlass_api::run::{ClusterStatus, ClusterVersion};
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{
-    ClusterUnavailability, RunAbortReason, RunBinding, RunCluster, RunInput, RunView, Wait,
+    ClusterUnavailability, MAX_BAKE_TIME, RunAbortReason, RunBinding, RunCluster, RunInput,
+    RunView, Stability, Wait,
 };
 use windlass_status::conditions::is_true;
 use windlass_status::processing::reachable_since;
@@ -22,6 +23,7 @@ use windlass_status::runs::{clusters, find};
 use super::gates::GatedRun;
 use super::replacements;
 use crate::binding_status::kept::kept_record;
+use crate::cluster::is_push;
 use crate::overrides::pinned;
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
@@ -152,6 +154,9 @@ impl RunClusterReader<'_> {
         cluster.lacks_replicas |= stored.has_any_zero_share();
         cluster.is_absent |= context.is_down_with_replicas_moved(stored);
         cluster.is_draining |= context.are_replicas_still_needed(stored);
+        if !stored.is_deleting() && stored.version.is_some() {
+            cluster.stability = cluster.stability.max(stability(context, stored, binding));
+        }
         if self.judges_again && !stored.is_deleting() {
             cluster.unavailable =
                 cluster_unavailability(context, stored, binding).or(cluster.unavailable);
@@ -250,6 +255,25 @@ fn checks_for_regressions(context: &PlanContext<'_>, run: &UpdateRun) -> bool {
         || class_of(&*context.observed.placement).is_some()
         || run.spec.failure_threshold.is_some()
         || stages.any(|it| it.failure_threshold.is_some())
+}
+
+fn stability(
+    context: &PlanContext<'_>,
+    stored: &StoredBinding<'_>,
+    binding: &RunBinding<'_>,
+) -> Stability {
+    if cluster_unavailability(context, stored, binding).is_some() {
+        return Stability::Unavailable;
+    }
+    // After the hub's start, the report of an agent may be from before an outage.
+    let has_agent = context
+        .member(stored.cluster)
+        .is_some_and(|it| !is_push(it));
+    let started = context.gates.brake.since.filter(|_| has_agent);
+    let since = context.available_since(stored).max(started);
+    since
+        .filter(|it| context.observed.now.duration_since(*it) < MAX_BAKE_TIME)
+        .map_or(Stability::Stable, Stability::AvailableSince)
 }
 
 /// None if a cluster is available. An unreachable one is if its last report doesn't deny it, and so is one that has
