@@ -93,6 +93,7 @@ pub mod owner;
 pub mod packing;
 #[doc(hidden)]
 pub mod planner;
+mod pod_templates;
 #[doc(hidden)]
 pub mod record;
 #[doc(hidden)]

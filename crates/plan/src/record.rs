@@ -26,7 +26,8 @@ pub use self::values::{
 };
 #[doc(hidden)]
 pub use self::values::{
-    Choice, ContentHistory, InheritedStage, Provisional, RollbackMarker, SnapshotHash,
+    BakeRecord, BakeRole, Choice, ContentHistory, InheritedStage, Provisional, RollbackMarker,
+    SnapshotHash,
 };
 use crate::effect::Effect;
 
@@ -83,6 +84,8 @@ schema! {
     AVAILABLE_DIGESTS, available_digests: ContentHistory = keys::AVAILABLE_DIGESTS;
     /// In a rolling update with gates: the version that it can return to outside a window.
     LAST_GOOD_VERSION, last_good_version: LastGoodVersion = keys::PREVIOUS_DIGEST;
+    /// In a rolling update: its part in the bake time of a version.
+    BAKE, bake: BakeRecord = keys::BAKE;
     /// A rollback has given it its version, so the cluster runs the hooks of rollbacks.
     ROLLED_BACK, rolled_back: RollbackMarker = keys::ROLLED_BACK;
     /// Its cluster has not had its turn, so its version must not change a copy that runs there.

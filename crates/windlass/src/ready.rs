@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use windlass_aggregator::readiness::{Readiness, State, class_warnings};
 use windlass_aggregator::summary::READY_WHERE_REACHABLE;
 use windlass_api::class::GateReason;
-use windlass_api::registry::condition_types;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, backoff};
 use windlass_client::kubernetes::wait;
@@ -225,6 +225,7 @@ fn needs_attention(found: &Readiness) -> bool {
     found.state == State::Reconciling
         && (found.is_blocked()
             || found.reason == READY_WHERE_REACHABLE
+            || found.reason == reasons::BAKING
             || gates::is_held_by_gate(found))
 }
 

@@ -8,10 +8,15 @@ use windlass_views::table::{cells, line, table};
 /// How many clusters of a workload are shown without `--all`.
 const SHOWN: usize = 20;
 
-/// The sections MOVES and REPLICAS. `all` shows every cluster.
+/// The bake time, and the sections MOVES and REPLICAS. `all` shows every cluster.
 #[must_use]
 pub fn text(moves: &Moves, all: bool) -> String {
-    let mut text = String::new();
+    let mut text = moves.bake_seconds.map_or_else(String::new, |seconds| {
+        format!(
+            "The first clusters whose Pods are replaced must stay available for {seconds} s before the others \
+             follow (unavailablePeriodSeconds).\n"
+        )
+    });
     if !moves.moves.is_empty() {
         text += "\nMOVES\n";
         text.extend(moves.moves.iter().map(|step| describe_move(step) + "\n"));

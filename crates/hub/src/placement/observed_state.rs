@@ -116,7 +116,9 @@ impl Actor {
             .get(&key)
             .map(|memory| memory.deleted_overrides.next_check_delay());
         state.timers.extend(check.flatten());
-        for name in contents_shown(&state.observed) {
+        let mut contents = contents_shown(&state.observed);
+        contents.extend(planner::bake::contents_compared(&state.observed));
+        for name in contents {
             self.fetch_missing_input(&mut state, &Missing::Content(name))
                 .await;
         }

@@ -27,6 +27,7 @@ use windlass_health::Rules;
 use windlass_plan::binding_status::extensions::BindingExtensions;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
+use windlass_plan::planner::bake::bake_time;
 use windlass_plan::planner::forecast;
 use windlass_plan::planner::gates::lag::RolloutLag;
 use windlass_plan::planner::gates::{GateSource, Gates};
@@ -173,6 +174,8 @@ pub async fn read_extended(
         state
             .warnings
             .extend(stored::read_move_inputs(client, live).await?);
+    } else if bake_time(&live.picture).is_some() {
+        stored::read_versions(client, live).await?;
     }
     state.read_lags(client, live, &proposed).await?;
     Ok(state)

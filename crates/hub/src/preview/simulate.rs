@@ -100,6 +100,8 @@ pub enum End {
 pub(crate) struct SimulatedRollout {
     pub rollout: Rollout,
     pub moves: Vec<Move>,
+    /// Whether clusters wait for the bake time.
+    pub bakes: bool,
     pub observed: ObservedState,
 }
 
@@ -126,7 +128,7 @@ pub(super) fn simulate_until(
     limit: Option<Timestamp>,
 ) -> SimulatedRollout {
     let mut simulation = Simulation::of(live, gates);
-    let (mut rollout, mut moves) = (Rollout::default(), Vec::new());
+    let (mut rollout, mut moves, mut bakes) = (Rollout::default(), Vec::new(), false);
     rollout.end = End::Unknown;
     // Each iteration updates or settles a cluster, or passes the end of a waiting period. A move takes several.
     let clusters = live.picture.bindings.len() + live.picture.clusters.len();
@@ -136,6 +138,7 @@ pub(super) fn simulate_until(
             placement: plan,
             gates: gated,
         } = simulation.plan(gates);
+        bakes |= gated.is_baking();
         let step = planned_changes(&simulation.bindings, &plan);
         if !step.is_empty() {
             rollout.steps.push(step);
@@ -182,6 +185,7 @@ pub(super) fn simulate_until(
     SimulatedRollout {
         rollout,
         moves,
+        bakes,
         observed,
     }
 }

@@ -25,6 +25,25 @@ pub(super) async fn read_move_inputs(
     client: &Client,
     live: &mut HubState,
 ) -> Result<Vec<String>, ApiError> {
+    let mut warnings = read_versions(client, live).await?;
+    let key = live.picture.key();
+    if key.namespace.is_empty() {
+        match once::get::<Budget>(&Api::all(client.clone()), &key.name).await {
+            Ok(mut found) => live.picture.evictions.budget = found.objects.pop().map(Arc::new),
+            Err(ApiError::Rejected(why)) => warnings.push(format!(
+                "can't read the disruption budget, so this preview ignores it. The reason: {why}"
+            )),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(warnings)
+}
+
+/// Adds the content of the latest version, and of those on the clusters. Returns warnings about moves.
+pub(super) async fn read_versions(
+    client: &Client,
+    live: &mut HubState,
+) -> Result<Vec<String>, ApiError> {
     let mut warnings = Vec::new();
     if let Ok(selection) = &live.selection {
         let latest = DesiredPlacement::of(&live.picture).latest;
@@ -49,16 +68,6 @@ pub(super) async fn read_move_inputs(
             other => other?,
         };
         live.picture.contents.insert(name, found.map(Arc::new));
-    }
-    let key = live.picture.key();
-    if key.namespace.is_empty() {
-        match once::get::<Budget>(&Api::all(client.clone()), &key.name).await {
-            Ok(mut found) => live.picture.evictions.budget = found.objects.pop().map(Arc::new),
-            Err(ApiError::Rejected(why)) => warnings.push(format!(
-                "can't read the disruption budget, so this preview ignores it. The reason: {why}"
-            )),
-            Err(error) => return Err(error),
-        }
     }
     Ok(warnings)
 }

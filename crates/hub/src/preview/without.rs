@@ -136,6 +136,7 @@ impl Outage {
             message,
             moves: Moves {
                 moves: Vec::new(),
+                bake_seconds: None,
                 replicas: moves::replica_changes(bindings, bindings, &self.unhealthy),
             },
             copies: self.serving_clusters(bindings),
@@ -176,6 +177,7 @@ impl Outage {
         effect.moves = Moves {
             replicas: moves::replica_changes(before, after, &self.unhealthy),
             moves: ended.moves,
+            bake_seconds: None,
         };
         let status = planner::plan(PlannerInput::new(&ended.observed, &gates))
             .placement

@@ -158,6 +158,15 @@ pub struct GatePlan {
     pub(super) report: Report,
 }
 
+impl GatePlan {
+    /// Whether clusters wait for the bake time of a rolling update.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_baking(&self) -> bool {
+        self.report.baking.is_some()
+    }
+}
+
 impl Gates {
     /// The placement's class, if it has one that it can use. An invalid class starts no rollout, but everything else
     /// goes on with its last valid form.

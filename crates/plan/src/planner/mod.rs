@@ -5,6 +5,7 @@
 //! can't change.
 
 mod auto_run;
+pub mod bake;
 pub mod bindings;
 mod choice;
 pub(crate) mod cluster;

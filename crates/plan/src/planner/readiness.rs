@@ -13,7 +13,7 @@
 //! | a cluster waits for the class, a dependency, a window, the end of a pause or an automatic run | Stalled if a user must act, else Reconciling | that of the gate |
 //! | all clusters are updated, but checks still measure, or the automatic run did not succeed | Reconciling, or Stalled | RunInProgress, VersionNotRolledOut |
 //! | all reachable clusters are updated, but divided replicas are moving, left over or refused | Stalled if a user must act, else Reconciling | that of ReplicasDivided |
-//! | a reachable cluster is not updated | Reconciling | Progressing, or RolloutPending if it waits for an update run |
+//! | a reachable cluster is not updated | Reconciling | Progressing, Baking, or RolloutPending if it waits for an update run |
 //! | a cluster is unreachable | Reconciling | ReadyWhereReachable |
 //! | otherwise | as the other conditions say | theirs |
 
@@ -129,7 +129,11 @@ fn compute_readiness(
     // After a failed write, a selected cluster may have no binding. Only the roll-up knows that.
     let is_counted = observed.writes == Writes::Expected || reported.state == State::Ready;
     let has_silence = counts.unreachable > 0 && is_counted;
-    let mut message = summary.to_string();
+    let mut message = match &gates.baking {
+        Some(wait) if summary.blocking().next().is_some() => format!("{summary} {wait}."),
+        Some(wait) => format!("{wait}. {summary}"),
+        None => summary.to_string(),
+    };
     if let Some(scheduled) = unfulfilled {
         message = format!("{message} Scheduling is incomplete: {}", scheduled.message);
     }
@@ -172,6 +176,7 @@ fn compute_readiness(
                 return Readiness::new(gate.readiness_state(), gate.reason.as_str(), &message);
             }
             None if pause.is_some() => reasons::ROLLOUT_PENDING,
+            None if gates.baking.is_some() => reasons::BAKING,
             None => PROGRESSING,
         },
     };

@@ -14,6 +14,7 @@ use windlass_rollout::{
 use windlass_status::freshness::lag;
 use windlass_status::ready;
 
+use super::bake::{BakeCandidate, hold_for_bake_time};
 use super::cluster::admission::{Admission, Permit};
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement, VersionOrigin};
 use super::context::PlanContext;
@@ -54,6 +55,9 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
         // The replicas need more clusters than `maxSurge` allows. They must not stop, so that budget gives way.
         plan.bind = plan_within_budget(context, &turns, &[]).bind;
     }
+    let candidates = Vec::from_iter(turns.iter().map(UpdateCandidate::to_bake_candidate));
+    let mut bake = hold_for_bake_time(context, &candidates, &mut plan);
+    draft.gates.report.baking = bake.message;
     draft.wake_at = sooner(draft.wake_at, plan.wake_at);
     let updated: HashSet<&String> = plan.update.iter().chain(&plan.bind).collect();
     let (removed, held): (HashSet<_>, HashSet<_>) =
@@ -61,6 +65,7 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
     for turn in turns {
         let (cluster, name) = (&*turn.cluster, &turn.cluster.binding_name);
         if let Some(permit) = turn.permit.filter(|_| updated.contains(name)) {
+            turn.cluster.record.bake = bake.records.remove(name);
             turn.cluster
                 .assign_version(permit, VersionOrigin::RollingUpdate(turn.change));
         } else if held.contains(name)
@@ -74,6 +79,7 @@ pub(crate) fn advance_rolling_update<'a>(context: &'a PlanContext<'a>, draft: &m
             turn.cluster.role = RoleInPlacement::Removed;
         }
     }
+    draft.request_snapshot_content(bake.missing);
 }
 
 /// The clusters that keep the app until others run their replicas.
@@ -209,6 +215,14 @@ impl<'a, 'b> UpdateCandidate<'a, 'b> {
             change,
             gap,
             waits,
+        }
+    }
+
+    fn to_bake_candidate(&self) -> BakeCandidate<'_> {
+        BakeCandidate {
+            cluster: &*self.cluster,
+            next: self.permit.as_ref().map(Permit::version),
+            is_updated: self.gap != VersionDifference::Objects,
         }
     }
 

@@ -7,7 +7,7 @@ use super::*;
 const DIGEST: &str = "5feceb66ffc86f38d952786c6d696c79c2dbc239dd4e91b46729d73a27fb57e9";
 
 /// A value of each key, as releases have stored it.
-const STORED: [(&str, &str); 30] = [
+const STORED: [(&str, &str); 31] = [
     ("windlass.dev/overrides-may", DIGEST),
     (
         "windlass.dev/cluster-labels",
@@ -35,6 +35,7 @@ const STORED: [(&str, &str); 30] = [
         "0123456789abcdef,fedcba9876543210",
     ),
     ("windlass.dev/previous-digest", DIGEST),
+    ("windlass.dev/bake", "Canary/5feceb66ffc86f38"),
     ("windlass.dev/rolled-back", "true"),
     ("windlass.dev/provisional", "Recover"),
     (

@@ -288,6 +288,51 @@ impl AnnotationValue for RollbackMarker {
     }
 }
 
+/// A cluster's part in the bake time of a version.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BakeRecord {
+    pub role: BakeRole,
+    /// Short digest of the resources, the overrides and the apply strategy. It is the same for all clusters.
+    pub version: String,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BakeRole {
+    /// It is in the first batch.
+    Canary,
+    /// The same, but it was broken before. Nothing waits for it to become available.
+    Repair,
+    /// It got the version after the wait.
+    Follower,
+}
+
+impl BakeRole {
+    const fn as_str(self) -> &'static str {
+        match self {
+            Self::Canary => "Canary",
+            Self::Repair => "Repair",
+            Self::Follower => "Follower",
+        }
+    }
+}
+
+impl AnnotationValue for BakeRecord {
+    fn parse(text: &str) -> Option<Self> {
+        let (role, version) = text.split_once('/')?;
+        let roles = [BakeRole::Canary, BakeRole::Repair, BakeRole::Follower];
+        Some(Self {
+            role: roles.into_iter().find(|it| it.as_str() == role)?,
+            version: version.to_owned(),
+        })
+    }
+
+    fn text(&self) -> String {
+        format!("{}/{}", self.role.as_str(), self.version)
+    }
+}
+
 /// What the hub expects on a cluster that gets a version without its turn.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -86,6 +86,8 @@ pub struct Report {
     pub skipped: Option<String>,
     /// Says that a newer version waits for the active run.
     pub newer: Option<String>,
+    /// What a rolling update waits for during its bake time.
+    pub baking: Option<String>,
     /// The active run is a rollback, which no pause holds.
     pub is_going_back: bool,
     window: Option<GateNote>,

@@ -1,0 +1,343 @@
+//! The bake time of a rolling update: its first batch, the *canaries*, must stay available before other clusters follow
+//! (docs/reference/rolling-updates.md#bake-time).
+//!
+//! The budget chooses the clusters, and this holds some of them back. A binding gets its [`BakeRecord`] in the same
+//! write as its version. The first matching row applies to a cluster whose running Pods the version replaces:
+//!
+//! | situation | the cluster |
+//! |---|---|
+//! | a binding is a follower of this version, or all canaries have lasted | is a follower |
+//! | it is a canary of an earlier version, and has not lasted yet | is a canary |
+//! | a canary has been available, or one of an earlier version still bakes | waits, unless it is broken or goes back |
+//! | a canary of an earlier version has lasted with the same Pods | is a follower |
+//! | otherwise | is a canary |
+//!
+//! A canary that is unreachable or has failed doesn't count. It still uses the budget.
+
+mod pods;
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use jiff::{SignedDuration, Timestamp};
+use windlass_api::cause::WORKLOAD_FAILING;
+use windlass_api::conditions::Stage;
+use windlass_api::text;
+use windlass_rollout::RollingPlan;
+use windlass_rollout::run::MAX_BAKE_TIME;
+use windlass_status::conditions::{is_true, time};
+use windlass_status::ready::{Readiness, only_drifted};
+
+use self::pods::PodComparison;
+use super::cluster::{ClusterPlan, RoleInPlacement};
+use super::context::PlanContext;
+use super::gates::hold::RolloutChange;
+use super::observed_state::ObservedState;
+use super::output::sooner;
+use super::stored::StoredBinding;
+use super::version::ResolvedVersion;
+use crate::binding_status::first_status::period_of;
+use crate::binding_status::replicas::Reported;
+use crate::binding_status::{kept, proven};
+use crate::pod_templates::has_pod_template;
+use crate::record::{BakeRecord, BakeRole};
+
+/// How long clusters need to report what has happened while no hub was running.
+const RECONNECT_TIME: SignedDuration = SignedDuration::from_secs(30);
+/// Conditions have whole seconds, so a transition may be this much later than they say.
+const ROUNDING: SignedDuration = SignedDuration::from_secs(1);
+/// Maximum number of clusters that a message names.
+const NAMED: usize = 3;
+
+/// How long the first batch of a placement must stay available; none if no update of it waits.
+#[must_use]
+pub fn bake_time(observed: &ObservedState) -> Option<SignedDuration> {
+    let length = period_of(&observed.placement).min(MAX_BAKE_TIME);
+    let is_on = length.is_positive() && !observed.is_external() && observed.bindings.len() > 1;
+    (is_on && has_pod_template(&observed.manifests)).then_some(length)
+}
+
+/// The two snapshots whose Pods the next plan probably compares. Reading them first saves two plans.
+#[must_use]
+pub fn contents_compared(observed: &ObservedState) -> Vec<String> {
+    let bindings = observed.active_bindings();
+    let names = bindings.map(|it| &it.spec.resource_snapshot_name);
+    let names: HashSet<_> = names.filter(|it| !it.is_empty()).collect();
+    match names.len() == 2 && bake_time(observed).is_some() {
+        true => BTreeSet::from_iter(names).into_iter().cloned().collect(),
+        false => Vec::new(),
+    }
+}
+
+/// A cluster of a rolling update.
+pub(super) struct BakeCandidate<'a> {
+    pub cluster: &'a ClusterPlan<'a>,
+    /// The version that its gates permit.
+    pub next: Option<&'a ResolvedVersion>,
+    /// Whether it has the objects of the version that the rollout heads for.
+    pub is_updated: bool,
+}
+
+#[derive(Default)]
+pub(super) struct BakePlan {
+    /// The records of the updated bindings, by name. Any other updated binding has none.
+    pub records: HashMap<String, BakeRecord>,
+    /// What clusters wait for.
+    pub message: Option<String>,
+    /// A snapshot whose content the decision needs.
+    pub missing: Option<String>,
+}
+
+/// Moves the updates that must wait for the first batch to the held ones.
+pub(super) fn hold_for_bake_time<'a>(
+    context: &'a PlanContext<'a>,
+    clusters: &'a [BakeCandidate<'a>],
+    plan: &mut RollingPlan,
+) -> BakePlan {
+    let is_idle = plan.update.is_empty() && plan.held.is_empty();
+    // During a pause, clusters only go back.
+    let is_paused = !context.gates.allows_change(RolloutChange::NewTarget);
+    if is_idle || is_paused || plan.update.len() == clusters.len() {
+        return BakePlan::default();
+    }
+    bake_time(context.observed).map_or_else(BakePlan::default, |length| {
+        Bake::new(context, length, clusters).apply_to(clusters, plan)
+    })
+}
+
+/// How far a canary is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum CanaryState {
+    /// It has not been available with its version yet.
+    Starting,
+    /// It has been available, but is not known to be so now.
+    Interrupted,
+    BakesUntil(Timestamp),
+    Lasted,
+}
+
+enum BakeVerdict {
+    Update(Option<BakeRecord>),
+    Wait,
+}
+
+struct Bake<'a> {
+    context: &'a PlanContext<'a>,
+    length: SignedDuration,
+    version: &'a str,
+    /// The versions whose wait is over.
+    baked: HashSet<&'a str>,
+    /// The canaries that have not lasted yet.
+    awaited: Vec<(&'a str, CanaryState)>,
+    /// Whether the first batch takes further clusters.
+    is_open: bool,
+    /// A canary of an earlier version that has lasted, and whose Pods the latest version has kept.
+    earlier_canary: Option<&'a ClusterPlan<'a>>,
+    pods: PodComparison<'a>,
+}
+
+impl<'a> Bake<'a> {
+    fn new(
+        context: &'a PlanContext<'a>,
+        length: SignedDuration,
+        clusters: &[BakeCandidate<'a>],
+    ) -> Self {
+        let records = context.stored.iter().flat_map(|it| &it.record.bake);
+        let followers = records.filter(|it| it.role == BakeRole::Follower);
+        let mut bake = Self {
+            context,
+            length,
+            version: &context.latest_version().digest,
+            baked: followers.map(|it| it.version.as_str()).collect(),
+            awaited: Vec::new(),
+            is_open: true,
+            earlier_canary: None,
+            pods: PodComparison::new(context),
+        };
+        let mut has_lasted = false;
+        for it in clusters {
+            let Some((record, state)) = bake.canary(it.cluster) else {
+                continue;
+            };
+            let is_current = it.is_updated && record.version == bake.version;
+            match state {
+                CanaryState::Lasted if is_current => has_lasted = true,
+                CanaryState::Lasted if it.is_updated => bake.earlier_canary = Some(it.cluster),
+                // It may be broken with any version.
+                CanaryState::Starting if record.role == BakeRole::Repair => {}
+                _ if is_current || matches!(state, CanaryState::BakesUntil(_)) => {
+                    bake.awaited.push((&it.cluster.name, state));
+                }
+                _ => {}
+            }
+        }
+        if has_lasted && bake.awaited.is_empty() {
+            bake.baked.insert(bake.version);
+        }
+        bake.is_open = !has_lasted && bake.awaited.iter().all(|it| it.1 == CanaryState::Starting);
+        bake
+    }
+
+    /// None unless the cluster counts as a canary of a version that has no follower yet.
+    fn canary(&self, cluster: &'a ClusterPlan<'a>) -> Option<(&'a BakeRecord, CanaryState)> {
+        let (stored, observed) = (cluster.stored?, self.context.observed);
+        let record = stored.record.bake.as_ref()?;
+        if self.baked.contains(record.version.as_str())
+            || observed.unreachable.contains(&cluster.name)
+            || !matches!(
+                cluster.role,
+                RoleInPlacement::Selected | RoleInPlacement::Extra
+            )
+        {
+            return None;
+        }
+        let state = match stored.served.readiness {
+            Readiness::Ready | Readiness::ReadyAt(_) if stored.is_status_current() => {
+                match self.deadline(stored)? {
+                    until if until > observed.now => CanaryState::BakesUntil(until),
+                    _ => CanaryState::Lasted,
+                }
+            }
+            Readiness::Failed(_) | Readiness::Undisturbed | Readiness::Withheld => return None,
+            Readiness::InProgress if !proven::was_available(stored.binding) => {
+                CanaryState::Starting
+            }
+            _ => CanaryState::Interrupted,
+        };
+        Some((record, state))
+    }
+
+    /// When an available cluster will have lasted.
+    fn deadline(&self, stored: &StoredBinding<'_>) -> Option<Timestamp> {
+        let since = self.context.available_since(stored)?;
+        let started = self.context.gates.brake.since;
+        let heard = started.and_then(|it| it.checked_add(self.length.min(RECONNECT_TIME)).ok());
+        let until = since.checked_add(self.length + ROUNDING).ok().max(heard)?;
+        Some(time(until).0)
+    }
+
+    fn apply_to(self, clusters: &[BakeCandidate<'a>], plan: &mut RollingPlan) -> BakePlan {
+        let placed = clusters
+            .iter()
+            .filter(|it| it.cluster.stored.is_some_and(StoredBinding::has_copy));
+        let by_name: HashMap<_, _> = placed
+            .filter_map(|it| Some((it.cluster.binding_name.as_str(), (it, it.next?))))
+            .collect();
+        let verdict = |name: &String, is_waiting| {
+            let (candidate, next) = by_name.get(name.as_str())?;
+            Some(self.verdict(candidate, next, is_waiting))
+        };
+        let (mut records, mut is_waiting) = (HashMap::new(), false);
+        for name in std::mem::take(&mut plan.update) {
+            match verdict(&name, is_waiting).unwrap_or(BakeVerdict::Update(None)) {
+                BakeVerdict::Update(record) => {
+                    records.extend(record.map(|it| (name.clone(), it)));
+                    plan.update.push(name);
+                }
+                BakeVerdict::Wait => {
+                    is_waiting = true;
+                    plan.held.push(name);
+                }
+            }
+        }
+        // With objects that can't be tracked, the budget holds the next cluster at the same time.
+        if !is_waiting && self.deadlines().next().is_some() {
+            let next = plan.held.iter().find_map(|name| verdict(name, false));
+            is_waiting = matches!(next, Some(BakeVerdict::Wait));
+        }
+        plan.wake_at = sooner(plan.wake_at, self.deadlines().max().filter(|_| is_waiting));
+        BakePlan {
+            records,
+            message: is_waiting.then(|| self.message()),
+            missing: self.pods.missing.into_inner(),
+        }
+    }
+
+    /// `is_waiting`: a cluster before this one waits. That saves rendering the whole next batch in every plan.
+    fn verdict(
+        &self,
+        candidate: &BakeCandidate<'a>,
+        next: &ResolvedVersion,
+        is_waiting: bool,
+    ) -> BakeVerdict {
+        let cluster = candidate.cluster;
+        let update_as = |role| {
+            let version = self.version.to_owned();
+            BakeVerdict::Update(Some(BakeRecord { role, version }))
+        };
+        if self.baked.contains(self.version) {
+            return update_as(BakeRole::Follower);
+        }
+        if candidate.is_updated {
+            return BakeVerdict::Update(cluster.record.bake.clone());
+        }
+        let unfinished = self.canary(cluster);
+        let unfinished = unfinished.filter(|it| it.1 != CanaryState::Lasted);
+        let is_broken = cluster.stored.is_some_and(is_broken);
+        if !self.is_open && unfinished.is_none() {
+            let is_exempt = is_broken || self.goes_back(cluster, next);
+            return match !is_exempt && (is_waiting || self.pods.replaces_pods(cluster, next)) {
+                true => BakeVerdict::Wait,
+                false => BakeVerdict::Update(None),
+            };
+        }
+        if !self.pods.replaces_pods(cluster, next) {
+            return BakeVerdict::Update(unfinished.map(|it| it.0.clone()));
+        }
+        let earlier = self.earlier_canary.filter(|_| self.awaited.is_empty());
+        if earlier.is_some_and(|it| self.pods.runs_pods_of(it, cluster, next)) {
+            update_as(BakeRole::Follower)
+        } else if is_broken {
+            update_as(BakeRole::Repair)
+        } else {
+            update_as(BakeRole::Canary)
+        }
+    }
+
+    fn goes_back(&self, cluster: &ClusterPlan<'_>, next: &ResolvedVersion) -> bool {
+        let known = cluster.stored.zip(next.content);
+        known.is_some_and(|(it, next)| it.earlier_content(&self.context.versions).contains(next))
+    }
+
+    fn deadlines(&self) -> impl Iterator<Item = Timestamp> {
+        self.awaited.iter().filter_map(|it| match it.1 {
+            CanaryState::BakesUntil(until) => Some(until),
+            _ => None,
+        })
+    }
+
+    fn message(&self) -> String {
+        let is_running = self.deadlines().count() == self.awaited.len();
+        let named = self
+            .awaited
+            .iter()
+            .filter(|it| is_running || !matches!(it.1, CanaryState::BakesUntil(_)));
+        let names = text::some_of(BTreeSet::from_iter(named.map(|it| it.0)), NAMED);
+        let seconds = self.length.as_secs();
+        let what = match self.deadlines().max().filter(|_| is_running) {
+            Some(until) => format!("until {until} for {names} to stay available"),
+            None => format!("for {names} to become available, and to stay so"),
+        };
+        format!("Waiting {what} for {seconds} s (unavailablePeriodSeconds)")
+    }
+}
+
+/// Whether a cluster has nothing to lose. One that has drifted, or only starts more Pods, does.
+fn is_broken(stored: &StoredBinding<'_>) -> bool {
+    if let Some(found) = &stored.found {
+        return !found.is_available;
+    }
+    let (binding, conditions) = (stored.binding, stored.conditions());
+    let has_pods = stored
+        .reported
+        .as_ref()
+        .and_then(Reported::has_available_pods);
+    match kept::readiness(binding, stored.served.readiness) {
+        Readiness::Failed(_) => only_drifted(binding) != Some(0),
+        Readiness::InProgress if !is_true(conditions, Stage::Available.as_str()) => {
+            has_pods != Some(true)
+                || is_true(conditions, WORKLOAD_FAILING)
+                || !proven::was_available(binding)
+        }
+        _ => false,
+    }
+}
