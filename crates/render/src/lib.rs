@@ -14,6 +14,8 @@
 //!
 //! - **Why a workload is not available:** `cause.rs`; when and with which requests:
 //!   `crates/member/src/watch/causes.rs`; in the status: `crates/plan/src/binding_status/cause.rs`.
+//! - **Whether a version cuts a Service off:** `services.rs`; on a cluster: `crates/member/src/sync/services.rs`; with
+//!   KubeFleet's agent: `crates/hub/src/delivery/services.rs`.
 //! - **What a namespaced placement may carry:** `confine.rs`.
 //! - **What differs per cluster:** this crate; snapshots of overrides: `crates/plan/src/overrides`,
 //!   `crates/hub/src/override_snapshots.rs`.
@@ -63,6 +65,8 @@ pub mod replicas;
 pub mod report;
 pub mod revision;
 mod scope;
+#[doc(hidden)]
+pub mod services;
 mod subject;
 #[doc(hidden)]
 pub mod succession;

@@ -94,9 +94,9 @@ entries! {
             /// changes](drift.md#immutable-fields).
             ALLOW_RECREATE = "windlass.dev/allow-recreate", Annotation(Boolean);
         }
-        on "a placed DaemonSet" by "you" {
+        on "a placed DaemonSet or Service" by "you" {
             /// `true`: it is available even if [a version takes all its
-            /// Pods](readiness.md#daemonsets-apiservices-and-the-gateway-api).
+            /// Pods](readiness.md#daemonsets-apiservices-and-the-gateway-api), or [cuts it off](readiness.md#services).
             ALLOW_NO_PODS = "windlass.dev/allow-no-pods", Annotation(Boolean);
         }
         on "a ResourceEnvelope" by "you" {
@@ -469,6 +469,11 @@ entries! {
             CONFIG_CHANGES = "windlass.dev/config-changes", Annotation(Json);
             /// The hub must release its objects first.
             RELEASE = "windlass.dev/release", Finalizer;
+        }
+        on "an AppliedWork; with KubeFleet's agent, a binding" by "the hub or our agent" {
+            /// The ports of [Services](readiness.md#services) that a change may have cut off, each with its earlier
+            /// selector, target and Pods. Removed once they lead to Pods again.
+            HAD_ENDPOINTS = "windlass.dev/had-endpoints", Annotation(Json);
         }
         on "the Job or Pod of a hook" by "the hub or our agent" {
             /// The event that it was created for.

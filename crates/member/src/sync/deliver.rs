@@ -43,6 +43,7 @@ use crate::sync::reclaim::Reclaimer;
 use crate::sync::record::{ensure_work_is_current, needs_writes, record_result, write_ahead};
 use crate::sync::replace_jobs::JobReplacer;
 use crate::sync::report_only::report_diff;
+use crate::sync::services::ServiceChecker;
 use crate::sync::share::SharedNamespaceUpdater;
 use crate::sync::{new_namespaces, related, replicas};
 use crate::watch::watchers::Watchers;
@@ -277,6 +278,12 @@ impl WorkSync<'_> {
             }
         }
         let has_reclaimed = self.reclaim_dropped_objects(items, facts).await?;
+        let services = ServiceChecker {
+            connection: self.connection,
+            works: self.works,
+            watchers: self.watchers,
+        };
+        Box::pin(services.record_endangered(items, facts)).await?;
         write_ahead(self.works, items, facts).await?;
         self.write_objects(items, facts).await?;
         rule_out_outage(self.connection, items).await?;
@@ -284,6 +291,7 @@ impl WorkSync<'_> {
             Box::pin(runner.run_post_hooks(hooks, items, facts)).await?;
         }
         evaluate_health_rules(placed, &self.desired.work_name, items);
+        Box::pin(services.judge(items, facts)).await?;
         let mut pruned = match hooks.is_some_and(|it| it.obstacle.is_some()) {
             true => RemovalProgress::undecided(),
             false => prune(&self.remover, self.watchers, items, facts).await?,

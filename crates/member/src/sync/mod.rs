@@ -30,6 +30,7 @@ mod replace_jobs;
 mod replicas;
 mod report_only;
 mod resolve;
+mod services;
 mod share;
 mod update;
 pub(crate) mod waiting_copy;

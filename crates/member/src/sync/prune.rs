@@ -25,6 +25,7 @@ use crate::rules::inventory::id_of;
 use crate::rules::waves::{LAST, wave};
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{SyncItem, WAIT};
+use crate::sync::services::is_cut_off;
 use crate::watch::memory::LINGERING;
 use crate::watch::placed::{Watches, gvk};
 use crate::watch::watchers::Watchers;
@@ -137,6 +138,7 @@ fn new_version_state(
         .map(|it| (it.id(), &it.manifest.object))
         .collect();
     let (diagnoses, mut again) = (watchers.causes.diagnoses(facts.work_name()), None);
+    let serves = behind.is_empty() && !items.iter().any(is_cut_off);
     for old in surplus.iter().map(id_of).filter(is_workload) {
         let live = cached_dropped_object(remover, watchers, &old);
         let mut is_in_the_way = |new: &&SyncItem<'_>| {
@@ -163,7 +165,7 @@ fn new_version_state(
             }
         };
         // Old Pods that remain because of OnDelete or a partition need their configuration, but no other workload.
-        if behind.is_empty() || behind.iter().any(&mut is_in_the_way) {
+        if serves || behind.iter().any(&mut is_in_the_way) {
             successor.first.insert(old);
         }
     }
@@ -218,7 +220,7 @@ fn rollout_progress(items: &[SyncItem<'_>]) -> Rollout {
         Rollout::Applying
     } else if items
         .iter()
-        .any(|item| is_unavailable(item) || has_drifted(item) || is_mixed(item))
+        .any(|item| is_unavailable(item) || is_cut_off(item) || has_drifted(item) || is_mixed(item))
     {
         Rollout::Applied
     } else {

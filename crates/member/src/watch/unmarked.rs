@@ -31,6 +31,8 @@ type UnlabelledObjectMeta = PartialObjectMeta<DynamicObject>;
 pub(crate) struct UnlabelledWatches {
     /// The endpoints that new webhooks wait for. A selector matches just these.
     pub endpoints: EndpointWatches,
+    /// The Pods that would show that a Service is not cut off.
+    pub service_pods: EndpointWatches,
     client: Client,
     wake: Wake,
     kinds: Mutex<HashMap<GroupVersionKind, KindWatch>>,
@@ -104,6 +106,7 @@ impl UnlabelledWatches {
     pub fn new(client: Client, wake: Wake) -> Self {
         Self {
             endpoints: EndpointWatches::new(client.clone(), Arc::clone(&wake)),
+            service_pods: EndpointWatches::new(client.clone(), Arc::clone(&wake)),
             client,
             wake,
             kinds: Mutex::default(),
@@ -160,6 +163,7 @@ impl UnlabelledWatches {
     /// Forgets a deleted Work.
     pub fn forget_work(&self, work: &str) {
         self.endpoints.retain_watches(work, &[]);
+        self.service_pods.retain_watches(work, &[]);
         self.kinds
             .lock()
             .retain(|_, kind| kind.set_reads(work, None));
@@ -168,6 +172,7 @@ impl UnlabelledWatches {
     /// Ends all watches.
     pub fn stop(&self) {
         self.endpoints.stop();
+        self.service_pods.stop();
         self.kinds
             .lock()
             .values()

@@ -1,9 +1,10 @@
-//! Watches on the endpoints of the Services that new webhooks wait for ([`crate::rules::webhooks`]). Each covers one
-//! Service, and exists only during the wait.
+//! Watches on the endpoints of the Services that new webhooks wait for ([`crate::rules::webhooks`]), or that a version
+//! may have cut off. Each covers one Service, and exists only during the wait.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use futures::future::join_all;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::core::{ApiResource, DynamicObject};
@@ -11,6 +12,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client};
 use parking_lot::Mutex;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
+use windlass_render::services::PodQuery;
 
 use crate::rules::webhooks::{WebhookBackend, has_ready_endpoint, is_ready_pod};
 use crate::watch::placed::{AT_ONCE, Wake, wait_for_initial_list};
@@ -124,6 +126,32 @@ impl EndpointWatches {
             None if objects.is_empty() => EndpointReadiness::Nothing,
             None => EndpointReadiness::NotReady,
         }
+    }
+
+    /// The Pods that match any query; none if a watch does not work. Ends the Work's other watches.
+    pub async fn watch_pods(
+        &self,
+        work: &str,
+        queries: &[PodQuery],
+    ) -> Option<Vec<Arc<DynamicObject>>> {
+        let queries = Vec::from_iter(queries.iter().map(|it| EndpointQuery {
+            source: EndpointSource::Pods,
+            namespace: it.namespace.clone(),
+            labels: it.labels.clone(),
+        }));
+        if let Some(watches) = self.by_work.lock().get_mut(work) {
+            watches.retain(|query, _| queries.contains(query));
+        }
+        let caches = Vec::from_iter(
+            queries
+                .iter()
+                .filter_map(|it| self.get_or_start_watch(work, it)),
+        );
+        join_all(caches.iter().map(wait_for_initial_list)).await;
+        let is_current = caches
+            .iter()
+            .all(|it| it.is_synced() && it.failure().is_none());
+        is_current.then(|| caches.iter().flat_map(Cache::list).collect())
     }
 
     /// Ends the watches of a Work, except those for some Services.

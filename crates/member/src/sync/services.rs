@@ -1,0 +1,188 @@
+//! Makes a Service unavailable if a version has cut it off from its Pods ([`windlass_render::services`]).
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::ListParams;
+use kube::core::{ApiResource, DynamicObject};
+use kube::{Api, Resource};
+use windlass_cluster::ApiError;
+use windlass_cluster::error::none_if_refused_or_missing;
+use windlass_render::availability::Availability;
+use windlass_render::deletion::is_workload;
+use windlass_render::manifest::ManifestId;
+use windlass_render::services::{
+    PodEvidence, PodQuery, RouteRecord, RouteState, Topology, TopologyChange, is_service,
+};
+
+use crate::client::connection::MemberApiConnection;
+use crate::client::works::AppliedWorkStore;
+use crate::rules::inventory::id_of;
+use crate::sync::facts::SyncContext;
+use crate::sync::item::{COMPARE_INTERVAL, ItemAction, SyncItem};
+use crate::watch::watchers::Watchers;
+
+pub(crate) struct ServiceChecker<'a> {
+    pub connection: &'a MemberApiConnection,
+    pub works: &'a AppliedWorkStore,
+    pub watchers: &'a Watchers,
+}
+
+impl ServiceChecker<'_> {
+    /// Records the routes that the writes of this sync may break. Afterwards, nothing would show that they worked.
+    pub async fn record_endangered(
+        &self,
+        items: &[SyncItem<'_>],
+        facts: &mut SyncContext,
+    ) -> Result<(), ApiError> {
+        // The repair of drift is no new version.
+        let is_changing =
+            |item: &SyncItem<'_>| matches!(&item.todo, ItemAction::Apply(it) if !it.put_back);
+        if !items.iter().any(is_changing)
+            || !items
+                .iter()
+                .any(|it| is_service(it.id()) && it.live.is_some())
+        {
+            return Ok(());
+        }
+        let dropped = self.dropped_workloads(items, facts);
+        let sent = Vec::from_iter(items.iter().map(|item| match item.live.as_deref() {
+            Some(live) => is_changing(item).then(|| item.manifest_with_live_values(live)),
+            None => Some(Cow::Borrowed(item.manifest)),
+        }));
+        let (mut before, mut after) = (Topology::default(), Topology::default());
+        for (item, sent) in items.iter().zip(&sent) {
+            if let Some(live) = item.live.as_deref() {
+                before.add_live(item.id(), live);
+            }
+            match sent {
+                Some(manifest) => after.add_manifest(manifest),
+                None => add_current(&mut after, item),
+            }
+        }
+        for (id, live) in &dropped {
+            before.add_live(id, live);
+        }
+        if before.digest() == after.digest() {
+            return Ok(());
+        }
+        let change = TopologyChange {
+            before: &before,
+            after: &after,
+        };
+        let mut pods = Vec::new();
+        for query in change.pod_queries() {
+            pods.extend(self.list_pods(&query).await?);
+        }
+        let mut record = RouteRecord::of(&facts.work.metadata);
+        record.add_endangered(change, &Topology::of_pods(&pods));
+        self.store(&record, facts).await
+    }
+
+    /// Judges the recorded routes, and forgets those that work again. Call it after the writes of a sync.
+    pub async fn judge(
+        &self,
+        items: &mut [SyncItem<'_>],
+        facts: &mut SyncContext,
+    ) -> Result<(), ApiError> {
+        let watches = &self.watchers.unmarked.service_pods;
+        let routes = RouteRecord::of(&facts.work.metadata).routes;
+        if routes.is_empty() {
+            watches.retain_watches(facts.work_name(), &[]);
+            return Ok(());
+        }
+        let mut app = Topology::default();
+        for item in &*items {
+            add_current(&mut app, item);
+        }
+        let queries = Vec::from_iter(routes.iter().flat_map(|it| it.pod_queries(&app)));
+        let pods = watches.watch_pods(facts.work_name(), &queries).await;
+        let pods = pods.as_deref().map(Topology::of_pods);
+        let evidence = pods
+            .as_ref()
+            .map_or(PodEvidence::Unknown, PodEvidence::Pods);
+        let states = Vec::from_iter(routes.iter().map(|it| it.judge(&app, evidence)));
+        // Until then, a route may rest on an object or a Pod of an earlier version.
+        let is_settled = items.iter().all(|it| {
+            it.outcome().problem.is_none() && !(is_workload(it.id()) && it.is_unavailable())
+        });
+        let mut record = RouteRecord::default();
+        for (route, state) in routes.into_iter().zip(states) {
+            let verdict = match state {
+                RouteState::Resolved if is_settled => continue,
+                RouteState::Resolved | RouteState::Idle => None,
+                RouteState::Waiting(why) => Some(Availability::NotYet(why)),
+                RouteState::CutOff(why) => Some(Availability::Failed(why)),
+            };
+            let service = items.iter_mut().find(|it| *it.id() == route.service);
+            // A health rule replaces this check.
+            if let Some(service) = service.filter(|it| verdict.is_some() && it.verdict.is_none()) {
+                service.verdict = verdict;
+                service.retry = service.retry.or(pods.is_none().then_some(COMPARE_INTERVAL));
+            }
+            record.routes.push(route);
+        }
+        if record.routes.is_empty() {
+            watches.retain_watches(facts.work_name(), &[]);
+        }
+        self.store(&record, facts).await
+    }
+
+    fn dropped_workloads(
+        &self,
+        items: &[SyncItem<'_>],
+        facts: &SyncContext,
+    ) -> Vec<(ManifestId, Arc<DynamicObject>)> {
+        let entries = facts.obsolete_entries(items.iter().map(SyncItem::id));
+        Vec::from_iter(
+            entries
+                .iter()
+                .map(id_of)
+                .filter(is_workload)
+                .filter_map(|id| {
+                    let kind = self.connection.discovery.known(&id.gvk())?;
+                    let live = self.watchers.placed.get(&kind, &id)?;
+                    Some((id, live))
+                }),
+        )
+    }
+
+    async fn list_pods(&self, query: &PodQuery) -> Result<Vec<Arc<DynamicObject>>, ApiError> {
+        let (client, kind) = (
+            self.connection.writer.client().clone(),
+            ApiResource::erase::<Pod>(&()),
+        );
+        let api: Api<DynamicObject> = Api::namespaced_with(client, &query.namespace, &kind);
+        let list = api.list(&ListParams::default().labels(&query.labels)).await;
+        let list = none_if_refused_or_missing(list.map_err(ApiError::from_kube))?;
+        Ok(list
+            .into_iter()
+            .flat_map(|it| it.items)
+            .map(Arc::new)
+            .collect())
+    }
+
+    async fn store(&self, record: &RouteRecord, facts: &mut SyncContext) -> Result<(), ApiError> {
+        if *record != RouteRecord::of(&facts.work.metadata) {
+            let mut changed = facts.work.clone();
+            record.write_to(changed.meta_mut());
+            facts.work = self.connection.writer.replace(&changed).await?;
+            self.works.observe(facts.work.clone());
+        }
+        Ok(())
+    }
+}
+
+/// An object that is being recreated must not look removed.
+fn add_current<'a>(topology: &mut Topology<'a>, item: &'a SyncItem<'_>) {
+    match item.live.as_deref() {
+        Some(live) => topology.add_live(item.id(), live),
+        None => topology.add_manifest(item.manifest),
+    }
+}
+
+/// Whether the item is a Service that has failed. A workload that the version drops may be all that still serves it.
+pub(crate) fn is_cut_off(item: &SyncItem<'_>) -> bool {
+    is_service(item.id()) && matches!(item.verdict, Some(Availability::Failed(_)))
+}
