@@ -26,6 +26,7 @@ mod replaced;
 mod retain;
 mod running;
 mod send;
+mod services;
 mod sizes;
 
 use std::ops::ControlFlow;

@@ -65,6 +65,7 @@ pub fn discard_reports(binding: &mut Binding) {
     LAST_GOOD_VERSION.set(binding, Some(&LastGoodVersion::Closed));
     REPLACE_VERSION.set(binding, None);
     binding.annotations_mut().remove(keys::DATA);
+    binding.annotations_mut().remove(keys::HAD_ENDPOINTS);
 }
 
 /// Discards the reports of the bindings that delivery has not reset yet.

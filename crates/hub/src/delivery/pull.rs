@@ -76,6 +76,8 @@ impl Delivery {
         let (vetted, verdicts) = self
             .add_undeletable_objects(cluster, desired, &*references)
             .await?;
+        let services = Box::pin(self.check_services(sending, &vetted.desired)).await?;
+        let binding = &*services.binding;
         let delivered = self.pull.deliver_vetted(&key, cluster, &vetted).await;
         if let Ok(Delivered::Waits(_) | Delivered::Reported(_)) = delivered {
             report_deletions(&*references, &vetted.permits);
@@ -111,7 +113,10 @@ impl Delivery {
                 let awaited = self.first_with_status_subresource(manifests).await?;
                 let mut pending = None;
                 let fill = |report: &mut Report<'_>| {
-                    report.reading(reading, &refused_outcomes(manifests));
+                    report.reading(
+                        report.with_unavailable(reading, &services.cut_off),
+                        &refused_outcomes(manifests),
+                    );
                     report.check_against_works(differing.iter().map(|work| &**work));
                     report.leftovers(&verdicts.leftovers);
                     pending =

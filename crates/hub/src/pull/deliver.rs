@@ -17,6 +17,7 @@ use windlass_plan::works::read::{Reading, Seen, read};
 use windlass_plan::works::retain::Carried;
 use windlass_render::deletion::Permit;
 use windlass_status::defaults::EffectiveApply;
+use windlass_status::digest::Digest;
 
 use super::abandon::abandon;
 use crate::caches::works::PullCaches;
@@ -38,6 +39,8 @@ pub struct Pull {
     written: Arc<DashMap<ObjectKey, Instant>>,
     /// The moving average of the agents' response times, in milliseconds.
     usual: Arc<AtomicU64>,
+    /// The digest of the Services and Pod templates in a binding's Works. A version with the same one needs no read.
+    pub(crate) topologies: Arc<DashMap<ObjectKey, Digest>>,
 }
 
 /// Whether deleting a placement's Works also deletes their objects.
@@ -77,6 +80,7 @@ impl Pull {
             writer,
             written: Arc::default(),
             usual: Arc::default(),
+            topologies: Arc::default(),
         }
     }
 
@@ -281,6 +285,7 @@ impl Pull {
     /// Forgets a binding that is being deleted.
     pub(crate) fn forget(&self, binding: &ObjectKey) {
         self.written.remove(binding);
+        self.topologies.remove(binding);
     }
 
     /// Reads the manifests of Works. Those that are being deleted, or are gone, are omitted.

@@ -283,6 +283,15 @@ pub fn ignored(placement: &Placement) -> Vec<IgnoredDifferences> {
 }
 
 impl Report<'_> {
+    /// Adds the objects that only the hub knows to be unavailable to an agent's report, once all are applied.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_unavailable(&self, mut reading: Reading, objects: &[ManifestOutcome]) -> Reading {
+        let failed = report::conditions(objects, &[]);
+        reading.add_unavailable(failed.failed_placements(self.previous_failures(), self.now));
+        reading
+    }
+
     /// Reports the conditions and object lists that the agent or the hub found on the cluster.
     pub fn reading(&mut self, mut reading: Reading, refused: &[ManifestOutcome]) {
         let refused = report::conditions(refused, &[]);

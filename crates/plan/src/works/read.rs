@@ -263,6 +263,24 @@ impl Reading {
         self.conditions = vec![(stage, Status::False, reason, message)];
     }
 
+    pub(crate) fn add_unavailable(&mut self, objects: Vec<FailedResourcePlacement>) {
+        let available = self
+            .conditions
+            .iter_mut()
+            .find(|(stage, ..)| *stage == Stage::Available);
+        let Some((_, status, reason, message)) = available.filter(|_| !objects.is_empty()) else {
+            return;
+        };
+        self.failed
+            .retain(|old| objects.iter().all(|new| new.identifier != old.identifier));
+        self.failed.extend(objects);
+        self.failed
+            .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
+        self.failed.truncate(LIMIT);
+        (*status, *reason) = (Status::False, Reason::NotAllWorkAreAvailable);
+        *message = first_failure_message(&self.failed, String::new(), "available");
+    }
+
     /// Keeps the earlier time if only the time of the observation has changed. Agents observe objects again and
     /// again, and an unchanged result is not worth a write. `before`: the current status of the binding.
     pub fn keep_times(&mut self, before: &BindingStatus) {

@@ -1,0 +1,117 @@
+//! Finds the Services that a version cuts off on a cluster with KubeFleet's agent ([`windlass_render::services`]). That
+//! agent reports no Pods, so the manifests decide, and the binding has the record.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use windlass_api::scoped::Binding;
+use windlass_api::{ObjectKey, names};
+use windlass_cluster::ApiError;
+use windlass_plan::works::meta::WorkMeta;
+use windlass_plan::works::plan::DesiredWorks;
+use windlass_plan::works::retain::inhabitant;
+use windlass_render::availability::Availability;
+use windlass_render::manifest::Manifest;
+use windlass_render::report::ManifestOutcome;
+use windlass_render::services::{
+    PodEvidence, RouteRecord, RouteState, Topology, TopologyChange, is_service,
+};
+
+use super::{Delivery, PreparedDelivery};
+use crate::pull::deliver::is_report_diff;
+
+pub(super) struct CheckedServices<'a> {
+    /// The binding with its current record.
+    pub binding: Cow<'a, Binding>,
+    pub cut_off: Vec<ManifestOutcome>,
+}
+
+impl Delivery {
+    /// Call it before the Works are written: only they show what the cluster has had.
+    pub(super) async fn check_services<'a>(
+        &self,
+        sending: &PreparedDelivery<'a>,
+        desired: &DesiredWorks,
+    ) -> Result<CheckedServices<'a>, ApiError> {
+        let (binding, manifests) = (&**sending.binding, &sending.manifests);
+        let mut checked = CheckedServices {
+            binding: Cow::Borrowed(binding),
+            cut_off: Vec::new(),
+        };
+        let (key, stored) = (ObjectKey::of(binding), RouteRecord::of(&binding.metadata));
+        let known = self.pull.topologies.remove(&key).map(|(_, digest)| digest);
+        let has_services = manifests.iter().any(|it| is_service(&it.id));
+        if is_report_diff(desired) || !has_services && stored.routes.is_empty() {
+            return Ok(checked);
+        }
+        let (cluster, after) = (&binding.spec.target_cluster, &Topology::of(manifests));
+        let (mut record, digest) = (stored.clone(), after.digest());
+        let is_written = known == Some(digest) || self.pull.plan(cluster, desired).is_written();
+        if is_written {
+            self.pull.topologies.insert(key, digest);
+        } else {
+            let works = self.pull.caches().works_of(cluster, &desired.placement);
+            let placed = self.manifests_in(&works).await?;
+            let before = &Topology::of(&placed);
+            record.add_endangered(TopologyChange { before, after }, &Topology::default());
+        }
+        let others = self.neighbours(sending, &record, after).await?;
+        let others = Topology::of(&others);
+        record.routes.retain(|route| {
+            let state = route.judge(after, PodEvidence::Templates(&others));
+            if let RouteState::CutOff(why) | RouteState::Waiting(why) = &state
+                && checked.cut_off.iter().all(|it| it.id != route.service)
+            {
+                let service = manifests.iter().find(|it| it.id == route.service);
+                checked.cut_off.extend(service.map(|it| failed(it, why)));
+            }
+            state != RouteState::Resolved || !is_written
+        });
+        if record != stored {
+            let mut changed = binding.clone();
+            record.write_to(&mut changed.metadata);
+            let live = self.writer.replace(&changed).await?;
+            self.world.bindings.observe(live.clone());
+            checked.binding = Cow::Owned(live);
+        }
+        Ok(checked)
+    }
+
+    /// What other placements have in the namespaces of the routes that miss the app's own workloads.
+    async fn neighbours(
+        &self,
+        sending: &PreparedDelivery<'_>,
+        record: &RouteRecord,
+        app: &Topology<'_>,
+    ) -> Result<Vec<Arc<Manifest>>, ApiError> {
+        let queries = Vec::from_iter(record.routes.iter().flat_map(|it| it.pod_queries(app)));
+        if queries.is_empty() {
+            return Ok(Vec::new());
+        }
+        let namespace = names::member_namespace(&sending.binding.spec.target_cluster);
+        let mut works = self.pull.caches().works.in_namespace(&namespace);
+        works.retain(|work| {
+            let (work, placement) = (std::slice::from_ref(work), &sending.content.placement);
+            queries
+                .iter()
+                .any(|it| inhabitant(work, placement, &it.namespace).is_some())
+        });
+        self.manifests_in(&works).await
+    }
+
+    async fn manifests_in(&self, works: &[Arc<WorkMeta>]) -> Result<Vec<Arc<Manifest>>, ApiError> {
+        let carried = self.pull.read_work_manifests(works).await?;
+        Ok(carried.into_iter().flat_map(|it| it.manifests).collect())
+    }
+}
+
+fn failed(service: &Manifest, why: &str) -> ManifestOutcome {
+    ManifestOutcome {
+        id: service.id.clone(),
+        envelope: service.envelope.clone(),
+        problem: None,
+        available: Some(Availability::Failed(why.to_owned())),
+        generation: 0,
+        live: None,
+    }
+}
