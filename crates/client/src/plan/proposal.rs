@@ -255,11 +255,16 @@ fn apply_set_flag(manifest: &mut Value, change: &str) -> Result<(), Failure> {
         .ok_or_else(|| wrong("write PATH=VALUE"))?;
     let left = Cell::new(yaml::LARGEST);
     let value = yaml::read(text, &left).map_err(|error| wrong(&error.to_string()))?;
-    let value = value.into_iter().next().unwrap_or_default();
+    let mut value = value.into_iter().next().unwrap_or_default();
     let steps =
         parse_path(path).ok_or_else(|| wrong("write the path as spec.policy.clusterNames[0]"))?;
-    if !matches!(steps.first(), Some(SetPathSegment::Field(first)) if first == "spec") {
-        return Err(wrong("the path must begin with spec"));
+    let is = |at: usize, name: &str| matches!(steps.get(at), Some(SetPathSegment::Field(it)) if it == name);
+    if is(0, "metadata") && is(1, "annotations") && steps.len() == 3 {
+        value = value.as_str().unwrap_or(text).into();
+    } else if !is(0, "spec") {
+        return Err(wrong(
+            r#"the path must begin with spec, or be metadata.annotations["KEY"]"#,
+        ));
     }
     let mut place = manifest;
     for step in steps {

@@ -29,7 +29,8 @@ pub struct PolicyFlags {
     /// Let objects without data be deleted and created again when an immutable field changes.
     #[arg(long)]
     pub(super) allow_recreate: bool,
-    /// Set any other field of the placement, such as spec.strategy.timeout=10m; can be repeated. The value is YAML.
+    /// Set any other field of the placement, such as spec.strategy.timeout=10m, or an annotation; can be repeated. The
+    /// value is YAML.
     #[arg(long, value_name = "PATH=VALUE")]
     pub(super) set: Vec<String>,
 }

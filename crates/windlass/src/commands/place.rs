@@ -13,6 +13,7 @@ use kube::Client;
 use prometheus::Registry;
 use serde_json::Value;
 use windlass_api::raw::stored_size;
+use windlass_api::registry::keys::RESTART_ON_CONFIG_CHANGE;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_client::kubernetes::connect::{read_only_hub, require_hub_for};
@@ -40,16 +41,17 @@ const LARGEST_ANNOTATION: usize = 250 * 1024;
 
 #[derive(clap::Args)]
 #[allow(clippy::struct_excessive_bools, reason = "they are flags")]
-#[command(after_help = "Examples:
+#[command(after_help = format!("Examples:
   windlass place metallb -f manifests/ --clusters env=prod
   kustomize build overlays/prod | windlass place metrics-server -f - --reserved-namespaces kube-system
   windlass place web -n team -f web.yaml           as a tenant, within one namespace
   windlass place web -f web.yaml --dry-run         preview the change
   windlass place web -f web.yaml --print           write the objects for Git
+  windlass place web -f web.yaml --set 'metadata.annotations[\"{RESTART_ON_CONFIG_CHANGE}\"]=true'
 
 Run it again to change the app. To remove the app, delete its placement: kubectl delete crp NAME.
 
-Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled.")]
+Exit codes: 0 if the app is ready, 1 after an error, 3 after the timeout, 4 if the rollout is stalled."))]
 pub struct PlaceArgs {
     /// The name of the app and of its placement.
     placement: String,
