@@ -66,7 +66,8 @@ impl Pull {
         desired: &DesiredWorks,
         report_diff: bool,
     ) -> Result<Delivered, ApiError> {
-        self.write_works(key, cluster, desired, report_diff).await
+        self.write_works(key, cluster, desired, report_diff, &Default::default())
+            .await
     }
 
     /// Deletes the Works of a placement for a cluster. If their objects are removed, too, it omits Works that were

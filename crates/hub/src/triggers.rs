@@ -153,6 +153,7 @@ impl Triggers {
                 REBALANCE,
                 keys::SKIP_DELETE_HOOKS,
                 keys::ALLOW_RECREATE,
+                keys::RESTART_ON_CONFIG_CHANGE,
             ]
             .iter()
             .chain(decisions::OF_PLACEMENT.into_iter().flatten())

@@ -33,6 +33,8 @@
 //! - **The order of a removal; when an old workload goes first:** `removal/order.rs` and
 //!   `crates/hub/src/delivery/dependents.rs`; the table in `crates/render/src/succession.rs`.
 //! - **When a new webhook fails open:** the tables in `rules/webhooks.rs` and `sync/webhooks.rs`.
+//! - **Restarts for a changed ConfigMap or Secret:** the tables in `sync/restarts.rs` and
+//!   `crates/render/src/config.rs`; with KubeFleet's agent: `crates/plan/src/works/restarts.rs`.
 //! - **Which hub has a cluster:** `join/claim.rs`; how objects are orphaned: `removal/release.rs`.
 //! - **What happens to a desired object on a cluster, for the hub, components and Runtimes:** the table in
 //!   `rules/decision.rs`.

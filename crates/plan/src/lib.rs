@@ -103,6 +103,8 @@ pub mod render;
 #[doc(hidden)]
 pub mod replaced;
 pub mod report_back;
+#[doc(hidden)]
+pub mod restarts;
 pub mod selection;
 pub mod shares;
 pub mod snapshots;

@@ -34,6 +34,8 @@ pub mod added;
 pub mod availability;
 pub mod cause;
 mod compat;
+#[doc(hidden)]
+pub mod config;
 pub mod confine;
 #[doc(hidden)]
 pub mod data;

@@ -34,9 +34,13 @@ pub fn pod_depends_on(pod: &Value, id: &ManifestId) -> bool {
         return false;
     }
     let ends = spec["restartPolicy"] == "Never" || spec["restartPolicy"] == "OnFailure";
+    // A Pod whose init container crashes stays Pending, and the configuration may be the cause.
+    let has_started = phase == "Running"
+        || items(&pod["status"]["initContainerStatuses"])
+            .any(|it| it["restartCount"].as_u64() > Some(0));
     let is_it = |reference: &Value| {
         (reference["name"] == id.name || reference["secretName"] == id.name)
-            && (reference["optional"] != true || phase != "Running" || ends)
+            && (reference["optional"] != true || !has_started || ends)
     };
     let (in_volume, whole, one_key) = match id.kind.as_str() {
         "ServiceAccount" => return spec["serviceAccountName"] == id.name,
@@ -103,6 +107,15 @@ mod tests {
         ];
         for (spec, expected) in rows {
             assert_eq!(needed(&json!({ "spec": spec })), [expected], "{spec}");
+        }
+    }
+
+    #[test]
+    fn crashing_init_container_does_not_hold_optional_configuration() {
+        for (restarts, expected) in [(0, 1), (1, 0)] {
+            let pod = json!({"spec": {"volumes": [{"configMap": {"name": "x", "optional": true}}]},
+                "status": {"phase": "Pending", "initContainerStatuses": [{"restartCount": restarts}]}});
+            assert_eq!(needed(&pod).len(), expected);
         }
     }
 

@@ -176,7 +176,7 @@ async fn wait_until_ready_or_stalled(
             pause = RECHECK.0;
         } else if last.state != State::Reconciling {
             cache.stop();
-            warn_about_missing_resources(&placement);
+            warn_about_what_clusters_lack(&placement);
             return Ok(());
         }
         drop(tokio::time::timeout(pause, changes.changed()).await);
@@ -199,13 +199,17 @@ pub fn warn(key: &ObjectKey, message: &str) {
     );
 }
 
-fn warn_about_missing_resources(placement: &Placement) {
+fn warn_about_what_clusters_lack(placement: &Placement) {
     let status = placement.status.as_ref();
     let conditions = status
         .and_then(|it| it.conditions.as_deref())
         .unwrap_or_default();
-    if let Some(missing) = find(conditions, condition_types::RESOURCES_MISSING) {
-        warn(&ObjectKey::of(placement), &missing.message);
+    let types = [
+        condition_types::RESOURCES_MISSING,
+        condition_types::RESTART_REQUIRED,
+    ];
+    for found in types.into_iter().filter_map(|it| find(conditions, it)) {
+        warn(&ObjectKey::of(placement), &found.message);
     }
 }
 

@@ -79,6 +79,7 @@ pub(super) struct InquiryLog {
     pub hooks: Option<HookReport>,
     pub missing: Vec<ManifestId>,
     pub without_status: Option<ManifestId>,
+    pub old_values: Vec<ManifestId>,
     pub found: Option<FoundCopy>,
 }
 
@@ -185,6 +186,7 @@ pub(super) struct HubAnswerReferences {
     may_replace: MayReplace,
     skips_delete_hooks: bool,
     allows_recreation: bool,
+    restarts_on_config_change: bool,
     related: Vec<ManifestId>,
     knowledge: AnsweredHubFacts,
     removals: LastRemovalTimes,
@@ -211,6 +213,7 @@ impl HubAnswerReferences {
             may_replace: version.map(|it| it.may_replace).unwrap_or_default(),
             skips_delete_hooks: desired_state.skips_delete_hooks,
             allows_recreation: version.is_some_and(|it| it.allows_recreation),
+            restarts_on_config_change: version.is_some_and(|it| it.restarts_on_config_change),
             related: version.map(|it| it.related.clone()).unwrap_or_default(),
             knowledge,
             removals,
@@ -300,6 +303,14 @@ impl Demand for HubAnswerReferences {
 
     fn report_hooks(&self, report: HookReport) {
         self.needs.lock().hooks = Some(report);
+    }
+
+    fn restarts_on_config_change(&self) -> bool {
+        self.restarts_on_config_change
+    }
+
+    fn report_old_values(&self, workloads: Vec<ManifestId>) {
+        self.needs.lock().old_values = workloads;
     }
 
     fn allows_recreation(&self) -> bool {

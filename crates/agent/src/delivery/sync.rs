@@ -211,6 +211,7 @@ impl AgentSyncEngine {
         report.hooks = needs.hooks;
         report.missing = needs.missing;
         report.without_status = needs.without_status;
+        report.old_values = needs.old_values;
         report.found = needs.found;
         report.deleted_claims.clone_from(&progress.deleted_claims);
         if let Some(version) = loaded.version() {

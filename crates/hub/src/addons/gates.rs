@@ -24,7 +24,11 @@ use windlass_status::defaults::rollout_type;
 use crate::caches::addons::{COPIED, addon_placement_name};
 
 /// Messages tell people to put these on the placement, so they stay there if the Addon lacks them.
-const ADVISED: [&str; 2] = [keys::SKIP_DELETE_HOOKS, keys::ALLOW_RECREATE];
+const ADVISED: [&str; 3] = [
+    keys::SKIP_DELETE_HOOKS,
+    keys::ALLOW_RECREATE,
+    keys::RESTART_ON_CONFIG_CHANGE,
+];
 
 /// Gives a placement the annotations of its Addon, and removes those that the Addon lacks.
 pub(crate) fn copy_gate_annotations(addon: &Addon, placement: &mut Placement) {

@@ -39,11 +39,12 @@ pub(crate) const BY_ADDON: &str = "addon";
 /// Index of Addons: an empty text if they have `clusterValues`.
 const WITH_RULES: &str = "rules";
 /// The annotations that an Addon passes on to its placement.
-pub(crate) const COPIED: [&str; 4] = [
+pub(crate) const COPIED: [&str; 5] = [
     CLASS,
     DEPENDS_ON,
     keys::SKIP_DELETE_HOOKS,
     keys::ALLOW_RECREATE,
+    keys::RESTART_ON_CONFIG_CHANGE,
 ];
 
 /// Metadata of an object.

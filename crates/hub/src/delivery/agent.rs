@@ -20,6 +20,7 @@ use windlass_plan::binding_status::found::may_replace;
 use windlass_plan::binding_status::report::{RemovalWait, Report, ignored};
 use windlass_plan::planner::protection::level;
 use windlass_plan::removal;
+use windlass_plan::restarts::restarts_on_config_change;
 use windlass_plan::works::agent::order::{Order, Part, Task, Version, limits};
 use windlass_plan::works::agent::question::{Answer, Facts, Question};
 use windlass_plan::works::agent::report::{AgentReport, State};
@@ -30,6 +31,7 @@ use windlass_plan::works::read::{Seen, read};
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Protection, Want};
 use windlass_render::hooks;
+use windlass_render::manifest::ManifestId;
 use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::{Kept, Unknown};
 use windlass_status::conditions::{find, status};
@@ -169,6 +171,7 @@ impl Delivery {
         version.direction =
             hooks::has_hooks(&sending.manifests).then(|| rollout_direction(sending.binding));
         version.allows_recreation = removal::allows_recreation(sending.placement);
+        version.restarts_on_config_change = restarts_on_config_change(sending.placement);
         version.related = self.missing_related_objects(sending);
         version.health_rules = sending.rules.agent_rules();
         let parent = self.parent_named_after_work(sending.binding, plan);
@@ -223,15 +226,15 @@ impl Delivery {
             },
             _ => outcome.unsupported = unfit(),
         }
+        let is_sent = |id: &ManifestId| sending.manifests.iter().any(|it| it.id == *id);
         let observed = SyncObservations {
             diagnoses,
             replicas: report.replicas.unwrap_or_default(),
             hooks: report.hooks,
             missing: report.missing,
             // An agent can write anything.
-            without_status: report
-                .without_status
-                .filter(|id| sending.manifests.iter().any(|it| it.id == *id)),
+            old_values: Vec::from_iter(report.old_values.into_iter().filter(is_sent)),
+            without_status: report.without_status.filter(is_sent),
         };
         self.report_outcome(binding, sending, outcome, &observed)
             .await

@@ -17,6 +17,7 @@ use windlass_plan::content::Content;
 use windlass_plan::shares;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::{DesiredWorks, Group};
+use windlass_plan::works::restarts::UsedConfig;
 use windlass_plan::works::retain::is_reported;
 use windlass_plan::works::withheld::is_refused;
 use windlass_plan::{removal, report_back};
@@ -62,6 +63,8 @@ impl Delivery {
         desired.strategy = self.strategy_for(sending, DeliveryKind::KubeFleetAgent);
         desired.accepted = self.replaceable_version(binding, placement, content);
         desired.report_back = self.report_back_strategy(&content.placement);
+        let used = UsedConfig::of(&self.pull.caches().works_of(cluster, &content.placement));
+        used.iter().for_each(|it| it.mark(&mut desired));
         if let Some(copy) = self.find_copy_in_works(sending, &desired).await? {
             return self.report_found_copy(binding, &copy).await;
         }
@@ -73,12 +76,19 @@ impl Delivery {
             Arc::clone(binding),
             DropTrigger::Version(Arc::clone(content)),
         );
-        let (vetted, verdicts) = self
+        let (mut vetted, verdicts) = self
             .add_undeletable_objects(cluster, desired, &*references)
             .await?;
         let services = Box::pin(self.check_services(sending, &vetted.desired)).await?;
         let binding = &*services.binding;
-        let delivered = self.pull.deliver_vetted(&key, cluster, &vetted).await;
+        let used = self
+            .pull
+            .advance_restarts(cluster, placement, used, &mut vetted.desired)
+            .await?;
+        let delivered = self
+            .pull
+            .deliver_vetted(&key, cluster, &vetted, &used)
+            .await;
         if let Ok(Delivered::Waits(_) | Delivered::Reported(_)) = delivered {
             report_deletions(&*references, &vetted.permits);
         }
@@ -119,6 +129,7 @@ impl Delivery {
                     );
                     report.check_against_works(differing.iter().map(|work| &**work));
                     report.leftovers(&verdicts.leftovers);
+                    report.set_restart_required(&used.workloads_with_old_values(manifests));
                     pending =
                         report.await_status(awaited.map(AwaitedStatus::Unreported), placement);
                     sending.rules.add_pull_condition(report, manifests);

@@ -28,6 +28,7 @@ pub(super) struct SyncObservations {
     pub replicas: ReplicaReport,
     pub hooks: Option<HookReport>,
     pub missing: Vec<ManifestId>,
+    pub old_values: Vec<ManifestId>,
     pub without_status: Option<ManifestId>,
 }
 
@@ -84,6 +85,7 @@ impl Delivery {
             replicas: references.take_replica_report(),
             hooks: references.take_hook_report(),
             missing: references.take_missing_objects(),
+            old_values: references.take_old_values(),
             without_status: references.take_without_status(),
         };
         let binding = self
@@ -130,6 +132,7 @@ impl Delivery {
             replicas,
             hooks,
             missing,
+            old_values,
             without_status,
         } = observed;
         if let Some(error) = &outcome.error {
@@ -167,6 +170,7 @@ impl Delivery {
                         rules.add_push_conditions(report, manifests);
                         hooks.iter().for_each(|it| report.set_hook_status(it));
                         report.set_resources_missing(missing);
+                        report.set_restart_required(old_values);
                         let awaited = without_status.as_ref().map(AwaitedStatus::Missing);
                         pending = report.await_status(awaited, sending.placement);
                         if class_of(sending.placement).is_some() || !replicas.divided.is_empty() {

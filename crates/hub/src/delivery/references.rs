@@ -27,6 +27,7 @@ use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
 use windlass_plan::related;
 use windlass_plan::removal::{allows_recreation, causes, skips_delete_hooks};
+use windlass_plan::restarts::restarts_on_config_change;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
@@ -66,6 +67,7 @@ pub(super) struct HubReferenceLookup {
     related: Vec<ManifestId>,
     missing: Mutex<Vec<ManifestId>>,
     without_status: Mutex<Option<ManifestId>>,
+    old_values: Mutex<Vec<ManifestId>>,
     found: Mutex<Option<FoundCopy>>,
 }
 
@@ -126,6 +128,7 @@ impl Delivery {
             related: Vec::new(),
             missing: Mutex::default(),
             without_status: Mutex::default(),
+            old_values: Mutex::default(),
             found: Mutex::default(),
         }
     }
@@ -146,6 +149,10 @@ impl HubReferenceLookup {
 
     pub(super) fn take_missing_objects(&self) -> Vec<ManifestId> {
         std::mem::take(&mut self.missing.lock())
+    }
+
+    pub(super) fn take_old_values(&self) -> Vec<ManifestId> {
+        std::mem::take(&mut self.old_values.lock())
     }
 
     pub(super) fn take_without_status(&self) -> Option<ManifestId> {
@@ -400,6 +407,15 @@ impl Demand for HubReferenceLookup {
     fn allows_recreation(&self) -> bool {
         let placement = self.delivery.world.placements.get(&self.placement);
         placement.is_some_and(|it| allows_recreation(&it))
+    }
+
+    fn restarts_on_config_change(&self) -> bool {
+        let placement = self.delivery.world.placements.get(&self.placement);
+        placement.is_some_and(|it| restarts_on_config_change(&it))
+    }
+
+    fn report_old_values(&self, workloads: Vec<ManifestId>) {
+        *self.old_values.lock() = workloads;
     }
 
     fn related(&self) -> &[ManifestId] {

@@ -17,6 +17,7 @@ use windlass_member::demand::Demand;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
+use windlass_render::config::is_optional_for;
 use windlass_render::data::{
     AffectedVolumes, DataRecord, DataReport, DroppedObjects, RemainingObjectsState, RetainedObject,
     VolumeInventory,
@@ -105,7 +106,9 @@ impl Delivery {
                 ),
                 rollout,
                 may_go_first: rollout == Rollout::Applied
-                    && retain::may_block_desired_workload(manifest, desired),
+                    && (retain::may_block_desired_workload(manifest, desired)
+                        || references.restarts_on_config_change()
+                            && desired.iter().any(|it| is_optional_for(it, id))),
                 has_dependents: is_container(id) && holds.any(|(_, hold)| !is_retention(hold)),
                 serves_retained: is_container(id)
                     && retained.any(|it| retain::contains(manifest, &it.id)),

@@ -40,7 +40,7 @@ pub use crate::compat::deletions::*;
 pub struct Deletions {
     /// The objects, sorted by action. Those that hold data come first.
     pub objects: Vec<Deletion>,
-    /// Why the list may be wrong.
+    /// Why the list may be wrong, and which workloads keep old values.
     pub warnings: Vec<String>,
 }
 

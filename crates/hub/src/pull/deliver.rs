@@ -9,11 +9,13 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::pull::Work;
+use windlass_api::registry::keys;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::works::meta::{WorkMeta, is_current};
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build, plan};
 use windlass_plan::works::read::{Reading, Seen, read};
+use windlass_plan::works::restarts::{UsedConfig, keep_record};
 use windlass_plan::works::retain::Carried;
 use windlass_render::deletion::Permit;
 use windlass_status::defaults::EffectiveApply;
@@ -90,12 +92,14 @@ impl Pull {
         key: &ObjectKey,
         cluster: &str,
         vetted: &VettedWorks,
+        used: &UsedConfig,
     ) -> Result<Delivered, ApiError> {
         self.write_works(
             key,
             cluster,
             &vetted.desired,
             is_report_diff(&vetted.desired),
+            used,
         )
         .await
     }
@@ -106,6 +110,7 @@ impl Pull {
         cluster: &str,
         desired: &DesiredWorks,
         report_diff: bool,
+        used: &UsedConfig,
     ) -> Result<Delivered, ApiError> {
         if self.caches.agent(cluster).is_none() {
             return Ok(Delivered::NotPrepared);
@@ -115,7 +120,11 @@ impl Pull {
             return Ok(Delivered::Kept(kept));
         }
         if !plan.is_empty() {
-            self.execute_plan(desired, &plan).await?;
+            keep_record(
+                &mut plan,
+                &self.caches.works_of(cluster, &desired.placement),
+            );
+            self.execute_plan(desired, &plan, used).await?;
             self.expect_report(key);
         }
         // Reads the cache again, because the agent may have been faster than the answers to the hub's writes.
@@ -188,15 +197,28 @@ impl Pull {
     }
 
     /// Carries out a plan. It writes the desired Works before it deletes others.
-    async fn execute_plan(&self, desired: &DesiredWorks, plan: &Plan) -> Result<(), ApiError> {
+    async fn execute_plan(
+        &self,
+        desired: &DesiredWorks,
+        plan: &Plan,
+        used: &UsedConfig,
+    ) -> Result<(), ApiError> {
+        let work = |item: &Item| {
+            let mut work = build(desired, item);
+            let record = used
+                .annotation()
+                .map(|it| (keys::USED_CONFIG.to_owned(), it));
+            work.annotations_mut().extend(record);
+            work
+        };
         for item in &plan.items {
             match item.act {
                 Act::Keep | Act::Wait => {}
                 Act::Create => {
-                    let live = self.writer.create(&build(desired, item)).await?;
+                    let live = self.writer.create(&work(item)).await?;
                     self.caches.works.observe(live.into());
                 }
-                Act::Replace(_) => self.replace_work(desired, item).await?,
+                Act::Replace(_) => self.replace_work(work(item), item).await?,
             }
         }
         for work in &plan.delete {
@@ -205,8 +227,8 @@ impl Pull {
         Ok(())
     }
 
-    async fn replace_work(&self, desired: &DesiredWorks, item: &Item) -> Result<(), ApiError> {
-        let mut live = self.writer.replace_untracked(build(desired, item)).await?;
+    async fn replace_work(&self, work: Work, item: &Item) -> Result<(), ApiError> {
+        let mut live = self.writer.replace_untracked(work).await?;
         if !is_current(&meta_of(&live), item.digest) {
             // If the Work already had the desired content, the write did not change its generation.
             let generation = live.metadata.generation.unwrap_or_default();
@@ -237,7 +259,7 @@ impl Pull {
             .collect()
     }
 
-    fn read_work_statuses(
+    pub(super) fn read_work_statuses(
         &self,
         desired: &DesiredWorks,
         plan: &Plan,

@@ -11,6 +11,7 @@ pub(crate) mod desired_state;
 pub(crate) mod end;
 pub(crate) mod left;
 pub(crate) mod packs;
+mod restarts;
 mod withheld;
 
 pub use crate::compat::pull::*;

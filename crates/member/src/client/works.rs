@@ -319,6 +319,25 @@ impl AppliedWorkStore {
         Ok(())
     }
 
+    /// Sets or removes an annotation of an AppliedWork, if that changes it.
+    pub async fn put_annotation(
+        &self,
+        work: &mut ExtendedAppliedWork,
+        key: &str,
+        text: Option<String>,
+    ) -> Result<(), ApiError> {
+        if work.annotations().get(key) != text.as_ref() {
+            let mut changed = work.clone();
+            match text {
+                Some(text) => changed.annotations_mut().insert(key.to_owned(), text),
+                None => changed.annotations_mut().remove(key),
+            };
+            *work = self.writer.replace(&changed).await?;
+            self.observe(work.clone());
+        }
+        Ok(())
+    }
+
     /// Adds a write response to the cache without waking a Work.
     pub fn observe(&self, work: ExtendedAppliedWork) {
         self.echoes.record_write(&work.name_any(), &work.metadata);

@@ -189,6 +189,16 @@ pub trait Demand: Send + Sync {
         false
     }
 
+    /// Whether a workload restarts when a placed ConfigMap or Secret that it uses changes.
+    #[doc(hidden)]
+    fn restarts_on_config_change(&self) -> bool {
+        false
+    }
+
+    /// Reports the workloads whose Pods keep an old value of a ConfigMap or Secret.
+    #[doc(hidden)]
+    fn report_old_values(&self, _workloads: Vec<ManifestId>) {}
+
     /// The objects that belong to the app, and that the desired state lacks.
     #[doc(hidden)]
     fn related(&self) -> &[ManifestId] {

@@ -23,6 +23,7 @@ use crate::rules::filled::omit_cluster_filled_fields;
 use crate::rules::kept_keys;
 use crate::rules::marks::{FIELD_MANAGER, as_json, is_outdated, normalize_string_data};
 use crate::rules::ownership::owned_fields;
+use crate::rules::restarts::keep_restart_mark;
 use crate::rules::schema::Schema;
 
 /// The field that an autoscaler changes.
@@ -121,6 +122,7 @@ impl IgnoredFields {
         extent: FieldSelection,
     ) -> Cow<'a, Manifest> {
         let mut changed = omit_cluster_filled_fields(manifest, Some(live), extent);
+        keep_restart_mark(&mut changed, live);
         if extent == FieldSelection::InManifest {
             let kept = kept_keys::pointers_to_keep(manifest, live, self.has_rules());
             kept_keys::copy_into_manifest(&kept, &mut changed, live);

@@ -21,6 +21,7 @@ pub mod ownership;
 pub(crate) mod reclaim;
 pub(crate) mod released;
 pub(crate) mod removal_delay;
+pub(crate) mod restarts;
 pub mod schema;
 pub(crate) mod stamps;
 pub mod subset;

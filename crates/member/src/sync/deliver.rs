@@ -21,6 +21,7 @@ use crate::removal::regroup::merge_former_agent_works;
 use crate::removal::release::ensure_work;
 use crate::removal::remover::{RemovalProgress, Remover};
 use crate::rules::released::Lineage;
+use crate::rules::restarts::recorded_changes;
 use crate::sync::apply::WaveApplier;
 use crate::sync::autoscalers::watch_autoscalers;
 use crate::sync::data::{cancel_retention, find_data_holdings};
@@ -43,6 +44,7 @@ use crate::sync::reclaim::Reclaimer;
 use crate::sync::record::{ensure_work_is_current, needs_writes, record_result, write_ahead};
 use crate::sync::replace_jobs::JobReplacer;
 use crate::sync::report_only::report_diff;
+use crate::sync::restarts::{Restarter, workloads_with_old_values};
 use crate::sync::services::ServiceChecker;
 use crate::sync::share::SharedNamespaceUpdater;
 use crate::sync::{new_namespaces, related, replicas};
@@ -284,18 +286,28 @@ impl WorkSync<'_> {
             watchers: self.watchers,
         };
         Box::pin(services.record_endangered(items, facts)).await?;
+        let mut restarter = Restarter {
+            connection: self.connection,
+            works: self.works,
+            watchers: self.watchers,
+            changes: recorded_changes(&facts.work),
+        };
+        Box::pin(restarter.before_applies(items, facts)).await?;
         write_ahead(self.works, items, facts).await?;
         self.write_objects(items, facts).await?;
+        Box::pin(restarter.settle(items, facts)).await?;
         rule_out_outage(self.connection, items).await?;
         if let Some(hooks) = &mut hooks {
             Box::pin(runner.run_post_hooks(hooks, items, facts)).await?;
         }
         evaluate_health_rules(placed, &self.desired.work_name, items);
         Box::pin(services.judge(items, facts)).await?;
+        Box::pin(restarter.before_pruning(items, facts)).await?;
         let mut pruned = match hooks.is_some_and(|it| it.obstacle.is_some()) {
             true => RemovalProgress::undecided(),
             false => prune(&self.remover, self.watchers, items, facts).await?,
         };
+        Box::pin(restarter.after_pruning(items, facts, &pruned)).await?;
         if has_reclaimed && !pruned.waits.is_empty() {
             // The next sync watches their kinds.
             pruned.retry = Some(WAIT);
@@ -349,6 +361,9 @@ impl WorkSync<'_> {
             running.is_between_crashes = watchers.causes.is_between_crashes(name, id);
         }
         facts.references.report_replicas(replicas);
+        facts
+            .references
+            .report_old_values(workloads_with_old_values(&items, facts));
         if let Some(hooks) = hooks {
             if let Some(report) = hooks.report(facts, &watchers.causes.diagnoses(name)) {
                 facts.references.report_hooks(report);

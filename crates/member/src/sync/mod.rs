@@ -30,6 +30,7 @@ mod replace_jobs;
 mod replicas;
 mod report_only;
 mod resolve;
+mod restarts;
 mod services;
 mod share;
 mod update;

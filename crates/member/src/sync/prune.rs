@@ -14,6 +14,7 @@ use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, clock};
 use windlass_render::availability::{Availability, has_earlier_pods};
 use windlass_render::cause::Diagnosis;
+use windlass_render::config::is_optional_for;
 use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
 use windlass_render::succession::{WorkloadSuccession, message_blames_old_workload};
@@ -128,6 +129,13 @@ fn new_version_state(
     };
     if successor.rollout != Rollout::Applied {
         return (successor, None);
+    }
+    if facts.references.restarts_on_config_change() {
+        // Its value may be why the workload is not available.
+        let is_optional = |id: &ManifestId| workloads().any(|it| is_optional_for(it.manifest, id));
+        successor
+            .first
+            .extend(surplus.iter().map(id_of).filter(is_optional));
     }
     // A workload that keeps its drift may not have the version yet.
     let is_behind =

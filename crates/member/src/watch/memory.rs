@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use kube::core::ObjectMeta;
 use parking_lot::{Mutex, MutexGuard};
 use windlass_api::backoff;
 use windlass_cluster::clock::Instant;
@@ -42,6 +43,8 @@ struct SyncMemoryState {
     failures: HashMap<ManifestId, HashMap<String, FailedApply>>,
     revert_backoffs: HashMap<ManifestId, RevertBackoff>,
     scaled: HashSet<ManifestId>,
+    /// The resourceVersion of each workload with old values when its Pods were last listed.
+    listed_pods: HashMap<ManifestId, String>,
     /// From when on an object that is being deleted counts as stuck.
     stuck_from: HashMap<ManifestId, Instant>,
     /// UID and last state of Jobs whose deletion a watch has reported.
@@ -105,6 +108,19 @@ impl Memory {
         self.lock()
             .clean
             .insert(id_digest(id), state_digest(uid, version));
+    }
+
+    /// Whether the Pods of a workload were listed in this state of it.
+    pub(crate) fn has_listed_pods(&self, id: &ManifestId, state: &ObjectMeta) -> bool {
+        self.lock().listed_pods.get(&id.any_version()) == state.resource_version.as_ref()
+    }
+
+    pub(crate) fn set_listed_pods(&self, id: &ManifestId, state: Option<&ObjectMeta>) {
+        let mut memory = self.lock();
+        match state.and_then(|it| it.resource_version.clone()) {
+            Some(version) => memory.listed_pods.insert(id.any_version(), version),
+            None => memory.listed_pods.remove(&id.any_version()),
+        };
     }
 
     /// Records that the cluster has refused a Namespace that was presumed to be new.
@@ -344,6 +360,7 @@ impl Memory {
         memory.failures.remove(&id);
         memory.clean.remove(&id_digest(&id));
         memory.covered.remove(&id);
+        memory.listed_pods.remove(&id);
         memory.scaled.remove(&id);
         memory.stuck_from.remove(&id);
     }

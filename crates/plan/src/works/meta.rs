@@ -67,7 +67,8 @@ impl From<RawWork> for WorkMeta {
 }
 
 /// Labels and annotations by which the hub recognizes a Work.
-const READ: [&str; 15] = [
+const READ: [&str; 16] = [
+    keys::USED_CONFIG,
     keys::PACKED,
     labels::ANSWER,
     labels::PAUSED,

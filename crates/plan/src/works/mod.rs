@@ -8,5 +8,7 @@ pub mod names;
 pub mod packs;
 pub mod plan;
 pub mod read;
+#[doc(hidden)]
+pub mod restarts;
 pub mod retain;
 pub mod withheld;

@@ -7,6 +7,8 @@ use kube::{Client, ResourceExt};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::text;
 use windlass_cluster::ApiError;
+use windlass_plan::removal::selected;
+use windlass_plan::restarts::OldValuesNotice;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::super::HubState;
@@ -43,12 +45,14 @@ pub async fn read(
     run_blocking(move || group_clusters_by_changes(&live, &earlier)).await
 }
 
-fn group_clusters_by_changes(
+/// Calls `visit` with each selected cluster, what it has got, and what it would get.
+fn visit_clusters(
     live: &HubState,
     earlier: &DropDetectionInputs,
-) -> Vec<ObjectChangeGroup> {
+    mut visit: impl FnMut(&str, &[Arc<Manifest>], &[Arc<Manifest>]),
+) {
     let Some(next) = RolloutEndState::of(live).filter(|_| !reports_diff(live)) else {
-        return Vec::new();
+        return;
     };
     let members: BTreeMap<_, _> = live
         .picture
@@ -60,7 +64,6 @@ fn group_clusters_by_changes(
     let bindings: BTreeMap<_, _> = bindings
         .map(|it| (&it.spec.target_cluster, it))
         .collect_map();
-    let mut groups: BTreeMap<_, ObjectChangeGroup> = BTreeMap::new();
     for (cluster, target) in &next.targets {
         let binding = bindings.get(cluster);
         let before = match binding.and_then(|it| Some((it, snapshots_on_cluster(it).last()?))) {
@@ -75,10 +78,37 @@ fn group_clusters_by_changes(
                     .map(|(content, member)| delivered_manifests(live, member, binding, content))
             }
         };
-        let (Some(before), Ok(after)) = (before, target) else {
-            continue;
-        };
-        let objects = diff_manifests(&before, after);
+        if let (Some(before), Ok(after)) = (before, target) {
+            visit(cluster, &before, after);
+        }
+    }
+}
+
+/// Names the workloads that would keep an old value of a ConfigMap or Secret, or else those that already do.
+pub(super) fn old_values_warning(live: &HubState, earlier: &DropDetectionInputs) -> Option<String> {
+    let (placement, mut notice) = (&live.picture.placement, OldValuesNotice::default());
+    let mut has_changes = false;
+    visit_clusters(live, earlier, |cluster, before, after| {
+        has_changes |= !before
+            .iter()
+            .map(|it| it.digest)
+            .eq(after.iter().map(|it| it.digest));
+        notice.add_change(placement, cluster, before, after);
+    });
+    // Only a cluster knows whether a change ends an earlier notice.
+    if !has_changes && placement.metadata.deletion_timestamp.is_none() {
+        notice = OldValuesNotice::reported_by(selected(&live.picture.bindings));
+    }
+    notice.message(placement)
+}
+
+fn group_clusters_by_changes(
+    live: &HubState,
+    earlier: &DropDetectionInputs,
+) -> Vec<ObjectChangeGroup> {
+    let mut groups: BTreeMap<_, ObjectChangeGroup> = BTreeMap::new();
+    visit_clusters(live, earlier, |cluster, before, after| {
+        let objects = diff_manifests(before, after);
         let sides = |it: &PreviewedObjectChange| {
             [&it.before, &it.after].map(|it| it.as_ref().map(|it| it.digest))
         };
@@ -88,8 +118,8 @@ fn group_clusters_by_changes(
             is_new: before.is_empty(),
             objects,
         });
-        group.clusters.push(cluster.clone());
-    }
+        group.clusters.push(cluster.to_owned());
+    });
     let mut groups = Vec::from_iter(groups.into_values().filter(|it| !it.objects.is_empty()));
     for group in &mut groups {
         group.clusters.stable_sort_by_key(|it| text::natural(it));

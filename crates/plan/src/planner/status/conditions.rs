@@ -19,6 +19,7 @@ use crate::planner::retention;
 use crate::related;
 use crate::removal::selected;
 use crate::report_back::{self, ReportBackMode};
+use crate::restarts::set_restart_required_condition;
 
 /// Reports whether the statuses have been copied to where the reportBackStrategy wants them.
 fn set_reported_back(observed: &ObservedState, status: &mut PlacementStatus) {
@@ -86,6 +87,12 @@ pub(super) fn set_from_bindings(observed: &ObservedState, status: &mut Placement
         selected(&observed.bindings),
         list,
         generation,
+        observed.now,
+    );
+    set_restart_required_condition(
+        &observed.placement,
+        selected(&observed.bindings),
+        list,
         observed.now,
     );
 }

@@ -92,6 +92,10 @@ pub struct Version {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allows_recreation: bool,
+    /// A workload restarts when a ConfigMap or Secret that it uses changes.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restarts_on_config_change: bool,
     /// The objects that belong to the app, and that the version lacks.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -277,6 +281,7 @@ impl Version {
             counts: None,
             direction: None,
             allows_recreation: false,
+            restarts_on_config_change: false,
             related: Vec::new(),
             may_replace: MayReplace::Anything,
         }

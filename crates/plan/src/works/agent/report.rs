@@ -64,6 +64,10 @@ pub struct AgentReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<ManifestId>,
+    /// The workloads whose Pods keep an old value of a ConfigMap or Secret.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub old_values: Vec<ManifestId>,
     /// The first custom resource that has no status although its kind has one.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -89,6 +93,7 @@ impl AgentReport {
             replicas: None,
             hooks: None,
             missing: Vec::new(),
+            old_values: Vec::new(),
             without_status: None,
             found: None,
         }

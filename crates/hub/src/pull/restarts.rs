@@ -1,0 +1,51 @@
+//! Advances the restarts on a cluster with KubeFleet's agent ([`windlass_plan::works::restarts`]).
+
+use windlass_api::scoped::Placement;
+use windlass_cluster::{ApiError, clock};
+use windlass_plan::identifier::id_of;
+use windlass_plan::works::plan::DesiredWorks;
+use windlass_plan::works::restarts::{UsedConfig, is_tracked};
+use windlass_render::config::is_config;
+
+use super::deliver::{Pull, is_report_diff};
+
+impl Pull {
+    /// Returns the record to write with the desired Works, and restarts the workloads whose new values are applied.
+    pub(crate) async fn advance_restarts(
+        &self,
+        cluster: &str,
+        placement: &Placement,
+        recorded: Option<UsedConfig>,
+        desired: &mut DesiredWorks,
+    ) -> Result<UsedConfig, ApiError> {
+        let manifests = || desired.groups.iter().flat_map(|it| &it.manifests);
+        let (is_recorded, mut used) = (recorded.is_some(), recorded.unwrap_or_default());
+        if is_report_diff(desired) || !is_recorded && !manifests().any(|it| is_tracked(it)) {
+            return Ok(used);
+        }
+        let plan = self.plan(cluster, desired);
+        if !is_recorded && !plan.is_written() {
+            // Earlier releases have recorded nothing.
+            let works = self.caches.works_of(cluster, &desired.placement);
+            let carried = self.read_work_manifests(&works).await?;
+            used.update(
+                &Vec::from_iter(carried.into_iter().flat_map(|it| it.manifests)),
+                placement,
+            );
+        }
+        used.update(&Vec::from_iter(manifests().cloned()), placement);
+        if used.awaits_restart() && plan.is_written() {
+            let reading = self.read_work_statuses(desired, &plan, false);
+            if reading.is_complete
+                && !reading
+                    .failed
+                    .iter()
+                    .any(|it| is_config(&id_of(&it.identifier)))
+            {
+                used.restart(clock::now());
+                used.mark(desired);
+            }
+        }
+        Ok(used)
+    }
+}
