@@ -226,6 +226,10 @@ impl Delivery {
         Some(all)
     }
 
+    pub fn member(&self) -> &Member {
+        self.engine.member()
+    }
+
     /// Closes the queues, so that no new sync starts.
     pub fn close(&self) {
         self.queue.shutdown();

@@ -84,10 +84,8 @@ pub(crate) struct MembershipController {
 }
 
 impl MembershipController {
-    /// Starts to collect the properties, and follows the instructions for as long as the process runs.
-    pub async fn run(parts: MembershipDependencies) {
-        let changed = parts.changed.clone();
-        let collector = Collector::start(parts.member.client(), Arc::new(move || changed.notify()));
+    /// Follows the instructions for as long as the process runs.
+    pub async fn run(parts: MembershipDependencies, collector: Collector) {
         let this = Self {
             parts,
             collector,

@@ -147,6 +147,11 @@ impl Controllers for AgentProcess {
     async fn start(&self, process: &Process, workers: &mut Tasks) -> Result<(), ProcessError> {
         process.lead.leads().await;
         tracing::info!("the agent leads");
+        let changed = self.changed.clone();
+        let collector = self
+            .delivery
+            .member()
+            .start_collector(Arc::new(move || changed.notify()));
         self.delivery.run(workers);
         let parts = MembershipDependencies {
             instructions: self.instructions.clone(),
@@ -156,7 +161,7 @@ impl Controllers for AgentProcess {
             validity: Arc::clone(&self.validity),
             changed: self.changed.clone(),
         };
-        workers.spawn("membership", MembershipController::run(parts));
+        workers.spawn("membership", MembershipController::run(parts, collector));
         Ok(())
     }
 

@@ -10,7 +10,7 @@ use windlass_api::work::RemovalMode;
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{ApiError, Gate};
 use windlass_render::availability::HealthRules;
-use windlass_render::cause::Diagnoses;
+use windlass_render::cause::{Diagnoses, Diagnosis};
 use windlass_render::deletion::is_crd;
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -22,6 +22,7 @@ use crate::client::works::AppliedWorkStore;
 use crate::join::claim::{Elsewhere, Hub};
 use crate::join::install::Rights;
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
+use crate::properties::Collector;
 use crate::removal::demand::Demand;
 use crate::removal::preview::{RemovalPreview, preview_removal};
 use crate::removal::regroup::{AppliedWorkRegrouper, Share};
@@ -81,6 +82,19 @@ impl Member {
             connection,
             works,
         })
+    }
+
+    /// Starts to collect the cluster's properties. Call it once, before the first delivery: the engine learns about
+    /// crashes from the collector's watch of Pods.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn start_collector(&self, changed: Arc<dyn Fn() + Send + Sync>) -> Collector {
+        let crashes = &self.watchers.crashes;
+        let listener = crashes.listener(self.watchers.placed.owner_waker());
+        let collector =
+            Collector::with_pod_listener(self.connection.writer.client(), changed, listener);
+        crashes.set_source(collector.pods());
+        collector
     }
 
     /// Promises that the caller delivers or removes each Work without being woken. First lists then wake nobody.
@@ -259,7 +273,11 @@ impl Member {
     /// The known failure causes of the workloads that were unavailable in the last delivery of a Work.
     #[must_use]
     pub fn diagnoses(&self, work: &str) -> Diagnoses {
-        self.watchers.causes.diagnoses(work)
+        let mut diagnoses = self.watchers.causes.diagnoses(work);
+        for id in self.watchers.crashes.unchecked(work) {
+            diagnoses.entry(id).or_insert(Diagnosis::Unchecked);
+        }
+        diagnoses
     }
 
     /// Sets the rules that decide whether the objects of a Work are available, from its next delivery on.

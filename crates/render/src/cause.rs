@@ -10,9 +10,13 @@
 
 mod container;
 mod context;
+#[doc(hidden)]
+pub mod crash;
 mod evidence;
 mod objects;
 mod pod;
+#[doc(hidden)]
+pub mod stuck;
 #[cfg(test)]
 mod tests;
 mod wording;
@@ -110,6 +114,7 @@ pub fn diagnose(
         evidence,
         is_job: workload.is_job(),
         was_restarting: previous.is_some_and(Finding::is_intermittent),
+        is_crash_looping: workload.is_crash_looping(),
         newest: pods
             .iter()
             .filter_map(|pod| pod.metadata.creation_timestamp)

@@ -9,7 +9,6 @@ use windlass_api::{ObjectKey, labels, names};
 use windlass_cluster::providers::with_provider_auth;
 use windlass_cluster::{ConnectOptions, connect, parse_stored_kubeconfig};
 use windlass_member::lifetime::TokenLifetime;
-use windlass_member::properties::Collector;
 use windlass_member::{Member, MemberOptions, credentials};
 use windlass_plan::cluster::is_push;
 use windlass_status::digest::Digest;
@@ -166,8 +165,8 @@ impl Members {
         }
         let changed = self.world.triggers.properties_handler(name);
         PushConnection {
+            collector: Arc::new(member.start_collector(changed)),
             member,
-            collector: Arc::new(Collector::start(&client, changed)),
             client,
             secret,
             cluster_uid: None,

@@ -1,5 +1,6 @@
 //! The engine's writer. Unlike [`Writer`], it deletes a placed object only with a [`Permit`].
 
+use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::core::{ApiResource, DynamicObject};
 use kube::{Client, Resource, ResourceExt};
@@ -7,6 +8,7 @@ use serde::de::DeserializeOwned;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::work::{AppliedWork, ExtendedAppliedWork};
 use windlass_cluster::{ApiError, Propagation, Writer};
+use windlass_render::cause::stuck::StuckPod;
 use windlass_render::deletion::Permit;
 use windlass_render::manifest::ManifestId;
 
@@ -55,6 +57,21 @@ impl MemberWriter {
             )
             .await?;
         tracing::info!(object = %id, cause = ?permit.cause(), "deleted {id}: {}", permit.cause());
+        Ok(())
+    }
+
+    /// Deletes a Pod unless it has changed, because it may be ready by now.
+    pub async fn delete_stuck_pod(&self, pod: &StuckPod) -> ApiResult<()> {
+        let (kind, namespace, name) = (ApiResource::erase::<Pod>(&()), &pod.namespace, &pod.name);
+        let mut seen = DynamicObject::new(name, &kind).within(namespace);
+        seen.metadata.uid = Some(pod.uid.clone());
+        seen.metadata.resource_version = Some(pod.resource_version.clone());
+        self.0
+            .delete_unchanged_dyn(&kind, &seen, Propagation::Background)
+            .await?;
+        tracing::info!(
+            "deleted Pod {namespace}/{name}: it is broken, and its StatefulSet has another template"
+        );
         Ok(())
     }
 

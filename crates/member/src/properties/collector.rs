@@ -10,12 +10,13 @@ use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use windlass_api::names::{HUB_NAMESPACE, PROPERTIES};
 use windlass_api::{ObjectKey, backoff};
+use windlass_cluster::cache::OnChange;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, clock};
 
 use super::custom::Custom;
 use super::hosting::{HostingState, MOST_NAMESPACES, ObservedNamespaces};
 use super::usage::Usage;
-use super::workload::{self, NamespaceName, NodeResources, PodRequests};
+use super::workload::{self, NamespaceName, NodeResources, PodSummary};
 
 /// Objects per page of a list. A page is in memory as a whole, with all the fields that decoding skips.
 const PAGE: u32 = 200;
@@ -31,7 +32,7 @@ type PropertiesChangedFn = Arc<dyn Fn() + Send + Sync>;
 /// Watches the Nodes, Pods and custom properties of a cluster.
 pub struct Collector {
     nodes: Cache<NodeResources>,
-    pods: Cache<PodRequests>,
+    pods: Cache<PodSummary>,
     custom: Arc<Mutex<Cache<ConfigMap>>>,
     pauses: JoinHandle<()>,
     namespaces: OnceLock<Cache<NamespaceName>>,
@@ -44,6 +45,14 @@ impl Collector {
     /// not for Pods, which change too often.
     #[must_use]
     pub fn start(client: &Client, changed: PropertiesChangedFn) -> Self {
+        Self::with_pod_listener(client, changed, Arc::new(|_| {}))
+    }
+
+    pub(crate) fn with_pod_listener(
+        client: &Client,
+        changed: PropertiesChangedFn,
+        on_change: OnChange<PodSummary>,
+    ) -> Self {
         let notify = Arc::clone(&changed);
         let nodes = CacheOptions {
             trim: Some(NodeResources::trim),
@@ -56,7 +65,8 @@ impl Collector {
             ..CacheOptions::default()
         };
         let pods = CacheOptions {
-            trim: Some(PodRequests::trim),
+            trim: Some(PodSummary::trim),
+            on_change,
             ..CacheOptions::default()
         };
         let all = || watcher::Config::default().page_size(PAGE);
@@ -73,6 +83,10 @@ impl Collector {
             client: client.clone(),
             changed,
         }
+    }
+
+    pub(crate) fn pods(&self) -> Cache<PodSummary> {
+        self.pods.clone()
     }
 
     /// Also watches the namespaces from now on. The first call waits a moment for their list, which saves the report

@@ -14,3 +14,4 @@ pub use hosting::HostingState;
 pub use values::{
     CA_DATA, COLLECTED, ENTRYPOINT, NODE_COUNT, Properties, VERSION, collected, set_value,
 };
+pub(crate) use workload::PodSummary;

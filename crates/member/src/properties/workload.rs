@@ -1,4 +1,5 @@
-//! The parts of a member's Nodes, Pods and Namespaces that its status needs. Decoding skips all other fields.
+//! The parts of a member's Nodes, Pods and Namespaces that its status and the watch for crashes need. Decoding skips
+//! all other fields.
 
 use std::sync::Arc;
 
@@ -6,6 +7,8 @@ use k8s_openapi::api::core::v1::{Namespace, Node, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_derive::Resource;
 use serde::{Deserialize, Deserializer};
+use windlass_render::cause::crash::PodCrashes;
+use windlass_render::manifest::ManifestId;
 
 use super::usage::{ResourceQuantities, TrackedAmounts, Usage};
 
@@ -57,10 +60,15 @@ impl NodeResources {
 
 #[derive(Clone, Debug, Deserialize, Resource)]
 #[resource(inherit = Pod)]
-pub(super) struct PodRequests {
+pub(crate) struct PodSummary {
     metadata: ObjectMeta,
     #[serde(rename = "spec", default, deserialize_with = "deserialize_request_sum")]
     requests: TrackedAmounts,
+    #[serde(rename = "status", default)]
+    crashes: PodCrashes,
+    /// Only a Pod that has crashed keeps this.
+    #[serde(skip)]
+    workload: Option<Box<ManifestId>>,
 }
 
 #[derive(Deserialize)]
@@ -79,10 +87,41 @@ struct Resources {
     requests: TrackedAmounts,
 }
 
-impl PodRequests {
+impl PodSummary {
     pub(super) fn trim(&mut self) {
+        if !self.crashes.is_empty() && self.metadata.deletion_timestamp.is_none() {
+            self.workload = workload_of(&self.metadata).map(Box::new);
+        }
         trim(&mut self.metadata);
     }
+
+    /// The Pod's workload and crashes; none if it has not crashed, or is being deleted.
+    pub(crate) fn crashes(&self) -> Option<(&ManifestId, &PodCrashes)> {
+        Some((self.workload.as_deref()?, &self.crashes))
+    }
+}
+
+fn workload_of(pod: &ObjectMeta) -> Option<ManifestId> {
+    let mut owners = pod.owner_references.iter().flatten();
+    let owner = owners.find(|it| it.controller == Some(true) && it.api_version == "apps/v1")?;
+    let (kind, name) = match owner.kind.as_str() {
+        // A Deployment names its ReplicaSets after itself, so nobody has to watch them.
+        "ReplicaSet" => {
+            let hash = pod.labels.as_ref()?.get("pod-template-hash")?;
+            (
+                "Deployment",
+                owner.name.strip_suffix(hash.as_str())?.strip_suffix('-')?,
+            )
+        }
+        kind => (kind, owner.name.as_str()),
+    };
+    Some(ManifestId {
+        group: "apps".to_owned(),
+        version: "v1".to_owned(),
+        kind: kind.to_owned(),
+        namespace: pod.namespace.clone(),
+        name: name.to_owned(),
+    })
 }
 
 #[derive(Clone, Debug, Deserialize, Resource)]
@@ -128,7 +167,7 @@ fn deserialize_request_sum<'de, D: Deserializer<'de>>(from: D) -> Result<Tracked
     Ok(resources.fold(TrackedAmounts::default(), |sum, it| sum.plus(it.requests)))
 }
 
-pub(super) fn total_usage(nodes: &[Arc<NodeResources>], pods: &[Arc<PodRequests>]) -> Usage {
+pub(super) fn total_usage(nodes: &[Arc<NodeResources>], pods: &[Arc<PodSummary>]) -> Usage {
     let mut usage = Usage::default();
     for node in nodes {
         let status = node.status.unwrap_or_default();

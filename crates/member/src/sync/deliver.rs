@@ -39,6 +39,7 @@ use crate::sync::inspect::{Inspector, rule_out_outage};
 use crate::sync::item::{SyncItem, WAIT, build_outcome, build_sync_items};
 use crate::sync::new_namespaces::SyncInterruption;
 use crate::sync::outcome::{Desired, Outcome};
+use crate::sync::pods::{delete_stuck_pods, judge_crashes};
 use crate::sync::prune::{dropped_kinds, prune};
 use crate::sync::reclaim::Reclaimer;
 use crate::sync::record::{ensure_work_is_current, needs_writes, record_result, write_ahead};
@@ -276,6 +277,7 @@ impl WorkSync<'_> {
             Box::pin(runner.run_pre_hooks(hooks, items, facts)).await?;
             if hooks.obstacle.is_some() {
                 evaluate_health_rules(placed, &self.desired.work_name, items);
+                judge_crashes(self.watchers, &self.desired.work_name, items).await;
                 return Ok(RemovalProgress::undecided());
             }
         }
@@ -301,6 +303,7 @@ impl WorkSync<'_> {
             Box::pin(runner.run_post_hooks(hooks, items, facts)).await?;
         }
         evaluate_health_rules(placed, &self.desired.work_name, items);
+        judge_crashes(self.watchers, &self.desired.work_name, items).await;
         Box::pin(services.judge(items, facts)).await?;
         Box::pin(restarter.before_pruning(items, facts)).await?;
         let mut pruned = match hooks.is_some_and(|it| it.obstacle.is_some()) {
@@ -357,6 +360,7 @@ impl WorkSync<'_> {
             &mut items,
             hooks.as_ref().and_then(EventHooks::awaited_job),
         );
+        delete_stuck_pods(&connection.writer, self.lock_client, watchers, name, &items).await?;
         for (id, running) in &mut replicas.divided {
             running.is_between_crashes = watchers.causes.is_between_crashes(name, id);
         }

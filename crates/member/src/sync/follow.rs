@@ -106,8 +106,12 @@ pub(crate) fn track_availability(
         .iter()
         .filter(|item| item.verdict != Some(Availability::Available));
     let seen = doubtful.filter_map(|item| {
+        let workload = Workload::of(item.id(), item.applied_object()?.as_ref())?;
         Some(WorkloadState {
-            workload: Workload::of(item.id(), item.applied_object()?.as_ref())?,
+            workload: match &item.crashes {
+                Some(crashes) => workload.between_crashes(crashes.outside_loop),
+                None => workload,
+            },
             id: item.id().clone(),
             is_applied_now: item.applied,
         })

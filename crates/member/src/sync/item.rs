@@ -12,6 +12,7 @@ use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
 use windlass_render::availability::{Availability, HealthRules, assess, holds};
+use windlass_render::cause::crash::WorkloadCrashes;
 use windlass_render::deletion::facts::OwnerFacts;
 use windlass_render::deletion::{Cause, is_crd, is_job, is_kept};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
@@ -111,6 +112,8 @@ pub(crate) struct SyncItem<'a> {
     pub deleted_job: Option<JobState>,
     /// The availability according to a health rule, if one is for the object.
     pub verdict: Option<Availability>,
+    /// The crashes that keep a workload from being available.
+    pub crashes: Option<WorkloadCrashes>,
     pub kind: Option<KnownKind>,
     pub live: Option<Arc<DynamicObject>>,
     pub todo: ItemAction,
@@ -149,6 +152,7 @@ pub(crate) fn build_sync_items<'a>(
             hook: None,
             deleted_job: None,
             verdict: None,
+            crashes: None,
             kind: None,
             live: None,
             todo: ItemAction::Nothing,

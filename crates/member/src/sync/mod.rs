@@ -20,6 +20,7 @@ mod new_namespaces;
 pub mod outcome;
 mod overwrite;
 mod planner;
+mod pods;
 pub mod preview;
 mod prune;
 mod reclaim;

@@ -73,12 +73,15 @@ fn is_built_in(item: &SyncItem<'_>) -> bool {
     item.id().group == "apps" && ["Deployment", "StatefulSet"].contains(&&*item.id().kind)
 }
 
-/// The available Pods of a workload, of any version. A built-in workload omits a zero.
+/// The available Pods of a workload, of any version, without those in a crash loop. A built-in workload omits a zero.
 pub(super) fn available_replicas(item: &SyncItem<'_>) -> Option<u32> {
     let live = item.live.as_deref()?;
     let stated = count_at_pointer(live, "/status/availableReplicas");
     match is_built_in(item) {
-        true => stated.or(Some(0)),
+        true => {
+            let most = item.crashes.as_ref().and_then(|it| it.outside_loop);
+            Some(stated.unwrap_or(0).min(most.unwrap_or(u32::MAX)))
+        }
         false => stated.or_else(|| count_at_pointer(live, "/status/readyReplicas")),
     }
 }
@@ -93,7 +96,9 @@ fn running_replicas(item: &SyncItem<'_>, facts: &SyncContext) -> Option<RunningR
     {
         Availability::Available | Availability::ScaledToZero => Some(replicas),
         // Its health rule objects to more than the number of Pods.
-        _ if item.verdict.is_some() => available_replicas(item).filter(|it| *it < replicas),
+        _ if item.verdict.is_some() && item.crashes.is_none() => {
+            available_replicas(item).filter(|it| *it < replicas)
+        }
         _ => available_replicas(item).map(|it| it.min(replicas)),
     };
     // That lasts until the share is applied. Otherwise the hub would lower and raise it while the apply fails.

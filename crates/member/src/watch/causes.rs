@@ -5,6 +5,7 @@
 
 mod lists;
 mod schedule;
+mod stuck;
 
 use std::sync::Arc;
 
@@ -14,10 +15,12 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use windlass_cluster::clock::{self, Instant};
 use windlass_render::cause::Diagnoses;
+use windlass_render::cause::stuck::StuckPod;
 use windlass_render::manifest::ManifestId;
 
 use self::schedule::DiagnosisSchedule;
 pub(crate) use self::schedule::WorkloadState;
+pub(crate) use self::stuck::PodDeletion;
 use crate::watch::placed::{AT_ONCE, Wake};
 
 pub(crate) struct WorkloadDiagnoser {
@@ -73,6 +76,26 @@ impl WorkloadDiagnoser {
             .is_between_crashes(work, id, clock::monotonic())
     }
 
+    /// The Pod that a StatefulSet waits for. Each check offers it once.
+    pub fn take_stuck_pod(&self, work: &str, id: &ManifestId) -> Option<StuckPod> {
+        self.state.lock().schedule.take_stuck_pod(work, id)
+    }
+
+    pub fn record_pod_deletion(
+        &self,
+        work: &str,
+        id: &ManifestId,
+        pod: StuckPod,
+        answer: PodDeletion,
+    ) {
+        let now = clock::monotonic();
+        self.state
+            .lock()
+            .schedule
+            .record_pod_deletion(work, id, pod, answer, now);
+        self.changed.notify_one();
+    }
+
     /// Forgets a Work that no longer applies anything.
     pub fn forget_work(&self, work: &str) {
         self.state.lock().schedule.forget_work(work);
@@ -93,8 +116,8 @@ impl WorkloadDiagnoser {
                 drop(tokio::time::timeout_at(at, self.changed.notified()).await);
                 continue;
             }
-            let checks = self.state.lock().schedule.begin_round(clock::monotonic());
-            let results = lists::diagnose_workloads(&self.client, &checks).await;
+            let mut checks = self.state.lock().schedule.begin_round(clock::monotonic());
+            let results = lists::diagnose_workloads(&self.client, &mut checks).await;
             let results = results.inspect_err(|error| tracing::debug!(%error, "can't list Pods"));
             let mut state = self.state.lock();
             let woken = state

@@ -3,6 +3,7 @@
 pub(crate) mod autoscalers;
 pub(crate) mod causes;
 pub(crate) mod claims;
+pub(crate) mod crashes;
 pub(crate) mod echoes;
 pub(crate) mod first_list;
 pub(crate) mod health_rules;

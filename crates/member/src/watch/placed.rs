@@ -219,6 +219,18 @@ impl Watches {
         cache.get(&key_of(id))
     }
 
+    /// A function that wakes the owners of a cached object.
+    pub(crate) fn owner_waker(&self) -> impl Fn(&ManifestId) + Send + Sync + use<> {
+        let (state, listener) = (Arc::clone(&self.state), Arc::clone(&self.listener));
+        move |id: &ManifestId| {
+            let cache = state.lock().caches.get(&id.gvk()).cloned();
+            let live = cache.and_then(|it| it.get(&key_of(id)));
+            for work in live.iter().flat_map(|it| (listener.scope.owners)(it)) {
+                (listener.wake)(&work, AT_ONCE);
+            }
+        }
+    }
+
     /// Whether changes of a kind are reported.
     pub fn is_watched(&self, kind: &KnownKind) -> bool {
         self.lock()

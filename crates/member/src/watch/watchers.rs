@@ -7,6 +7,7 @@ use kube::Client;
 use crate::watch::autoscalers::AutoscalerWatch;
 use crate::watch::causes::WorkloadDiagnoser;
 use crate::watch::claims::VolumeWatches;
+use crate::watch::crashes::CrashWatch;
 use crate::watch::memory::Memory;
 use crate::watch::placed::{Scope, Wake, Watches};
 use crate::watch::unmarked::UnlabelledWatches;
@@ -17,6 +18,7 @@ pub(crate) struct Watchers {
     pub placed: Watches,
     pub unmarked: UnlabelledWatches,
     pub causes: Arc<WorkloadDiagnoser>,
+    pub crashes: CrashWatch,
     pub claims: VolumeWatches,
     pub autoscalers: AutoscalerWatch,
     pub wake: Wake,
@@ -29,6 +31,7 @@ impl Watchers {
         Self {
             unmarked: UnlabelledWatches::new(client.clone(), wake.clone()),
             causes: WorkloadDiagnoser::new(client.clone(), wake.clone()),
+            crashes: CrashWatch::default(),
             claims: VolumeWatches::new(client.clone(), wake.clone()),
             autoscalers: AutoscalerWatch::new(client.clone(), wake.clone()),
             placed: Watches::new(client, Scope::placed(), wake.clone(), memory.clone())
@@ -51,6 +54,7 @@ impl Watchers {
         self.unmarked.forget_work(work);
         self.memory.end(work);
         self.causes.forget_work(work);
+        self.crashes.forget_work(work);
         self.claims.forget_work(work);
         self.autoscalers.forget_work(work);
     }

@@ -1,5 +1,6 @@
 //! Puts the causes of failing workloads into a binding's status. A cause changes messages and adds the condition
-//! `WorkloadFailing`. It never changes the status or the reason of another condition.
+//! `WorkloadFailing`. It never changes the status or the reason of another condition. But after a restart, a failing
+//! workload stays unavailable until its Pods are checked.
 
 use windlass_api::cause::{Cause, WORKLOAD_FAILING};
 use windlass_api::conditions::{Stage, Status};
@@ -36,7 +37,7 @@ impl Report<'_> {
         let Some((cause, message)) = self.first_cause(manifests, diagnoses) else {
             return;
         };
-        self.add_cause_to_available(manifests, cause, &message);
+        self.add_cause_to_available(listed, cause, &message);
         self.add_condition(WORKLOAD_FAILING, Status::True, cause.as_str(), message);
     }
 
@@ -48,6 +49,14 @@ impl Report<'_> {
         found: Option<&Diagnosis>,
     ) -> ManifestOutcome {
         let mut explained = object.clone();
+        if found == Some(&Diagnosis::Unchecked)
+            && object.available == Some(Availability::Available)
+            && find(self.previous, WORKLOAD_FAILING).is_some()
+            && let Some(why) = self.previous_message(object)
+        {
+            // It may be between two crashes.
+            explained.available = Some(Availability::NotYet(why));
+        }
         let has_failed = matches!(object.available, Some(Availability::Failed(_)));
         let Some(Availability::NotYet(why) | Availability::Failed(why)) = &mut explained.available
         else {

@@ -7,9 +7,9 @@ use super::objects::{Container, ContainerStatus, Event, Pod, Probe, Terminated, 
 use super::{Finding, wording};
 
 /// The kubelet resets a container's crash back-off after it has run for this many seconds.
-const BACK_OFF_RESET: i64 = 600;
+pub(super) const BACK_OFF_RESET: i64 = 600;
 /// A container that is ready and has run for this many seconds has recovered.
-const RECOVERED: i64 = 60;
+pub(super) const RECOVERED: i64 = 60;
 /// The exit codes of a container that the kubelet has stopped: a clean shutdown, SIGKILL and SIGTERM.
 const STOPPED: [i32; 3] = [0, 137, 143];
 
@@ -61,7 +61,7 @@ pub(super) fn diagnose_final_exit(pod: &Pod) -> Option<Finding> {
     })
 }
 
-fn spec_of<'a>(pod: &'a Pod, status: &ContainerStatus) -> Option<&'a Container> {
+pub(super) fn spec_of<'a>(pod: &'a Pod, status: &ContainerStatus) -> Option<&'a Container> {
     let mut all = pod.spec.init_containers.iter().chain(&pod.spec.containers);
     all.find(|spec| spec.name == status.name)
 }
@@ -138,6 +138,9 @@ impl DiagnosedContainer<'_> {
             return (!is_done && status.restart_count > 0).then_some(exit);
         }
         let is_looping = match (self.uptime_seconds(), &status.state.waiting) {
+            (Some(age), _) if self.context.is_crash_looping && status.restart_count > 1 => {
+                age < BACK_OFF_RESET + RECOVERED
+            }
             (Some(age), _) if status.ready => was_restarting && age < RECOVERED,
             (Some(age), _) => (was_restarting || status.restart_count > 1) && age < BACK_OFF_RESET,
             (None, Some(it)) => was_restarting || it.reason == "CrashLoopBackOff",

@@ -12,6 +12,8 @@ pub(super) struct DiagnosisContext<'a> {
     pub is_job: bool,
     /// The last diagnosis found a container that keeps failing.
     pub was_restarting: bool,
+    /// The watch of Pods has seen a crash loop that is not over.
+    pub is_crash_looping: bool,
     /// When the workload's last Pod was created.
     pub newest: Option<Timestamp>,
     pub now: Timestamp,

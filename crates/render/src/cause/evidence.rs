@@ -178,7 +178,7 @@ impl Evidence {
                 (&workload.uid, Some(&it.metadata.labels.revision))
             }
             (WorkloadKind::Deployment | WorkloadKind::DaemonSet, None) => return Vec::new(),
-            (WorkloadKind::StatefulSet { revision }, _) => (&workload.uid, Some(revision)),
+            (WorkloadKind::StatefulSet(it), _) => (&workload.uid, Some(&it.revision)),
             (WorkloadKind::Job, _) => (&workload.uid, None),
         };
         let pods = self.pods.get(owner).into_iter().flatten();
@@ -187,9 +187,14 @@ impl Evidence {
             .collect()
     }
 
+    /// The Pods that a workload controls directly, of any template.
+    pub(super) fn pods_of(&self, workload: &Workload) -> impl Iterator<Item = &Pod> {
+        self.pods.get(&workload.uid).into_iter().flatten()
+    }
+
     /// When the workload's controller last created a Pod, of any template.
     pub(super) fn last_pod_creation_time(&self, workload: &Workload) -> Option<Timestamp> {
-        let pods = self.pods.get(&workload.uid).into_iter().flatten();
+        let pods = self.pods_of(workload);
         pods.filter_map(|pod| pod.metadata.creation_timestamp).max()
     }
 

@@ -20,6 +20,7 @@ partial! {
         name: String,
         namespace: String,
         uid: String,
+        resource_version: String,
         #[serde(deserialize_with = "deserialize_timestamp")]
         creation_timestamp: Option<Timestamp>,
         #[serde(deserialize_with = "deserialize_timestamp")]
@@ -93,7 +94,13 @@ partial! {
         init_container_statuses: Vec<ContainerStatus>,
         container_statuses: Vec<ContainerStatus>,
     }
+    ContainerStatuses {
+        init_container_statuses: Vec<ContainerStatus>,
+        container_statuses: Vec<ContainerStatus>,
+    }
     Condition {
+        #[serde(deserialize_with = "deserialize_timestamp")]
+        last_transition_time: Option<Timestamp>,
         #[serde(rename = "type")]
         type_: String,
         status: String,
@@ -124,6 +131,10 @@ partial! {
     Terminated {
         reason: String,
         exit_code: i32,
+        #[serde(deserialize_with = "deserialize_timestamp")]
+        started_at: Option<Timestamp>,
+        #[serde(deserialize_with = "deserialize_timestamp")]
+        finished_at: Option<Timestamp>,
     }
     Claim {
         metadata: Metadata,

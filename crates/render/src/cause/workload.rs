@@ -40,14 +40,48 @@ pub struct Workload {
     pub(super) rejection: Option<String>,
     /// Why a Deployment's rollout has stopped progressing.
     pub(super) failure: Option<String>,
+    /// How many Pods are not in a crash loop; none if no Pod is known to be in one.
+    outside_loop: Option<u32>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum WorkloadKind {
     Deployment,
-    StatefulSet { revision: String },
+    StatefulSet(StatefulSetUpdate),
     DaemonSet,
     Job,
+}
+
+/// How a StatefulSet replaces its Pods.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct StatefulSetUpdate {
+    /// The revision of its template.
+    pub revision: String,
+    pub current_revision: String,
+    pub first_ordinal: i64,
+    pub partition: Option<i64>,
+    pub is_on_delete: bool,
+    pub is_parallel: bool,
+}
+
+impl StatefulSetUpdate {
+    fn of(live: &DynamicObject) -> Self {
+        let spec = &live.data["spec"];
+        let text = |field: &str| {
+            live.data["status"][field]
+                .as_str()
+                .unwrap_or_default()
+                .to_owned()
+        };
+        Self {
+            revision: text("updateRevision"),
+            current_revision: text("currentRevision"),
+            first_ordinal: integer_or_zero(live, "/spec/ordinals/start"),
+            partition: spec["updateStrategy"]["rollingUpdate"]["partition"].as_i64(),
+            is_on_delete: has_on_delete_strategy(live),
+            is_parallel: spec["podManagementPolicy"] == "Parallel",
+        }
+    }
 }
 
 impl Workload {
@@ -58,10 +92,11 @@ impl Workload {
         let (kind, lacks_pods) = match (id.group.as_str(), id.kind.as_str()) {
             ("apps", "Deployment") => (WorkloadKind::Deployment, false),
             ("apps", "StatefulSet") => {
-                let revision = live.data["status"]["updateRevision"].as_str();
-                let revision = revision.unwrap_or_default().to_owned();
                 let lacks_pods = count("/status/replicas") < count("/spec/replicas");
-                (WorkloadKind::StatefulSet { revision }, lacks_pods)
+                (
+                    WorkloadKind::StatefulSet(StatefulSetUpdate::of(live)),
+                    lacks_pods,
+                )
             }
             ("apps", "DaemonSet") => {
                 let created = match has_on_delete_strategy(live) {
@@ -98,8 +133,25 @@ impl Workload {
             lacks_pods,
             rejection: replica_failure_message(live),
             failure: stalled.map(stalled_rollout_message),
+            outside_loop: None,
             kind,
         })
+    }
+
+    /// The workload with crashes that its status doesn't show.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn between_crashes(mut self, outside_loop: Option<u32>) -> Self {
+        self.state = State::Waiting;
+        self.outside_loop = outside_loop;
+        self
+    }
+
+    /// Whether one of its Pods is known to be in a crash loop.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_crash_looping(&self) -> bool {
+        self.outside_loop.is_some()
     }
 
     /// Returns the state, which determines whether the hub lists the workload's Pods.

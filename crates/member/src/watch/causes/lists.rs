@@ -6,6 +6,7 @@ use kube::Client;
 use kube::api::ListParams;
 use kube::core::Request;
 use windlass_cluster::{ApiError, clock};
+use windlass_render::cause::stuck::find_stuck_pod;
 use windlass_render::cause::{Diagnosis, Evidence, Source, Workload, diagnose, needs_events};
 
 use super::schedule::{FEW, WorkloadCheck};
@@ -16,10 +17,10 @@ const PAGE: u32 = 500;
 /// A namespace and a label selector. Each is empty if it does not restrict the list.
 type DiagnosisListScope<'a> = (&'a str, &'a str);
 
-/// The diagnoses of the workloads, in order.
+/// The diagnoses of the workloads, in order. Adds the stuck Pods to the checks.
 pub(super) async fn diagnose_workloads(
     client: &Client,
-    checks: &[WorkloadCheck],
+    checks: &mut [WorkloadCheck],
 ) -> Result<Vec<Option<Diagnosis>>, ApiError> {
     let all: Vec<&Workload> = checks.iter().map(|check| &check.workload).collect();
     let mut evidence = Evidence::about(&all);
@@ -42,6 +43,9 @@ pub(super) async fn diagnose_workloads(
     gather_evidence(client, Source::Events, &workloads, &mut evidence).await?;
     for (check, result) in open {
         *result = judge(check, &evidence);
+    }
+    for check in checks {
+        check.stuck = find_stuck_pod(&check.workload, &evidence, now);
     }
     Ok(results)
 }

@@ -5,8 +5,11 @@ use std::time::Duration;
 
 use windlass_api::cause::Cause;
 use windlass_cluster::clock::Instant;
+use windlass_render::cause::stuck::StuckPod;
 use windlass_render::cause::{Diagnoses, Diagnosis, Finding, State, Workload};
 use windlass_render::manifest::ManifestId;
+
+use super::stuck::{PodDeletion, StuckPods};
 
 /// How long a workload may be unavailable before its first check.
 const GRACE: Duration = Duration::from_secs(5);
@@ -42,6 +45,7 @@ pub(super) struct WorkloadCheck {
     id: ManifestId,
     pub workload: Workload,
     pub previous: Option<Finding>,
+    pub stuck: Option<StuckPod>,
 }
 
 #[derive(Default)]
@@ -68,6 +72,7 @@ struct ScheduledWorkload {
     diagnosed: Instant,
     /// Since when the workload has looked healthy. It may still crash again.
     recovered: Option<Instant>,
+    stuck: StuckPods,
 }
 
 impl DiagnosisSchedule {
@@ -115,7 +120,9 @@ impl DiagnosisSchedule {
         let mut diagnoses = Diagnoses::new();
         for (id, entry) in self.works.get(work).into_iter().flat_map(|it| &it.entries) {
             if entry.recovered.is_none() || entry.time_until_diagnosis_clears(now).is_some() {
-                diagnoses.extend(entry.diagnosis.clone().map(|it| (id.clone(), it)));
+                let obstacle = entry.stuck.obstacle.clone().map(Diagnosis::Found);
+                let diagnosis = obstacle.or_else(|| entry.diagnosis.clone());
+                diagnoses.extend(diagnosis.map(|it| (id.clone(), it)));
             }
         }
         diagnoses
@@ -125,6 +132,32 @@ impl DiagnosisSchedule {
     pub fn is_between_crashes(&self, work: &str, id: &ManifestId, now: Instant) -> bool {
         let entry = self.works.get(work).and_then(|it| it.entries.get(id));
         entry.is_some_and(|it| it.time_until_stable(now).is_some())
+    }
+
+    fn entry_mut(&mut self, work: &str, id: &ManifestId) -> Option<&mut ScheduledWorkload> {
+        self.works.get_mut(work)?.entries.get_mut(id)
+    }
+
+    pub fn take_stuck_pod(&mut self, work: &str, id: &ManifestId) -> Option<StuckPod> {
+        self.entry_mut(work, id)?.stuck.due.take()
+    }
+
+    pub fn record_pod_deletion(
+        &mut self,
+        work: &str,
+        id: &ManifestId,
+        pod: StuckPod,
+        answer: PodDeletion,
+        now: Instant,
+    ) {
+        let Some(entry) = self.entry_mut(work, id) else {
+            return;
+        };
+        entry.stuck.record_deletion(pod, answer);
+        if answer == PodDeletion::Accepted {
+            // The next Pod may be stuck, too.
+            (entry.since, entry.due) = (now, Some(now + GRACE));
+        }
     }
 
     /// When the next round is due; none if no workload needs one.
@@ -157,6 +190,7 @@ impl DiagnosisSchedule {
             id: id.clone(),
             workload: entry.workload.clone(),
             previous: entry.finding().cloned(),
+            stuck: None,
         });
         checks.collect()
     }
@@ -187,9 +221,14 @@ impl DiagnosisSchedule {
                 continue;
             };
             let is_final = result.is_some() && check.workload.state() == State::Failed;
+            // A Pod that is ready between two crashes is still stuck.
+            let is_conclusive = result.as_ref().is_some_and(|diagnosis| {
+                check.stuck.is_some() || diagnosis.is_some() || !entry.workload.is_crash_looping()
+            });
+            let needs_sync = is_conclusive && entry.stuck.record_check(check.stuck);
             let has_changed = result.is_some_and(|result| entry.record_diagnosis(result, now));
             entry.due = (!is_final).then(|| now + entry.check_interval(now));
-            if has_changed || now > work.noted + RENEWAL {
+            if has_changed || needs_sync || now > work.noted + RENEWAL {
                 woken.insert(check.work);
             }
         }
@@ -211,6 +250,7 @@ impl ScheduledWorkload {
             diagnosis: is_inherited.then_some(Diagnosis::Unchecked),
             diagnosed: now,
             recovered: None,
+            stuck: StuckPods::default(),
         })
     }
 
@@ -232,6 +272,7 @@ impl ScheduledWorkload {
             self.recovered = None;
         } else if self.finding().is_some_and(Finding::is_intermittent) {
             self.recovered.get_or_insert(now);
+            self.stuck = StuckPods::default();
         } else {
             return None;
         }
@@ -272,6 +313,7 @@ impl ScheduledWorkload {
     fn check_interval(&self, now: Instant) -> Duration {
         let age = now - self.since;
         match self.diagnosis {
+            _ if self.stuck.obstacle.is_some() => age.min(LONGEST_PAUSE),
             Some(Diagnosis::Found(_) | Diagnosis::Denied(_)) => age.min(LONGEST_PAUSE),
             _ => (age / 3).clamp(SHORTEST_PAUSE, LONGEST_SEARCH_PAUSE),
         }
