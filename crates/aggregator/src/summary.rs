@@ -42,6 +42,8 @@ pub struct Summary {
     failing: Vec<ClusterProblemGroup>,
     /// The clusters that have the latest version and don't have it available yet.
     updating: Option<ClusterProblemGroup>,
+    /// The waiting clusters whose earlier version is not available.
+    unavailable: Option<ClusterProblemGroup>,
     unreachable: Option<ClusterProblemGroup>,
     /// An unreachable cluster uses up part of the rollout's budget, which other clusters need.
     takes_room: bool,
@@ -89,11 +91,13 @@ pub fn summarize<'a>(
     let mut counts = Counts::default();
     let (mut failing, mut updating, mut unreachable) = (Vec::new(), Vec::new(), Vec::new());
     let (mut takes_room, mut has_timed_out) = (false, false);
+    let mut unavailable = Vec::new();
     for (name, progress) in clusters {
         counts.total += 1;
         match progress {
             Progress::Updated => counts.updated += 1,
             Progress::Waiting => counts.waiting += 1,
+            Progress::Unavailable(text) => unavailable.push((name, text)),
             Progress::Updating(text) => updating.push((name, text)),
             Progress::Failing {
                 cause,
@@ -111,12 +115,14 @@ pub fn summarize<'a>(
         }
     }
     (counts.failing, counts.updating) = (failing.len(), updating.len());
+    counts.waiting += unavailable.len();
     counts.unreachable = unreachable.len();
     Summary {
         mode,
         counts,
         failing: group_failing_clusters(failing),
         updating: ClusterProblemGroup::of(None, updating),
+        unavailable: ClusterProblemGroup::of(None, unavailable),
         unreachable: unreachable_group(&unreachable),
         takes_room,
         has_timed_out,
@@ -245,6 +251,26 @@ impl Summary {
         )
     }
 
+    /// As [`Self::blocked`], with the waiting clusters that are not available. No pause or gate may hide these.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn problems(&self) -> Option<String> {
+        let Some(group) = &self.unavailable else {
+            return self.blocked();
+        };
+        Some(match self.blocked() {
+            Some(blocked) => format!("{blocked} Not available on {}.", group.describe_clusters()),
+            None => format!("Not available {}.", group.explain(self.room_per_group())),
+        })
+    }
+
+    const fn room_per_group(&self) -> usize {
+        match self.updating.is_some() && self.unavailable.is_some() {
+            true => ROOM / 2,
+            false => ROOM,
+        }
+    }
+
     fn blocked_message(groups: &[&ClusterProblemGroup]) -> Option<String> {
         let (shown, rest) = groups.split_at(groups.len().min(SHOWN));
         let bytes = ROOM.checked_div(shown.len())?;
@@ -297,11 +323,15 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(blocked) = self.blocked() {
-            write!(out, "{blocked} ")?;
+        if let Some(problems) = self.problems() {
+            write!(out, "{problems} ")?;
         }
         if let Some(group) = self.updating.as_ref().filter(|_| self.failing.is_empty()) {
-            write!(out, "In progress {}. ", group.explain(ROOM))?;
+            write!(
+                out,
+                "In progress {}. ",
+                group.explain(self.room_per_group())
+            )?;
         }
         if let Some(group) = self
             .unreachable

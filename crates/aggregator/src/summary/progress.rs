@@ -5,6 +5,7 @@
 //! | the cluster does not answer | Unreachable |
 //! | the binding has no version yet | Waiting |
 //! | it reports a failure for its version, even if that is not the latest | Failing |
+//! | it lacks the latest version, and objects of its own are not applied or not available | Unavailable |
 //! | it lacks the latest version | Waiting |
 //! | it waits for the first status of a custom resource | Updating |
 //! | its version is available, or the differences are reported | Updated |
@@ -50,6 +51,9 @@ pub enum Progress {
         /// The cluster was assigned the latest version, and has not reported that it runs it.
         is_awaited: bool,
     },
+    /// The rollout has not reached the cluster, and its earlier version is not available, for no known cause.
+    #[doc(hidden)]
+    Unavailable(String),
 }
 
 /// What a binding reports about its current spec.
@@ -110,6 +114,11 @@ impl<'a> Report<'a> {
             };
         }
         match (is_latest, open, unmet) {
+            (false, _, Some((stage, found)))
+                if stage == Stage::Available || self.failed_objects(stage).next().is_some() =>
+            {
+                Progress::Unavailable(self.detail_message(stage, found))
+            }
             (false, ..) => Progress::Waiting,
             (true, None, _) => pending_status(self.binding).map_or(Progress::Updated, |it| {
                 Progress::Updating(it.message.clone())

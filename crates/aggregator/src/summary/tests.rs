@@ -253,6 +253,7 @@ fn binding_status_decides_the_progress_of_its_cluster() {
 
         let earlier = match expected {
             Progress::Failing { cause, text, .. } => failing(cause, &text),
+            Progress::Updating(text) if conditions == unavailable => Progress::Unavailable(text),
             _ => Progress::Waiting,
         };
         assert_eq!(report.progress(false, None), earlier, "{conditions}");

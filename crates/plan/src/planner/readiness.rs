@@ -101,18 +101,12 @@ fn compute_readiness(
     status: &PlacementStatus,
 ) -> Readiness {
     let reported = Readiness::of(&observed.placement, status);
-    match &observed.unselected {
-        Some(SelectError::User(why)) if gates.is_edit_held => {
-            return Readiness::new(State::Stalled, reasons::NO_RESOURCE_SELECTED, why);
-        }
-        Some(_) => return reported,
-        None => {}
-    }
-    if let Some(why) = &observed.refused {
-        return Readiness::new(State::Stalled, SNAPSHOT_REJECTED, why);
-    }
     let outdated = summary::outdated_clusters(observed, latest, held);
     let summary = summary::summarize_selected_clusters(observed, latest, &outdated);
+    let problems = summary.problems();
+    if let Some(hold) = selection_hold(observed, gates, &reported) {
+        return with_problems(hold, problems.as_deref());
+    }
     let counts = summary.counts();
     let unfulfilled = unmet_scheduled_condition(observed, status);
     let is_done = summary.is_done_where_reachable();
@@ -124,13 +118,13 @@ fn compute_readiness(
         }
     };
     if is_over && let Some(pending) = pending_selection_readiness(observed) {
-        return pending;
+        return with_problems(pending, problems.as_deref());
     }
     // After a failed write, a selected cluster may have no binding. Only the roll-up knows that.
     let is_counted = observed.writes == Writes::Expected || reported.state == State::Ready;
     let has_silence = counts.unreachable > 0 && is_counted;
     let mut message = match &gates.baking {
-        Some(wait) if summary.blocking().next().is_some() => format!("{summary} {wait}."),
+        Some(wait) if problems.is_some() => format!("{summary} {wait}."),
         Some(wait) => format!("{wait}. {summary}"),
         None => summary.to_string(),
     };
@@ -146,10 +140,14 @@ fn compute_readiness(
     if let Some(pause) = gate.map(|gate| &gate.message).or(pause.as_ref()) {
         // A table cuts a long message, so the cause comes first. A failed version has no progress to report.
         message = match gate.map(|gate| gate.reason) {
-            _ if gate.is_none() || summary.blocking().next().is_some() => {
+            _ if gate.is_none() || problems.is_some() => {
                 format!("{message} {pause}.")
             }
-            Some(GateReason::VersionNotRolledOut) if unfulfilled.is_none() => pause.clone(),
+            Some(GateReason::VersionNotRolledOut)
+                if unfulfilled.is_none() && counts.updating + counts.unreachable == 0 =>
+            {
+                pause.clone()
+            }
             _ => format!("{pause}. {message}"),
         };
     }
@@ -181,6 +179,29 @@ fn compute_readiness(
         },
     };
     Readiness::new(State::Reconciling, reason, &message)
+}
+
+/// The readiness while the selected objects can't become a version.
+fn selection_hold(
+    observed: &ObservedState,
+    gates: &Report,
+    reported: &Readiness,
+) -> Option<Readiness> {
+    let (reason, why) = match &observed.unselected {
+        Some(SelectError::User(why)) if gates.is_edit_held => (reasons::NO_RESOURCE_SELECTED, why),
+        Some(_) => return Some(reported.clone()),
+        None => (SNAPSHOT_REJECTED, observed.refused.as_ref()?),
+    };
+    Some(Readiness::new(State::Stalled, reason, why))
+}
+
+/// Names the failing clusters after the message of a hold.
+fn with_problems(hold: Readiness, problems: Option<&str>) -> Readiness {
+    let Some(problems) = problems.filter(|_| hold.state != State::Ready) else {
+        return hold;
+    };
+    let message = format!("{}. {problems}", hold.message.trim_end_matches('.'));
+    Readiness::new(hold.state, &hold.reason, &message)
 }
 
 /// The condition Scheduled, unless it is True.
