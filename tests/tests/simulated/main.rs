@@ -46,6 +46,7 @@ mod override_admission;
 mod overrides;
 mod own_agent;
 mod place;
+mod pods;
 mod protect;
 mod public_api;
 mod pulled;
@@ -107,6 +108,7 @@ fn main() -> std::process::ExitCode {
         overrides::tests(),
         own_agent::tests(),
         place::tests(),
+        pods::tests(),
         protect::tests(),
         public_api::tests(),
         pulled::tests(),

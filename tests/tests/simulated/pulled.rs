@@ -31,6 +31,7 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::namespaced::tests(), &[]),
         pulled(crate::overrides::tests(), &[]),
         pulled(crate::place::tests(), &[]),
+        pulled(crate::pods::tests(), &[]),
         pulled(crate::protect::tests(), &[]),
         // An agent keeps repairing drift while no hub runs. `mixed` and `rebuilt` choose their own modes.
         pulled(

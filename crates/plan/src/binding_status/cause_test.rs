@@ -130,3 +130,17 @@ fn failure_cause_survives_a_restart_but_not_a_new_version() {
     let next = status(Some(&before), b"22", &unchecked);
     assert!(!format!("{next:?}").contains("can't pull"), "{next:?}");
 }
+
+#[test]
+fn failing_workload_stays_unavailable_until_its_pods_are_checked() {
+    let ready = |diagnosis| [("Deployment", "b", Availability::Available, diagnosis)];
+    let failing = status(None, b"1", &[waits("b", found())]);
+    let healthy = status(Some(&failing), b"1", &ready(None));
+    assert!(said(&healthy, "Available").starts_with("True"));
+    for before in [failing, healthy] {
+        assert_eq!(
+            status(Some(&before), b"1", &ready(Some(Diagnosis::Unchecked))),
+            before
+        );
+    }
+}

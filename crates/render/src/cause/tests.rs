@@ -1,4 +1,6 @@
+mod crashes;
 mod pods;
+mod stuck_pods;
 
 use serde_json::{Value, json};
 
