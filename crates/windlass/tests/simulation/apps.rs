@@ -13,7 +13,7 @@ use windlass_sim::Server;
 
 use crate::fleet::{MEMBER_CLUSTERS, MISSING, address, apply, merge};
 use crate::oracle::rules::{
-    Check, ERRORS, FAILOVER_AFTER, FAILOVER_TIMEOUT, RETURN_AFTER, Rules, SOAK, STAGES,
+    BAKE_TIME, Check, ERRORS, FAILOVER_AFTER, FAILOVER_TIMEOUT, RETURN_AFTER, Rules, SOAK, STAGES,
     UNAVAILABLE_AFTER,
 };
 use crate::script::{ClassState, Feature, Quality, Tuning};
@@ -125,6 +125,7 @@ impl Wish {
         let image = self.image();
         match image.quality {
             Quality::Missing => format!("{MISSING}:{}", image.tag),
+            _ if self.crashes(image.tag) => format!("crash-after-2:{}", image.tag),
             _ => format!("i:{}", image.tag),
         }
     }
@@ -307,7 +308,7 @@ impl Wish {
         let mut strategy = match self.app.is_staged() {
             true => json!({ "type": "External" }),
             false => {
-                json!({ "rollingUpdate": { "maxUnavailable": 1, "unavailablePeriodSeconds": 5 } })
+                json!({ "rollingUpdate": { "maxUnavailable": 1, "unavailablePeriodSeconds": BAKE_TIME.as_secs() } })
             }
         };
         if self.has(Feature::KeepsDrift) {

@@ -21,6 +21,7 @@
 
 mod authored;
 mod availability;
+mod bake;
 mod brake;
 mod charts;
 pub mod conduct;

@@ -316,6 +316,8 @@ pub enum Quality {
     Bad,
     /// No cluster can pull the image.
     Missing,
+    /// The Pods become ready, and crash within the bake time.
+    Crashing,
     /// The version comes with an override that fails.
     BadOverride,
     /// The version comes with an invalid envelope.

@@ -109,6 +109,13 @@ impl Wish {
         self.bad.contains(&version.image) || self.bad.contains(&version.tuning)
     }
 
+    /// The rules about runs, counts and failovers know only the failures that a step has started.
+    pub fn crashes(&self, tag: u64) -> bool {
+        let quality = Quality::Crashing;
+        self.images.contains(&Image { tag, quality })
+            && !(self.app.is_staged() || self.is_divided() || self.app.on_return.is_some())
+    }
+
     pub fn is_missing(&self, tag: u64) -> bool {
         let quality = Quality::Missing;
         self.images.contains(&Image { tag, quality })

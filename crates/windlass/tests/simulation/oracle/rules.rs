@@ -15,6 +15,8 @@ pub const ERRORS: &str = "errors";
 pub const UPTIME: &str = "uptime";
 /// The waiting time after the first stage.
 pub const SOAK: Duration = Duration::from_secs(150);
+/// `unavailablePeriodSeconds` of a rolling update.
+pub const BAKE_TIME: Duration = Duration::from_secs(5);
 /// `unavailableAfter` of a failure threshold.
 pub const UNAVAILABLE_AFTER: Duration = Duration::from_mins(2);
 /// `after`, `timeout` and `returnAfter` of a failover.

@@ -22,7 +22,7 @@ rules! {
     NeverAssigned WindowClosed ClassUnusable DependencyNotReady DependencyOutdated CheckNotPassed Unmeasured
     MeasuredTooLate ChecksIgnored Unapproved WaitSkipped WrongStage StageSkipped EarlierStageNotReady
     FailedVersionSpreads WithdrawnVersionSpreads RollbackUndone PauseIgnored NotRolledBack RollbackWaits WrongVersion
-    WrongVariant HookSkipped WrongHook MixedVersion UnsoundRun FailsWithoutCause
+    WrongVariant HookSkipped WrongHook MixedVersion UnsoundRun FailsWithoutCause BakeSkipped
     // Going back undoes the change.
     RollbackGoesForward FixWaits
     // Nothing is removed unless a user has asked for it.
@@ -60,7 +60,7 @@ situations! {
         // Gates and runs.
         PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage ChecksOfRollingUpdate WaitedForClass
         WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun
-        ReplacedWithEarlierOverride
+        ReplacedWithEarlierOverride FollowedFirstBatch CrashesAfterStart
         JoinedPassedStage JoinedNewStage StageTakenOver CanaryFailedOver CanaryNotSelected CanaryUnchanged
         CanaryLostBeforeApproval CanaryCrashed UpdatedClusterDismissed OperatorLags
         OperatorDoubts FailedByCluster Superseded Replaced RunDeleted FirstRunDeleted Aborted RetryFailed

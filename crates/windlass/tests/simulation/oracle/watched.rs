@@ -6,6 +6,7 @@ use windlass_cluster::clock::{self, Instant};
 
 use super::authored::Authored;
 use super::availability::Availability;
+use super::bake::Bake;
 use super::charts::{self, Hooks};
 use super::departures::Departures;
 use super::history::{self, Assigner, Cluster, Entry, Event, Past, Phase, RACE};
@@ -60,6 +61,7 @@ pub struct Memory {
     offers: Offers,
     pub objects: Objects,
     pub availability: Availability,
+    bake: Bake,
     hooks: Hooks,
     pub statuses: Statuses,
     readiness: Readiness,
@@ -162,6 +164,7 @@ impl Watched {
                 .judge(scene, &it.departures, &it.offers, verdicts),
         );
         it.hooks.judge(scene, &before, &it.offers, verdicts);
+        it.bake.judge(scene, verdicts);
         charts::judge_variants(scene, verdicts);
         it.availability
             .judge_copies(scene, &before, &it.departures, verdicts);
@@ -246,6 +249,7 @@ impl Watched {
     pub fn hub_is(&mut self, fleet: &Fleet, replaced: Replaced) {
         let (it, bindings) = (&mut self.memory, view::bindings(fleet, self.wish.name));
         it.statuses.forget();
+        it.bake.forget_bindings();
         it.availability
             .hub_is(replaced, bindings, &self.found.copies);
         if replaced == Replaced::Rebuilt {

@@ -165,6 +165,9 @@ fn availability() -> Vec<Row> {
     let break_it = || Steps("web publish quality=missing, fleet wait seconds=30");
     let deselect = json!({ "spec": { "state": "Unscheduled" } });
     vec![
+        row(Rule::BakeSkipped, 2, "", [
+            Placement(rolling(&json!({ "unavailablePeriodSeconds": 0 }))), Steps("web publish quality=good, fleet wait seconds=30"),
+        ]),
         row(TooManyUnavailable, 2, "", [loose(), break_it()]),
         row(TooManyUnavailable, 3, "", [Steps("web exclude member=4"), loose(), break_it()]),
         // A copy with a new binding changes without a run.

@@ -137,6 +137,7 @@ impl Draw {
         Some(match self.random.below(54) {
             0..=4 => publish(Good),
             5..=7 if app.has_checks() => publish(Bad),
+            5 if !app.is_staged() => publish(Quality::Crashing),
             8 | 9 => publish(self.one_of(&[Missing, Missing, BadOverride, BadEnvelope])),
             10 | 11 => Act::Revert,
             12 => Act::Rotate,
