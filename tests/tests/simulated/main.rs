@@ -10,6 +10,7 @@ mod agent_process;
 mod architecture;
 mod authored;
 mod bad_input;
+mod bake;
 mod brake;
 mod causes;
 mod checks;
@@ -73,6 +74,7 @@ fn main() -> std::process::ExitCode {
         architecture::tests(),
         authored::tests(),
         bad_input::tests(),
+        bake::tests(),
         brake::tests(),
         causes::tests(),
         checks::tests(),

@@ -8,6 +8,7 @@ use windlass_tests::{Group, pulled};
 pub(crate) fn tests() -> Vec<Group> {
     let suites = [
         pulled(crate::bad_input::tests(), &[]),
+        pulled(crate::bake::tests(), &[]),
         pulled(crate::causes::tests(), &[]),
         // `agent` is about KubeFleet's agent.
         pulled(crate::deletions::tests(), &["agent"]),

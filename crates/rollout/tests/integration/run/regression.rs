@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use windlass_api::conditions::RunCondition::{Progressing, RolledBack, Succeeded};
-use windlass_rollout::run::{ClusterUnavailability, is_over};
+use windlass_rollout::run::{ClusterUnavailability, Stability, is_over};
 
 use super::fleet::{Fleet, NEW};
 
@@ -109,4 +109,17 @@ fn rollback_that_fails_does_not_bring_back_the_rejected_version() {
     assert!(fleet.pass().is_empty());
     assert_eq!(fleet.says(Succeeded), "False UpdateRunFailed");
     assert_eq!(fleet.asking(NEW), ["a1"]);
+}
+
+#[test]
+fn waiting_time_ends_a_minute_after_the_canary_has_recovered() {
+    let mut fleet = soaking(&Value::Null);
+    fleet.input.cluster_mut("a1").stability = Stability::Unavailable;
+    fleet.later(90);
+    assert!(fleet.pass().is_empty());
+    fleet.input.cluster_mut("a1").stability = Stability::AvailableSince(fleet.now);
+    fleet.later(59);
+    assert!(fleet.pass().is_empty());
+    fleet.later(1);
+    assert_eq!(fleet.pass(), ["b-b1"]);
 }
