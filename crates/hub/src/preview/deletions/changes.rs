@@ -1,6 +1,6 @@
 //! The objects that differ between what each cluster has got, and what it would get.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube::{Client, ResourceExt};
@@ -10,6 +10,7 @@ use windlass_cluster::ApiError;
 use windlass_plan::removal::selected;
 use windlass_plan::restarts::OldValuesNotice;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::services::{PodEvidence, RouteRecord, RouteState, Topology, TopologyChange};
 
 use super::super::HubState;
 use super::dropped::{
@@ -100,6 +101,24 @@ pub(super) fn old_values_warning(live: &HubState, earlier: &DropDetectionInputs)
         notice = OldValuesNotice::reported_by(selected(&live.picture.bindings));
     }
     notice.message(placement)
+}
+
+/// Names the ports of Services that would no longer lead to the app's Pods.
+pub(super) fn cut_off_warnings(live: &HubState, earlier: &DropDetectionInputs) -> BTreeSet<String> {
+    let (mut warnings, nothing) = (BTreeSet::new(), Topology::default());
+    visit_clusters(live, earlier, |_, before, after| {
+        let (before, after) = (&Topology::of(before), &Topology::of(after));
+        let mut record = RouteRecord::default();
+        if before.digest() != after.digest() {
+            record.add_endangered(TopologyChange { before, after }, &nothing);
+        }
+        for route in record.routes {
+            if let RouteState::CutOff(why) = route.judge(after, PodEvidence::Templates(&nothing)) {
+                warnings.insert(format!("unless other Pods serve {}, {why}", route.service));
+            }
+        }
+    });
+    warnings
 }
 
 fn group_clusters_by_changes(

@@ -22,7 +22,7 @@ use windlass_render::manifest::ManifestId;
 use super::super::HubState;
 use super::super::live::{self, Proposal};
 use super::super::stored::read_snapshot_content;
-use super::changes::old_values_warning;
+use super::changes::{cut_off_warnings, old_values_warning};
 use super::dropped::{
     ClusterDrops, DropDetectionInputs, RolloutEndState, find_dropped_objects, has_delivered,
     reports_diff, snapshots_on_cluster,
@@ -47,14 +47,16 @@ pub async fn read(
 ) -> Result<Deletions, ApiError> {
     let earlier = read_drop_inputs(client, &live).await?;
     let state = Arc::clone(&live);
-    let ((mut losses, unknown), old_values) = run_blocking(move || {
+    let ((mut losses, unknown), old_values, cut_off) = run_blocking(move || {
         (
             find_dropped_objects(&state, &earlier),
             old_values_warning(&state, &earlier),
+            cut_off_warnings(&state, &earlier),
         )
     })
     .await?;
     let mut warnings = Vec::from_iter(old_values);
+    warnings.extend(cut_off);
     if !unknown.is_empty() {
         warnings.push(format!(
             "can't read the snapshot that runs on {}, so objects may be deleted there that this preview does not list",
