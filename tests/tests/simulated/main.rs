@@ -62,6 +62,7 @@ mod rollout;
 mod running_copies;
 mod runs;
 mod safety_settings;
+mod services;
 mod serving;
 mod stuck;
 mod tenants;
@@ -125,6 +126,7 @@ fn main() -> std::process::ExitCode {
         running_copies::tests(),
         runs::tests(),
         safety_settings::tests(),
+        services::tests(),
         serving::tests(),
         stuck::tests(),
         tenants::tests(),

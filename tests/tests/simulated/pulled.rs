@@ -48,6 +48,10 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::retention_views::tests(), &[]),
         pulled(crate::rollout::tests(), &[]),
         pulled(crate::running_copies::tests(), &[]),
+        pulled(
+            crate::services::tests(),
+            &["manifests_decide_with_kubefleets_agent"],
+        ),
         pulled(crate::serving::tests(), &[]),
         pulled(crate::stuck::tests(), &[]),
         pulled(crate::tenants::tests(), &[]),

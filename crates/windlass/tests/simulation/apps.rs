@@ -139,7 +139,17 @@ impl Wish {
             deployment["metadata"]["annotations"] =
                 json!({ "windlass.dev/divide-replicas": "true" });
         }
+        if self.has(Feature::Service) && self.image().quality != Quality::CutOff {
+            deployment["spec"]["template"]["metadata"]["labels"]["role"] = json!("server");
+        }
         deployment
+    }
+
+    fn service(&self) -> Option<Manifest> {
+        let spec =
+            json!({ "spec": { "selector": { "role": "server" }, "ports": [{ "port": 80 }] } });
+        self.has(Feature::Service)
+            .then(|| when(true, self.object("v1", "Service", "app", spec)))
     }
 
     /// Everything that makes a version.
@@ -181,6 +191,7 @@ impl Wish {
         all.extend(self.overrides());
         all.extend(self.variants());
         all.extend(self.hooks());
+        all.extend(self.service());
         all.extend(self.listed().into_iter().map(|it| when(true, it)));
         all.extend([
             when(
@@ -288,6 +299,7 @@ impl Wish {
                 .has_gadget()
                 .then_some(("example.com", "v1", "Gadget")),
         );
+        kinds.extend(self.has(Feature::Service).then_some(("", "v1", "Service")));
         let selector =
             |(group, version, kind)| json!({ "group": group, "version": version, "kind": kind });
         let mut selectors = Vec::from_iter(kinds.into_iter().map(selector));

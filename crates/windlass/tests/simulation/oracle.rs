@@ -41,6 +41,7 @@ mod rest;
 mod returns;
 pub mod rules;
 mod scene;
+mod services;
 mod silence;
 mod situations;
 mod status;

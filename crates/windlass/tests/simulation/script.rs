@@ -179,6 +179,8 @@ pub enum Feature {
     Variants,
     /// It includes envelopes as `windlass place` writes them. Each new image then also changes the placement.
     Listed,
+    /// A Service selects its Pods.
+    Service,
     /// A step places it.
     Late,
 }
@@ -318,6 +320,8 @@ pub enum Quality {
     Missing,
     /// The Pods become ready, and crash within the bake time.
     Crashing,
+    /// The Pods become ready, but lack the label that the app's Service selects.
+    CutOff,
     /// The version comes with an override that fails.
     BadOverride,
     /// The version comes with an invalid envelope.

@@ -116,6 +116,11 @@ impl Wish {
             && !(self.app.is_staged() || self.is_divided() || self.app.on_return.is_some())
     }
 
+    pub fn is_cut_off(&self, tag: u64) -> bool {
+        let quality = Quality::CutOff;
+        self.images.contains(&Image { tag, quality })
+    }
+
     pub fn is_missing(&self, tag: u64) -> bool {
         let quality = Quality::Missing;
         self.images.contains(&Image { tag, quality })

@@ -301,6 +301,7 @@ impl Recorder {
         let snapshot = view::snapshot_name(app, text(status, "/resourceSnapshotIndexUsed"));
         let content = self.contents.get(&snapshot).copied().unwrap_or_default();
         let mut is_flawed = content.has_invalid_envelope
+            || content.workload.is_some_and(|it| scene.wish.is_cut_off(it))
             || content.hooks.is_some_and(|it| scene.wish.is_missing(it));
         let (mut clusters, mut latest) = (BTreeMap::new(), None);
         for listed in items(&status["stagesStatus"]) {

@@ -15,6 +15,7 @@ use super::objects::Objects;
 use super::ready::Readiness;
 use super::recorder::Recorder;
 use super::rules::Rules;
+use super::services::ServiceRoutes;
 use super::status::Statuses;
 use super::verdicts::{Rule, Verdicts};
 use super::versions::Offers;
@@ -65,6 +66,7 @@ pub struct Memory {
     hooks: Hooks,
     pub statuses: Statuses,
     readiness: Readiness,
+    services: ServiceRoutes,
 }
 
 impl Found {
@@ -173,6 +175,7 @@ impl Watched {
         it.statuses
             .judge(scene, &it.departures, &it.objects, verdicts);
         it.readiness.judge(scene, verdicts);
+        it.services.judge(scene, verdicts);
         situations::count(scene, verdicts);
         situations::count_former_objects(scene, verdicts);
         for event in &mut events {

@@ -8,7 +8,8 @@ mod steps;
 use windlass_cluster::simulated::Random;
 
 use super::{
-    App, Feature, Happening, Member, Name, OnExceeded, OnReturn, Script, Setting, Step, Trait, text,
+    Act, App, Feature, Happening, Member, Name, OnExceeded, OnReturn, Quality, Script, Setting,
+    Step, Trait, text,
 };
 use crate::fleet::Delivery;
 use crate::net::{once_in, one_of};
@@ -92,7 +93,22 @@ pub fn script(seed: u64, focus: Focus) -> Script {
             .extend(seed.is_multiple_of(5).then_some(Feature::Variants));
         web.with.extend((seed % 8 == 4).then_some(Feature::Listed));
     }
+    if seed % 8 == 2 {
+        add_service(&mut draw.script);
+    }
     draw.script
+}
+
+/// Gives `web` a Service, and ends the script with a version that cuts it off.
+fn add_service(script: &mut Script) {
+    if let Some(web) = script.apps.get_mut(&Name::Web) {
+        web.with.extend([Feature::Service]);
+        let quality = Quality::CutOff;
+        script.steps.extend([
+            Step::App(Name::Web, Act::Publish { quality }),
+            Step::Fleet(Happening::Wait { seconds: 30 }),
+        ]);
+    }
 }
 
 struct Draw {
