@@ -10,7 +10,7 @@ use kube_core::ResourceExt;
 use windlass_api::health::{Cause, are_nodes_down, unhealthy_state};
 use windlass_api::text;
 use windlass_rollout::resolve;
-use windlass_scheduler::{ClusterView, Health, Membership};
+use windlass_scheduler::{ClusterView, Health, Membership, Namespaces};
 use windlass_status::ready::{Readiness, only_drifted};
 
 use super::context::PlanContext;
@@ -54,7 +54,8 @@ pub(super) fn hold_last_copy<'a>(context: &'a PlanContext<'a>, draft: &mut PlanD
             false => "set spec.strategy.rollingUpdate.maxSurge to 0",
         };
         let mut advice = "If that can't happen, choose other clusters in spec.policy".to_owned();
-        if allows_surge(context) {
+        let mut replacements = last.replacements.iter();
+        if !replacements.any(|it| it.is_awaited_without_surge(context)) {
             advice = format!("{advice}; to remove the copy now, {way_out}");
         }
         last.report(format!("{}. {advice}", last.describe(context)), draft);
@@ -75,10 +76,14 @@ impl<'a> LastCopy<'a> {
             return None;
         }
         let serving = deselected.filter(|it| may_serve(context, it));
+        // Among equals, a rolling update removes the first names.
         let stored = serving.max_by_key(|it| {
             (
                 context.health(it.cluster) == CopyHealth::Healthy,
-                it.last_reported_readiness(observed) == Readiness::Ready,
+                matches!(
+                    it.last_reported_readiness(observed),
+                    Readiness::Ready | Readiness::Undisturbed | Readiness::Withheld
+                ),
                 has_ever_been_available(context, it),
                 it.name,
             )
@@ -86,10 +91,7 @@ impl<'a> LastCopy<'a> {
         let mut replacements = unavailable_successors(context, selected)?;
         replacements.retain(|it| it.replaces_deselected(context, stored));
         if !allows_surge(context) {
-            // PickN returns to a cluster for its data even if that is down. It runs no second copy meanwhile.
-            replacements.retain(|it| {
-                is_pick_n(observed) && context.health(&it.cluster) != CopyHealth::Healthy
-            });
+            replacements.retain(|it| it.is_awaited_without_surge(context));
         } else if replacements.is_empty() {
             replacements = passed_over_clusters(context, selected);
         }
@@ -167,6 +169,11 @@ impl<'a> LastCopy<'a> {
 }
 
 impl Successor<'_> {
+    /// PickN returns to a cluster for its data even if that is down. No second copy runs meanwhile.
+    fn is_awaited_without_surge(&self, context: &PlanContext<'_>) -> bool {
+        is_pick_n(context.observed) && context.health(&self.cluster) != CopyHealth::Healthy
+    }
+
     /// A cluster that has served beside the old copy from the start replaces nothing.
     fn replaces_deselected(&self, context: &PlanContext<'_>, old: &StoredBinding<'_>) -> bool {
         self.stored.is_none_or(|it| {
@@ -195,8 +202,19 @@ impl Successor<'_> {
         if let Some(problem) = context.gates.problem_blocking_moves() {
             return Some(format!("waits because {}", problem.message));
         }
-        let dependency = context.gates.dependency_wait_message(&self.cluster)?;
-        Some(format!("waits {dependency}"))
+        if let Some(dependency) = context.gates.dependency_wait_message(&self.cluster) {
+            return Some(format!("waits {dependency}"));
+        }
+        if self.stored.is_some() {
+            return context
+                .observed
+                .is_external()
+                .then(|| "waits for an update run".to_owned());
+        }
+        let namespace = context.observed.placement.namespace()?;
+        let reported = ClusterView::of(context.member(&self.cluster)?).namespaces;
+        matches!(reported, Namespaces::Known(all) if !all.contains_key(&namespace))
+            .then(|| format!("lacks the namespace {namespace}"))
     }
 }
 
@@ -224,7 +242,7 @@ fn unavailable_successors<'a>(
     Some(all.collect())
 }
 
-/// The clusters that the policy would also select if they were not down.
+/// The clusters that the policy would also select if they were up, and had the placement's namespace.
 fn passed_over_clusters<'a>(
     context: &PlanContext<'_>,
     selected: &BTreeSet<&str>,
@@ -239,7 +257,11 @@ fn passed_over_clusters<'a>(
         }),
         last_heartbeat: Some(now),
     };
-    let views = cluster_views(context.observed).map(|it| ClusterView { membership, ..it });
+    let views = cluster_views(context.observed).map(|it| ClusterView {
+        membership,
+        namespaces: Namespaces::NotCollected,
+        ..it
+    });
     further_clusters(context, views.collect(), selected, None)
 }
 

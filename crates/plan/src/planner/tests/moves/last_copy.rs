@@ -151,6 +151,24 @@ fn the_copy_waits_for_a_cluster_that_is_down_for_too_long_to_be_selected() {
 }
 
 #[test]
+fn the_copy_of_a_tenant_waits_for_a_cluster_that_lacks_its_namespace() {
+    let mut world = World::new(json!({"policy": all_of(&["a"])}), json!({}));
+    Arc::make_mut(&mut world.observed.placement)
+        .metadata
+        .namespace = Some("team".to_owned());
+    world.converge();
+    let mut status = json!(world.cluster("b").status);
+    let mut collected = status["conditions"][0].clone();
+    collected["type"] = json!("NamespaceCollectionSucceeded");
+    status["conditions"].as_array_mut().unwrap().push(collected);
+    status["namespaces"] = json!({"default": ""});
+    world.cluster("b").status = parse(status);
+    assert_eq!(moved(&mut world, all_of(&["b"])), "a0");
+    let (_, message) = world.condition("Ready");
+    assert!(message.contains("b lacks the namespace team"), "{message}");
+}
+
+#[test]
 fn a_run_leaves_the_copy_to_the_run_that_brings_its_replacement() {
     let spec = json!({"policy": fixed(&["a"]), "strategy": {"type": "External"}});
     let mut world = World::new(spec, json!({}));
@@ -172,8 +190,13 @@ fn a_drain_waits_only_for_the_last_copy_and_only_if_a_cluster_replaces_it() {
     for (policy, drained, meanwhile, in_the_end) in [
         (pick(1), &["e"][..], "d0 e0", "d0"),
         (pick(2), &["e"], "c0 d0", "c0 d0"),
-        (pick(2), &["d", "e"], "b0 c0 e0", "b0 c0"),
-        (pick_among(2, &["c", "d", "e"]), &["d", "e"], "c0 e0", "c0"),
+        (pick(2), &["d", "e"], "b0 c0 d0 e0", "b0 c0"),
+        (
+            pick_among(2, &["c", "d", "e"]),
+            &["d", "e"],
+            "c0 d0 e0",
+            "c0",
+        ),
         (pick_among(1, &["e"]), &["e"], "", ""),
         (all_of(&["d", "e"]), &["d", "e"], "", ""),
     ] {

@@ -308,8 +308,9 @@ impl World {
     pub fn report(&mut self, cluster: &str) -> bool {
         let observed = &mut self.observed;
         let latest = observed.groups.newest().unwrap_or_default();
-        let mut bindings = observed.bindings.iter_mut();
-        let binding = bindings.find(|it| it.spec.target_cluster == cluster);
+        let bindings = observed.bindings.iter_mut();
+        let own = bindings.filter(|it| it.spec.target_cluster == cluster);
+        let binding = own.min_by_key(|it| it.metadata.deletion_timestamp.is_some());
         let Some(binding) = binding.filter(|it| !it.spec.resource_snapshot_name.is_empty()) else {
             return false;
         };
