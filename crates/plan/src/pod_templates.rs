@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::division::Shares;
+use windlass_render::config::{ConfigIndex, Fingerprint, Reads};
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::Manifest;
 use windlass_render::{ObjectId, manifests_or_self};
@@ -36,7 +37,11 @@ pub fn has_pod_template(selected: &[Arc<Manifest>]) -> bool {
 }
 
 /// The templates of the workloads that run Pods on one cluster, by the workload's key.
-pub struct PodTemplates<'a>(HashMap<String, &'a Value>);
+pub struct PodTemplates<'a> {
+    templates: HashMap<String, &'a Value>,
+    /// The values that each uses, if new ones restart it.
+    values: HashMap<String, Fingerprint>,
+}
 
 impl<'a> PodTemplates<'a> {
     pub fn of(manifests: &'a [Arc<Manifest>], shares: Option<&Shares>) -> Self {
@@ -48,7 +53,23 @@ impl<'a> PodTemplates<'a> {
             };
             (count != Some(0) && Hook::from_manifest(manifest).is_none()).then_some((key, template))
         });
-        Self(running.collect())
+        Self {
+            templates: running.collect(),
+            values: HashMap::new(),
+        }
+    }
+
+    /// Lets Pods also differ by the values that they use of these ConfigMaps and Secrets.
+    pub fn with_values(mut self, manifests: &[Arc<Manifest>]) -> Self {
+        let index = ConfigIndex::of(manifests);
+        for manifest in manifests {
+            let key = key_of(&manifest.id);
+            if self.templates.contains_key(&key) {
+                self.values
+                    .insert(key, index.used_values(manifest, Reads::All));
+            }
+        }
+        self
     }
 
     /// Whether all Pods of `other` run here, too.
@@ -58,9 +79,10 @@ impl<'a> PodTemplates<'a> {
             let kept = all.filter(|(name, _)| *name != "replicas");
             kept.collect::<HashMap<_, _>>()
         };
-        other.0.iter().all(|(key, theirs)| {
-            let ours = self.0.get(key);
+        other.templates.iter().all(|(key, theirs)| {
+            let ours = self.templates.get(key);
             ours.is_some_and(|ours| fields(ours) == fields(theirs))
+                && self.values.get(key) == other.values.get(key)
         })
     }
 

@@ -236,6 +236,14 @@ impl<'a> ConfigIndex<'a> {
     pub fn get(&self, id: &ManifestId) -> Option<&'a Value> {
         self.0.get(id).copied()
     }
+
+    /// Identifies the values that a workload uses in this version.
+    #[must_use]
+    pub fn used_values(&self, workload: &Manifest, reads: Reads) -> Fingerprint {
+        let used = uses(&workload.id, &workload.object, reads);
+        let values = used.iter().map(|it| it.values(self.get(&it.id)));
+        Fingerprint::of(&Value::from_iter(values.filter(|it| *it != json!({}))))
+    }
 }
 
 /// The workloads that keep their Pod template from one version to the next, while a value that they use changes.

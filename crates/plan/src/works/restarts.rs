@@ -48,17 +48,12 @@ struct WorkloadValues {
 
 impl WorkloadValues {
     fn of(workload: &Manifest, index: &ConfigIndex<'_>) -> Self {
-        let values = |reads| {
-            let used = config::uses(&workload.id, &workload.object, reads);
-            let values = used.iter().map(|it| it.values(index.get(&it.id)));
-            Fingerprint::of(&Value::from_iter(values.filter(|it| *it != json!({}))))
-        };
         let mut unmarked = workload.object.clone();
         config::set_restart_mark(&mut unmarked, "");
         Self {
             template: Fingerprint::of_template(&unmarked),
-            sent: values(Reads::All),
-            at_start: values(Reads::AtStart),
+            sent: index.used_values(workload, Reads::All),
+            at_start: index.used_values(workload, Reads::AtStart),
             earlier: None,
             awaits_restart: false,
             mark: config::restart_mark(&workload.object).map(str::to_owned),

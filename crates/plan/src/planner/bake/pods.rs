@@ -3,6 +3,7 @@
 use std::cell::OnceCell;
 use std::sync::Arc;
 
+use windlass_api::division::Shares;
 use windlass_render::Confinement;
 use windlass_render::confine::Privilege;
 use windlass_render::manifest::Manifest;
@@ -14,6 +15,7 @@ use crate::planner::context::PlanContext;
 use crate::planner::version::ResolvedVersion;
 use crate::pod_templates::PodTemplates;
 use crate::render;
+use crate::restarts::restarts_on_config_change;
 use crate::selection::rules::ApiFilter;
 
 pub(super) struct PodComparison<'a> {
@@ -46,7 +48,8 @@ impl<'a> PodComparison<'a> {
             return true;
         };
         let shares = cluster.record.shares();
-        PodTemplates::of(&before, shares).are_replaced_by(&PodTemplates::of(&after, shares))
+        self.pods(&before, shares)
+            .are_replaced_by(&self.pods(&after, shares))
     }
 
     /// Whether `canary` runs all the Pods that a version gives a cluster.
@@ -60,8 +63,21 @@ impl<'a> PodComparison<'a> {
         let runs = has.and_then(|it| self.manifests(&canary.name, it));
         let both = runs.zip(self.manifests(&cluster.name, next));
         both.is_some_and(|(runs, gets)| {
-            PodTemplates::of(&runs, canary.record.shares()).includes(&PodTemplates::of(&gets, None))
+            self.pods(&runs, canary.record.shares())
+                .includes(&self.pods(&gets, None))
         })
+    }
+
+    fn pods<'m>(
+        &self,
+        manifests: &'m [Arc<Manifest>],
+        shares: Option<&Shares>,
+    ) -> PodTemplates<'m> {
+        let pods = PodTemplates::of(manifests, shares);
+        match restarts_on_config_change(&self.context.observed.placement) {
+            true => pods.with_values(manifests),
+            false => pods,
+        }
     }
 
     /// None if a snapshot is lost, if the overrides fail, or if they have seen labels that have changed since.
