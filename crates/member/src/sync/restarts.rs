@@ -185,7 +185,12 @@ impl Restarter<'_> {
             let replaced = Vec::from_iter(used.iter().filter_map(|used| {
                 let write = writes.get(&used.id)?;
                 let before = write.before.as_deref();
-                used.differs(before.map(|it| &it.data), write.after.as_ref())
+                // The object may have been deleted since the Pods started.
+                let is_back = before.is_none()
+                    && write.after.is_some()
+                    && !used.is_optional
+                    && (follow_up == FollowUp::Restart || !item.is_unavailable());
+                (is_back || used.differs(before.map(|it| &it.data), write.after.as_ref()))
                     .then(|| (used.id.to_string(), fingerprint(used, before)))
             }));
             if replaced.is_empty() || follow_up == FollowUp::Report && gets_new_pods(item, live) {
