@@ -18,6 +18,7 @@ mod choice;
 mod classes;
 mod clusters;
 mod commands;
+mod config_changes;
 mod credentials;
 mod deletions;
 mod discover;
@@ -83,6 +84,8 @@ fn main() -> std::process::ExitCode {
         classes::tests(),
         clusters::tests(),
         commands::tests(),
+        config_changes::tests(),
+        config_changes::kubefleet_tests(),
         deletions::tests(),
         credentials::tests(),
         discover::tests(),

@@ -10,6 +10,7 @@ pub(crate) fn tests() -> Vec<Group> {
         pulled(crate::bad_input::tests(), &[]),
         pulled(crate::bake::tests(), &[]),
         pulled(crate::causes::tests(), &[]),
+        pulled(crate::config_changes::tests(), &[]),
         // `agent` is about KubeFleet's agent.
         pulled(crate::deletions::tests(), &["agent"]),
         pulled(crate::failover::tests(), &[]),

@@ -139,6 +139,10 @@ impl Wish {
             deployment["metadata"]["annotations"] =
                 json!({ "windlass.dev/divide-replicas": "true" });
         }
+        if self.has(Feature::Restarts) {
+            deployment["spec"]["template"]["spec"]["containers"][0]["envFrom"] =
+                json!([{ "secretRef": { "name": "app" } }]);
+        }
         if self.has(Feature::Service) && self.image().quality != Quality::CutOff {
             deployment["spec"]["template"]["metadata"]["labels"]["role"] = json!("server");
         }
@@ -170,6 +174,10 @@ impl Wish {
             app["data"]["padding"] = json!("x".repeat(24_000));
         }
         secret["metadata"]["labels"]["serial"] = json!(self.secret.to_string());
+        if self.has(Feature::Restarts) {
+            // Any four digits are valid base64.
+            secret["data"] = json!({ "SERIAL": format!("{:04}", self.secret) });
+        }
         let claim = json!({ "spec": crate::sharing::objects::claim_spec("standard") });
         let mut stray = config("stray");
         stray["metadata"]["namespace"] = json!("elsewhere");
@@ -338,6 +346,10 @@ impl Wish {
         for (key, value) in [
             ("windlass.dev/class", class),
             ("windlass.dev/depends-on", base),
+            (
+                keys::RESTART_ON_CONFIG_CHANGE,
+                self.has(Feature::Restarts).then_some("true"),
+            ),
         ] {
             if let Some(value) = value {
                 placement["metadata"]["annotations"][key] = json!(value);

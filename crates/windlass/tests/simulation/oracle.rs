@@ -38,6 +38,7 @@ pub mod outages;
 mod ready;
 mod recorder;
 mod rest;
+mod restarts;
 mod returns;
 pub mod rules;
 mod scene;

@@ -181,6 +181,8 @@ pub enum Feature {
     Listed,
     /// A Service selects its Pods.
     Service,
+    /// Its Pods use its Secret, and restart when that changes.
+    Restarts,
     /// A step places it.
     Late,
 }
@@ -476,6 +478,7 @@ pub enum Happening {
 #[serde(rename_all = "kebab-case")]
 pub enum Delivered {
     /// An AppliedWork's record of what the hub is about to apply.
+    Secret,
     Record,
     Workload,
 }

@@ -218,6 +218,7 @@ impl World {
             Happening::CrashAfter { write } => self.stage.net.kill_after(match write {
                 Delivered::Record => "-work/status",
                 Delivered::Workload => "/deployments/",
+                Delivered::Secret => "/secrets/",
             }),
             Happening::Lose { write, seconds } => {
                 let path = match write {

@@ -18,6 +18,7 @@ macro_rules! rules {
 rules! {
     // A status names exactly the version that the cluster runs.
     StatusAhead StatusStale StatusInexact StatusSilent FalseReady CutOffAvailable UnsoundCondition Leftover
+    ValueNeverTried
     // No cluster gets a version past a gate that has failed or was not measured.
     NeverAssigned WindowClosed ClassUnusable DependencyNotReady DependencyOutdated CheckNotPassed Unmeasured
     MeasuredTooLate ChecksIgnored Unapproved WaitSkipped WrongStage StageSkipped EarlierStageNotReady
@@ -57,7 +58,7 @@ situations! {
         CopyRemoved ReplicasTakenOver CountLowered FailoverDuringRun VersionKept SharedStep Migrated
         DeliveredByKubeFleet TurnedReady WentBack StageApproved WaitedAfterStage FailoverEnded;
     rare:
-        ServiceCutOff
+        ServiceCutOff RestartDue
         // Gates and runs.
         PassedGateAfterFailure PassedGateAfterNoData PassedGateAfterOutage ChecksOfRollingUpdate WaitedForClass
         WaitedForDependency DependencyChanged ExceptionOutsideWindow GateSkipped FirstVersionWithoutRun

@@ -14,6 +14,7 @@ use super::moves::Moves;
 use super::objects::Objects;
 use super::ready::Readiness;
 use super::recorder::Recorder;
+use super::restarts::PodValues;
 use super::rules::Rules;
 use super::services::ServiceRoutes;
 use super::status::Statuses;
@@ -67,6 +68,7 @@ pub struct Memory {
     pub statuses: Statuses,
     readiness: Readiness,
     services: ServiceRoutes,
+    values: PodValues,
 }
 
 impl Found {
@@ -176,6 +178,7 @@ impl Watched {
             .judge(scene, &it.departures, &it.objects, verdicts);
         it.readiness.judge(scene, verdicts);
         it.services.judge(scene, verdicts);
+        it.values.judge(scene, verdicts);
         situations::count(scene, verdicts);
         situations::count_former_objects(scene, verdicts);
         for event in &mut events {

@@ -93,10 +93,24 @@ pub fn script(seed: u64, focus: Focus) -> Script {
             .extend(seed.is_multiple_of(5).then_some(Feature::Variants));
         web.with.extend((seed % 8 == 4).then_some(Feature::Listed));
     }
+    if seed % 16 == 6 {
+        add_restarts(&mut draw.script);
+    }
     if seed % 8 == 2 {
         add_service(&mut draw.script);
     }
     draw.script
+}
+
+/// Lets `web` restart for its Secret, and ends the script with a new one.
+fn add_restarts(script: &mut Script) {
+    if let Some(web) = script.apps.get_mut(&Name::Web) {
+        web.with.extend([Feature::Restarts]);
+        script.steps.extend([
+            Step::App(Name::Web, Act::Rotate),
+            Step::Fleet(Happening::Wait { seconds: 30 }),
+        ]);
+    }
 }
 
 /// Gives `web` a Service, and ends the script with a version that cuts it off.
