@@ -23,6 +23,7 @@ apiVersion: placement.kubernetes-fleet.io/v1beta1
 kind: ClusterResourcePlacement
 metadata:
   name: database
+  annotations: {windlass.dev/restart-on-config-change: "true"}
 spec:
   resourceSelectors:
     - {group: "", version: v1, kind: Namespace, name: database}

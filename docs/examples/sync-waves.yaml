@@ -30,6 +30,7 @@ kind: ClusterResourcePlacement
 metadata:
   name: cart
   annotations:
+    windlass.dev/restart-on-config-change: "true"
     argocd.argoproj.io/sync-wave: "1"
 spec:
   resourceSelectors:

@@ -52,6 +52,7 @@ kind: ClusterResourcePlacement
 metadata:
   name: shop
   annotations:
+    windlass.dev/restart-on-config-change: "true"
     windlass.dev/class: checked
 spec:
   resourceSelectors:
