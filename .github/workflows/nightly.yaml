@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 300
     container:
       image: rust:1.95-bookworm
-      # The tests run containers and a kubelet. Without --init, nothing reaps the processes of a fleet.
+      # The tests create network namespaces and run kubelets. Without --init, nothing reaps the processes of a fleet.
       options: --privileged --cgroupns host --init
       # containerd keeps its layers here, and they can't be on the container's own overlay.
       volumes: [/tmp]
@@ -37,7 +37,7 @@ jobs:
         with:
           go-version-file: hack/fleetctl/go.mod
           cache: false
-      # With micromamba in PATH, hack/fleet doesn't build Kubernetes.
+      # With micromamba in PATH, hack/fleet doesn't build Kubernetes and CoreDNS.
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
