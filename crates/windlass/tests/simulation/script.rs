@@ -508,6 +508,7 @@ pub enum Rearrangement {
     AddObject,
     DeleteObject,
     Release,
+    BreakStatefulSet,
     RecreateClaim,
     ReplaceObject,
     ToggleOverride,

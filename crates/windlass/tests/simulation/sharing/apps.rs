@@ -220,6 +220,24 @@ impl Sharing {
         Some(())
     }
 
+    /// Lets the Pod of a StatefulSet crash, and then fixes its template. Nobody deletes that Pod on the cluster.
+    pub async fn break_stateful_set(&mut self) -> Option<()> {
+        let (key, object) = self.any_object(|key| key.kind == Kind::StatefulSet)?;
+        let (version, crashes) = (self.next_number(), true);
+        self.write_object(
+            &key,
+            &Object {
+                version,
+                crashes,
+                ..object
+            },
+        );
+        self.sleep(5000, 45_000).await;
+        let version = self.next_number();
+        self.write_object(&key, &Object { version, ..object });
+        Some(())
+    }
+
     /// Gives a PVC a new UID on the hub, as a restore does. Later, an override changes its storage class.
     pub async fn recreate_claim(&mut self) -> Option<()> {
         let (key, object) = self.any_object(|key| key.selected_as() == Kind::Claim)?;

@@ -121,6 +121,7 @@ impl Sharing {
             It::AddObject => self.add_object(),
             It::DeleteObject => self.delete_object().await,
             It::Release => self.release().await,
+            It::BreakStatefulSet => self.break_stateful_set().await,
             It::RecreateClaim => self.recreate_claim().await,
             It::ReplaceObject => self.replace_object(),
             It::ToggleOverride => self.toggle_override(),

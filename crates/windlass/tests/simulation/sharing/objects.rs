@@ -227,6 +227,8 @@ pub struct Object {
     pub variant: u64,
     /// Whether the object's image is unsigned. Clusters with an admission policy reject such images.
     pub is_unsigned: bool,
+    /// Whether the Pods of a workload crash.
+    pub crashes: bool,
     /// Whether the object was deleted together with its CustomResourceDefinition.
     pub is_lost: bool,
     /// Whether a packed object is in the second of its app's envelopes.
@@ -272,6 +274,8 @@ impl Object {
         let labels = json!({ "app": key.name, "variant": self.immutable_field() });
         let image = if self.is_unsigned {
             "unsigned"
+        } else if self.crashes {
+            "crash-after-1"
         } else {
             "signed"
         };

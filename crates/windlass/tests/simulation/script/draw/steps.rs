@@ -291,17 +291,18 @@ impl Draw {
 }
 
 /// Some are listed several times, because they are often impossible, or have many variants.
-const REARRANGEMENTS: [Rearrangement; 40] = {
+const REARRANGEMENTS: [Rearrangement; 41] = {
     use Rearrangement::{
-        AddForeignObject, AddObject, ChangeFlags, ChangeObject, ChangePolicy, DeleteApp,
-        DeleteObject, DeleteOperator, DeletePlacement, Drain, Merge, Mislabel, MistypePolicy,
-        MistypeSelectors, MoveObject, Narrow, Orphan, OverrideData, RecreateClaim, RelabelCluster,
-        Relapse, Release, Rename, Repack, ReplaceObject, RestoreApp, ShareNamespace, Split,
-        ToggleCrd, ToggleOverride, Unprotect,
+        AddForeignObject, AddObject, BreakStatefulSet, ChangeFlags, ChangeObject, ChangePolicy,
+        DeleteApp, DeleteObject, DeleteOperator, DeletePlacement, Drain, Merge, Mislabel,
+        MistypePolicy, MistypeSelectors, MoveObject, Narrow, Orphan, OverrideData, RecreateClaim,
+        RelabelCluster, Relapse, Release, Rename, Repack, ReplaceObject, RestoreApp,
+        ShareNamespace, Split, ToggleCrd, ToggleOverride, Unprotect,
     };
     [
         AddForeignObject,
         AddObject,
+        BreakStatefulSet,
         ChangeFlags,
         ChangeObject,
         ChangePolicy,
