@@ -10,7 +10,9 @@ use windlass_api::registry::keys::RESTART_ON_CONFIG_CHANGE;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{Condition, text};
-use windlass_render::config::{Reads, is_restarted_by_hand, workloads_with_new_values};
+use windlass_render::config::{
+    ConfigIndex, Reads, is_restarted_by_hand, uses, workloads_with_new_values,
+};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::conditions::{NewCondition, find, remove, set};
 
@@ -32,42 +34,52 @@ pub(crate) fn workloads_text(workloads: &[ManifestId]) -> String {
     text::some_of(workloads, NAMED_WORKLOADS)
 }
 
+fn reported_workloads(binding: &Binding) -> Option<&str> {
+    let conditions = binding.status.as_ref()?.conditions.as_deref()?;
+    find(conditions, RESTART_REQUIRED).map(|it| it.message.as_str())
+}
+
+/// Whether a change leaves the Pod templates and the values of all workloads that use any as they are.
+fn keeps_pods_and_values(before: &[Arc<Manifest>], after: &[Arc<Manifest>]) -> bool {
+    let next = ConfigIndex::of(after);
+    let is_kept = |it: &Arc<Manifest>| {
+        uses(&it.id, &it.object, Reads::AtStart).is_empty()
+            || next
+                .get(&it.id)
+                .is_some_and(|new| new["spec"]["template"] == it.object["spec"]["template"])
+    };
+    before.iter().all(is_kept) && workloads_with_new_values(before, after, Reads::All).is_empty()
+}
+
 /// The workloads that keep old values, and their clusters.
 #[derive(Default)]
 pub struct OldValuesNotice(BTreeMap<String, Vec<String>>);
 
 impl OldValuesNotice {
-    #[must_use]
-    pub fn reported_by<'a>(bindings: impl Iterator<Item = &'a Arc<Binding>>) -> Self {
-        let mut notice = Self::default();
-        for binding in bindings {
-            let conditions = binding
-                .status
-                .as_ref()
-                .and_then(|it| it.conditions.as_deref());
-            if let Some(found) = find(conditions.unwrap_or_default(), RESTART_REQUIRED) {
-                notice.add(&binding.spec.target_cluster, found.message.clone());
-            }
-        }
-        notice
-    }
-
-    /// Adds the workloads that would keep old values if a cluster went from one version to another.
+    /// Adds the workloads that would keep old values if a binding's cluster went from one version to another.
     pub fn add_change(
         &mut self,
         placement: &Placement,
-        cluster: &str,
+        binding: &Binding,
         before: &[Arc<Manifest>],
         after: &[Arc<Manifest>],
     ) {
-        let mut kept = workloads_with_new_values(before, after, Reads::AtStart);
-        kept.retain(|it| !restarts_on_config_change(placement) || is_restarted_by_hand(&it.object));
-        if !kept.is_empty() {
-            self.add(
-                cluster,
-                workloads_text(&Vec::from_iter(kept.iter().map(|it| it.id.clone()))),
-            );
-        }
+        let affected = workloads_with_new_values(before, after, Reads::AtStart);
+        let kept = affected
+            .iter()
+            .filter(|it| !restarts_on_config_change(placement) || is_restarted_by_hand(&it.object));
+        let kept = Vec::from_iter(kept.map(|it| it.id.clone()));
+        let workloads = match (kept.is_empty(), reported_workloads(binding)) {
+            (false, None) => workloads_text(&kept),
+            // Only the cluster knows which value its Pods have.
+            (false, Some(_)) => format!(
+                "{}, unless this change restores that value",
+                workloads_text(&kept)
+            ),
+            (true, Some(reported)) if keeps_pods_and_values(before, after) => reported.to_owned(),
+            (true, _) => return,
+        };
+        self.add(&binding.spec.target_cluster, workloads);
     }
 
     fn add(&mut self, cluster: &str, workloads: String) {
@@ -111,7 +123,13 @@ pub(crate) fn set_restart_required_condition<'a>(
     list: &mut Vec<Condition>,
     now: jiff::Timestamp,
 ) {
-    let Some(message) = OldValuesNotice::reported_by(bindings).message(placement) else {
+    let mut notice = OldValuesNotice::default();
+    for binding in bindings {
+        if let Some(workloads) = reported_workloads(binding) {
+            notice.add(&binding.spec.target_cluster, workloads.to_owned());
+        }
+    }
+    let Some(message) = notice.message(placement) else {
         remove(list, RESTART_REQUIRED);
         return;
     };

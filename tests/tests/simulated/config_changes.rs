@@ -205,6 +205,10 @@ fn commands_name_old_values_until_a_revert_or_a_new_template(fleet: &Fleet) {
     for command in ["windlass status $NS", "windlass plan $NS"] {
         has_all(&app.run(command).unwrap(), &words);
     }
+    has_all(
+        &place(app, "good", "--dry-run"),
+        &["unless this change restores"],
+    );
     assert!(!place(app, "good", "").contains(NOTICE));
     place(app, "bad", "");
     has_all(&place(app, "bad", ON), &words);

@@ -11,6 +11,7 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::text;
 use windlass_hub::preview::HubState;
 use windlass_hub::preview::deletions::changes::{self, PreviewedObjectChange};
+use windlass_hub::preview::deletions::read_changes;
 use windlass_plan::identifier::{id_of, identifier_of};
 use windlass_views::manifest::versions;
 use windlass_views::table::line;
@@ -86,7 +87,7 @@ pub(super) async fn read(
     client: &Client,
     live: Arc<HubState>,
 ) -> Result<Vec<ClusterChangeGroup>, Failure> {
-    let groups = changes::read(client, live).await;
+    let groups = read_changes(client, live).await;
     let groups = groups.map_err(|error| api_failure("reading the hub", &error))?;
     let shown = |group: changes::ObjectChangeGroup| ClusterChangeGroup {
         objects: group

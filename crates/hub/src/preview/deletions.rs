@@ -31,6 +31,8 @@ use windlass_render::manifest::{Manifest, ManifestId};
 
 use self::dropped::{ClusterDrops, DroppedObject};
 pub use self::read::read;
+#[doc(hidden)]
+pub use self::read::read_changes;
 use self::retention::RetentionSpan;
 pub use crate::compat::deletions::*;
 

@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use kube::{Client, ResourceExt};
+use kube::ResourceExt;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::text;
-use windlass_cluster::ApiError;
 use windlass_plan::removal::selected;
 use windlass_plan::restarts::OldValuesNotice;
 use windlass_render::manifest::{Manifest, ManifestId};
@@ -17,7 +16,6 @@ use super::dropped::{
     DropDetectionInputs, RolloutEndState, delivered_manifests, has_delivered, reports_diff,
     snapshots_on_cluster,
 };
-use super::read::{read_drop_inputs, run_blocking};
 
 /// Clusters on which the same objects change in the same way.
 pub struct ObjectChangeGroup {
@@ -32,18 +30,6 @@ pub struct PreviewedObjectChange {
     pub id: ManifestId,
     pub before: Option<Arc<Manifest>>,
     pub after: Option<Arc<Manifest>>,
-}
-
-/// The changes on the selected clusters. Those whose version the user can't read are left out.
-///
-/// # Errors
-/// The hub did not answer.
-pub async fn read(
-    client: &Client,
-    live: Arc<HubState>,
-) -> Result<Vec<ObjectChangeGroup>, ApiError> {
-    let earlier = read_drop_inputs(client, &live).await?;
-    run_blocking(move || group_clusters_by_changes(&live, &earlier)).await
 }
 
 /// Calls `visit` with each selected cluster, what it has got, and what it would get.
@@ -85,21 +71,17 @@ fn visit_clusters(
     }
 }
 
-/// Names the workloads that would keep an old value of a ConfigMap or Secret, or else those that already do.
+/// Names the workloads that would keep an old value of a ConfigMap or Secret.
 pub(super) fn old_values_warning(live: &HubState, earlier: &DropDetectionInputs) -> Option<String> {
     let (placement, mut notice) = (&live.picture.placement, OldValuesNotice::default());
-    let mut has_changes = false;
+    let bindings: BTreeMap<_, _> = selected(&live.picture.bindings)
+        .map(|it| (&*it.spec.target_cluster, it))
+        .collect_map();
     visit_clusters(live, earlier, |cluster, before, after| {
-        has_changes |= !before
-            .iter()
-            .map(|it| it.digest)
-            .eq(after.iter().map(|it| it.digest));
-        notice.add_change(placement, cluster, before, after);
+        if let Some(binding) = bindings.get(cluster) {
+            notice.add_change(placement, binding, before, after);
+        }
     });
-    // Only a cluster knows whether a change ends an earlier notice.
-    if !has_changes && placement.metadata.deletion_timestamp.is_none() {
-        notice = OldValuesNotice::reported_by(selected(&live.picture.bindings));
-    }
     notice.message(placement)
 }
 
@@ -121,7 +103,7 @@ pub(super) fn cut_off_warnings(live: &HubState, earlier: &DropDetectionInputs) -
     warnings
 }
 
-fn group_clusters_by_changes(
+pub(super) fn group_clusters_by_changes(
     live: &HubState,
     earlier: &DropDetectionInputs,
 ) -> Vec<ObjectChangeGroup> {

@@ -22,7 +22,9 @@ use windlass_render::manifest::ManifestId;
 use super::super::HubState;
 use super::super::live::{self, Proposal};
 use super::super::stored::read_snapshot_content;
-use super::changes::{cut_off_warnings, old_values_warning};
+use super::changes::{
+    ObjectChangeGroup, cut_off_warnings, group_clusters_by_changes, old_values_warning,
+};
 use super::dropped::{
     ClusterDrops, DropDetectionInputs, RolloutEndState, find_dropped_objects, has_delivered,
     reports_diff, snapshots_on_cluster,
@@ -83,6 +85,18 @@ pub async fn read(
     let objects =
         run_blocking(move || decide_deletions(&live.picture.placement, &losses, &others)).await?;
     Ok(Deletions { objects, warnings })
+}
+
+/// The changes on the selected clusters. Those whose version the user can't read are left out.
+///
+/// # Errors
+/// The hub did not answer.
+pub async fn read_changes(
+    client: &Client,
+    live: Arc<HubState>,
+) -> Result<Vec<ObjectChangeGroup>, ApiError> {
+    let earlier = read_drop_inputs(client, &live).await?;
+    run_blocking(move || group_clusters_by_changes(&live, &earlier)).await
 }
 
 /// Marks the objects that a person has deleted on the hub, among those that would be retained otherwise. Returns the
