@@ -115,7 +115,11 @@ impl PodCrashes {
                 None => crash.uptime(now) > 0,
             };
             if !is_stated {
-                crash.restarted = known.and_then(|it| it.restarted).or(Some(now));
+                // A clock that is slightly ahead counts, or our next process would wait longer than this one.
+                let ahead = crash
+                    .restarted
+                    .filter(|it| *it > now && crash.uptime(now) > -RECOVERED);
+                crash.restarted = known.and_then(|it| it.restarted).or(ahead).or(Some(now));
             }
         }
         self

@@ -97,7 +97,7 @@ fn watched_restart_does_not_depend_on_the_clock_of_the_node() {
             "{skew}"
         );
     }
-    for (uptime, left) in [(-3600, 50), (20, 30), (50, 0)] {
+    for (uptime, left) in [(-3600, 50), (-5, 55), (20, 30), (50, 0)] {
         let listed = crashes("containerStatuses", &restarted(3, 25, uptime)).seen_at(None, at(0));
         assert_eq!(wait(1, &[&listed], 0), left, "{uptime}");
     }
