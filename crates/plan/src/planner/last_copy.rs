@@ -68,7 +68,6 @@ impl<'a> LastCopy<'a> {
         context: &'a PlanContext<'a>,
         selected: &BTreeSet<&str>,
     ) -> Option<Self> {
-        let observed = context.observed;
         let deselected = live_bindings(context).filter(|it| !selected.contains(it.cluster));
         // Divided replicas keep their clusters anyway.
         let mut all = deselected.clone();
@@ -80,16 +79,13 @@ impl<'a> LastCopy<'a> {
         let stored = serving.max_by_key(|it| {
             (
                 context.health(it.cluster) == CopyHealth::Healthy,
-                matches!(
-                    it.last_reported_readiness(observed),
-                    Readiness::Ready | Readiness::Undisturbed | Readiness::Withheld
-                ),
+                was_last_available(context, it),
                 has_ever_been_available(context, it),
                 it.name,
             )
         })?;
-        let mut replacements = unavailable_successors(context, selected)?;
-        replacements.retain(|it| it.replaces_deselected(context, stored));
+        let mut replacements = unavailable_successors(context, stored, selected)?;
+        replacements.retain(|it| it.stored.is_none_or(|it| it.record.failed_over.is_none()));
         if !allows_surge(context) {
             replacements.retain(|it| it.is_awaited_without_surge(context));
         } else if replacements.is_empty() {
@@ -107,7 +103,7 @@ impl<'a> LastCopy<'a> {
         if !may_serve(context, stored) || context.is_leaving(stored.cluster) {
             return None;
         }
-        let mut replacements = unavailable_successors(context, staying)?;
+        let mut replacements = unavailable_successors(context, stored, staying)?;
         replacements.retain(|it| it.replaces_drained(context, stored));
         if replacements.is_empty() && is_pick_n(context.observed) && !stored.has_any_zero_share() {
             replacements = free_cluster(context, staying);
@@ -171,14 +167,9 @@ impl<'a> LastCopy<'a> {
 impl Successor<'_> {
     /// PickN returns to a cluster for its data even if that is down. No second copy runs meanwhile.
     fn is_awaited_without_surge(&self, context: &PlanContext<'_>) -> bool {
-        is_pick_n(context.observed) && context.health(&self.cluster) != CopyHealth::Healthy
-    }
-
-    /// A cluster that has served beside the old copy from the start replaces nothing.
-    fn replaces_deselected(&self, context: &PlanContext<'_>, old: &StoredBinding<'_>) -> bool {
-        self.stored.is_none_or(|it| {
-            it.record.failed_over.is_none() && (is_younger(it, old) || is_starting(context, it))
-        })
+        is_pick_n(context.observed)
+            && context.health(&self.cluster) != CopyHealth::Healthy
+            && self.stored.is_none_or(|it| it.served.snapshot.is_none())
     }
 
     /// Whether it belongs to the same scheduled copy, or is on its way for another reason, such as an earlier drain.
@@ -206,16 +197,28 @@ impl Successor<'_> {
             return Some(format!("waits {dependency}"));
         }
         if self.stored.is_some() {
-            return context
-                .observed
-                .is_external()
-                .then(|| "waits for an update run".to_owned());
+            return first_version_obstacle(context, &self.cluster);
         }
         let namespace = context.observed.placement.namespace()?;
         let reported = ClusterView::of(context.member(&self.cluster)?).namespaces;
         matches!(reported, Namespaces::Known(all) if !all.contains_key(&namespace))
             .then(|| format!("lacks the namespace {namespace}"))
     }
+}
+
+/// Why a selected cluster has no version yet. Gates report their own waits.
+fn first_version_obstacle(context: &PlanContext<'_>, cluster: &str) -> Option<String> {
+    if context.observed.is_external() {
+        return Some("waits for an update run".to_owned());
+    }
+    let mut removals = context.stored.iter().filter(|it| it.is_deleting());
+    let other = removals
+        .find(|it| it.cluster != cluster && context.is_healthy(it.cluster))?
+        .cluster;
+    context
+        .cluster_holds(cluster, false)
+        .is_empty()
+        .then(|| format!("waits for the removal from {other}, or for a higher maxSurge"))
 }
 
 fn live_bindings<'a>(
@@ -225,13 +228,14 @@ fn live_bindings<'a>(
     all.filter(|it| !it.is_deleting() && !context.is_leaving(it.cluster))
 }
 
-/// The clusters that stay; none if the app is available on one of them.
+/// The clusters that stay; none if one of them can take over from `old` now.
 fn unavailable_successors<'a>(
     context: &'a PlanContext<'a>,
+    old: &StoredBinding<'_>,
     staying: &BTreeSet<&str>,
 ) -> Option<Vec<Successor<'a>>> {
     let bound = live_bindings(context).filter(|it| staying.contains(it.cluster));
-    if bound.clone().any(|it| is_available(context, it)) {
+    if bound.clone().any(|it| can_take_over(context, it, old)) {
         return None;
     }
     let bound: HashMap<_, _> = bound.map(|it| (it.cluster, it)).collect();
@@ -311,15 +315,37 @@ fn allows_surge(context: &PlanContext<'_>) -> bool {
     resolve(max_surge, 1) > 0
 }
 
-/// Whether the app is known to work on a cluster that no eviction is about to empty.
-fn is_available(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
-    let works = match kept::readiness(stored.binding, stored.served.readiness) {
+/// Whether a copy that stays makes the old one dispensable.
+fn can_take_over(
+    context: &PlanContext<'_>,
+    copy: &StoredBinding<'_>,
+    old: &StoredBinding<'_>,
+) -> bool {
+    // An app may serve although it is available nowhere, for example because its load balancer gets no address.
+    let is_no_worse = || {
+        let is_new = is_younger(copy, old) || is_starting(context, copy);
+        let must_be_available =
+            was_last_available(context, old) || is_new && has_ever_been_available(context, old);
+        !must_be_available
+            && copy.served.readiness != Readiness::Unreachable
+            && may_serve(context, copy)
+    };
+    context.is_healthy(copy.cluster)
+        && copy.record.evicting.is_none()
+        && (counts_as_available(copy, copy.served.readiness) || is_no_worse())
+}
+
+fn was_last_available(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
+    counts_as_available(stored, stored.last_reported_readiness(context.observed))
+}
+
+fn counts_as_available(stored: &StoredBinding<'_>, readiness: Readiness) -> bool {
+    match kept::readiness(stored.binding, readiness) {
         Readiness::Ready | Readiness::Undisturbed | Readiness::Withheld => true,
         Readiness::Failed(_) => only_drifted(stored.binding) == Some(0),
         Readiness::InProgress => stored.found.as_ref().is_some_and(|it| it.is_available),
         Readiness::ReadyAt(_) | Readiness::Unreachable => false,
-    };
-    works && context.is_healthy(stored.cluster) && stored.record.evicting.is_none()
+    }
 }
 
 /// Whether a copy may answer requests. Its cluster's silence is no evidence against that.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
+use windlass_api::Time;
 use windlass_api::names::drain_eviction;
 use windlass_rollout::Outcome;
 
@@ -117,16 +118,70 @@ fn a_copy_in_an_update_stays_only_if_it_has_pods() {
 }
 
 #[test]
-fn an_unreachable_copy_neither_serves_nor_replaces_another() {
+fn an_unreachable_copy_does_not_count_as_serving() {
     for (to, expected) in [
         (&["b", "c"][..], "a0 b0 c0"),
-        (&["b"], "b0"),
+        (&["b"], "a0 b0"),
         (&["c"], "a0 c0"),
     ] {
         let mut world = placed(fixed(&["a", "b"]), json!({"maxUnavailable": "100%"}));
         world.set_health("b", false);
         assert_eq!(moved(&mut world, fixed(to)), expected, "{to:?}");
     }
+}
+
+#[test]
+fn shrinking_waits_unless_the_copy_that_stays_is_no_worse() {
+    for (old, staying, expected) in [
+        (None, NO_PODS, "a1 b1"),
+        (None, SOME_PODS, "a1 b1"),
+        (Some(SOME_PODS), NO_PODS, "a1 b1"),
+        (Some(SOME_PODS), SOME_PODS, "b1"),
+    ] {
+        let mut world = placed(fixed(&["a", "b"]), json!({}));
+        world.edit();
+        world.converge();
+        world.report_unavailable("b", staying);
+        if let Some(old) = old {
+            world.report_unavailable("a", old);
+        }
+        assert_eq!(
+            moved(&mut world, fixed(&["b"])),
+            expected,
+            "{old:?} {staying:?}"
+        );
+        world.converge();
+        assert_eq!(world.copies(), "b1");
+    }
+}
+
+#[test]
+fn an_app_that_has_never_been_available_moves_once_the_new_copy_has_pods() {
+    let mut world = World::new(json!({"policy": fixed(&["a"])}), json!({}));
+    world.pass(10);
+    world.report_unavailable("a", SOME_PODS);
+    assert_eq!(moved(&mut world, fixed(&["b"])), "a0 b0");
+    world.report_unavailable("b", NO_PODS);
+    assert_eq!(world.copies(), "a0 b0");
+    world.report_unavailable("b", SOME_PODS);
+    assert_eq!(world.copies(), "b0");
+}
+
+#[test]
+fn the_status_names_a_removal_that_uses_up_max_surge() {
+    let mut world = placed(fixed(&["a", "b"]), json!({}));
+    let mut stuck = world.binding("a").clone();
+    stuck.spec.state = parse(json!("Unscheduled"));
+    stuck.metadata.deletion_timestamp = Some(Time(world.observed.now));
+    world.set_policy(fixed(&["c"]));
+    world.step(&mut || true);
+    world.observed.bindings.push(Arc::new(stuck));
+    world.step(&mut || true);
+    let (_, message) = world.condition("Ready");
+    assert!(
+        message.contains("c waits for the removal from a"),
+        "{message}"
+    );
 }
 
 #[test]
