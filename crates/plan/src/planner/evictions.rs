@@ -11,13 +11,14 @@ use windlass_api::division::REPLICAS_DIVIDED;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::names;
 use windlass_api::scoped::Binding;
+use windlass_render::data::DataRecord;
 use windlass_rollout::{
     EvictionBinding, EvictionPlan, EvictionTarget, EvictionView, Outcome, Readiness, Verdict, Why,
-    plan_evictions,
+    plan_evictions, resolve,
 };
 use windlass_status::defaults::EffectiveApply;
-use windlass_status::freshness;
 use windlass_status::freshness::Freshness;
+use windlass_status::{freshness, ready};
 
 use super::bindings::Digests;
 use super::context::{PlanContext, PlannerInput};
@@ -26,7 +27,8 @@ use super::gates::Gates;
 use super::last_copy::LastCopy;
 use super::observed_state::ObservedState;
 use super::open::OpenEvictions;
-use super::{policy, replicas, scheduling};
+use super::stored::StoredBinding;
+use super::{moves, policy, replicas, scheduling};
 use crate::binding_status::found::waiting_copy;
 use crate::record::{EVICTING, shares_of};
 use crate::removal::is_selected;
@@ -150,15 +152,18 @@ fn held_drains<'a>(context: &'a PlanContext<'a>, verdicts: &[Verdict]) -> Vec<He
         let Some(stored) = live.find(|it| it.cluster == eviction.spec.cluster_name) else {
             continue;
         };
-        let goes = matches!(verdict.outcome, Outcome::Evict(_) | Outcome::Executed);
-        // Its own replacement may use up the disruption budget while it starts.
-        let has_begun = verdict.outcome == Outcome::Waiting && stored.record.evicting.is_some();
+        let may_begin = match verdict.outcome {
+            Outcome::Evict(_) => true,
+            // Its own replacement may use up the disruption budget while it starts.
+            Outcome::Waiting => {
+                stored.record.evicting.is_some()
+                    || can_replacement_satisfy_budget(context.observed, stored)
+            }
+            Outcome::Invalid | Outcome::Executed | Outcome::NotExecuted => false,
+        };
         if is_from_drain(eviction) && !context.are_replicas_still_needed(stored) {
-            drains.extend(
-                (matches!(verdict.outcome, Outcome::Evict(_)) || has_begun)
-                    .then_some((verdict, stored)),
-            );
-        } else if goes {
+            drains.extend(may_begin.then_some((verdict, stored)));
+        } else if matches!(verdict.outcome, Outcome::Evict(_) | Outcome::Executed) {
             evicted.insert(stored.cluster);
         }
     }
@@ -185,6 +190,20 @@ fn held_drains<'a>(context: &'a PlanContext<'a>, verdicts: &[Verdict]) -> Vec<He
         })
     });
     held.collect()
+}
+
+/// Whether the disruption budget asks for only one copy, so that a replacement lets this one go. With volumes it
+/// doesn't: the replacement would lack their data, and the eviction would delete it.
+fn can_replacement_satisfy_budget(observed: &ObservedState, stored: &StoredBinding<'_>) -> bool {
+    let minimum = observed.evictions.budget.as_ref().and_then(|budget| {
+        let wanted = usize::try_from(observed.policy()?.number_of_clusters?).ok()?;
+        Some(resolve(Some(budget.spec.min_available.as_ref()?), wanted))
+    });
+    minimum == Some(1)
+        && stored.served.readiness == ready::Readiness::Ready
+        && !DataRecord::of(stored.binding).has_volumes
+        && observed.unselected.is_none()
+        && !moves::manifests_have_volumes(&observed.manifests)
 }
 
 /// The binding that a verdict would evict, if it still has replicas that are needed.

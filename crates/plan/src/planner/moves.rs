@@ -45,6 +45,7 @@ use windlass_status::runs::index_used;
 
 pub(super) use self::result::verify_failovers;
 use self::scheduled_copy::{ClusterCopy, ScheduledCopy, saturating_add_duration};
+pub(super) use self::volumes::manifests_have_volumes;
 pub(super) use self::working::version_for_vacancy;
 use super::cluster::{ClusterPlan, ClusterPlans, RoleInPlacement};
 use super::context::{PlanContext, PlannerInput};

@@ -83,7 +83,7 @@ pub(super) fn detect_volumes(
     Some(found)
 }
 
-fn manifests_have_volumes(manifests: &[Arc<Manifest>]) -> bool {
+pub(in crate::planner) fn manifests_have_volumes(manifests: &[Arc<Manifest>]) -> bool {
     manifests.iter().any(|manifest| {
         // A definition only describes such fields.
         manifest.object["kind"] != "CustomResourceDefinition" && contains_volume(&manifest.object)

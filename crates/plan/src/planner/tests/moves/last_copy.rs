@@ -8,7 +8,7 @@ use windlass_api::Time;
 use windlass_api::names::drain_eviction;
 use windlass_rollout::Outcome;
 
-use super::world::{World, frozen, parse, pick, pick_among};
+use super::world::{World, claim, frozen, parse, pick, pick_among};
 
 const NO_PODS: &[(&str, &str)] = &[("ReplicasAvailable", "Reported,Others:0")];
 const SOME_PODS: &[(&str, &str)] = &[("ReplicasAvailable", "Reported,Others:1")];
@@ -278,6 +278,28 @@ fn a_drain_brings_the_version_that_serves_despite_a_freeze_and_tight_budgets() {
     assert!(why.message.contains("replacement on d"), "{why}");
     world.converge();
     assert_eq!(evicted(&mut world), "d0");
+}
+
+#[test]
+fn a_drain_adds_the_copy_that_its_budget_needs_unless_data_would_be_lost() {
+    for (budget, volume, meanwhile, in_the_end) in [
+        (json!({"minAvailable": 1}), None, "d0 e0", "d0"),
+        (json!({"minAvailable": "100%"}), None, "d0 e0", "d0"),
+        (json!({"minAvailable": 1}), Some(claim()), "e1", "e1"),
+        (json!({"minAvailable": 2}), None, "e0", "e0"),
+        (json!({"maxUnavailable": 0}), None, "e0", "e0"),
+    ] {
+        let mut world = placed(pick(1), json!({}));
+        if let Some(volume) = volume {
+            world.select(volume);
+            world.converge();
+        }
+        world.set_budget(Some(budget.clone()));
+        drain(&mut world, "e");
+        assert_eq!(evicted(&mut world), meanwhile, "{budget}");
+        world.converge();
+        assert_eq!(evicted(&mut world), in_the_end, "{budget}");
+    }
 }
 
 #[test]
