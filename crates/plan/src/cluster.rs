@@ -2,6 +2,8 @@
 
 use windlass_api::labels::CORDON_KEY;
 use windlass_api::member::MemberCluster;
+use windlass_api::placement::PlacementPolicy;
+use windlass_scheduler::tolerates;
 
 /// Whether the hub delivers to a cluster itself.
 #[must_use]
@@ -21,4 +23,15 @@ pub fn is_cordoned(cluster: &MemberCluster) -> bool {
         .iter()
         .flatten()
         .any(|it| it.key == CORDON_KEY)
+}
+
+pub(crate) fn has_untolerated_taint(
+    cluster: &MemberCluster,
+    policy: Option<&PlacementPolicy>,
+) -> bool {
+    let tolerations = policy
+        .and_then(|it| it.tolerations.as_deref())
+        .unwrap_or_default();
+    let mut taints = cluster.spec.taints.iter().flatten();
+    taints.any(|taint| !tolerations.iter().any(|it| tolerates(it, taint)))
 }

@@ -14,19 +14,23 @@ use std::time::Duration;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
-use windlass_api::placement::{DeletePropagationPolicy, RolloutStrategy, RolloutStrategyType};
+use windlass_api::placement::{
+    DeletePropagationPolicy, PlacementType, RolloutStrategy, RolloutStrategyType,
+};
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
 use windlass_render::data::{DataRecord, DataRetention};
 use windlass_render::deletion::{Cause, Protection};
-use windlass_status::defaults::rollout_type;
+use windlass_status::defaults::{placement_type, rollout_type};
 
 pub use self::causes::cause;
+use crate::cluster::{has_untolerated_taint, is_cordoned};
 pub use crate::compat::removal::*;
 use crate::record::{
-    DELETE_STRATEGY, EVICTED, EvictionTaintState, MOVES_TO, PREVIOUS_STATE, STOPPED_REMOVAL,
+    DELETE_STRATEGY, EVICTED, EVICTING, EvictionTaintState, MOVES_TO, PREVIOUS_STATE,
+    STOPPED_REMOVAL,
 };
 
 /// Whether a binding is neither unscheduled nor being deleted.
@@ -128,6 +132,26 @@ pub fn blocks_dependency_removal(
         is_unscheduled && is_rolling && !protection.prevents_deletion(Cause::Deselected)
     };
     leaves && DataRecord::of(binding).remains.is_none()
+}
+
+/// Whether the drain of a cluster is going to evict a binding. Its eviction may not exist yet, because the command
+/// creates one after the other.
+#[doc(hidden)]
+#[must_use]
+pub fn leaves_with_drain(
+    placement: &Placement,
+    binding: &Binding,
+    cluster: &MemberCluster,
+) -> bool {
+    let policy = placement.spec.policy.as_ref();
+    let is_evictable = placement.namespace().is_none()
+        && placement.metadata.deletion_timestamp.is_none()
+        && placement_type(policy) != PlacementType::PickFixed
+        && binding.metadata.deletion_timestamp.is_none()
+        && !binding.spec.resource_snapshot_name.is_empty();
+    is_evictable
+        && (EVICTING.is_set(binding)
+            || is_cordoned(cluster) && has_untolerated_taint(cluster, policy))
 }
 
 /// What happens to the objects that a deleted binding placed.

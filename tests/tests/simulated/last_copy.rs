@@ -11,6 +11,7 @@ pub(crate) fn tests() -> Vec<Group> {
         a_move_adds_before_it_removes_as_its_plan_says,
         a_drain_ends_when_the_new_copy_serves,
         a_waiting_drain_does_not_hold_the_deletion_of_its_placement,
+        a_drain_keeps_a_dependency_under_the_copy_that_still_serves,
     };
     vec![list.build()]
 }
@@ -81,4 +82,18 @@ fn a_waiting_drain_does_not_hold_the_deletion_of_its_placement() {
     eventually("the old copy goes", || {
         !serves(App::new(&fleet, "shop"), "member-2")
     });
+}
+
+fn a_drain_keeps_a_dependency_under_the_copy_that_still_serves() {
+    let fleet = placed("last-copy-dependency", "--number-of-clusters 1");
+    let (app, base) = (App::new(&fleet, "shop"), App::new(&fleet, "base"));
+    base.place(&[&deployment("web", "", "")], "");
+    fleet.kubectl("hub", "annotate crp shop windlass.dev/depends-on=base");
+    fleet.control("pause", "member-1");
+    app.run("windlass drain member-2 --timeout 3s").unwrap_err();
+    base.says("waiting for placement shop to leave the cluster first");
+    assert!(serves(app, "member-2") && serves(base, "member-2"));
+    fleet.control("resume", "member-1");
+    app.run("windlass drain member-2 --timeout 90s").unwrap();
+    assert!(serves(app, "member-1") && !serves(base, "member-2"));
 }

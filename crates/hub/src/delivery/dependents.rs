@@ -9,7 +9,8 @@ use windlass_api::binding::BindingState;
 use windlass_api::class::dependencies_of;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_gates::dependencies::resolve;
-use windlass_plan::removal::blocks_dependency_removal;
+use windlass_plan::planner::evictions::is_from_drain;
+use windlass_plan::removal::{blocks_dependency_removal, leaves_with_drain};
 
 use super::{Delivery, placement_key_of};
 use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
@@ -40,9 +41,10 @@ impl Delivery {
             };
             let theirs = self.world.bindings_to(key, cluster);
             let leaving = theirs.iter().find(|it| {
-                blocks_dependency_removal(&placement, it, &known)
-                    && (it.metadata.deletion_timestamp.is_some()
-                        || !self.is_first_version_pending(&own))
+                leaves_with_drain(&placement, it, &known) && self.is_drained(binding)
+                    || blocks_dependency_removal(&placement, it, &known)
+                        && (it.metadata.deletion_timestamp.is_some()
+                            || !self.is_first_version_pending(&own))
             });
             if let Some(leaving) = leaving {
                 let mut waiting = self.waiting.entry(ObjectKey::of(&**leaving)).or_default();
@@ -50,6 +52,14 @@ impl Delivery {
             }
             leaving.is_some()
         })
+    }
+
+    /// Whether `windlass drain` has evicted a binding.
+    fn is_drained(&self, binding: &Binding) -> bool {
+        let evictions = self.world.evictions.of(&placement_key_of(binding));
+        let drains = evictions.iter().filter(|it| is_from_drain(it));
+        let mut evicted = drains.filter_map(|it| it.status.as_ref()?.evicting.as_ref());
+        evicted.any(|uid| binding.metadata.uid.as_ref() == Some(uid))
     }
 
     /// Whether a cluster waits for the placement's first version. That may need the end of this removal, while a

@@ -133,7 +133,9 @@ impl HeldDrain<'_> {
 }
 
 /// Whether `windlass drain` has created an eviction. KubeFleet's tool uses such names, too, but can't ask for a wait.
-fn is_from_drain(eviction: &Eviction) -> bool {
+#[doc(hidden)]
+#[must_use]
+pub fn is_from_drain(eviction: &Eviction) -> bool {
     let (spec, name) = (&eviction.spec, eviction.name_any());
     let unique = name.rsplit('-').next().unwrap_or_default();
     spec.waits() && name == names::drain_eviction(&spec.placement_name, &spec.cluster_name, unique)

@@ -11,11 +11,12 @@ use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
 use windlass_scheduler::division::{Quota, Rules};
-use windlass_scheduler::{ClusterView, Schedule, tolerates};
+use windlass_scheduler::{ClusterView, Schedule};
 
 use super::MoveDecisions;
 use super::scheduled_copy::{ClusterCopy, ScheduledCopy};
 use super::working::version_for_new_copy;
+use crate::cluster::has_untolerated_taint;
 use crate::move_plan::{Phase, Step};
 use crate::planner::cluster::admission::Admission;
 use crate::planner::cluster::{ClusterPlan, VersionOrigin};
@@ -92,17 +93,7 @@ impl<'a> NewCopyRequirements<'a> {
 
 /// Whether a copy's cluster takes no new placements, for example because somebody has cordoned it during its outage.
 pub(super) fn is_tainted(context: &PlanContext<'_>, copy: &ClusterCopy<'_, '_>) -> bool {
-    let tolerations = context
-        .observed
-        .policy()
-        .and_then(|it| it.tolerations.as_deref());
-    let mut taints = copy.member.spec.taints.iter().flatten();
-    taints.any(|taint| {
-        !tolerations
-            .unwrap_or_default()
-            .iter()
-            .any(|it| tolerates(it, taint))
-    })
+    has_untolerated_taint(copy.member, context.observed.policy())
 }
 
 /// The clusters that the policy would add to those that stay.
