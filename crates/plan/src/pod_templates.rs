@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::division::Shares;
+use windlass_render::availability::has_on_delete_strategy;
 use windlass_render::config::{ConfigIndex, Fingerprint, Reads};
 use windlass_render::hooks::Hook;
 use windlass_render::manifest::Manifest;
@@ -20,7 +21,7 @@ fn template_of(object: &Value) -> Option<&Value> {
     match (id.group, id.kind) {
         ("apps", "Deployment" | "StatefulSet" | "DaemonSet") => spec
             .get("template")
-            .filter(|_| spec["updateStrategy"]["type"] != "OnDelete"),
+            .filter(|_| !has_on_delete_strategy(object)),
         ("", "Pod") => Some(spec),
         // Only its operator knows which fields of a custom resource reach the Pods.
         (group, _) if is_custom(group) => [&spec["template"], spec]

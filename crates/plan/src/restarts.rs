@@ -10,9 +10,8 @@ use windlass_api::registry::keys::RESTART_ON_CONFIG_CHANGE;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{Condition, text};
-use windlass_render::config::{
-    ConfigIndex, Reads, is_restarted_by_hand, uses, workloads_with_new_values,
-};
+use windlass_render::availability::has_on_delete_strategy;
+use windlass_render::config::{ConfigIndex, Reads, uses, workloads_with_new_values};
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::conditions::{NewCondition, find, remove, set};
 
@@ -65,9 +64,9 @@ impl OldValuesNotice {
         after: &[Arc<Manifest>],
     ) {
         let affected = workloads_with_new_values(before, after, Reads::AtStart);
-        let kept = affected
-            .iter()
-            .filter(|it| !restarts_on_config_change(placement) || is_restarted_by_hand(&it.object));
+        let kept = affected.iter().filter(|it| {
+            !restarts_on_config_change(placement) || has_on_delete_strategy(&it.object)
+        });
         let kept = Vec::from_iter(kept.map(|it| it.id.clone()));
         let workloads = match (kept.is_empty(), reported_workloads(binding)) {
             (false, None) => workloads_text(&kept),

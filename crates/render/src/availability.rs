@@ -278,8 +278,10 @@ fn replica_set_availability(live: &DynamicObject) -> Availability {
 }
 
 /// Whether a workload updates its Pods only when somebody deletes them.
-pub(crate) fn has_on_delete_strategy(live: &DynamicObject) -> bool {
-    live.data["spec"]["updateStrategy"]["type"] == "OnDelete"
+#[doc(hidden)]
+#[must_use]
+pub fn has_on_delete_strategy(workload: &Value) -> bool {
+    workload["spec"]["updateStrategy"]["type"] == "OnDelete"
 }
 
 /// Whether a StatefulSet or DaemonSet still has Pods of an earlier version. With OnDelete or a partition, this can be
@@ -304,7 +306,7 @@ fn stateful_set_availability(live: &DynamicObject) -> Availability {
     let wanted = live.data["spec"]["replicas"].as_i64().unwrap_or(1);
     let updated = integer_or_zero(live, "/status/updatedReplicas");
     let is_settled = match integer_or_zero(live, "/spec/updateStrategy/rollingUpdate/partition") {
-        _ if has_on_delete_strategy(live) => true,
+        _ if has_on_delete_strategy(&live.data) => true,
         0 => {
             let status = &live.data["status"];
             integer_or_zero(live, "/status/currentReplicas") == updated
@@ -334,7 +336,7 @@ fn daemon_set_availability(live: &DynamicObject) -> Availability {
             text::count(had.parse::<u32>().unwrap_or(1), "pod")
         ));
     }
-    let is_settled = has_on_delete_strategy(live)
+    let is_settled = has_on_delete_strategy(&live.data)
         || integer_or_zero(live, "/status/currentNumberScheduled")
             == integer_or_zero(live, "/status/updatedNumberScheduled");
     pod_count_availability(available, wanted, "pod", is_settled)

@@ -102,12 +102,6 @@ pub fn is_restartable(id: &ManifestId) -> bool {
     id.group == "apps" && matches!(&*id.kind, "Deployment" | "StatefulSet" | "DaemonSet")
 }
 
-/// Whether only a person replaces the workload's Pods.
-#[must_use]
-pub fn is_restarted_by_hand(workload: &Value) -> bool {
-    workload["spec"]["updateStrategy"]["type"] == "OnDelete"
-}
-
 /// The ConfigMaps and Secrets that a workload uses. Empty for any other object.
 #[must_use]
 pub fn uses(id: &ManifestId, workload: &Value, reads: Reads) -> Vec<ConfigUse> {

@@ -42,7 +42,7 @@ pub use crate::compat::deletions::*;
 pub struct Deletions {
     /// The objects, sorted by action. Those that hold data come first.
     pub objects: Vec<Deletion>,
-    /// Why the list may be wrong, and which workloads keep old values.
+    /// Why the list may be wrong, which workloads keep old values, and which Services are cut off.
     pub warnings: Vec<String>,
 }
 

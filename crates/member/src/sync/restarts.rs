@@ -23,7 +23,7 @@ use windlass_api::conditions::ManifestReason::{
 };
 use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::availability::{Availability, has_earlier_pods};
+use windlass_render::availability::{Availability, has_earlier_pods, has_on_delete_strategy};
 use windlass_render::cause::Workload;
 use windlass_render::config::{self, ConfigUse, Reads, is_config, is_restartable};
 use windlass_render::manifest::ManifestId;
@@ -177,7 +177,7 @@ impl Restarter<'_> {
                 .filter(|it| it.has_template_of(live));
             let restarts = facts.references.restarts_on_config_change()
                 || known.is_some_and(|it| it.follow_up == FollowUp::Restart);
-            let follow_up = match restarts && !config::is_restarted_by_hand(&item.manifest.object) {
+            let follow_up = match restarts && !has_on_delete_strategy(&item.manifest.object) {
                 true => FollowUp::Restart,
                 false => FollowUp::Report,
             };
@@ -400,7 +400,7 @@ fn gets_new_pods(item: &SyncItem<'_>, live: &DynamicObject) -> bool {
     let template = sent.with_object(json!({"spec": {"template": sent.object["spec"]["template"]}}));
     matches!(item.todo, ItemAction::Apply(_))
         && !has_hash_of(live, item.manifest)
-        && !config::is_restarted_by_hand(&sent.object)
+        && !has_on_delete_strategy(&sent.object)
         && first_difference(&template, live).is_some()
 }
 

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use windlass_api::registry::keys::USED_CONFIG;
 use windlass_api::scoped::Placement;
+use windlass_render::availability::has_on_delete_strategy;
 use windlass_render::config::{self, ConfigIndex, Fingerprint, Reads};
 use windlass_render::manifest::{Manifest, ManifestId};
 
@@ -64,8 +65,7 @@ impl WorkloadValues {
         if workload["spec"]["replicas"] == 0 {
             return;
         }
-        let restarts =
-            restarts_on_config_change(placement) && !config::is_restarted_by_hand(workload);
+        let restarts = restarts_on_config_change(placement) && !has_on_delete_strategy(workload);
         self.awaits_restart = last.awaits_restart || restarts && self.sent != last.sent;
         let read = last.earlier.as_ref().unwrap_or(&last.at_start);
         let keeps_pods = !self.awaits_restart && self.template == last.template;

@@ -78,7 +78,7 @@ impl StatefulSetUpdate {
             current_revision: text("currentRevision"),
             first_ordinal: integer_or_zero(live, "/spec/ordinals/start"),
             partition: spec["updateStrategy"]["rollingUpdate"]["partition"].as_i64(),
-            is_on_delete: has_on_delete_strategy(live),
+            is_on_delete: has_on_delete_strategy(&live.data),
             is_parallel: spec["podManagementPolicy"] == "Parallel",
         }
     }
@@ -99,7 +99,7 @@ impl Workload {
                 )
             }
             ("apps", "DaemonSet") => {
-                let created = match has_on_delete_strategy(live) {
+                let created = match has_on_delete_strategy(&live.data) {
                     true => count("/status/currentNumberScheduled"),
                     false => count("/status/updatedNumberScheduled"),
                 };

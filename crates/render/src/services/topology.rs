@@ -11,7 +11,7 @@ use windlass_scheduler::selector::has_labels;
 use windlass_status::digest::Digest;
 use windlass_status::health::is_custom;
 
-use crate::availability::holds;
+use crate::availability::{has_on_delete_strategy, holds};
 use crate::hooks::Hook;
 use crate::manifest::{Manifest, ManifestId};
 use crate::pods::{containers, items, pod_depends_on};
@@ -197,7 +197,7 @@ impl<'a> PodSource<'a> {
             },
             is_active: object["spec"]["replicas"] != 0
                 && object["status"]["desiredNumberScheduled"] != 0,
-            keeps_pods: strategy["type"] == "OnDelete"
+            keeps_pods: has_on_delete_strategy(object)
                 || strategy["rollingUpdate"]["partition"].as_i64() > Some(0)
                 || matches!(id.kind.as_str(), "ReplicaSet" | "ReplicationController"),
             spec,

@@ -71,35 +71,41 @@ fn visit_clusters(
     }
 }
 
-/// Names the workloads that would keep an old value of a ConfigMap or Secret.
-pub(super) fn old_values_warning(live: &HubState, earlier: &DropDetectionInputs) -> Option<String> {
-    let (placement, mut notice) = (&live.picture.placement, OldValuesNotice::default());
+/// Names the workloads that would keep an old value of a ConfigMap or Secret, and the Services that would be cut off.
+pub(super) fn change_warnings(live: &HubState, earlier: &DropDetectionInputs) -> Vec<String> {
+    let placement = &live.picture.placement;
     let bindings: BTreeMap<_, _> = selected(&live.picture.bindings)
         .map(|it| (&*it.spec.target_cluster, it))
         .collect_map();
+    let (mut notice, mut cut_off) = (OldValuesNotice::default(), BTreeSet::new());
     visit_clusters(live, earlier, |cluster, before, after| {
         if let Some(binding) = bindings.get(cluster) {
             notice.add_change(placement, binding, before, after);
         }
+        cut_off.extend(cut_off_warnings(
+            &Topology::of(before),
+            &Topology::of(after),
+        ));
     });
-    notice.message(placement)
+    notice
+        .message(placement)
+        .into_iter()
+        .chain(cut_off)
+        .collect()
 }
 
 /// Names the ports of Services that would no longer lead to the app's Pods.
-pub(super) fn cut_off_warnings(live: &HubState, earlier: &DropDetectionInputs) -> BTreeSet<String> {
-    let (mut warnings, nothing) = (BTreeSet::new(), Topology::default());
-    visit_clusters(live, earlier, |_, before, after| {
-        let (before, after) = (&Topology::of(before), &Topology::of(after));
-        let mut record = RouteRecord::default();
-        if before.digest() != after.digest() {
-            record.add_endangered(TopologyChange { before, after }, &nothing);
+fn cut_off_warnings(before: &Topology<'_>, after: &Topology<'_>) -> Vec<String> {
+    let (mut record, nothing) = (RouteRecord::default(), Topology::default());
+    if before.digest() != after.digest() {
+        record.add_endangered(TopologyChange { before, after }, &nothing);
+    }
+    let mut warnings = Vec::new();
+    for route in record.routes {
+        if let RouteState::CutOff(why) = route.judge(after, PodEvidence::Templates(&nothing)) {
+            warnings.push(format!("unless other Pods serve {}, {why}", route.service));
         }
-        for route in record.routes {
-            if let RouteState::CutOff(why) = route.judge(after, PodEvidence::Templates(&nothing)) {
-                warnings.insert(format!("unless other Pods serve {}, {why}", route.service));
-            }
-        }
-    });
+    }
     warnings
 }
 

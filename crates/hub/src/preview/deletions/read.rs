@@ -22,9 +22,7 @@ use windlass_render::manifest::ManifestId;
 use super::super::HubState;
 use super::super::live::{self, Proposal};
 use super::super::stored::read_snapshot_content;
-use super::changes::{
-    ObjectChangeGroup, cut_off_warnings, group_clusters_by_changes, old_values_warning,
-};
+use super::changes::{ObjectChangeGroup, change_warnings, group_clusters_by_changes};
 use super::dropped::{
     ClusterDrops, DropDetectionInputs, RolloutEndState, find_dropped_objects, has_delivered,
     reports_diff, snapshots_on_cluster,
@@ -49,16 +47,13 @@ pub async fn read(
 ) -> Result<Deletions, ApiError> {
     let earlier = read_drop_inputs(client, &live).await?;
     let state = Arc::clone(&live);
-    let ((mut losses, unknown), old_values, cut_off) = run_blocking(move || {
+    let ((mut losses, unknown), mut warnings) = run_blocking(move || {
         (
             find_dropped_objects(&state, &earlier),
-            old_values_warning(&state, &earlier),
-            cut_off_warnings(&state, &earlier),
+            change_warnings(&state, &earlier),
         )
     })
     .await?;
-    let mut warnings = Vec::from_iter(old_values);
-    warnings.extend(cut_off);
     if !unknown.is_empty() {
         warnings.push(format!(
             "can't read the snapshot that runs on {}, so objects may be deleted there that this preview does not list",
@@ -151,7 +146,7 @@ async fn is_deleted(
 }
 
 /// Runs a computation on a blocking thread, because rendering for a large fleet takes seconds.
-pub(super) async fn run_blocking<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, ApiError> {
     let result = clock::spawn_blocking("deletions", work).await;
@@ -162,7 +157,7 @@ fn format_names(names: &BTreeSet<impl Display>) -> String {
     windlass_api::text::some_of(names, NAMED)
 }
 
-pub(super) async fn read_drop_inputs(
+async fn read_drop_inputs(
     client: &Client,
     live: &HubState,
 ) -> Result<DropDetectionInputs, ApiError> {

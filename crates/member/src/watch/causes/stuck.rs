@@ -30,7 +30,7 @@ impl StuckPods {
         match found {
             None => self.obstacle = None,
             Some(pod) if pod.is_on_delete => {
-                self.obstacle = Some(pod.finding(DeletionObstacle::OnDelete))
+                self.obstacle = Some(pod.finding(DeletionObstacle::OnDelete));
             }
             Some(pod)
                 if self
