@@ -154,8 +154,8 @@ fn a_rename_deletes_nothing_once_the_new_placement_exists(fleet: &mut Fleet) {
 
     fleet.kill_hub();
     let reports = new.replace(
-        "rollingUpdate: {maxUnavailable: 2}",
-        "applyStrategy: {type: ReportDiff}",
+        "strategy: {",
+        "strategy: {applyStrategy: {type: ReportDiff}, ",
     );
     fleet.apply("hub", &reports);
     assert_eq!(deletions(fleet, &["old", "--delete"]), deleted);
