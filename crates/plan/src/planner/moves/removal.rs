@@ -159,6 +159,24 @@ fn why_removal_waits(
             moves.requeue_at(at);
             return Some(format!("at {at:.0}, if {} stays healthy", copy.name));
         }
+    }
+    why_keeper_is_unproven(context, copy, keeper, moves)
+}
+
+/// Why the report of the cluster that stays can't be trusted yet, as the end of a sentence.
+fn why_keeper_is_unproven(
+    context: &PlanContext<'_>,
+    copy: &ClusterCopy<'_, '_>,
+    keeper: &ClusterCopy<'_, '_>,
+    moves: &mut MoveDecisions,
+) -> Option<String> {
+    let (observed, to) = (context.observed, keeper.name);
+    // After a power cut, a cluster shows its old Pods as ready until its nodes report. So a replacement with only some
+    // of its Pods may be all that serves.
+    let serves_in_part = copy.is_pending_failover_replacement()
+        && keeper.move_reason().is_none()
+        && copy.stored.is_serving(observed);
+    if !copy.is_pending_replacement() || serves_in_part {
         match cluster_recovery_state(context, keeper) {
             _ if move_reason(keeper) != MoveReason::Return => {}
             ClusterRecoveryState::RateLimited => {

@@ -73,6 +73,20 @@ fn recovery_before_the_replacement_is_available_cancels_the_move() {
     }
 }
 
+#[test]
+fn cancelled_replacement_with_some_pods_stays_until_the_cluster_has_been_healthy_for_long_enough() {
+    for (pods, meanwhile) in [("Reported,Others:0", "e0"), ("Reported,Others:1", "d0 e0")] {
+        let mut world = World::running(1, json!({}));
+        world.lose("e");
+        world.report_unavailable("d", &[("ReplicasAvailable", pods)]);
+        world.set_health("e", true);
+        world.pass(RETURN_AFTER - 1);
+        assert_eq!(world.copies(), meanwhile, "{pods}");
+        world.pass(1);
+        world.expect("e0", "True NotNeeded");
+    }
+}
+
 /// #3736
 #[test]
 fn no_timeout_removes_a_copy_while_the_other_one_is_not_available() {
