@@ -80,7 +80,7 @@ impl Bed {
         fleet.apply("hub", STAGES);
         fleet.apply(
             "hub",
-            &class("resilient", "failover: {after: 5s, returnAfter: 10s}"),
+            &class("resilient", "failover: {after: 5s, returnAfter: 60s}"),
         );
         for mode in Mode::BOTH {
             for (cluster, stage) in mode.clusters().into_iter().zip(["canary", "prod"]) {

@@ -76,12 +76,18 @@ pub struct Recording {
 
 impl Recording {
     pub fn violations(&self) -> Vec<Violation> {
-        let is_planned = matches!(self.occasion, Occasion::PlannedWork);
         let too_many_down = self.longest(|it| self.down(it) > BATCH) > ROUTING;
-        let no_copy = self.longest(|it| it.answers.is_empty()) > ROUTING;
+        let silences = self.stretches(|it| it.answers.is_empty());
+        let outages = silences.filter(|it| *it > ROUTING).count();
+        let no_copy = match self.occasion {
+            Occasion::PlannedWork => outages > 0,
+            // The loss explains one. The return is planned work.
+            Occasion::Loss { .. } => outages > 1,
+            Occasion::Mishap => false,
+        };
         let found = [
             too_many_down.then_some(Violation::MoreThanOneBatchDown),
-            (is_planned && no_copy).then_some(Violation::PlannedWorkLeftNoCopy),
+            no_copy.then_some(Violation::PlannedWorkLeftNoCopy),
             self.loses_a_file().then_some(Violation::FileLost),
             self.breaks_a_promise()
                 .then_some(Violation::ReadyWithoutItsVersion),
@@ -106,11 +112,14 @@ impl Recording {
         self.copies.saturating_sub(sample.answers.len())
     }
 
-    /// The longest time from one sample to another for which something held throughout.
+    /// The times from one sample to another for which something held throughout.
+    fn stretches(&self, holds: impl Fn(&Sample) -> bool) -> impl Iterator<Item = Duration> {
+        let stretches = self.samples.split(move |it| !holds(it));
+        stretches.filter_map(|it| Some(it.last()?.at - it.first()?.at))
+    }
+
     fn longest(&self, holds: impl Fn(&Sample) -> bool) -> Duration {
-        let stretches = self.samples.split(|it| !holds(it));
-        let lengths = stretches.filter_map(|it| Some(it.last()?.at - it.first()?.at));
-        lengths.max().unwrap_or_default()
+        self.stretches(holds).max().unwrap_or_default()
     }
 
     fn loses_a_file(&self) -> bool {

@@ -63,6 +63,12 @@ pub fn judge_finds_each_violation_and_no_other() {
             Some(PlannedWorkLeftNoCopy),
         ),
         (loss(), 1, "90 - -, 9 - v1", None),
+        (
+            loss(),
+            1,
+            "90 - -, 9 - v1, 10 - -, 9 v1 -",
+            Some(PlannedWorkLeftNoCopy),
+        ),
         (Mishap, 2, "1 v1/x v1/y, 9 - v1/y, 1 v2/x v1/y", None),
         (Mishap, 1, "1 v1/x -, 9 - -, 1 v1/z -", Some(FileLost)),
         (Mishap, 1, "1 v1/x -, 1 v1 -", Some(FileLost)),

@@ -94,8 +94,6 @@ pub fn cluster_loses_power(apps: &Residents) -> Played {
         let replaced = till.until("the replacement answers", |it| {
             it.answers.contains_key(spare)
         });
-        // This stands for the ten minutes of `returnAfter`, in which a cluster that boots can start its Pods.
-        bed.windlass(&format!("cordon {lost}"))?;
         bed.fleet.power_on(lost);
         bed.report.note(format!(
             "{}: {} s from the power cut until the replacement answers",
@@ -107,7 +105,6 @@ pub fn cluster_loses_power(apps: &Residents) -> Played {
     };
     till.during(EVENT, loss.clone(), || ledger.during(EVENT, loss, steps))?;
     till.during("a return after a failover", PlannedWork, || {
-        bed.windlass(&format!("uncordon {lost}"))?;
         till.until_only_on(lost)
     })
 }
