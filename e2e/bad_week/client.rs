@@ -1,7 +1,6 @@
 //! The client outside the clusters. It asks node ports, and reads what the placements promise.
 
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,25 +8,17 @@ use std::time::Duration;
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use parking_lot::Mutex;
 use serde_json::Value;
-use windlass_tests::nodes::address;
+use windlass_tests::nodes::{address, fetch};
 
 use super::judge::Answer;
 
 /// The pause between two samples.
 pub const PERIOD: Duration = Duration::from_millis(500);
-/// The kernel accepts a connection at once, but the server may have to wait for a busy CPU.
+/// How long a busy hub may take to list the placements.
 const REPLY: Duration = Duration::from_secs(10);
 
 pub fn ask(cluster: &str, port: u16) -> Option<Answer> {
-    let target = SocketAddr::from((address(cluster), port));
-    let mut stream = TcpStream::connect_timeout(&target, PERIOD).ok()?;
-    stream.set_read_timeout(Some(REPLY)).ok()?;
-    stream.write_all(b"GET / HTTP/1.0\r\n\r\n").ok()?;
-    let mut reply = String::new();
-    stream.read_to_string(&mut reply).ok()?;
-    let (_, body) = reply
-        .split_once("\r\n\r\n")
-        .filter(|it| it.0.contains(" 200 "))?;
+    let body = fetch(SocketAddr::from((address(cluster), port)), "/")?;
     let mut words = body.split_whitespace().map(String::from);
     Some(Answer {
         version: words.next()?,

@@ -6,11 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use windlass_tests::nodes::{BUSYBOX, Link, NodeFleet, address};
+use windlass_tests::nodes::{BUSYBOX, Link, NodeFleet, address, fetch};
 use windlass_tests::programs::{Background, run};
 use windlass_tests::{Group, eventually, scenarios, within};
-
-use super::pods::fetch;
 
 /// The server adds a word to its page at each start.
 const WEB: &str = "
@@ -52,7 +50,7 @@ fn web(name: &str) -> SocketAddr {
 }
 
 fn serves(name: &str, page: &str) -> bool {
-    fetch(web(name), "/").lines().last() == Some(page)
+    fetch(web(name), "/").as_deref() == Some(page)
 }
 
 fn pod_reaches(fleet: &NodeFleet, cluster: &str, host: &str) -> bool {
@@ -82,9 +80,17 @@ fn a_link_passes_only_what_its_state_allows(fleet: &NodeFleet) {
         (Link::Connected, true, true),
     ] {
         fleet.set_link("member-1", link);
-        assert_eq!(serves("member-1", "started."), for_client, "{link:?}");
         let member = web("member-1").to_string();
-        assert_eq!(pod_reaches(fleet, "hub", &member), for_clusters, "{link:?}");
+        // On a busy machine, a request may time out although the link passes it.
+        eventually(&format!("{link:?} passes what it allows"), || {
+            (!for_client || serves("member-1", "started."))
+                && (!for_clusters || pod_reaches(fleet, "hub", &member))
+        });
+        assert!(for_client || !serves("member-1", "started."), "{link:?}");
+        assert!(
+            for_clusters || !pod_reaches(fleet, "hub", &member),
+            "{link:?}"
+        );
     }
 }
 
@@ -99,7 +105,7 @@ fn a_power_cut_is_silent_and_keeps_the_disk(fleet: &NodeFleet) {
     );
     let new = TcpStream::connect_timeout(&web("member-1"), patience);
     assert_eq!(new.unwrap_err().kind(), ErrorKind::TimedOut);
-    assert!(serves("hub", "started."));
+    eventually("the hub still serves", || serves("hub", "started."));
 
     fleet.power_on("member-1");
     within(Duration::from_secs(120), "the Pod runs again", || {

@@ -4,12 +4,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use windlass_tests::nodes::{CLIENT, Link, NodeFleet};
+use windlass_tests::nodes::{CLIENT, Link, NodeFleet, fetch};
 use windlass_tests::programs::{built, documents, free_port};
 use windlass_tests::{condition, eventually, within};
 
 use super::CHART;
-use super::pods::fetch;
 
 /// One of each problem: a placement that fails, a run that waits, a run that fails, an Addon without a chart,
 /// placements that each kind of gate holds back, and a claim that will be retained.
@@ -80,7 +79,8 @@ fn has_data(port: u16, expression: &str) -> bool {
     let response = fetch(
         SocketAddr::new(CLIENT.into(), port),
         &format!("/api/v1/query?query={encoded}"),
-    );
+    )
+    .unwrap_or_default();
     response.matches(r#""value":"#).count() > response.matches(r#""NaN""#).count()
 }
 

@@ -1,25 +1,8 @@
 //! Looks at running Pods from outside their cluster.
 
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
-use std::time::Duration;
+use std::net::SocketAddr;
 
-use windlass_tests::nodes::NodeFleet;
-
-/// Sends a GET request, and returns the response. Empty if there is none.
-pub fn fetch(server: SocketAddr, path: &str) -> String {
-    let mut response = String::new();
-    if let Ok(mut stream) = TcpStream::connect_timeout(&server, Duration::from_secs(2)) {
-        let request = format!("GET {path} HTTP/1.0\r\n\r\n");
-        drop(
-            stream
-                .set_read_timeout(Some(Duration::from_secs(30)))
-                .and_then(|()| stream.write_all(request.as_bytes()))
-                .and_then(|()| stream.read_to_string(&mut response)),
-        );
-    }
-    response
-}
+use windlass_tests::nodes::{NodeFleet, fetch};
 
 /// The Pods of the hub or of an agent.
 pub struct Pods {
@@ -40,8 +23,9 @@ impl Pods {
         self.each(fleet, "metadata.name").into_iter().find(|name| {
             let pod = format!("pod {name} -n fleet-system");
             let ip = fleet.get(self.cluster, &pod, "{.status.podIP}");
-            ip.parse()
-                .is_ok_and(|ip| fetch(SocketAddr::new(ip, 8080), "/metrics").contains(line))
+            ip.parse().is_ok_and(|ip| {
+                fetch(SocketAddr::new(ip, 8080), "/metrics").is_some_and(|it| it.contains(line))
+            })
         })
     }
 

@@ -1,10 +1,12 @@
 //! A fleet with real nodes, from `hack/fleet up --real-nodes`. It needs root.
 
 use std::fs::File;
-use std::net::Ipv4Addr;
+use std::io::{Read, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::ops::{Deref, DerefMut};
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use serde_json::Value;
@@ -39,6 +41,22 @@ pub fn address(name: &str) -> Ipv4Addr {
         _ => name.strip_prefix("member-").and_then(|it| it.parse().ok()),
     };
     Ipv4Addr::new(10, 99, 0, 10 + number.expect("it names a cluster"))
+}
+
+/// Sends a GET request, and returns the body if the status is 200.
+#[must_use]
+pub fn fetch(server: SocketAddr, path: &str) -> Option<String> {
+    // The kernel accepts a connection at once, but the server may have to wait for a busy CPU.
+    let mut stream = TcpStream::connect_timeout(&server, Duration::from_millis(500)).ok()?;
+    stream
+        .set_read_timeout(Some(Duration::from_secs(10)))
+        .ok()?;
+    let request = format!("GET {path} HTTP/1.0\r\n\r\n");
+    stream.write_all(request.as_bytes()).ok()?;
+    let mut response = String::new();
+    stream.read_to_string(&mut response).ok()?;
+    let (head, body) = response.split_once("\r\n\r\n")?;
+    head.contains(" 200 ").then(|| body.to_owned())
 }
 
 /// The archive that `hack/image` has built, or the one in `WINDLASS_TEST_IMAGE`.
