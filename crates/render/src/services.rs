@@ -66,14 +66,20 @@ impl RouteRecord {
         }
     }
 
+    /// The value of the annotation; none without routes.
+    #[must_use]
+    pub fn text(&self) -> Option<String> {
+        (!self.routes.is_empty()).then(|| json!(self.routes).to_string())
+    }
+
     pub fn write_to(&self, metadata: &mut ObjectMeta) {
         let (all, key) = (
             metadata.annotations.get_or_insert_default(),
             keys::HAD_ENDPOINTS,
         );
-        match self.routes.is_empty() {
-            true => all.remove(key),
-            false => all.insert(key.to_owned(), json!(self.routes).to_string()),
+        match self.text() {
+            None => all.remove(key),
+            Some(text) => all.insert(key.to_owned(), text),
         };
     }
 

@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
-use kube::Client;
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::{Api, Client};
 use parking_lot::Mutex;
 use serde_json::Value;
 use windlass_api::work::AppliedResourceMeta;
@@ -85,6 +87,27 @@ impl MemberApiConnection {
                 "cluster {} does not answer",
                 self.cluster
             ))),
+        }
+    }
+
+    /// What `extract` finds in the Pods with these labels. Only one page of Pods is in memory at a time.
+    pub async fn list_pods<T>(
+        &self,
+        namespace: &str,
+        labels: &str,
+        extract: impl Fn(DynamicObject) -> Option<T>,
+    ) -> Result<Vec<T>, ApiError> {
+        let (client, kind) = (self.writer.client().clone(), ApiResource::erase::<Pod>(&()));
+        let api: Api<DynamicObject> = Api::namespaced_with(client, namespace, &kind);
+        let mut params = ListParams::default().labels(labels).limit(500);
+        let mut found = Vec::new();
+        loop {
+            let page = api.list(&params).await.map_err(ApiError::from_kube)?;
+            found.extend(page.items.into_iter().filter_map(&extract));
+            params.continue_token = page.metadata.continue_.filter(|it| !it.is_empty());
+            if params.continue_token.is_none() {
+                return Ok(found);
+            }
         }
     }
 

@@ -17,8 +17,10 @@ use windlass_render::cause::Diagnosis;
 use windlass_render::config::is_optional_for;
 use windlass_render::deletion::{Rollout, holds_data, is_workload};
 use windlass_render::manifest::ManifestId;
+use windlass_render::services::is_service;
 use windlass_render::succession::{WorkloadSuccession, message_blames_old_workload};
 
+use crate::client::connection::MemberApiConnection;
 use crate::removal::remover::{
     NewVersionState, RemovalIntent, RemovalProgress, RemovalTask, Remover,
 };
@@ -26,7 +28,6 @@ use crate::rules::inventory::id_of;
 use crate::rules::waves::{LAST, wave};
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{SyncItem, WAIT};
-use crate::sync::services::is_cut_off;
 use crate::watch::memory::LINGERING;
 use crate::watch::placed::{Watches, gvk};
 use crate::watch::watchers::Watchers;
@@ -69,7 +70,7 @@ pub(crate) async fn prune(
     }
     // After a restore, a retention goes on. The next sync decides about such objects, once they are this placement's.
     let is_retained = |entry: &mut AppliedResourceMeta| {
-        let live = cached_dropped_object(remover, watchers, &id_of(entry));
+        let live = cached_dropped_object(remover.connection, watchers, &id_of(entry));
         live.is_some_and(|live| live.annotations().contains_key(keys::RETAINED_SINCE))
     };
     if facts.is_taken {
@@ -103,13 +104,18 @@ pub(crate) async fn prune(
     Ok(removed)
 }
 
+/// Whether the item is a Service that has failed. A workload that the version drops may be all that still serves it.
+pub(super) fn is_cut_off(item: &SyncItem<'_>) -> bool {
+    is_service(item.id()) && matches!(item.verdict, Some(Availability::Failed(_)))
+}
+
 /// A dropped object, if its kind is watched.
-fn cached_dropped_object(
-    remover: &Remover<'_>,
+pub(super) fn cached_dropped_object(
+    connection: &MemberApiConnection,
     watchers: &Watchers,
     id: &ManifestId,
 ) -> Option<Arc<DynamicObject>> {
-    let kind = remover.connection.discovery.known(&id.gvk())?;
+    let kind = connection.discovery.known(&id.gvk())?;
     watchers.placed.get(&kind, id)
 }
 
@@ -148,7 +154,7 @@ fn new_version_state(
     let (diagnoses, mut again) = (watchers.causes.diagnoses(facts.work_name()), None);
     let serves = behind.is_empty() && !items.iter().any(is_cut_off);
     for old in surplus.iter().map(id_of).filter(is_workload) {
-        let live = cached_dropped_object(remover, watchers, &old);
+        let live = cached_dropped_object(remover.connection, watchers, &old);
         let mut is_in_the_way = |new: &&SyncItem<'_>| {
             let pair = live.as_deref().and_then(|live| {
                 WorkloadSuccession::of(

@@ -3,17 +3,13 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use k8s_openapi::api::core::v1::Pod;
-use kube::api::ListParams;
-use kube::core::{ApiResource, DynamicObject};
-use kube::{Api, Resource};
+use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_render::availability::Availability;
 use windlass_render::deletion::is_workload;
-use windlass_render::manifest::ManifestId;
 use windlass_render::services::{
-    PodEvidence, PodQuery, RouteRecord, RouteState, Topology, TopologyChange, is_service,
+    PodEvidence, RouteRecord, RouteState, Topology, TopologyChange, is_service,
 };
 
 use crate::client::connection::MemberApiConnection;
@@ -21,6 +17,7 @@ use crate::client::works::AppliedWorkStore;
 use crate::rules::inventory::id_of;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{COMPARE_INTERVAL, ItemAction, SyncItem};
+use crate::sync::prune::cached_dropped_object;
 use crate::watch::watchers::Watchers;
 
 pub(crate) struct ServiceChecker<'a> {
@@ -46,7 +43,11 @@ impl ServiceChecker<'_> {
         {
             return Ok(());
         }
-        let dropped = self.dropped_workloads(items, facts);
+        let obsolete = facts.obsolete_entries(items.iter().map(SyncItem::id));
+        let dropped = obsolete.iter().map(id_of).filter(is_workload);
+        let dropped = Vec::from_iter(dropped.filter_map(|id| {
+            cached_dropped_object(self.connection, self.watchers, &id).map(|live| (id, live))
+        }));
         let sent = Vec::from_iter(items.iter().map(|item| match item.live.as_deref() {
             Some(live) => is_changing(item).then(|| item.manifest_with_live_values(live)),
             None => Some(Cow::Borrowed(item.manifest)),
@@ -73,7 +74,11 @@ impl ServiceChecker<'_> {
         };
         let mut pods = Vec::new();
         for query in change.pod_queries() {
-            pods.extend(self.list_pods(&query).await?);
+            let list = self
+                .connection
+                .list_pods(&query.namespace, &query.labels, |it| Some(Arc::new(it)))
+                .await;
+            pods.extend(none_if_refused_or_missing(list)?.unwrap_or_default());
         }
         let mut record = RouteRecord::of(&facts.work.metadata);
         record.add_endangered(change, &Topology::of_pods(&pods));
@@ -129,48 +134,10 @@ impl ServiceChecker<'_> {
         self.store(&record, facts).await
     }
 
-    fn dropped_workloads(
-        &self,
-        items: &[SyncItem<'_>],
-        facts: &SyncContext,
-    ) -> Vec<(ManifestId, Arc<DynamicObject>)> {
-        let entries = facts.obsolete_entries(items.iter().map(SyncItem::id));
-        Vec::from_iter(
-            entries
-                .iter()
-                .map(id_of)
-                .filter(is_workload)
-                .filter_map(|id| {
-                    let kind = self.connection.discovery.known(&id.gvk())?;
-                    let live = self.watchers.placed.get(&kind, &id)?;
-                    Some((id, live))
-                }),
-        )
-    }
-
-    async fn list_pods(&self, query: &PodQuery) -> Result<Vec<Arc<DynamicObject>>, ApiError> {
-        let (client, kind) = (
-            self.connection.writer.client().clone(),
-            ApiResource::erase::<Pod>(&()),
-        );
-        let api: Api<DynamicObject> = Api::namespaced_with(client, &query.namespace, &kind);
-        let list = api.list(&ListParams::default().labels(&query.labels)).await;
-        let list = none_if_refused_or_missing(list.map_err(ApiError::from_kube))?;
-        Ok(list
-            .into_iter()
-            .flat_map(|it| it.items)
-            .map(Arc::new)
-            .collect())
-    }
-
     async fn store(&self, record: &RouteRecord, facts: &mut SyncContext) -> Result<(), ApiError> {
-        if *record != RouteRecord::of(&facts.work.metadata) {
-            let mut changed = facts.work.clone();
-            record.write_to(changed.meta_mut());
-            facts.work = self.connection.writer.replace(&changed).await?;
-            self.works.observe(facts.work.clone());
-        }
-        Ok(())
+        self.works
+            .put_annotation(&mut facts.work, keys::HAD_ENDPOINTS, record.text())
+            .await
     }
 }
 
@@ -180,9 +147,4 @@ fn add_current<'a>(topology: &mut Topology<'a>, item: &'a SyncItem<'_>) {
         Some(live) => topology.add_live(item.id(), live),
         None => topology.add_manifest(item.manifest),
     }
-}
-
-/// Whether the item is a Service that has failed. A workload that the version drops may be all that still serves it.
-pub(crate) fn is_cut_off(item: &SyncItem<'_>) -> bool {
-    is_service(item.id()) && matches!(item.verdict, Some(Availability::Failed(_)))
 }
