@@ -66,7 +66,7 @@ pub(crate) struct PodSummary {
     requests: TrackedAmounts,
     #[serde(rename = "status", default)]
     crashes: PodCrashes,
-    /// Only a Pod that has crashed keeps this.
+    /// Only a Pod in which a container has exited keeps this.
     #[serde(skip)]
     workload: Option<Box<ManifestId>>,
 }
@@ -95,7 +95,7 @@ impl PodSummary {
         trim(&mut self.metadata);
     }
 
-    /// The Pod's workload and crashes; none if it has not crashed, or is being deleted.
+    /// The Pod's workload and crashes; none if no container has exited, or it is being deleted.
     pub(crate) fn crashes(&self) -> Option<(&ManifestId, &PodCrashes)> {
         Some((self.workload.as_deref()?, &self.crashes))
     }

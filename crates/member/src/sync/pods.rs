@@ -25,7 +25,8 @@ pub(crate) async fn judge_crashes(watchers: &Watchers, work: &str, items: &mut [
             watchers.crashes.add_unchecked(work, item.id().clone());
             item.retry = item.retry.into_iter().chain([LIST_RETRY]).min();
         }
-        let crashes = watchers.crashes.of_workload(item.id(), &live);
+        let cause = watchers.causes.last_cause(work, item.id());
+        let crashes = watchers.crashes.of_workload(item.id(), &live, cause);
         let Some(crashes) =
             crashes.filter(|_| !matches!(item.verdict, Some(Availability::Failed(_))))
         else {

@@ -13,6 +13,7 @@ use kube::Client;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
+use windlass_api::cause::Cause;
 use windlass_cluster::clock::{self, Instant};
 use windlass_render::cause::Diagnoses;
 use windlass_render::cause::stuck::StuckPod;
@@ -67,6 +68,10 @@ impl WorkloadDiagnoser {
     pub fn diagnoses(&self, work: &str) -> Diagnoses {
         let state = self.state.lock();
         state.schedule.diagnoses(work, clock::monotonic())
+    }
+
+    pub fn last_cause(&self, work: &str, id: &ManifestId) -> Option<Cause> {
+        self.state.lock().schedule.last_cause(work, id)
     }
 
     pub fn is_between_crashes(&self, work: &str, id: &ManifestId) -> bool {

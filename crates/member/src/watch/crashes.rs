@@ -1,5 +1,5 @@
 //! Follows the crashes of a cluster's containers. It uses the watch of Pods that the cluster's properties need, so it
-//! sends no request, and it remembers only Pods that have crashed.
+//! sends no request, and it remembers only Pods in which a container has exited.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use kube::core::DynamicObject;
 use parking_lot::Mutex;
+use windlass_api::cause::Cause;
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, Change};
@@ -92,10 +93,20 @@ impl CrashWatch {
         unsynced().is_some_and(|it| clock::monotonic() < it.started + LIST_LIMIT)
     }
 
-    pub fn of_workload(&self, id: &ManifestId, live: &DynamicObject) -> Option<WorkloadCrashes> {
+    pub fn of_workload(
+        &self,
+        id: &ManifestId,
+        live: &DynamicObject,
+        cause: Option<Cause>,
+    ) -> Option<WorkloadCrashes> {
         self.permitted_source()?;
         let all = self.crashes.lock();
-        WorkloadCrashes::of(live, &Vec::from_iter(all.get(id)?.values()), clock::now())
+        WorkloadCrashes::of(
+            live,
+            &Vec::from_iter(all.get(id)?.values()),
+            cause,
+            clock::now(),
+        )
     }
 
     pub fn add_unchecked(&self, work: &str, id: ManifestId) {

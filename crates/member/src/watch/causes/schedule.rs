@@ -128,6 +128,11 @@ impl DiagnosisSchedule {
         diagnoses
     }
 
+    /// What the last check of a workload has found, even if it looks healthy now.
+    pub fn last_cause(&self, work: &str, id: &ManifestId) -> Option<Cause> {
+        Some(self.works.get(work)?.entries.get(id)?.finding()?.cause)
+    }
+
     /// Whether a workload looks healthy, but has crashed a moment ago.
     pub fn is_between_crashes(&self, work: &str, id: &ManifestId, now: Instant) -> bool {
         let entry = self.works.get(work).and_then(|it| it.entries.get(id));

@@ -19,7 +19,7 @@ fn crashes(list: &str, container: &Value) -> PodCrashes {
 fn wait(replicas: u32, pods: &[&PodCrashes], second: i64) -> u64 {
     let live =
         serde_json::from_value(json!({"metadata": {}, "spec": {"replicas": replicas}})).unwrap();
-    let found = WorkloadCrashes::of(&live, pods, at(second));
+    let found = WorkloadCrashes::of(&live, pods, None, at(second));
     found.map_or(0, |it| it.next_recovery.map_or(u64::MAX, |it| it.as_secs()))
 }
 
@@ -75,6 +75,70 @@ fn container_must_outlast_its_last_run() {
     }
 }
 
+fn with_exit(container: Value, code: i32, reason: &str) -> Value {
+    with(
+        container,
+        &json!({"lastState": {"terminated": {"exitCode": code, "reason": reason}}}),
+    )
+}
+
+#[test]
+fn clean_exit_is_a_crash_only_if_it_is_early_or_forced() {
+    let live = serde_json::from_value(json!({"metadata": {}, "spec": {"replicas": 1}})).unwrap();
+    for (run, reason, cause, is_crash) in [
+        (59, "Completed", None, true),
+        (60, "Completed", None, false),
+        (300, "Completed", Some(Cause::CrashLoop), false),
+        (300, "Completed", Some(Cause::ProbeFailed), true),
+        (600, "Completed", Some(Cause::ProbeFailed), false),
+        (300, "OOMKilled", None, true),
+    ] {
+        let pod = crashes(
+            "containerStatuses",
+            &with_exit(restarted(40, run, 0), 0, reason),
+        );
+        let found = WorkloadCrashes::of(&live, &[&pod], cause, at(0));
+        assert_eq!(found.is_some(), is_crash, "{run} {reason} {cause:?}");
+    }
+}
+
+#[test]
+fn only_crashes_in_a_row_are_a_loop() {
+    for (earlier, expected) in [
+        (restarted(40, 9000, 0), [0, 30]),
+        (with_exit(restarted(40, 5, 0), 255, "Unknown"), [0, 30]),
+        (with_exit(restarted(40, 300, 0), 0, "Completed"), [0, 30]),
+        (restarted(39, 9000, 0), [30, 45]),
+        (restarted(40, 1, 0), [60, 60]),
+    ] {
+        let mut pod = crashes("containerStatuses", &earlier).seen_at(None, at(0));
+        let waits = [41, 42].map(|count| {
+            pod = crashes("containerStatuses", &restarted(count, 1, 0)).seen_at(Some(&pod), at(0));
+            wait(5, &[&pod], 0)
+        });
+        assert_eq!(waits, expected, "{earlier}");
+    }
+}
+
+#[test]
+fn restart_without_times_counts_only_if_it_was_watched() {
+    for state in [json!({}), json!({"running": {}})] {
+        let pod = |count: u32| {
+            crashes(
+                "containerStatuses",
+                &json!({"ready": true, "restartCount": count, "state": state}),
+            )
+        };
+        let listed = pod(3).seen_at(None, at(0));
+        let [same, next] = [3, 4].map(|count| pod(count).seen_at(Some(&listed), at(0)));
+        assert_eq!(
+            [listed, same, next].map(|it| wait(1, &[&it], 0)),
+            [0, 0, 60],
+            "{state}"
+        );
+    }
+}
+
 #[test]
 fn init_container_that_has_finished_has_recovered() {
     let done = with(
@@ -108,7 +172,7 @@ fn crashing_surge_pod_leaves_the_earlier_pod_available() {
     let live = json!({"metadata": {}, "spec": {"replicas": 1}, "status": {"replicas": 2, "availableReplicas": 2}});
     let live = serde_json::from_value(live).unwrap();
     let pod = crashes("containerStatuses", &restarted(3, 25, 0));
-    let found = WorkloadCrashes::of(&live, &[&pod], at(0)).unwrap();
+    let found = WorkloadCrashes::of(&live, &[&pod], None, at(0)).unwrap();
     assert_eq!(
         found.subtract_from(&live).data["status"]["availableReplicas"],
         1
