@@ -74,9 +74,10 @@ pub(crate) async fn delete_stuck_pods(
         {
             break;
         }
-        let answer = match writer.delete_stuck_pod(&pod).await {
+        let result = writer.delete_stuck_pod(&pod).await;
+        let answer = match &result {
             Ok(()) => PodDeletion::Accepted,
-            Err(ApiError::Rejected(_)) => PodDeletion::Refused,
+            Err(ApiError::Rejected(why)) => PodDeletion::Refused(why),
             Err(error) => {
                 tracing::debug!(%error, pod = %pod.name, "can't delete a Pod; the next check decides again");
                 continue;

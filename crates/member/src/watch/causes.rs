@@ -91,7 +91,7 @@ impl WorkloadDiagnoser {
         work: &str,
         id: &ManifestId,
         pod: StuckPod,
-        answer: PodDeletion,
+        answer: PodDeletion<'_>,
     ) {
         let now = clock::monotonic();
         self.state

@@ -13,13 +13,13 @@ use jiff::Timestamp;
 use windlass_api::cause::Cause;
 use windlass_api::collections::StableSort;
 
-use super::Finding;
 use super::container::spec_of;
 use super::context::DiagnosisContext;
 use super::evidence::Evidence;
 use super::objects::{ContainerStatus, Pod, Probe};
 use super::pod::diagnose_pod;
 use super::workload::{StatefulSetUpdate, Workload, WorkloadKind};
+use super::{Finding, wording};
 
 /// A Pod that must be deleted before its StatefulSet can continue.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,11 +40,11 @@ pub struct StuckPod {
 
 /// Why a stuck Pod stays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DeletionObstacle {
+pub enum DeletionObstacle<'a> {
     /// The StatefulSet has the update strategy OnDelete.
     OnDelete,
-    /// The cluster has refused the deletion.
-    Refused,
+    /// The cluster has refused the deletion, with this message.
+    Refused(&'a str),
     /// The Pod was deleted, and has come back with an earlier template.
     Recreated,
 }
@@ -52,12 +52,18 @@ pub enum DeletionObstacle {
 impl StuckPod {
     /// Tells the user what to do.
     #[must_use]
-    pub fn finding(&self, obstacle: DeletionObstacle) -> Finding {
+    pub fn finding(&self, obstacle: DeletionObstacle<'_>) -> Finding {
         let (namespace, name) = (&self.namespace, &self.name);
         let command = format!("on the cluster, run: kubectl -n {namespace} delete pod {name}");
         let advice = match obstacle {
             DeletionObstacle::OnDelete => format!("its strategy OnDelete keeps; {command}"),
-            DeletionObstacle::Refused => format!("Windlass has no right to delete; {command}"),
+            DeletionObstacle::Refused(why) if wording::is_about_missing_right(why) => {
+                format!("Windlass has no right to delete; {command}")
+            }
+            DeletionObstacle::Refused(why) => {
+                let why = wording::admission_rejection_reason(why);
+                format!("the cluster refuses to delete ({why}); {command}")
+            }
             DeletionObstacle::Recreated => {
                 "comes back when it is deleted; set spec.updateStrategy.rollingUpdate.partition to 0".to_owned()
             }

@@ -35,6 +35,11 @@ pub(super) fn admission_rejection_reason(message: &str) -> String {
     to_single_line(quota.as_deref().unwrap_or(why))
 }
 
+/// Whether a refusal comes from the authorizer, and not from admission.
+pub(super) fn is_about_missing_right(message: &str) -> bool {
+    message.contains(" is forbidden: User ")
+}
+
 /// Returns the scheduler's message without the details about preemption and deallocation.
 pub(super) fn trim_scheduler_message(message: &str) -> String {
     let message = text_before(message, " preemption: ");

@@ -152,7 +152,7 @@ impl DiagnosisSchedule {
         work: &str,
         id: &ManifestId,
         pod: StuckPod,
-        answer: PodDeletion,
+        answer: PodDeletion<'_>,
         now: Instant,
     ) {
         let Some(entry) = self.entry_mut(work, id) else {

@@ -7,9 +7,9 @@ use windlass_render::cause::stuck::{DeletionObstacle, StuckPod};
 
 /// The cluster's answer to the deletion of a Pod.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PodDeletion {
+pub(crate) enum PodDeletion<'a> {
     Accepted,
-    Refused,
+    Refused(&'a str),
 }
 
 #[derive(Default)]
@@ -45,13 +45,15 @@ impl StuckPods {
         self.due.is_some() || self.obstacle != before
     }
 
-    pub fn record_deletion(&mut self, pod: StuckPod, answer: PodDeletion) {
+    pub fn record_deletion(&mut self, pod: StuckPod, answer: PodDeletion<'_>) {
         match answer {
             PodDeletion::Accepted => {
                 self.obstacle = None;
                 self.deleted.insert(pod.name, pod.uid);
             }
-            PodDeletion::Refused => self.obstacle = Some(pod.finding(DeletionObstacle::Refused)),
+            PodDeletion::Refused(why) => {
+                self.obstacle = Some(pod.finding(DeletionObstacle::Refused(why)));
+            }
         }
     }
 }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::cause::stuck::find_stuck_pod;
+use crate::cause::stuck::{DeletionObstacle, StuckPod, find_stuck_pod};
 
 /// A Pod from words such as `2/bad/crash/30`: its ordinal, its revision, its state, and for how long it has had that.
 fn pod_of(words: &str) -> Value {
@@ -35,6 +35,39 @@ fn pod_of(words: &str) -> Value {
         _ => {}
     }
     pod
+}
+
+fn stuck_pod(set: &Value, pods: &str) -> Option<StuckPod> {
+    let workload = workload("StatefulSet", set);
+    let mut evidence = Evidence::about(&[&workload]);
+    let page = json!({"items": Vec::from_iter(pods.split(' ').map(pod_of))});
+    evidence.add(Source::Pods, &page.to_string()).unwrap();
+    find_stuck_pod(&workload, &evidence, Timestamp::from_second(NOW).unwrap())
+}
+
+#[test]
+fn refused_deletion_names_its_reason_and_the_command() {
+    let pod = stuck_pod(&json!({}), "0/bad/crash").unwrap();
+    for (refusal, expected) in [
+        (
+            r#"pods "app-0" is forbidden: User "hub" cannot delete resource "pods""#,
+            "has no right to delete;",
+        ),
+        (
+            r#"pods "app-0" is forbidden: ValidatingAdmissionPolicy 'keep' denied request"#,
+            "refuses to delete (ValidatingAdmissionPolicy 'keep' denied request);",
+        ),
+        (
+            "admission webhook \"keep\" denied the request:\nask first",
+            "denied the request: ask first);",
+        ),
+    ] {
+        let text = pod.finding(DeletionObstacle::Refused(refusal)).text;
+        assert!(
+            text.contains(expected) && text.ends_with("delete pod app-0"),
+            "{text}"
+        );
+    }
 }
 
 #[test]
@@ -73,13 +106,8 @@ fn only_a_broken_pod_of_a_replaced_template_is_stuck() {
         (&parallel, "0/new/probe 1/bad/crash 2/bad/crash", "app-2"),
         (&parallel, "1/bad/crash 2/bad/going", ""),
     ] {
-        let workload = workload("StatefulSet", set);
-        let mut evidence = Evidence::about(&[&workload]);
-        let page = json!({"items": Vec::from_iter(pods.split(' ').map(pod_of))});
-        evidence.add(Source::Pods, &page.to_string()).unwrap();
-        let found = find_stuck_pod(&workload, &evidence, Timestamp::from_second(NOW).unwrap());
         assert_eq!(
-            found.map(|it| it.name).unwrap_or_default(),
+            stuck_pod(set, pods).map(|it| it.name).unwrap_or_default(),
             expected,
             "{pods} of {set}"
         );
