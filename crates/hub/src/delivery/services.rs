@@ -7,7 +7,6 @@ use std::sync::Arc;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
-use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::inhabitant;
 use windlass_render::availability::Availability;
@@ -51,7 +50,7 @@ impl Delivery {
             self.pull.topologies.insert(key, digest);
         } else {
             let works = self.pull.caches().works_of(cluster, &desired.placement);
-            let placed = self.manifests_in(&works).await?;
+            let placed = self.pull.manifests_in(&works).await?;
             let before = &Topology::of(&placed);
             record.add_endangered(TopologyChange { before, after }, &Topology::default());
         }
@@ -96,12 +95,7 @@ impl Delivery {
                 .iter()
                 .any(|it| inhabitant(work, placement, &it.namespace).is_some())
         });
-        self.manifests_in(&works).await
-    }
-
-    async fn manifests_in(&self, works: &[Arc<WorkMeta>]) -> Result<Vec<Arc<Manifest>>, ApiError> {
-        let carried = self.pull.read_work_manifests(works).await?;
-        Ok(carried.into_iter().flat_map(|it| it.manifests).collect())
+        self.pull.manifests_in(&works).await
     }
 }
 

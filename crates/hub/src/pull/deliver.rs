@@ -13,11 +13,13 @@ use windlass_api::registry::keys;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
 use windlass_plan::works::meta::{WorkMeta, is_current};
+use windlass_plan::works::packs::objects_of;
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build, plan};
 use windlass_plan::works::read::{Reading, Seen, read};
 use windlass_plan::works::restarts::{UsedConfig, keep_record};
 use windlass_plan::works::retain::Carried;
 use windlass_render::deletion::Permit;
+use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
@@ -315,6 +317,21 @@ impl Pull {
         &self,
         works: &[Arc<WorkMeta>],
     ) -> Result<Vec<Carried>, ApiError> {
+        let works = self.read_works(works).await?;
+        Ok(works.into_iter().map(Carried::of).collect())
+    }
+
+    /// As [`Self::read_work_manifests`], but in one list, and with the objects in packs.
+    pub(crate) async fn manifests_in(
+        &self,
+        works: &[Arc<WorkMeta>],
+    ) -> Result<Vec<Arc<Manifest>>, ApiError> {
+        let works = self.read_works(works).await?;
+        let objects = works.into_iter().filter_map(objects_of).flatten();
+        Ok(objects.map(Manifest::of_snapshot).map(Arc::new).collect())
+    }
+
+    async fn read_works(&self, works: &[Arc<WorkMeta>]) -> Result<Vec<Work>, ApiError> {
         let mut all = Vec::new();
         for work in works
             .iter()
@@ -325,9 +342,7 @@ impl Pull {
                 .get::<Work>(work.namespace().as_deref(), &work.name_any())
                 .await?
             {
-                Some(live) if live.metadata.deletion_timestamp.is_none() => {
-                    all.push(Carried::of(live));
-                }
+                Some(live) if live.metadata.deletion_timestamp.is_none() => all.push(live),
                 Some(live) => self.caches.works.observe(live.into()),
                 None => self.caches.works.observe_deleted(work),
             }

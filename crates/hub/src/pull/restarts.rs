@@ -27,11 +27,7 @@ impl Pull {
         if !is_recorded && !plan.is_written() {
             // Earlier releases have recorded nothing.
             let works = self.caches.works_of(cluster, &desired.placement);
-            let carried = self.read_work_manifests(&works).await?;
-            used.update(
-                &Vec::from_iter(carried.into_iter().flat_map(|it| it.manifests)),
-                placement,
-            );
+            used.update(&self.manifests_in(&works).await?, placement);
         }
         used.update(&Vec::from_iter(manifests().cloned()), placement);
         if used.awaits_restart() && plan.is_written() {
