@@ -28,6 +28,8 @@ use crate::caches::works::PullCaches;
 
 /// Minimum time that an agent gets before the placement reports that the hub waits for it.
 const ANSWER: Duration = Duration::from_secs(5);
+/// The delay of a restart that has become due during a delivery.
+const BEFORE_RESTART: Duration = Duration::from_millis(100);
 /// Maximum time that an agent gets before the placement reports the wait. The hub waits longer while answers are slow,
 /// because more writes would not help a busy API server.
 const LATE_ANSWER: Duration = Duration::from_secs(20);
@@ -131,6 +133,10 @@ impl Pull {
         }
         // Reads the cache again, because the agent may have been faster than the answers to the hub's writes.
         let reading = self.read_work_statuses(desired, &plan, report_diff);
+        // Such a report is about the earlier Pods, so it must not let the rollout go on.
+        if !report_diff && used.is_restart_due(&reading) {
+            return Ok(Delivered::Waits(BEFORE_RESTART));
+        }
         if reading.is_complete {
             self.end_report_wait(key);
             return Ok(Delivered::Reported(reading));

@@ -2,10 +2,8 @@
 
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
-use windlass_plan::identifier::id_of;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::restarts::{UsedConfig, is_tracked};
-use windlass_render::config::is_config;
 
 use super::deliver::{Pull, is_report_diff};
 
@@ -30,17 +28,10 @@ impl Pull {
             used.update(&self.manifests_in(&works).await?, placement);
         }
         used.update(&Vec::from_iter(manifests().cloned()), placement);
-        if used.awaits_restart() && plan.is_written() {
-            let reading = self.read_work_statuses(desired, &plan, false);
-            if reading.is_complete
-                && !reading
-                    .failed
-                    .iter()
-                    .any(|it| is_config(&id_of(&it.identifier)))
-            {
-                used.restart(clock::now());
-                used.mark(desired);
-            }
+        if plan.is_written() && used.is_restart_due(&self.read_work_statuses(desired, &plan, false))
+        {
+            used.restart(clock::now());
+            used.mark(desired);
         }
         Ok(used)
     }

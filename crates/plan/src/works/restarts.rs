@@ -19,6 +19,8 @@ use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::meta::WorkMeta;
 use super::plan::{Act, DesiredWorks, Plan};
+use super::read::Reading;
+use crate::identifier::id_of;
 use crate::restarts::restarts_on_config_change;
 
 /// The workloads in a placement's Works that use ConfigMaps or Secrets.
@@ -104,9 +106,13 @@ impl UsedConfig {
         }
     }
 
+    /// Whether the agent has applied values that a workload is still to be restarted for.
     #[must_use]
-    pub fn awaits_restart(&self) -> bool {
+    pub fn is_restart_due(&self, reading: &Reading) -> bool {
+        let mut failed = reading.failed.iter().map(|it| id_of(&it.identifier));
         self.workloads.values().any(|it| it.awaits_restart)
+            && reading.is_complete
+            && !failed.any(|id| config::is_config(&id))
     }
 
     /// Gives the workloads that wait for a restart a new mark.
@@ -170,5 +176,35 @@ pub fn keep_record(plan: &mut Plan, existing: &[Arc<WorkMeta>]) {
         && let Some(work) = existing.iter().find(|it| it.name_any() == item.name)
     {
         item.act = Act::Replace(Arc::clone(work));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn record(workloads: usize, awaits_restart: bool) -> UsedConfig {
+        let digest = Fingerprint::of(&Value::Null);
+        let values = json!({"template": digest, "sent": digest, "atStart": digest, "awaitsRestart": awaits_restart});
+        let mut record = json!({"serial": 1, "workloads": {}});
+        for number in 0..workloads {
+            record["workloads"][format!("Deployment shop/web-{number}")] = values.clone();
+        }
+        serde_json::from_value(record).unwrap()
+    }
+
+    #[test]
+    fn a_restart_is_due_once_the_agent_has_reported_on_all_works() {
+        for (awaits, is_complete, expected) in [
+            (true, true, true),
+            (true, false, false),
+            (false, true, false),
+        ] {
+            let reading = Reading {
+                is_complete,
+                ..Reading::default()
+            };
+            assert_eq!(record(1, awaits).is_restart_due(&reading), expected);
+        }
     }
 }
