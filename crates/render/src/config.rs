@@ -14,7 +14,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use windlass_api::collections::CollectMap;
-use windlass_api::registry::keys::CONFIG_RESTART;
+use windlass_api::registry::keys::{CONFIG_RESTART, RESTART_ON_CONFIG_CHANGE};
 use windlass_status::digest::Digest;
 
 use crate::fields::{annotate, annotation, encode_base64};
@@ -284,6 +284,21 @@ pub fn bounded_record<T: Serialize>(workloads: &BTreeMap<String, T>) -> Value {
         size <= MAX_BYTES
     });
     Value::Object(fitting.collect_map())
+}
+
+/// Why a version must not be applied, if [`bounded_record`] would leave out workloads and so lose their restarts.
+#[must_use]
+pub fn overflow_message<T: Serialize>(workloads: &BTreeMap<String, T>) -> Option<String> {
+    let (all, room) = (
+        workloads.len(),
+        bounded_record(workloads).as_object()?.len(),
+    );
+    (room < all).then(|| {
+        format!(
+            "an annotation has room for the restarts of only {room} of {all} workloads; split the placement, or set \
+             {RESTART_ON_CONFIG_CHANGE} to false"
+        )
+    })
 }
 
 #[cfg(test)]

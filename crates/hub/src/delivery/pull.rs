@@ -85,6 +85,10 @@ impl Delivery {
             .pull
             .advance_restarts(cluster, placement, used, &mut vetted.desired)
             .await?;
+        let used = match used {
+            Ok(used) => used,
+            Err(why) => return self.report_withheld_version(sending, why).await,
+        };
         let delivered = self
             .pull
             .deliver_vetted(&key, cluster, &vetted, &used)

@@ -2,6 +2,7 @@
 
 use windlass_api::scoped::Placement;
 use windlass_cluster::{ApiError, clock};
+use windlass_plan::restarts::restarts_on_config_change;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::restarts::{UsedConfig, is_tracked};
 
@@ -9,17 +10,18 @@ use super::deliver::{Pull, is_report_diff};
 
 impl Pull {
     /// Returns the record to write with the desired Works, and restarts the workloads whose new values are applied.
+    /// The inner error says why the version must be withheld.
     pub(crate) async fn advance_restarts(
         &self,
         cluster: &str,
         placement: &Placement,
         recorded: Option<UsedConfig>,
         desired: &mut DesiredWorks,
-    ) -> Result<UsedConfig, ApiError> {
+    ) -> Result<Result<UsedConfig, String>, ApiError> {
         let manifests = || desired.groups.iter().flat_map(|it| &it.manifests);
         let (is_recorded, mut used) = (recorded.is_some(), recorded.unwrap_or_default());
         if is_report_diff(desired) || !is_recorded && !manifests().any(|it| is_tracked(it)) {
-            return Ok(used);
+            return Ok(Ok(used));
         }
         let plan = self.plan(cluster, desired);
         if !is_recorded && !plan.is_written() {
@@ -28,11 +30,17 @@ impl Pull {
             used.update(&self.manifests_in(&works).await?, placement);
         }
         used.update(&Vec::from_iter(manifests().cloned()), placement);
+        if restarts_on_config_change(placement)
+            && !plan.is_written()
+            && let Some(why) = used.overflow_message()
+        {
+            return Ok(Err(why));
+        }
         if plan.is_written() && used.is_restart_due(&self.read_work_statuses(desired, &plan, false))
         {
             used.restart(clock::now());
             used.mark(desired);
         }
-        Ok(used)
+        Ok(Ok(used))
     }
 }

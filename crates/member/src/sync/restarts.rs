@@ -205,6 +205,11 @@ impl Restarter<'_> {
             change.add(replaced, starts.into_iter().flatten().max());
             self.changes.insert(name, change);
         }
+        if facts.references.restarts_on_config_change()
+            && let Some(why) = config::overflow_message(&self.changes)
+        {
+            return Err(ApiError::Rejected(why));
+        }
         self.store(facts).await
     }
 

@@ -151,6 +151,12 @@ impl UsedConfig {
         self.workloads.get(&workload.to_string())
     }
 
+    /// Says so if the annotation has no room for all workloads.
+    #[must_use]
+    pub fn overflow_message(&self) -> Option<String> {
+        config::overflow_message(&self.workloads)
+    }
+
     /// The value of the annotation; none if no workload has ever needed it.
     #[must_use]
     pub fn annotation(&self) -> Option<String> {
@@ -191,6 +197,16 @@ mod tests {
             record["workloads"][format!("Deployment shop/web-{number}")] = values.clone();
         }
         serde_json::from_value(record).unwrap()
+    }
+
+    #[test]
+    fn a_record_that_loses_workloads_says_so() {
+        for (count, fits) in [(0, true), (500, true), (1000, false)] {
+            let record = record(count, true);
+            let stored: UsedConfig = serde_json::from_str(&record.annotation().unwrap()).unwrap();
+            assert_eq!(stored.workloads.len() == count, fits);
+            assert_eq!(record.overflow_message().is_none(), fits);
+        }
     }
 
     #[test]
