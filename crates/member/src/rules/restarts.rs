@@ -81,11 +81,17 @@ impl ConfigChange {
 }
 
 /// Identifies the used values in a record. For a Secret it covers all keys, like the digest in the same AppliedWork's
-/// inventory: a digest of one key would let a reader test guesses of that key alone.
-pub(crate) fn fingerprint(used: &ConfigUse, live: Option<&DynamicObject>) -> Fingerprint {
+/// inventory: a digest of one key would let a reader test guesses of that key alone. The workload's UID is a salt
+/// against precomputed digests, and hides that two apps or clusters have the same password.
+pub(crate) fn fingerprint(
+    workload: &DynamicObject,
+    used: &ConfigUse,
+    live: Option<&DynamicObject>,
+) -> Fingerprint {
     let mut covered = used.clone();
     covered.keys.take_if(|_| used.id.kind == "Secret");
-    Fingerprint::of(&covered.values(live.map(|it| &it.data)))
+    let values = covered.values(live.map(|it| &it.data));
+    Fingerprint::of(&json!([workload.metadata.uid, values]))
 }
 
 /// Gives a manifest the restart mark of the live workload. Without it, an apply would restart the Pods again.
@@ -138,6 +144,24 @@ pub(crate) fn start_of(pod: &DynamicObject, workload: &DynamicObject) -> Option<
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn equal_secrets_have_equal_fingerprints_only_for_the_same_workload() {
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}, "data": {"a": "MQ=="}});
+        let live: DynamicObject = serde_json::from_value(secret.clone()).unwrap();
+        let used = ConfigUse {
+            id: Manifest::of_snapshot(secret).id,
+            keys: None,
+            is_optional: false,
+        };
+        let [first, again, other] = ["a", "a", "b"].map(|uid| {
+            let workload: DynamicObject =
+                serde_json::from_value(json!({"metadata": {"uid": uid}})).unwrap();
+            fingerprint(&workload, &used, Some(&live))
+        });
+        assert_eq!(first, again);
+        assert_ne!(first, other);
+    }
 
     #[test]
     fn earlier_value_is_forgotten_once_a_pod_has_started_with_another() {

@@ -191,7 +191,7 @@ impl Restarter<'_> {
                     && !used.is_optional
                     && (follow_up == FollowUp::Restart || !item.is_unavailable());
                 (is_back || used.differs(before.map(|it| &it.data), write.after.as_ref()))
-                    .then(|| (used.id.to_string(), fingerprint(used, before)))
+                    .then(|| (used.id.to_string(), fingerprint(live, used, before)))
             }));
             if replaced.is_empty() || follow_up == FollowUp::Report && gets_new_pods(item, live) {
                 continue;
@@ -383,10 +383,13 @@ fn change_states(
     items: &[SyncItem<'_>],
     facts: &SyncContext,
 ) -> Vec<ChangeState> {
+    let Some(live) = workload.live.as_deref() else {
+        return Vec::new();
+    };
     let state = |used: ConfigUse| {
         let earlier = change.earlier.get(&used.id.to_string())?;
         let item = items.iter().find(|it| *it.id() == used.id);
-        let current = fingerprint(&used, item.and_then(|it| it.live.as_deref()));
+        let current = fingerprint(live, &used, item.and_then(|it| it.live.as_deref()));
         Some(match item {
             Some(item) if item.problem.is_some() => ChangeState::NotApplied,
             None if facts.inventory.get(&used.id).is_some() => ChangeState::NotDeleted,
@@ -394,9 +397,8 @@ fn change_states(
             _ => ChangeState::Made,
         })
     };
-    let live = workload.live.iter();
-    let used = live.flat_map(|it| config::uses(workload.id(), &it.data, change.follow_up.reads()));
-    used.filter_map(state).collect()
+    let used = config::uses(workload.id(), &live.data, change.follow_up.reads());
+    used.into_iter().filter_map(state).collect()
 }
 
 /// Whether this sync replaces the Pods anyway, so that nothing is worth a record.
