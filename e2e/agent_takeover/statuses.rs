@@ -94,8 +94,8 @@ pub(super) fn cluster_has_the_status_of_kubefleets_agent(Fixture { fleet, .. }: 
     conditions.insert("CredentialsValid".to_owned(), valid);
     // The hub tells the two agents apart by this reason.
     expected["agents"][0][2]["Healthy"][1] = json!("WindlassAgentHealthy");
-    // The hub sends hooks and packs only to an agent with these conditions.
-    for ability in ["RunsHooks", "ReadsPacks"] {
+    // These conditions tell the hub what it may send.
+    for ability in ["RunsHooks", "ReadsPacks", "RestartsWorkloads"] {
         expected["agents"][0][2][ability] = json!(["True", ability, true]);
     }
     let ours = || cluster_status(&read(fleet, "hub", &cluster));

@@ -19,7 +19,7 @@ use windlass_status::conditions::{NewCondition, find, set};
 use crate::connection::CredentialValidity;
 
 /// The conditions that tell the hub what it may send, with their messages.
-const ABILITIES: [(&str, &str); 2] = [
+const ABILITIES: [(&str, &str); 3] = [
     (
         condition_types::RUNS_HOOKS,
         "The agent runs hooks, and keeps generated values",
@@ -27,6 +27,10 @@ const ABILITIES: [(&str, &str); 2] = [
     (
         condition_types::READS_PACKS,
         "The agent reads compressed Works",
+    ),
+    (
+        condition_types::RESTARTS_WORKLOADS,
+        "The agent restarts workloads for changed ConfigMaps and Secrets",
     ),
 ];
 
@@ -312,7 +316,8 @@ mod tests {
                 "Joined True InternalMemberClusterJoined Some(3)",
                 "Healthy True WindlassAgentHealthy Some(3)",
                 "RunsHooks True RunsHooks Some(3)",
-                "ReadsPacks True ReadsPacks Some(3)"
+                "ReadsPacks True ReadsPacks Some(3)",
+                "RestartsWorkloads True RestartsWorkloads Some(3)"
             ]
         );
         assert_eq!(
@@ -357,7 +362,8 @@ mod tests {
                 "Joined False InternalMemberClusterLeft Some(3)",
                 "Healthy False WindlassAgentUnhealthy Some(3)",
                 "RunsHooks True RunsHooks Some(3)",
-                "ReadsPacks True ReadsPacks Some(3)"
+                "ReadsPacks True ReadsPacks Some(3)",
+                "RestartsWorkloads True RestartsWorkloads Some(3)"
             ]
         );
     }

@@ -22,6 +22,7 @@ pub(crate) fn tests() -> Vec<Group> {
         failovers::apps_return_after_an_upgrade_during_the_recovery,
         agent::earlier_agent_places_changes_repairs_and_removes,
         agent::earlier_agent_keeps_its_version_while_the_next_has_hooks,
+        agent::value_that_needs_a_restart_waits_for_the_upgrade_of_the_agent,
         agent::large_app_is_packed_only_if_hub_and_agent_are_of_this_release,
         agent::plain_works_of_an_earlier_agent_are_expected_at_their_full_size,
     };

@@ -177,6 +177,8 @@ entries! {
             /// Our agent reads [packs](agent.md#large-apps). This and `RunsHooks` count only if `Healthy` has a reason
             /// of our agent, because an earlier release leaves the conditions in place.
             READS_PACKS = "ReadsPacks", Condition;
+            /// Our agent restarts workloads for [changed ConfigMaps and Secrets](config-changes.md).
+            RESTARTS_WORKLOADS = "RestartsWorkloads", Condition;
         }
         on "a ClusterProfile" by "the hub" {
             /// Whether the cluster's API server is healthy.

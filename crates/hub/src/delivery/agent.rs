@@ -92,6 +92,12 @@ impl Delivery {
                 .report_kept_version(binding, content, digest, &Kept { why, record })
                 .await;
         }
+        if !plan.is_written()
+            && !is_report_diff(&desired)
+            && let Some(next) = self.withhold_if_restarts_unsupported(sending).await?
+        {
+            return Ok(next);
+        }
         let version = Version::new(digest, &sending.manifests, places, known);
         let desired_state = self.build_desired_state(sending, version, &desired, &plan);
         match self

@@ -1,16 +1,19 @@
 //! What the hub does for agents that lack this release's apply engine: KubeFleet's, and earlier releases of ours. They
 //! get no version with hooks, and overwrite no generated value in a takeover. [`crate::pull`] keeps such values in the
-//! Works of KubeFleet's agent.
+//! Works of KubeFleet's agent. An earlier release of ours also gets no value that needs a restart.
 
 use std::time::Duration;
 
 use windlass_api::placement::{ApplyStrategy, WhenToTakeOver};
+use windlass_api::registry::keys::RESTART_ON_CONFIG_CHANGE;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::record::ROLLED_BACK;
 use windlass_plan::render::Refusal;
+use windlass_plan::restarts::restarts_on_config_change;
 use windlass_plan::works::agent::supports_hooks;
+use windlass_render::config::{Reads, workloads_with_new_values};
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::{generated, hooks};
 use windlass_status::defaults::EffectiveApply;
@@ -58,6 +61,35 @@ impl Delivery {
         let why = format!(
             "this version has hooks, which the agent of cluster {cluster} can't run; install the Windlass agent of the \
              hub's release there, or do without hooks"
+        );
+        self.report_withheld_version(sending, why).await.map(Some)
+    }
+
+    /// Keeps a new value from an earlier release of our agent, which would report it as available without the restart
+    /// that the placement asks for. None if the version may be sent.
+    pub(super) async fn withhold_if_restarts_unsupported(
+        &self,
+        sending: &PreparedDelivery<'_>,
+    ) -> Result<Option<Next>, ApiError> {
+        let cluster = &sending.binding.spec.target_cluster;
+        if !restarts_on_config_change(sending.placement)
+            || self.members.can_restart_workloads(cluster)
+        {
+            return Ok(None);
+        }
+        let works = self
+            .world
+            .pull
+            .works_of(cluster, &sending.content.placement);
+        let placed = self.pull.manifests_in(&works).await?;
+        let affected = workloads_with_new_values(&placed, &sending.manifests, Reads::All);
+        let Some(workload) = affected.first() else {
+            return Ok(None);
+        };
+        let why = format!(
+            "this version changes a value of {}, which the agent of cluster {cluster} can't restart; install the \
+             Windlass agent of the hub's release there, or set {RESTART_ON_CONFIG_CHANGE} to false",
+            workload.id
         );
         self.report_withheld_version(sending, why).await.map(Some)
     }

@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use windlass_api::member::{AgentStatus, MemberCluster};
 use windlass_api::names;
 use windlass_plan::cluster::is_push;
-use windlass_plan::works::agent::{AgentKind, DeliveryKind, supports_packs};
+use windlass_plan::works::agent::{AgentKind, DeliveryKind, supports_packs, supports_restarts};
 use windlass_plan::works::meta::WorkMeta;
 
 use super::Members;
@@ -29,6 +29,12 @@ impl Members {
     pub(crate) fn can_read_packs(&self, name: &str) -> bool {
         let cluster = self.world.cluster(name);
         cluster.is_some_and(|it| self.has_agent_capability(&it, supports_packs, WorkMeta::is_pack))
+    }
+
+    /// Whether our agent on a cluster restarts workloads for new values.
+    pub(crate) fn can_restart_workloads(&self, name: &str) -> bool {
+        let cluster = self.world.cluster(name);
+        cluster.is_some_and(|it| self.has_agent_capability(&it, supports_restarts, |_| true))
     }
 
     /// What an agent's report says. While that is lost, for example with its namespace, the copy in the MemberCluster

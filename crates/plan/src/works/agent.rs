@@ -48,6 +48,13 @@ pub fn supports_hooks(agents: Option<&[AgentStatus]>) -> Option<bool> {
     has_capability(agents, condition_types::RUNS_HOOKS)
 }
 
+/// Whether the agent that wrote an `agentStatus` restarts workloads for new values; none before its first report.
+#[doc(hidden)]
+#[must_use]
+pub fn supports_restarts(agents: Option<&[AgentStatus]>) -> Option<bool> {
+    has_capability(agents, condition_types::RESTARTS_WORKLOADS)
+}
+
 /// An earlier release leaves the condition in place after a downgrade, but it overwrites the reason of `Healthy`.
 fn has_capability(agents: Option<&[AgentStatus]>, ability: &str) -> Option<bool> {
     let agent = agents?.iter().find(|agent| agent.type_ == MEMBER_AGENT)?;

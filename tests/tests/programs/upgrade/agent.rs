@@ -98,6 +98,39 @@ pub fn earlier_agent_keeps_its_version_while_the_next_has_hooks() {
     app.wait_for("Ready", "ResourceAvailable");
 }
 
+pub fn value_that_needs_a_restart_waits_for_the_upgrade_of_the_agent() {
+    let mut fleet = earlier_fleet("restarts");
+    upgrade(&mut fleet, &[]);
+    let strategy = "strategy: {rollingUpdate: {maxUnavailable: 3, unavailablePeriodSeconds: 0}}";
+    let app = App::new(&fleet, "app").place("", strategy);
+    fleet.kubectl(
+        "hub",
+        "annotate crp app windlass.dev/restart-on-config-change=true",
+    );
+    let web = windlass_tests::place::deployment("web", "replicas: 1,", "");
+    let web = web.replace(
+        "name: c,",
+        "name: c, envFrom: [{configMapRef: {name: app}}],",
+    );
+    fleet.apply("hub", &web.replace("$NS", "app"));
+    app.runs_replicas("1 1 1");
+
+    app.push("2");
+    eventually("the status says why", || {
+        let entries = fleet.get("hub", "crp app", "{.status.placementStatuses}");
+        entries.contains("which the agent of cluster member-2 can't restart")
+    });
+    app.runs_versions("2 1 2");
+
+    fleet.kill_agent(PULLED);
+    fleet.start_agent(PULLED);
+    App::named(&fleet, "app").runs_versions("2 2 2");
+    eventually("the workload restarts", || {
+        let template = fleet.get(PULLED, "deploy web -n app", "{.spec.template}");
+        template.contains("windlass.dev/config-restart")
+    });
+}
+
 /// Creates an app with a ConfigMap of that many bytes.
 fn large_app<'a>(fleet: &'a Fleet, name: &'a str, bytes: usize) -> App<'a> {
     let app = App::new(fleet, name);
