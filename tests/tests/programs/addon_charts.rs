@@ -12,6 +12,7 @@ use self::bed::Bed;
 pub(crate) fn tests() -> Vec<Group> {
     let scenarios = scenarios! { Bed::up;
         generated::password_survives_changes_versions_and_a_rollback,
+        generated::new_value_restarts_its_reader_and_a_kept_password_does_not,
         generated::takeover_keeps_the_clusters_own_values_together,
         generated::cluster_whose_certificates_would_not_match_is_held,
         generated::value_that_only_an_install_generates_stays,

@@ -48,6 +48,12 @@ const IN_URL: &str = r#"
 {{- $old := (lookup "v1" "ConfigMap" .Release.Namespace "db").data | default dict }}
 {apiVersion: v1, kind: ConfigMap, metadata: {name: db}, data: {url: "{{ $old.url | default (randAlpha 16) | trunc 16 }}@{{ .Values.host }}"}}
 "#;
+const READER: &str = "
+---
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: reader}, spec: {selector: {matchLabels: {app: reader}},
+ template: {metadata: {labels: {app: reader}}, spec: {containers: [{name: c, image: 'reader:1',
+ envFrom: [{secretRef: {name: db}}, {configMapRef: {name: client}}]}]}}}}
+";
 /// `own-password` in base64.
 const OWN: &str = "b3duLXBhc3N3b3Jk";
 /// `-----BEGIN OWN` in base64.
@@ -56,6 +62,7 @@ const OWN_PEM: &str = "LS0tLS1CRUdJTiBPV04=";
 pub fn charts() -> Vec<Chart> {
     let templates = [
         ("db", PASSWORD.to_owned()),
+        ("reader", [PASSWORD, READER].concat()),
         ("on-install", ON_INSTALL.to_owned()),
         ("in-url", IN_URL.to_owned()),
         ("webhook", [LOOKED_UP, WEBHOOK].concat()),
@@ -127,6 +134,27 @@ pub fn password_survives_changes_versions_and_a_rollback(bed: &Bed) {
     addon.roll_back();
     runs(addon, "1.0.0");
     assert_eq!(passwords(addon), first);
+}
+
+pub fn new_value_restarts_its_reader_and_a_kept_password_does_not(bed: &Bed) {
+    preinstall(bed, "restarts", "db", &json!({"password": OWN}));
+    let addon = bed.addon("restarts", "reader");
+    let templates = || addon.on_members("deployment reader", "{.spec.template}");
+    addon.install("1.0.0", &json!({}));
+    for (host, restarts) in [("db", false), ("other", true), ("db", true)] {
+        let before = templates();
+        let mut manifest = addon.manifest("2.0.0", &json!({"values": {"host": host}}));
+        manifest["metadata"]["annotations"] =
+            json!({"windlass.dev/restart-on-config-change": "true"});
+        bed.fleet.apply("hub", &manifest.to_string());
+        addon.says("Available", "");
+        let after = templates();
+        assert_eq!(
+            [0, 1].map(|it| after[it] != before[it]),
+            [restarts; 2],
+            "{host}"
+        );
+    }
 }
 
 pub fn takeover_keeps_the_clusters_own_values_together(bed: &Bed) {
