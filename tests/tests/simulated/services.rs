@@ -17,6 +17,7 @@ pub(crate) fn tests() -> Vec<Group> {
         half_applied_change_is_remembered,
         switching_stopping_and_removing_stay_available,
         pods_of_others_count_once_they_are_ready,
+        replicas_that_are_cut_off_do_not_cover_a_lower_total,
         manifests_decide_with_kubefleets_agent,
     };
     vec![list.build()]
@@ -158,6 +159,31 @@ fn pods_of_others_count_once_they_are_ready(fleet: &Fleet) {
     app.says("the selector has app=bd, but its earlier Pods have app=db");
     app.kubectl("member-1", "delete pod db");
     app.wait();
+}
+
+fn replicas_that_are_cut_off_do_not_cover_a_lower_total(fleet: &Fleet) {
+    let app = App::new(fleet, "divided");
+    let class = "{apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {name: divided},
+        spec: {replicas: {clusters: [{labelSelector: {}}]}}}";
+    fleet.apply("hub", class);
+    let web = workload("web")
+        .replace("replicas: 1", "replicas: 9")
+        .replace(
+            "$NS",
+            "$NS, annotations: {windlass.dev/divide-replicas: 'true'}",
+        );
+    app.place(&[&service("web"), &web], "--class divided");
+    app.place(&[&service("wep"), &web], "--no-wait");
+    app.says("the selector has app=wep");
+    let serving = || -> u32 {
+        let counts = selecting(app, "web")
+            .into_iter()
+            .map(|it| app.on(it, "deploy web", "{.spec.replicas}"));
+        counts.map(|it| it.parse::<u32>().unwrap()).sum()
+    };
+    app.kubectl("hub", "scale deploy web --replicas 3");
+    eventually("the clusters have shrunk", || serving() <= 3);
+    assert_eq!(serving(), 3);
 }
 
 fn manifests_decide_with_kubefleets_agent(fleet: &mut Fleet) {

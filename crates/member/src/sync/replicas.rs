@@ -11,6 +11,7 @@ use windlass_render::replicas::{ReplicaConflict, ReplicaReport, RunningReplicas}
 
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
+use crate::sync::prune::is_cut_off;
 
 fn count_at_pointer(live: &DynamicObject, pointer: &str) -> Option<u32> {
     u32::try_from(live.data.pointer(pointer)?.as_u64()?).ok()
@@ -56,11 +57,20 @@ pub(crate) fn replica_report(items: &[SyncItem<'_>], facts: &SyncContext) -> Rep
     let others = others.into_iter().filter(|it| is_built_in(it));
     let serves = |it: &SyncItem<'_>| available_replicas(it).is_some_and(|it| it > 0);
     let is_short = |it: &SyncItem<'_>| it.problem.is_some() || it.is_unavailable();
+    let has_cut_off_service = items.iter().any(is_cut_off);
+    let running = |item: &SyncItem<'_>| {
+        let mut running = running_replicas(item, facts)?;
+        // Unknown, and not zero: the Pods may still answer on another port, so they must not be stopped first.
+        running
+            .available
+            .take_if(|it| has_cut_off_service && *it > 0);
+        Some(running)
+    };
     ReplicaReport {
         divided: Vec::from_iter(
             divided
                 .into_iter()
-                .filter_map(|it| Some((it.id().clone(), running_replicas(it, facts)?))),
+                .filter_map(|it| Some((it.id().clone(), running(it)?))),
         ),
         others_serve: others
             .clone()
