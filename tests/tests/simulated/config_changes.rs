@@ -224,7 +224,7 @@ fn the_notice_ends_when_the_last_old_pod_is_replaced(fleet: &mut Fleet) {
         let uid = app.on(MEMBERS[0], "sts web", "{.metadata.uid}");
         let manifest = format!(
             "{{apiVersion: v1, kind: Pod, metadata: {{name: {pod}, namespace: $NS, labels: {{app: web}}, ownerReferences:
-              [{{apiVersion: apps/v1, kind: StatefulSet, name: web, uid: {uid}}}]}}, spec: {{containers: [{{name: c, image: i}}]}}}}"
+              [{{apiVersion: apps/v1, kind: StatefulSet, name: web, controller: true, uid: {uid}}}]}}, spec: {{containers: [{{name: c, image: i}}]}}}}"
         );
         app.fleet.apply(MEMBERS[0], &app.text(&[&manifest]));
         let state =

@@ -18,6 +18,7 @@ pub(crate) mod kept_keys;
 pub mod marks;
 pub mod merge;
 pub mod ownership;
+pub(crate) mod pods;
 pub(crate) mod reclaim;
 pub(crate) mod released;
 pub(crate) mod removal_delay;

@@ -14,7 +14,9 @@ use serde_json::{Value, json};
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_render::config::{self, ConfigUse, Fingerprint, Reads};
-use windlass_render::manifest::Manifest;
+use windlass_render::manifest::{Manifest, ManifestId};
+
+use crate::rules::pods::workload_of;
 
 /// The changes, by the name of their workload.
 pub(crate) type ConfigChanges = BTreeMap<String, ConfigChange>;
@@ -118,16 +120,8 @@ pub(crate) fn wants_no_pods(workload: &DynamicObject) -> bool {
 }
 
 /// When a Pod has last read its values. None if it belongs to another workload, or is ending.
-pub(crate) fn start_of(pod: &DynamicObject, workload: &DynamicObject) -> Option<Timestamp> {
-    let is_its = pod
-        .owner_references()
-        .iter()
-        .any(|owner| match &*owner.kind {
-            "ReplicaSet" => {
-                owner.name.rsplit_once('-').map(|it| it.0) == workload.metadata.name.as_deref()
-            }
-            _ => Some(&owner.uid) == workload.metadata.uid.as_ref(),
-        });
+pub(crate) fn start_of(pod: &DynamicObject, workload: &ManifestId) -> Option<Timestamp> {
+    let is_its = workload_of(&pod.metadata).as_ref() == Some(workload);
     let status = &pod.data["status"];
     let has_ended = status["phase"] == "Failed" || status["phase"] == "Succeeded";
     if !is_its || has_ended || pod.metadata.deletion_timestamp.is_some() {

@@ -14,9 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use kube::Api;
-use kube::api::ListParams;
-use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::core::{ApiResource, DynamicObject};
 use serde_json::json;
 use windlass_api::conditions::ManifestReason::{
     FailedToFindObjInMemberCluster, PreparingToProcess,
@@ -327,22 +325,17 @@ impl Restarter<'_> {
     /// When the Pods of a workload have started. None if they can't be listed: a notice must not block a delivery.
     async fn pod_starts(&self, id: &ManifestId, live: &DynamicObject) -> Option<Vec<Timestamp>> {
         let workload = Workload::of(id, live)?;
-        let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("", "v1", "Pod"));
-        let client = self.connection.writer.client().clone();
-        let api: Api<DynamicObject> = Api::namespaced_with(client, workload.namespace(), &kind);
-        let mut params = ListParams::default().labels(workload.labels()).limit(500);
-        let mut starts = Vec::new();
-        loop {
-            let page = api.list(&params).await.ok()?;
-            starts.extend(page.items.iter().filter_map(|pod| start_of(pod, live)));
-            params.continue_token = page.metadata.continue_.filter(|it| !it.is_empty());
-            if params.continue_token.is_none() {
-                self.watchers
-                    .memory
-                    .set_listed_pods(id, Some(&live.metadata));
-                return Some(starts);
-            }
-        }
+        let starts = self
+            .connection
+            .list_pods(workload.namespace(), workload.labels(), |pod| {
+                start_of(&pod, id)
+            })
+            .await
+            .ok()?;
+        self.watchers
+            .memory
+            .set_listed_pods(id, Some(&live.metadata));
+        Some(starts)
     }
 
     async fn read(&self, id: &ManifestId) -> Result<Option<DynamicObject>, ApiError> {
