@@ -22,6 +22,7 @@ use super::scheduling::{
     cluster_views, existing_binding_for, mark_unschedulable, schedule_with_policy,
 };
 use super::stored::StoredBinding;
+use crate::binding_status::found::has_delivered;
 use crate::binding_status::kept;
 use crate::binding_status::replicas::{Reported, has_waiting_pods};
 
@@ -74,7 +75,8 @@ impl<'a> LastCopy<'a> {
         if all.any(|it| context.are_replicas_still_needed(it)) {
             return None;
         }
-        let serving = deselected.filter(|it| may_serve(context, it));
+        let needs_replacement = replacement_test(context);
+        let serving = deselected.filter(|it| needs_replacement(context, it));
         // Among equals, a rolling update removes the first names.
         let stored = serving.max_by_key(|it| {
             (
@@ -100,7 +102,8 @@ impl<'a> LastCopy<'a> {
         stored: &'a StoredBinding<'a>,
         staying: &BTreeSet<&str>,
     ) -> Option<Self> {
-        if !may_serve(context, stored) || context.is_leaving(stored.cluster) {
+        let needs_replacement = replacement_test(context);
+        if !needs_replacement(context, stored) || context.is_leaving(stored.cluster) {
             return None;
         }
         let mut replacements = unavailable_successors(context, stored, staying)?;
@@ -348,12 +351,37 @@ fn counts_as_available(stored: &StoredBinding<'_>, readiness: Readiness) -> bool
     }
 }
 
-/// Whether a copy may answer requests. Its cluster's silence is no evidence against that.
-fn may_serve(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
+/// Tells whether the removal of a copy could end the service. One without a report counts only if no other serves.
+fn replacement_test<'a>(
+    context: &'a PlanContext<'a>,
+) -> fn(&PlanContext<'_>, &StoredBinding<'_>) -> bool {
+    match live_bindings(context).any(|it| may_serve(context, it)) {
+        true => may_serve,
+        false => is_unexamined,
+    }
+}
+
+/// Whether nothing is known about a copy. A binding that is restored without its status looks like a new one.
+fn is_unexamined(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
+    // A lost snapshot and a kept version are no failures of the copy.
+    let has_failed = matches!(stored.served.readiness, Readiness::Failed(_))
+        && kept::reported(stored.binding).is_some()
+        && kept::kept_record(stored.binding).is_none();
+    can_run(context, stored)
+        && stored.version.is_some()
+        && !has_delivered(stored.binding)
+        && !has_failed
+}
+
+fn can_run(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
     let state = context.member(stored.cluster).and_then(unhealthy_state);
-    if stored.reports_diff()
-        || state.is_some_and(|it| matches!(it.cause, Cause::Lost | Cause::NoNodes))
-    {
+    let is_out = state.is_some_and(|it| matches!(it.cause, Cause::Lost | Cause::NoNodes));
+    !stored.reports_diff() && !is_out
+}
+
+/// Whether the reports suggest that a copy answers requests. Its cluster's silence is no evidence against that.
+fn may_serve(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
+    if !can_run(context, stored) {
         return false;
     }
     if let Some(found) = &stored.found {

@@ -118,6 +118,19 @@ fn a_copy_in_an_update_stays_only_if_it_has_pods() {
 }
 
 #[test]
+fn a_copy_that_is_restored_without_its_status_stays() {
+    let changes: [fn(&mut World); 2] = [|it| it.set_policy(fixed(&["d"])), |it| drain(it, "e")];
+    for change in changes {
+        let mut world = placed(pick(1), json!({}));
+        Arc::make_mut(&mut world.observed.bindings[0]).status = None;
+        change(&mut world);
+        assert_eq!(evicted(&mut world), "d0 e0");
+        world.report("d");
+        assert_eq!(evicted(&mut world), "d0");
+    }
+}
+
+#[test]
 fn an_unreachable_copy_does_not_count_as_serving() {
     for (to, expected) in [
         (&["b", "c"][..], "a0 b0 c0"),
