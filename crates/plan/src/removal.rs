@@ -23,7 +23,9 @@ use windlass_api::work::RemovalMode;
 use windlass_api::{finalizers, labels};
 use windlass_render::data::{DataRecord, DataRetention};
 use windlass_render::deletion::{Cause, Protection};
+use windlass_rollout::resolve;
 use windlass_status::defaults::{placement_type, rollout_type};
+use windlass_status::ready::{Left, left};
 
 pub use self::causes::cause;
 use crate::cluster::{has_untolerated_taint, is_cordoned};
@@ -132,6 +134,32 @@ pub fn blocks_dependency_removal(
         is_unscheduled && is_rolling && !protection.prevents_deletion(Cause::Deselected)
     };
     leaves && DataRecord::of(binding).remains.is_none()
+}
+
+/// Whether a binding is deselected, and the app is not yet available on any selected cluster. `all` are the bindings
+/// of its placement.
+#[doc(hidden)]
+#[must_use]
+pub fn awaits_replacement(binding: &Binding, all: &[Arc<Binding>]) -> bool {
+    binding.metadata.deletion_timestamp.is_none()
+        && binding.spec.state == BindingState::Unscheduled
+        && selected(all).next().is_some()
+        && selected(all).all(|it| left(it) != Left::Available)
+}
+
+/// Whether a new copy may start while the one that it replaces runs.
+pub(crate) fn allows_surge(strategy: Option<&RolloutStrategy>) -> bool {
+    let max_surge = strategy.and_then(|it| it.rolling_update.as_ref()?.max_surge.as_ref());
+    resolve(max_surge, 1) > 0
+}
+
+/// Whether a placement may start on new clusters while one of its removals waits. An update run would have to end
+/// first. In a rolling update, a removal that reports a wait no longer counts for `maxSurge`.
+#[doc(hidden)]
+#[must_use]
+pub fn adds_during_removal(placement: &Placement) -> bool {
+    let strategy = placement.spec.strategy.as_ref();
+    rollout_type(strategy) != RolloutStrategyType::External && allows_surge(strategy)
 }
 
 /// Whether the drain of a cluster is going to evict a binding. Its eviction may not exist yet, because the command

@@ -12,6 +12,7 @@ pub(crate) fn tests() -> Vec<Group> {
         a_drain_ends_when_the_new_copy_serves,
         a_waiting_drain_does_not_hold_the_deletion_of_its_placement,
         a_drain_keeps_a_dependency_under_the_copy_that_still_serves,
+        a_dependency_that_moves_stays_under_the_last_copy_of_its_dependent,
     };
     vec![list.build()]
 }
@@ -96,4 +97,54 @@ fn a_drain_keeps_a_dependency_under_the_copy_that_still_serves() {
     fleet.control("resume", "member-1");
     app.run("windlass drain member-2 --timeout 90s").unwrap();
     assert!(serves(app, "member-1") && !serves(base, "member-2"));
+}
+
+/// The dependency's own last copy is on `member-2`, so it gives up `member-1` before it starts on `member-3`.
+fn a_dependency_that_moves_stays_under_the_last_copy_of_its_dependent() {
+    let members = ["member-1", "member-2", "member-3"];
+    let fleet = fleets::in_virtual_time::joined("last-copy-both-move", &members);
+    let patch = |app: App<'_>, spec: Value| {
+        let edit = json!({ "spec": spec });
+        fleet.kubectl(
+            "hub",
+            &format!("patch crp {} --type=merge -p {edit}", app.name),
+        );
+    };
+    let onto_third = || json!({"policy": {"clusterNames": ["member-3"]}});
+    for (name, dependency, strategy) in [
+        ("shop", "base", json!({})),
+        (
+            "till",
+            "mesh",
+            json!({"type": "External", "rollingUpdate": null}),
+        ),
+    ] {
+        let (app, base) = (App::new(&fleet, name), App::new(&fleet, dependency));
+        base.place(
+            &[&deployment("web", "", "")],
+            "--cluster-names member-1,member-2",
+        );
+        app.place(&[&deployment("web", "", "")], "--cluster-names member-1");
+        fleet.kubectl(
+            "hub",
+            &format!("annotate crp {name} windlass.dev/depends-on={dependency}"),
+        );
+        patch(app, json!({ "strategy": strategy }));
+        patch(app, onto_third());
+        app.says("The last serving copy stays on member-1");
+        fleet.control("pause", "member-3");
+        patch(base, onto_third());
+        base.says(&format!(
+            "waiting for placement {name} to leave the cluster first"
+        ));
+        assert!(serves(app, "member-1") && serves(base, "member-1"));
+        fleet.control("resume", "member-3");
+        eventually("the dependency arrives", || serves(base, "member-3"));
+        if strategy["type"] == "External" {
+            assert!(serves(base, "member-1"));
+            fleet.kubectl("hub", &format!("delete crp {name} --wait=false"));
+        }
+        eventually("the dependency leaves", || !serves(base, "member-1"));
+        assert!(!serves(app, "member-1"));
+    }
 }

@@ -10,7 +10,10 @@ use windlass_api::class::dependencies_of;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_gates::dependencies::resolve;
 use windlass_plan::planner::evictions::is_from_drain;
-use windlass_plan::removal::{blocks_dependency_removal, leaves_with_drain};
+use windlass_plan::removal::{
+    adds_during_removal, awaits_replacement, blocks_dependency_removal, is_selected,
+    leaves_with_drain,
+};
 
 use super::{Delivery, placement_key_of};
 use crate::caches::{BY_CLUSTER, BY_PLACEMENT};
@@ -42,6 +45,9 @@ impl Delivery {
             let theirs = self.world.bindings_to(key, cluster);
             let leaving = theirs.iter().find(|it| {
                 leaves_with_drain(&placement, it, &known) && self.is_drained(binding)
+                    || !is_selected(it)
+                        && awaits_replacement(it, &self.world.bindings_of(key))
+                        && self.can_wait_for_replacement(&own)
                     || blocks_dependency_removal(&placement, it, &known)
                         && (it.metadata.deletion_timestamp.is_some()
                             || !self.is_first_version_pending(&own))
@@ -51,6 +57,14 @@ impl Delivery {
                 waiting.insert(ObjectKey::of(binding));
             }
             leaving.is_some()
+        })
+    }
+
+    /// Whether a dependency can stay under the last copy of a dependent, and still reach the replacement's cluster.
+    fn can_wait_for_replacement(&self, dependency: &ObjectKey) -> bool {
+        self.world.placements.get(dependency).is_some_and(|it| {
+            it.metadata.deletion_timestamp.is_none()
+                && (adds_during_removal(&it) || !self.is_first_version_pending(dependency))
         })
     }
 

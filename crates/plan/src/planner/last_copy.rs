@@ -9,7 +9,6 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::health::{Cause, are_nodes_down, unhealthy_state};
 use windlass_api::text;
-use windlass_rollout::resolve;
 use windlass_scheduler::{ClusterView, Health, Membership, Namespaces};
 use windlass_status::ready::{Readiness, only_drifted};
 
@@ -25,6 +24,7 @@ use super::stored::StoredBinding;
 use crate::binding_status::found::has_delivered;
 use crate::binding_status::kept;
 use crate::binding_status::replicas::{Reported, has_waiting_pods};
+use crate::removal::allows_surge;
 
 /// How many replacements a message names.
 const NAMED: usize = 3;
@@ -88,7 +88,7 @@ impl<'a> LastCopy<'a> {
         })?;
         let mut replacements = unavailable_successors(context, stored, selected)?;
         replacements.retain(|it| it.stored.is_none_or(|it| it.record.failed_over.is_none()));
-        if !allows_surge(context) {
+        if !allows_surge(context.observed.strategy()) {
             replacements.retain(|it| it.is_awaited_without_surge(context));
         } else if replacements.is_empty() {
             replacements = passed_over_clusters(context, selected);
@@ -310,12 +310,6 @@ fn further_clusters<'a>(
         stored: None,
     });
     added.collect()
-}
-
-fn allows_surge(context: &PlanContext<'_>) -> bool {
-    let strategy = context.observed.strategy();
-    let max_surge = strategy.and_then(|it| it.rolling_update.as_ref()?.max_surge.as_ref());
-    resolve(max_surge, 1) > 0
 }
 
 /// Whether a copy that stays makes the old one dispensable.
