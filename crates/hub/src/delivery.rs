@@ -52,6 +52,7 @@ use windlass_render::data::DEFAULT_RETENTION;
 use windlass_render::manifest::Manifest;
 use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::ReplicaCountsRevision;
+use windlass_render::services::Route;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
@@ -338,6 +339,8 @@ struct PreparedDelivery<'a> {
     effect: Effect,
     digest: Digest,
     rules: BindingHealthRules<'a>,
+    /// For a new copy: the routes that have worked on another cluster, and that this version may cut off.
+    inherited_routes: Vec<Route>,
 }
 
 impl PreparedDelivery<'_> {

@@ -16,6 +16,7 @@ use windlass_api::registry::keys;
 
 pub use self::route::{PodEvidence, PodQuery, Route, RouteState};
 pub use self::topology::{Topology, is_service};
+use crate::manifest::ManifestId;
 
 /// Bytes of a record. All annotations of an object share 256 KiB, and one route is enough to stop a rollout.
 const MAX_BYTES: usize = 64 * 1024;
@@ -28,6 +29,17 @@ pub struct TopologyChange<'a> {
 }
 
 impl TopologyChange<'_> {
+    /// The routes that the change cuts off, unless Pods serve them that the manifests don't show.
+    #[must_use]
+    pub fn broken_routes(self) -> Vec<Route> {
+        let mut record = RouteRecord::default();
+        record.add_endangered(self, &Topology::default());
+        record
+            .routes
+            .retain(|it| it.judge(self.after, PodEvidence::Unknown) != RouteState::Resolved);
+        record.routes
+    }
+
     /// The Pods to read before the change: it concerns their Service, and no template shows where that leads.
     #[must_use]
     pub fn pod_queries(self) -> Vec<PodQuery> {
@@ -81,6 +93,15 @@ impl RouteRecord {
             None => all.remove(key),
             Some(text) => all.insert(key.to_owned(), text),
         };
+    }
+
+    /// Gives each Service that is new on the cluster the routes that it has had on another one.
+    pub fn inherit(&mut self, routes: &[Route], is_new: impl Fn(&ManifestId) -> bool) {
+        let open = routes.iter().filter(|route| {
+            is_new(&route.service) && self.routes.iter().all(|it| it.service != route.service)
+        });
+        let open = Vec::from_iter(open.cloned());
+        self.routes.extend(open);
     }
 
     /// Adds the routes that a change may break, also if it is only partly applied. `pods` answers

@@ -15,6 +15,7 @@ pub(crate) fn tests() -> Vec<Group> {
         override_that_misses_the_port_fails_its_cluster,
         renamed_workload_stays_while_the_service_misses_its_successor,
         half_applied_change_is_remembered,
+        new_copy_with_a_typo_does_not_replace_one_that_serves,
         switching_stopping_and_removing_stay_available,
         pods_of_others_count_once_they_are_ready,
         replicas_that_are_cut_off_do_not_cover_a_lower_total,
@@ -39,7 +40,7 @@ fn workload(name: &str) -> String {
 
 fn selecting(app: App<'_>, label: &str) -> Vec<&'static str> {
     drop(app.fleet.settled(|_| true));
-    let has_it = |it: &&str| app.on(it, "service web", "{.spec.selector.app}") == label;
+    let has_it = |it: &&str| app.on(it, "service", "{.items[*].spec.selector.app}") == label;
     MEMBERS.into_iter().filter(has_it).collect()
 }
 
@@ -124,6 +125,32 @@ fn half_applied_change_is_remembered(fleet: &Fleet) {
         !app.status().contains("immutable")
     });
     app.says("the selector has app=new");
+}
+
+/// Moves an app whose rollout has stopped at a typo in a selector, and then corrects that.
+fn move_with_a_typo(app: App<'_>, target: &str) {
+    let web = workload("web");
+    app.place(
+        &[&service("web"), &web],
+        "--cluster-names member-1,member-3",
+    );
+    app.place(&[&service("wep"), &web], "--no-wait");
+    app.says("the selector has app=wep");
+    let serving = selecting(app, "web");
+    app.place(
+        &[&service("wep"), &web],
+        &format!("--no-wait --cluster-names {target}"),
+    );
+    app.says(&format!("but {target} has failed"));
+    assert_eq!(selecting(app, "web"), serving);
+    app.place(&[&service("web"), &web], "");
+    eventually("the old copy is gone", || {
+        !selecting(app, "web").contains(&serving[0])
+    });
+}
+
+fn new_copy_with_a_typo_does_not_replace_one_that_serves(fleet: &Fleet) {
+    move_with_a_typo(App::new(fleet, "moved"), "member-2");
 }
 
 fn switching_stopping_and_removing_stay_available(fleet: &Fleet) {
@@ -213,4 +240,5 @@ fn manifests_decide_with_kubefleets_agent(fleet: &mut Fleet) {
             .get("hub", "crb", "{.items[*].metadata}")
             .contains(RECORD)
     );
+    move_with_a_typo(App::new(fleet, "to-theirs"), "theirs");
 }

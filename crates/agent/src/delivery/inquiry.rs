@@ -28,6 +28,7 @@ use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::revision::ReplicaCountsRevision;
+use windlass_render::services::Route;
 
 /// How long after a question its answer is current. Each late answer doubles this, so that objects are removed even if
 /// the hub or the member is slow.
@@ -188,6 +189,7 @@ pub(super) struct HubAnswerReferences {
     allows_recreation: bool,
     restarts_on_config_change: bool,
     related: Vec<ManifestId>,
+    inherited_routes: Vec<Route>,
     knowledge: AnsweredHubFacts,
     removals: LastRemovalTimes,
     needs: Mutex<InquiryLog>,
@@ -215,6 +217,9 @@ impl HubAnswerReferences {
             allows_recreation: version.is_some_and(|it| it.allows_recreation),
             restarts_on_config_change: version.is_some_and(|it| it.restarts_on_config_change),
             related: version.map(|it| it.related.clone()).unwrap_or_default(),
+            inherited_routes: version
+                .map(|it| it.inherited_routes.clone())
+                .unwrap_or_default(),
             knowledge,
             removals,
             needs: Mutex::default(),
@@ -315,6 +320,10 @@ impl Demand for HubAnswerReferences {
 
     fn allows_recreation(&self) -> bool {
         self.allows_recreation
+    }
+
+    fn inherited_routes(&self) -> &[Route] {
+        &self.inherited_routes
     }
 
     fn related(&self) -> &[ManifestId] {

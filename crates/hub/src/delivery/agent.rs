@@ -179,6 +179,9 @@ impl Delivery {
         version.allows_recreation = removal::allows_recreation(sending.placement);
         version.restarts_on_config_change = restarts_on_config_change(sending.placement);
         version.related = self.missing_related_objects(sending);
+        version
+            .inherited_routes
+            .clone_from(&sending.inherited_routes);
         version.health_rules = sending.rules.agent_rules();
         let parent = self.parent_named_after_work(sending.binding, plan);
         Order::new(

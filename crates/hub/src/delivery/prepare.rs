@@ -147,7 +147,10 @@ impl Delivery {
         else {
             return Ok(Break(Next::After(Duration::from_secs(1))));
         };
+        let inherited_routes =
+            Box::pin(self.inherited_routes(binding, &content, &manifests)).await?;
         Ok(Continue(PreparedDelivery {
+            inherited_routes,
             binding,
             placement,
             content,

@@ -38,6 +38,7 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::Parent;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::revision::ReplicaCountsRevision;
+use windlass_render::services::Route;
 
 pub(super) use self::watched::LastPlacementCacheCheck;
 use super::hooks::rollout_direction;
@@ -65,6 +66,7 @@ pub(super) struct HubReferenceLookup {
     replicas: Mutex<ReplicaReport>,
     hooks: Mutex<Option<HookReport>>,
     related: Vec<ManifestId>,
+    inherited_routes: Vec<Route>,
     missing: Mutex<Vec<ManifestId>>,
     without_status: Mutex<Option<ManifestId>>,
     old_values: Mutex<Vec<ManifestId>>,
@@ -90,6 +92,7 @@ impl Delivery {
         Arc::new(HubReferenceLookup {
             counts: sending.replica_counts(),
             related: self.missing_related_objects(sending),
+            inherited_routes: sending.inherited_routes.clone(),
             ..self.new_reference_lookup(Arc::clone(sending.binding), occasion)
         })
     }
@@ -126,6 +129,7 @@ impl Delivery {
             replicas: Mutex::default(),
             hooks: Mutex::default(),
             related: Vec::new(),
+            inherited_routes: Vec::new(),
             missing: Mutex::default(),
             without_status: Mutex::default(),
             old_values: Mutex::default(),
@@ -416,6 +420,10 @@ impl Demand for HubReferenceLookup {
 
     fn report_old_values(&self, workloads: Vec<ManifestId>) {
         *self.old_values.lock() = workloads;
+    }
+
+    fn inherited_routes(&self) -> &[Route] {
+        &self.inherited_routes
     }
 
     fn related(&self) -> &[ManifestId] {

@@ -1,19 +1,23 @@
-//! Finds the Services that a version cuts off on a cluster with KubeFleet's agent ([`windlass_render::services`]). That
-//! agent reports no Pods, so the manifests decide, and the binding has the record.
+//! The hub's part in finding the Services that a version cuts off ([`windlass_render::services`]). It gives a new copy
+//! the past of the others. KubeFleet's agent reports no Pods, so there the manifests decide, and the binding has the
+//! record.
 
 use std::borrow::Cow;
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
+use windlass_plan::binding_status::proven::last_available_snapshot;
+use windlass_plan::content::Content;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::inhabitant;
 use windlass_render::availability::Availability;
 use windlass_render::manifest::Manifest;
 use windlass_render::report::ManifestOutcome;
 use windlass_render::services::{
-    PodEvidence, RouteRecord, RouteState, Topology, TopologyChange, is_service,
+    PodEvidence, Route, RouteRecord, RouteState, Topology, TopologyChange, is_service,
 };
 
 use super::{Delivery, PreparedDelivery};
@@ -26,6 +30,48 @@ pub(super) struct CheckedServices<'a> {
 }
 
 impl Delivery {
+    /// The routes that a new copy would have had with the earlier version of another cluster, and may lack with this
+    /// one. Without them, a copy that nothing leads to could replace one that serves.
+    pub(super) async fn inherited_routes(
+        &self,
+        binding: &Binding,
+        content: &Content,
+        manifests: &[Arc<Manifest>],
+    ) -> Result<Vec<Route>, ApiError> {
+        if content.index == 0 || last_available_snapshot(binding).is_some() {
+            return Ok(Vec::new());
+        }
+        let after = &Topology::of(manifests);
+        let master = (!after.is_connected()).then(|| self.earlier_snapshot_in_use(content));
+        let Some(master) = master.flatten() else {
+            return Ok(Vec::new());
+        };
+        let earlier = self.contents.get(&master).await?;
+        // With this cluster's overrides, because they may differ from the other's on purpose.
+        let earlier = earlier.and_then(|it| self.apply_overrides(binding, &it).manifests.ok());
+        let before = &Topology::of(earlier.as_deref().unwrap_or_default());
+        Ok(TopologyChange { before, after }.broken_routes())
+    }
+
+    /// The newest snapshot before `content` that is the last working one of some cluster.
+    fn earlier_snapshot_in_use(&self, content: &Content) -> Option<ObjectKey> {
+        let bindings = self.world.bindings_of(&content.placement);
+        // An app may serve although it has never been available.
+        let used: HashSet<String> = bindings
+            .iter()
+            .map(|it| {
+                last_available_snapshot(it)
+                    .unwrap_or_else(|| it.spec.resource_snapshot_name.clone())
+            })
+            .collect();
+        let groups = self.world.groups_of(&content.placement);
+        let indexed = used
+            .iter()
+            .filter_map(|name| Some((groups.by_name(name)?.0, name)));
+        let (_, name) = indexed.filter(|(index, _)| *index < content.index).max()?;
+        Some(ObjectKey::namespaced(&content.placement.namespace, name))
+    }
+
     /// Call it before the Works are written: only they show what the cluster has had.
     pub(super) async fn check_services<'a>(
         &self,
@@ -53,6 +99,9 @@ impl Delivery {
             let placed = self.pull.manifests_in(&works).await?;
             let before = &Topology::of(&placed);
             record.add_endangered(TopologyChange { before, after }, &Topology::default());
+            record.inherit(&sending.inherited_routes, |id| {
+                placed.iter().all(|it| it.id != *id)
+            });
         }
         let others = self.neighbours(sending, &record, after).await?;
         let others = Topology::of(&others);

@@ -16,6 +16,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
 use windlass_render::replicas::ReplicaReport;
 use windlass_render::revision::ReplicaCountsRevision;
+use windlass_render::services::Route;
 
 /// What the hub knows about an object that a placement no longer places on a cluster.
 #[derive(Clone, Debug)]
@@ -198,6 +199,12 @@ pub trait Demand: Send + Sync {
     /// Reports the workloads whose Pods keep an old value of a ConfigMap or Secret.
     #[doc(hidden)]
     fn report_old_values(&self, _workloads: Vec<ManifestId>) {}
+
+    /// For a new copy: the routes that have worked on another cluster, and that the desired state may cut off.
+    #[doc(hidden)]
+    fn inherited_routes(&self) -> &[Route] {
+        &[]
+    }
 
     /// The objects that belong to the app, and that the desired state lacks.
     #[doc(hidden)]

@@ -33,6 +33,7 @@ impl ServiceChecker<'_> {
         items: &[SyncItem<'_>],
         facts: &mut SyncContext,
     ) -> Result<(), ApiError> {
+        self.inherit_routes(items, facts).await?;
         // The repair of drift is no new version.
         let is_changing =
             |item: &SyncItem<'_>| matches!(&item.todo, ItemAction::Apply(it) if !it.put_back);
@@ -131,6 +132,23 @@ impl ServiceChecker<'_> {
         if record.routes.is_empty() {
             watches.retain_watches(facts.work_name(), &[]);
         }
+        self.store(&record, facts).await
+    }
+
+    async fn inherit_routes(
+        &self,
+        items: &[SyncItem<'_>],
+        facts: &mut SyncContext,
+    ) -> Result<(), ApiError> {
+        if facts.references.inherited_routes().is_empty() {
+            return Ok(());
+        }
+        let mut record = RouteRecord::of(&facts.work.metadata);
+        record.inherit(facts.references.inherited_routes(), |id| {
+            items.iter().any(|it| {
+                it.id() == id && it.live.is_none() && matches!(it.todo, ItemAction::Apply(_))
+            })
+        });
         self.store(&record, facts).await
     }
 

@@ -14,7 +14,8 @@ mod hooks;
 pub mod incomplete;
 pub mod kept;
 mod missing;
-pub(crate) mod proven;
+#[doc(hidden)]
+pub mod proven;
 #[doc(hidden)]
 pub mod pruning;
 pub mod refused;

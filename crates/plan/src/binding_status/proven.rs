@@ -11,6 +11,7 @@ use windlass_api::scoped::Binding;
 use windlass_status::conditions::{NewCondition, find, is_true, status};
 
 use super::replicas::Reported;
+use crate::record::LAST_AVAILABLE;
 
 fn conditions(status: &BindingStatus) -> &[Condition] {
     status.conditions.as_deref().unwrap_or_default()
@@ -23,6 +24,19 @@ pub fn was_available(binding: &Binding) -> bool {
         .as_ref()
         .and_then(|it| find(conditions(it), condition_types::WAS_AVAILABLE));
     found.is_some_and(|it| it.observed_generation == binding.metadata.generation)
+}
+
+/// The last resource snapshot that has been available on a binding's cluster.
+#[must_use]
+pub fn last_available_snapshot(binding: &Binding) -> Option<String> {
+    let all = binding.status.as_ref().map(conditions).unwrap_or_default();
+    let is_available = find(all, Stage::Available.as_str()).is_some_and(|it| {
+        status(it) == Status::True && it.observed_generation == binding.metadata.generation
+    });
+    match is_available || was_available(binding) {
+        true => Some(binding.spec.resource_snapshot_name.clone()),
+        false => LAST_AVAILABLE.get(binding)?.resource_snapshot_name,
+    }
 }
 
 /// Adds the condition to the next status. Scaling changes the digest but not the generation, and a new policy does the

@@ -288,6 +288,28 @@ fn ordinary_change_needs_no_record_but_one_of_both_sides_does() {
 }
 
 #[test]
+fn new_copy_inherits_each_broken_route_once() {
+    let old = manifests(&[selecting("web"), web()]);
+    for (new, is_connected, expected) in [
+        (vec![selecting("wep"), web()], false, 1),
+        (vec![targeting(8081), web()], false, 1),
+        (vec![selecting("web"), workload("renamed")], false, 1),
+        (vec![selecting("web"), stopped(web())], false, 0),
+        (vec![selecting("web")], false, 0),
+        (vec![selecting("new"), relabelled("new")], true, 0),
+    ] {
+        let placed = manifests(&new);
+        let (before, after) = (&Topology::of(&old), &Topology::of(&placed));
+        let routes = TopologyChange { before, after }.broken_routes();
+        let mut record = RouteRecord::default();
+        record.inherit(&routes, |_| true);
+        record.inherit(&routes, |_| true);
+        assert_eq!(after.is_connected(), is_connected, "{new:?}");
+        assert_eq!(record.routes.len(), expected, "{new:?}");
+    }
+}
+
+#[test]
 fn record_of_very_many_ports_fits_into_an_annotation() {
     let ports = Value::from_iter((1..500).map(|it| json!({"name": format!("p{it}"), "port": it})));
     let versions = ["web", "wep"].map(|it| vec![service(it, &ports), web()]);

@@ -325,6 +325,21 @@ impl<'a> Topology<'a> {
         Digest::of_json(&json!([self.services, workloads]))
     }
 
+    /// Whether each port of each Service leads to a workload that declares it. No past can then show a mistake.
+    #[must_use]
+    pub fn is_connected(&self) -> bool {
+        self.services.iter().all(|service| {
+            service.ports.iter().all(|port| {
+                self.workloads_beside(service).any(|it| {
+                    it.is_active
+                        && it.pods.matches(&service.selector)
+                        && (port.target == TargetPort::Any
+                            || port.resolve(&it.pods.ports).is_some())
+                })
+            })
+        })
+    }
+
     /// A Service, if it is meant to select Pods.
     pub(super) fn service(&self, id: &ManifestId) -> Option<&ServiceSpec> {
         let is_it = |other: &ManifestId| other.name == id.name && other.namespace == id.namespace;

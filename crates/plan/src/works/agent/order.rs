@@ -13,6 +13,7 @@ use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, Source};
 use windlass_render::parent::Parent;
 use windlass_render::revision::{Known, ReplicaCountsRevision};
+use windlass_render::services::Route;
 use windlass_status::digest::Digest;
 
 use super::run_length_encode;
@@ -100,6 +101,10 @@ pub struct Version {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub related: Vec<ManifestId>,
+    /// For a new copy: the routes that have worked on another cluster, and that the version may cut off.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inherited_routes: Vec<Route>,
     /// Which copies the version may change that its binding has not placed.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "MayReplace::is_anything")]
@@ -283,6 +288,7 @@ impl Version {
             allows_recreation: false,
             restarts_on_config_change: false,
             related: Vec::new(),
+            inherited_routes: Vec::new(),
             may_replace: MayReplace::Anything,
         }
     }
