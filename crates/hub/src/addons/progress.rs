@@ -10,7 +10,7 @@ use windlass_api::class::{GateCondition, GateReason};
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::extension::Extended;
 use windlass_api::placement::{PlacementStatus, RolloutStrategyType};
-use windlass_api::registry::condition_types;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_plan::removal::selected;
@@ -168,7 +168,7 @@ fn cluster_refusal_state(placement: &Placement) -> Option<Placed> {
     }
 }
 
-/// The placement's own summary, if it names a cause or an unreachable cluster.
+/// The placement's own summary, if it names a cause, the bake time or an unreachable cluster.
 fn blocked_state(placement: &Placement) -> Option<Placed> {
     let readiness = Readiness::reported(placement)?;
     let name = placement.name_any();
@@ -176,6 +176,7 @@ fn blocked_state(placement: &Placement) -> Option<Placed> {
     match Cause::parse(&readiness.reason) {
         Some(Cause::Unreachable) => Some(Placed::Progressing(message)),
         Some(_) => Some(Placed::Failing(message)),
+        None if readiness.reason == reasons::BAKING => Some(Placed::Progressing(message)),
         None => (readiness.reason == READY_WHERE_REACHABLE)
             .then(|| Placed::Waits(Why::new(CLUSTER_UNREACHABLE, message))),
     }

@@ -26,7 +26,7 @@ use windlass_aggregator::summary::{PROGRESSING, READY_WHERE_REACHABLE};
 use windlass_api::Condition;
 use windlass_api::cause::Cause;
 use windlass_api::class::{GateCondition, GateReason};
-use windlass_api::conditions::{RunCondition, RunReason, Status, placement_scheduled};
+use windlass_api::conditions::{RunCondition, RunReason, Stage, Status, placement_scheduled};
 use windlass_api::extension::Extended;
 use windlass_api::extension::placement::PlacementExtension;
 use windlass_api::placement::PlacementStatus;
@@ -325,7 +325,16 @@ pub(super) fn add_gate_and_ready_conditions(
     gates.division.write_to(observed, status);
     super::health_rules::report_ignored_health_rules(observed, status);
     match observed.status_form {
-        StatusForm::KubeFleet => clear(status),
+        StatusForm::KubeFleet => {
+            clear(status);
+            let started = Stage::RolloutStarted.placement_type(Scope::of(&*observed.placement));
+            let mut all = status.conditions.iter_mut().flatten();
+            if let Some(wait) = &gates.baking
+                && let Some(started) = all.find(|it| it.type_ == started)
+            {
+                started.message = format!("{wait}. {}", started.message);
+            }
+        }
         StatusForm::Observed(_) => {
             readiness_of_plan(observed, plan, gates, status).report(
                 &observed.placement,

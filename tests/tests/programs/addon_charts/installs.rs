@@ -230,6 +230,20 @@ pub fn change_of_an_addon_is_previewed(bed: &Bed) {
     );
 }
 
+pub fn addon_names_its_bake_time(bed: &Bed) {
+    let addon = bed.addon("baked", "plain");
+    let with_defaults = |text: &str| json!({"values": {"text": text}, "placement": {"inline": {}}});
+    addon.install("1.0.0", &with_defaults("old"));
+    addon.apply("1.0.0", &with_defaults("new"));
+    addon.says("PlacementProgressing", "to stay available for 60 s");
+    let [first, second] = addon.on_members(
+        "deploy baked",
+        "{.spec.template.metadata.annotations.checksum}",
+    );
+    assert_ne!(first, second);
+    addon.install("1.0.0", &json!({"values": {"text": "new"}}));
+}
+
 pub fn addon_waits_for_the_first_status_of_a_custom_resource(bed: &Bed) {
     let addon = bed.addon("database", "database");
     let strategy = json!({"rollingUpdate": {"unavailablePeriodSeconds": 600}});
