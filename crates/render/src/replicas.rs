@@ -21,6 +21,9 @@ pub struct ReplicaReport {
     /// Whether any other workload has an available Pod; none if all of them are available.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub others_serve: Option<bool>,
+    /// Some workloads lack at most half of their Pods, as while they scale up. Nothing else is wrong.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub only_lacks_pods: bool,
 }
 
 /// The replicas of a divided workload on a cluster.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use windlass_tests::manifests::{self, Placement};
 use windlass_tests::place::{App, NAMESPACE, config_map, deployment, has_all};
 use windlass_tests::shop::Shop;
-use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, time, within};
+use windlass_tests::{Fleet, Group, eventually, fleets, is_pull, scenarios, time, within};
 
 const MEMBERS: [&str; 4] = ["member-1", "member-2", "member-3", "member-4"];
 const API: &str = "apiVersion: placement.kubernetes-fleet.io/v1beta1";
@@ -30,13 +30,26 @@ pub(crate) fn tests() -> Vec<Group> {
         version_during_the_wait_is_tried_on_the_same_cluster,
         untracked_objects_wait_at_the_same_time,
         crash_loop_does_not_pass_the_waiting_time_of_a_plain_run,
-        neither_a_restart_nor_a_lost_first_batch_repeats_the_wait,
+        missing_pods_begin_the_time_again_only_if_they_are_most,
+        new_counts_of_divided_replicas_keep_the_time,
+        cluster_that_starts_a_pod_is_not_broken,
+        revert_does_not_wait_on_a_cluster_that_has_joined_since,
+        second_attempt_with_a_crashing_version_is_no_revert,
+        restart_repeats_the_wait_only_with_an_agent_and_a_lost_first_batch_never,
+        status_in_kubefleets_form_names_the_wait,
     };
     vec![list.build()]
 }
 
 fn web(image: &str) -> String {
     deployment("web", "", "").replace("app:1", image)
+}
+
+fn divided(image: &str, total: u32) -> String {
+    let marked = format!(
+        "$NS, annotations: {{windlass.dev/divide-replicas: 'true'}}}}, spec: {{replicas: {total},"
+    );
+    web(image).replace("$NS}, spec: {", &marked)
 }
 
 fn apply(app: App<'_>, objects: &[&str]) {
@@ -208,19 +221,14 @@ fn clusters_that_do_not_run_the_new_pods_prove_nothing(fleet: &Fleet) {
 
 fn cluster_without_a_share_of_the_replicas_proves_nothing(fleet: &Fleet) {
     let app = App::new(fleet, "divided");
-    let divided = |image| {
-        let marked =
-            "$NS, annotations: {windlass.dev/divide-replicas: 'true'}}, spec: {replicas: 3,";
-        web(image).replace("$NS}, spec: {", marked)
-    };
     let class = manifests::class(
         "divided",
         "replicas: {clusters: [{labelSelector: {matchLabels: {kubernetes-fleet.io/member-name: member-1}}, max: 0}, {labelSelector: {}}]}",
     );
     let placement = rolling("divided", 1).class("divided").yaml();
-    apply(app, &[&class, NAMESPACE, &divided("app:1"), &placement]);
+    apply(app, &[&class, NAMESPACE, &divided("app:1", 3), &placement]);
     finishes(app, "1111", NO_WAIT);
-    apply(app, &[&divided(CRASHING)]);
+    apply(app, &[&divided(CRASHING, 3)]);
     stays(app, "2211", 150);
 }
 
@@ -289,7 +297,94 @@ fn crash_loop_does_not_pass_the_waiting_time_of_a_plain_run(fleet: &Fleet) {
     app.says("for cluster member-1 to recover");
 }
 
-fn neither_a_restart_nor_a_lost_first_batch_repeats_the_wait(fleet: &mut Fleet) {
+fn four_pods(image: &str) -> String {
+    deployment("web", "replicas: 4,", "").replace("app:1", image)
+}
+
+fn set_available_pods(app: App<'_>, member: &str, count: u32) {
+    let status = serde_json::json!({"status": {"availableReplicas": count, "unavailableReplicas": 4 - count}});
+    app.kubectl(
+        member,
+        &format!("patch deployment web --subresource=status --type=merge -p {status}"),
+    );
+}
+
+fn missing_pods_begin_the_time_again_only_if_they_are_most(fleet: &Fleet) {
+    for (name, available, rest) in [("scaling", 2, NO_WAIT), ("dropping", 1, ONE_WAIT)] {
+        let app = install(fleet, name, 1);
+        apply(app, &[&four_pods("app:2")]);
+        stays(app, "2111", 35);
+        set_available_pods(app, "member-1", available);
+        app.says(&format!("{available} of 4 replica"));
+        stays(app, "2111", 10);
+        set_available_pods(app, "member-1", 4);
+        finishes(app, "2222", rest);
+    }
+}
+
+fn new_counts_of_divided_replicas_keep_the_time(fleet: &Fleet) {
+    let app = App::new(fleet, "counts");
+    let class = manifests::class("counts", "replicas: {clusters: [{labelSelector: {}}]}");
+    let placement = rolling("counts", 1).class("counts").yaml();
+    apply(app, &[&class, NAMESPACE, &divided("app:1", 8), &placement]);
+    finishes(app, "1111", NO_WAIT);
+    for total in [8, 12, 16] {
+        apply(app, &[&divided("app:2", total)]);
+        stays(app, "2111", 15);
+    }
+    finishes(app, "2222", NO_WAIT);
+}
+
+fn cluster_that_starts_a_pod_is_not_broken(fleet: &Fleet) {
+    let app = App::new(fleet, "busy");
+    apply(
+        app,
+        &[NAMESPACE, &four_pods("app:1"), &rolling("busy", 1).yaml()],
+    );
+    finishes(app, "1111", NO_WAIT);
+    apply(app, &[&four_pods("app:2")]);
+    stays(app, "2111", 5);
+    set_available_pods(app, "member-3", 3);
+    stays(app, "2111", 10);
+    set_available_pods(app, "member-3", 0);
+    reaches(app, "2121", NO_WAIT);
+}
+
+fn revert_does_not_wait_on_a_cluster_that_has_joined_since(fleet: &Fleet) {
+    let app = App::new(fleet, "late");
+    let early = rolling("late", 1).on(&["member-1", "member-3", "member-4"]);
+    apply(app, &[NAMESPACE, &web("app:1"), &early.yaml()]);
+    finishes(app, "1-11", NO_WAIT);
+    apply(app, &[&web("app:2")]);
+    finishes(app, "2-22", ONE_WAIT);
+    apply(app, &[&rolling("late", 1).on(&MEMBERS).yaml()]);
+    finishes(app, "2222", NO_WAIT);
+    apply(app, &[&web("app:1")]);
+    finishes(app, "1111", NO_WAIT);
+}
+
+fn second_attempt_with_a_crashing_version_is_no_revert(fleet: &Fleet) {
+    let app = install(fleet, "twice", 3);
+    for (image, expected) in [(CRASHING, "2221"), ("app:1", "1111"), (CRASHING, "2221")] {
+        apply(app, &[&web(image)]);
+        stays(app, expected, 90);
+    }
+}
+
+fn status_in_kubefleets_form_names_the_wait(fleet: &mut Fleet) {
+    fleet.kill_hub();
+    fleet.start_hub_with(&["--status-form=kubefleet"]);
+    let app = App::new(fleet, "form");
+    apply(app, &[NAMESPACE, &web("app:1"), &rolling("form", 1).yaml()]);
+    app.wait();
+    apply(app, &[&web("app:2")]);
+    let wait = "for member-1 to stay available";
+    app.says(wait);
+    has_all(&app.run("windlass status form").unwrap(), &[wait]);
+    assert_eq!(app.status().matches(wait).count(), 1);
+}
+
+fn restart_repeats_the_wait_only_with_an_agent_and_a_lost_first_batch_never(fleet: &mut Fleet) {
     let app = App::new(fleet, "once");
     let placement = |clusters| rolling("once", 1).on(clusters).yaml();
     apply(app, &[NAMESPACE, &web("app:1"), &placement(&MEMBERS[..])]);
@@ -303,7 +398,7 @@ fn neither_a_restart_nor_a_lost_first_batch_repeats_the_wait(fleet: &mut Fleet) 
     fleet.kill_hub();
     fleet.start_hub();
     let app = App::new(fleet, "once");
-    reaches(app, "2211", 10..55);
+    reaches(app, "2211", if is_pull() { 55..90 } else { 10..55 });
     apply(app, &[&placement(&MEMBERS[1..])]);
     Shop { fleet, name }.make_room(&MEMBERS[1..]);
     // A simulated cluster schedules a Pod only once. The hub creates the Deployment again.

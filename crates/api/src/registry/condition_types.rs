@@ -103,6 +103,9 @@ entries! {
             REPLICAS_AVAILABLE = "ReplicasAvailable", Condition;
             /// The version has been available, and `Available` is not True now.
             WAS_AVAILABLE = "WasAvailable", Condition;
+            /// Since its time, the version has been available, except for new counts and for moments with at least half
+            /// of its Pods. It exists only after such an interruption. The bake time counts from it.
+            STILL_SERVING = "StillServing", Condition;
             /// Present while the hub [waits for the first status](readiness.md#custom-resources-without-a-status) of a
             /// custom resource. It is Unknown with KubeFleet's agent, which doesn't say whether there is one.
             STATUS_PENDING = "StatusPending", Condition;

@@ -170,6 +170,7 @@ impl Delivery {
                         rules.add_push_conditions(report, manifests);
                         hooks.iter().for_each(|it| report.set_hook_status(it));
                         report.set_resources_missing(missing);
+                        report.set_serving(replicas);
                         report.set_restart_required(old_values);
                         let awaited = without_status.as_ref().map(AwaitedStatus::Missing);
                         pending = report.await_status(awaited, sending.placement);

@@ -66,7 +66,9 @@ pub(crate) fn replica_report(items: &[SyncItem<'_>], facts: &SyncContext) -> Rep
             .take_if(|it| has_cut_off_service && *it > 0);
         Some(running)
     };
+    let mut unready = items.iter().filter(|it| is_short(it)).peekable();
     ReplicaReport {
+        only_lacks_pods: unready.peek().is_some() && unready.all(only_lacks_pods),
         divided: Vec::from_iter(
             divided
                 .into_iter()
@@ -77,6 +79,19 @@ pub(crate) fn replica_report(items: &[SyncItem<'_>], facts: &SyncContext) -> Rep
             .any(is_short)
             .then(|| others.clone().any(serves)),
     }
+}
+
+/// Whether a workload has at least half of its Pods, and neither a crash nor a health rule speaks against it.
+fn only_lacks_pods(item: &SyncItem<'_>) -> bool {
+    let pointers = match &*item.id().kind {
+        "DaemonSet" => ["/status/numberAvailable", "/status/desiredNumberScheduled"],
+        _ => ["/status/availableReplicas", "/spec/replicas"],
+    };
+    let [available, wanted] = pointers.map(|it| count_at_pointer(item.live.as_deref()?, it));
+    item.id().group == "apps"
+        && item.problem.is_none()
+        && item.verdict.is_none()
+        && wanted.is_some_and(|it| available >= Some(it.div_ceil(2)))
 }
 
 fn is_built_in(item: &SyncItem<'_>) -> bool {

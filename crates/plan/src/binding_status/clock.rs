@@ -118,6 +118,7 @@ impl Terms {
                 report.reading(reading, &[]);
                 report.keep_rules();
                 report.keep_replicas();
+                report.keep_serving();
             },
         );
         self.complete_status(

@@ -23,3 +23,4 @@ pub mod refused;
 pub mod replicas;
 pub mod report;
 pub mod running;
+pub(crate) mod serving;

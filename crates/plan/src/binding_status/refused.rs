@@ -102,6 +102,7 @@ pub(super) fn rebuild(
         let outdated = [
             Stage::Available.as_str(),
             WORKLOAD_FAILING,
+            condition_types::STILL_SERVING,
             condition_types::HOOKS_SUCCEEDED,
             condition_types::STATUS_PENDING,
         ];

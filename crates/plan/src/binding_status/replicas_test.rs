@@ -29,7 +29,7 @@ fn stored(workloads: usize) -> Value {
             .iter()
             .map(|it| (it.id.clone(), RUNNING))
             .collect(),
-        others_serve: None,
+        ..ReplicaReport::default()
     };
     let fill =
         |it: &mut Report<'_>| it.set_observed_replicas(&manifests, &report, &Diagnoses::new());

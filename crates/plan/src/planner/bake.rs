@@ -24,7 +24,7 @@ use windlass_api::conditions::Stage;
 use windlass_api::text;
 use windlass_rollout::RollingPlan;
 use windlass_rollout::run::MAX_BAKE_TIME;
-use windlass_status::conditions::{is_true, time};
+use windlass_status::conditions::{find, is_true, time};
 use windlass_status::ready::{Readiness, only_drifted};
 
 use self::pods::PodComparison;
@@ -37,11 +37,12 @@ use super::stored::StoredBinding;
 use super::version::ResolvedVersion;
 use crate::binding_status::first_status::period_of;
 use crate::binding_status::replicas::Reported;
+use crate::binding_status::serving::serving_condition;
 use crate::binding_status::{kept, proven};
 use crate::pod_templates::has_pod_template;
 use crate::record::{BakeRecord, BakeRole};
 
-/// How long clusters need to report what has happened while no hub was running.
+/// How long a hub that has just started needs to connect to its clusters, and to list their Pods.
 const RECONNECT_TIME: SignedDuration = SignedDuration::from_secs(30);
 /// Conditions have whole seconds, so a transition may be this much later than they say.
 const ROUNDING: SignedDuration = SignedDuration::from_secs(1);
@@ -201,9 +202,18 @@ impl<'a> Bake<'a> {
             Readiness::InProgress if !proven::was_available(stored.binding) => {
                 CanaryState::Starting
             }
+            Readiness::InProgress if self.has_lasted_before_scaling(stored) => CanaryState::Lasted,
             _ => CanaryState::Interrupted,
         };
         Some((record, state))
+    }
+
+    /// In a large first batch, some cluster is always starting a Pod.
+    fn has_lasted_before_scaling(&self, stored: &StoredBinding<'_>) -> bool {
+        let available = find(stored.conditions(), Stage::Available.as_str());
+        let both = available.zip(self.deadline(stored));
+        stored.is_status_current()
+            && both.is_some_and(|(it, until)| it.last_transition_time.0 > until)
     }
 
     /// When an available cluster will have lasted.
@@ -275,7 +285,9 @@ impl<'a> Bake<'a> {
         let is_broken = cluster.stored.is_some_and(is_broken);
         if !self.is_open && unfinished.is_none() {
             let is_exempt = is_broken || self.goes_back(cluster, next);
-            return match !is_exempt && (is_waiting || self.pods.replaces_pods(cluster, next)) {
+            let is_untried =
+                || self.pods.replaces_pods(cluster, next) && !self.has_spread_before(next);
+            return match !is_exempt && (is_waiting || is_untried()) {
                 true => BakeVerdict::Wait,
                 false => BakeVerdict::Update(None),
             };
@@ -296,6 +308,19 @@ impl<'a> Bake<'a> {
     fn goes_back(&self, cluster: &ClusterPlan<'_>, next: &ResolvedVersion) -> bool {
         let known = cluster.stored.zip(next.content);
         known.is_some_and(|(it, next)| it.earlier_content(&self.context.versions).contains(next))
+    }
+
+    /// Whether a version is a revert, also for a cluster that has joined since. One that crashes after its start has
+    /// been available, too, but only on a first batch.
+    fn has_spread_before(&self, next: &ResolvedVersion) -> bool {
+        let records = self.context.stored.iter().map(|it| &it.record);
+        let parts = records.clone().flat_map(|it| &it.bake);
+        let batch = parts.filter(|it| it.version == self.version).count();
+        let histories = records.flat_map(|it| &it.available_digests);
+        next.content.is_some_and(|content| {
+            histories.filter(|it| it.contains(content)).count()
+                > batch.max(self.context.stored.len() / 2)
+        })
     }
 
     fn deadlines(&self) -> impl Iterator<Item = Timestamp> {
@@ -333,7 +358,7 @@ fn is_broken(stored: &StoredBinding<'_>) -> bool {
         .and_then(Reported::has_available_pods);
     match kept::readiness(binding, stored.served.readiness) {
         Readiness::Failed(_) => only_drifted(binding) != Some(0),
-        Readiness::InProgress if !is_true(conditions, Stage::Available.as_str()) => {
+        Readiness::InProgress if serving_condition(conditions).is_none() => {
             has_pods != Some(true)
                 || is_true(conditions, WORKLOAD_FAILING)
                 || !proven::was_available(binding)

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::conditions::{Stage, Status};
 use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::Rebalance;
@@ -18,7 +17,6 @@ use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_api::values;
 use windlass_gates::{Class, Failover};
 use windlass_status::assignment::Assignment;
-use windlass_status::conditions;
 use windlass_status::processing::reachable_since;
 use windlass_status::runs::index_used;
 
@@ -34,6 +32,8 @@ use super::scheduled_copies::{self, CopyHealth};
 use super::stored::StoredBinding;
 use super::version::{ResolvedVersion, VersionResolver};
 use crate::binding_status::kept::kept_record;
+use crate::binding_status::serving::serving_condition;
+use crate::cluster::is_push;
 use crate::record::Labels;
 use crate::removal::is_selected;
 use crate::snapshots::LatestSnapshot;
@@ -170,12 +170,15 @@ impl<'a> PlanContext<'a> {
             .unwrap_or_default()
     }
 
-    /// Since when a cluster has been available and reachable, by the hub's clock.
+    /// Since when a cluster has been available and reachable, by the hub's clock. Scaling doesn't interrupt that.
     pub(super) fn available_since(&self, stored: &StoredBinding<'_>) -> Option<Timestamp> {
-        let available = conditions::find(stored.conditions(), Stage::Available.as_str())
-            .filter(|it| conditions::status(it) == Status::True)?;
-        let reachable = self.member(stored.cluster).and_then(reachable_since);
-        reachable.max(Some(available.last_transition_time.0))
+        let available = serving_condition(stored.conditions())?;
+        let member = self.member(stored.cluster);
+        // After the hub's start, the report of an agent may be from before an outage. Other clusters are asked again.
+        let has_agent = member.is_some_and(|it| !is_push(it));
+        let started = self.gates.brake.since.filter(|_| has_agent);
+        let heard = member.and_then(reachable_since).max(started);
+        heard.max(Some(available.last_transition_time.0))
     }
 
     /// Whether a cluster is in the fleet, and not unhealthy.

@@ -148,8 +148,8 @@ impl RunCluster {
     };
 }
 
-/// The longest time for which a cluster must be available without interruption before others follow. Scaling
-/// interrupts it, so a healthy app may never manage the hours that a stage can wait.
+/// The longest time for which a cluster must be available without interruption before others follow. Even a
+/// healthy app may never manage the hours that a stage can wait.
 #[doc(hidden)]
 pub const MAX_BAKE_TIME: SignedDuration = SignedDuration::from_secs(60);
 

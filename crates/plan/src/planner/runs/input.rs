@@ -23,7 +23,6 @@ use windlass_status::runs::{clusters, find};
 use super::gates::GatedRun;
 use super::replacements;
 use crate::binding_status::kept::kept_record;
-use crate::cluster::is_push;
 use crate::overrides::pinned;
 use crate::planner::cluster::{ClusterPlan, ClusterPlans};
 use crate::planner::context::PlanContext;
@@ -265,13 +264,8 @@ fn stability(
     if cluster_unavailability(context, stored, binding).is_some() {
         return Stability::Unavailable;
     }
-    // After the hub's start, the report of an agent may be from before an outage.
-    let has_agent = context
-        .member(stored.cluster)
-        .is_some_and(|it| !is_push(it));
-    let started = context.gates.brake.since.filter(|_| has_agent);
-    let since = context.available_since(stored).max(started);
-    since
+    context
+        .available_since(stored)
         .filter(|it| context.observed.now.duration_since(*it) < MAX_BAKE_TIME)
         .map_or(Stability::Stable, Stability::AvailableSince)
 }
