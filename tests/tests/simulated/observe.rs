@@ -535,7 +535,11 @@ fn retained_claim_appears_in_metrics_until_it_is_deleted(metrics: &Metrics) {
         "{apiVersion: v1, kind: Namespace, metadata: {name: files}}",
     );
     fleet.apply("hub", claim);
-    let placement = PLACEMENT.replace("name: shop", "name: files");
+    // The removal waits until the other copy is available, which a claim is only after this period.
+    let placement = PLACEMENT.replace("name: shop", "name: files").replace(
+        "rollingUpdate: {",
+        "rollingUpdate: {unavailablePeriodSeconds: 0, ",
+    );
     fleet.apply("hub", &placement);
     let bind = r#"patch pvc data -n files --subresource status --type merge -p {"status":{"phase":"Bound"}}"#;
     for member in MEMBERS {
