@@ -10,7 +10,7 @@ use kube_core::ResourceExt;
 use windlass_api::health::{Cause, are_nodes_down, unhealthy_state};
 use windlass_api::text;
 use windlass_scheduler::{ClusterView, Health, Membership, Namespaces};
-use windlass_status::ready::{Readiness, only_drifted};
+use windlass_status::ready::{Readiness, only_drifted, pending_status};
 
 use super::context::PlanContext;
 use super::draft::PlanDraft;
@@ -327,9 +327,15 @@ fn can_take_over(
             && copy.served.readiness != Readiness::Unreachable
             && may_serve(context, copy)
     };
+    // Update runs have no period for objects that can't be tracked, except for a first status.
+    let skips_period = context.observed.is_external() && pending_status(copy.binding).is_none();
+    let readiness = match copy.served.readiness {
+        Readiness::ReadyAt(_) if skips_period => Readiness::Ready,
+        readiness => readiness,
+    };
     context.is_healthy(copy.cluster)
         && copy.record.evicting.is_none()
-        && (counts_as_available(copy, copy.served.readiness) || is_no_worse())
+        && (counts_as_available(copy, readiness) || is_no_worse())
 }
 
 fn was_last_available(context: &PlanContext<'_>, stored: &StoredBinding<'_>) -> bool {
