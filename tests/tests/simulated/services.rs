@@ -139,11 +139,11 @@ fn move_with_a_typo(app: App<'_>, target: &str) {
     let serving = selecting(app, "web");
     app.place(
         &[&service("wep"), &web],
-        &format!("--no-wait --cluster-names {target}"),
+        &format!("--no-wait --prune --cluster-names {target}"),
     );
-    app.says(&format!("but {target} has failed"));
+    app.says(&format!("Blocked on {target}: Service"));
     assert_eq!(selecting(app, "web"), serving);
-    app.place(&[&service("web"), &web], "");
+    app.place(&[&service("web"), &web], "--prune");
     eventually("the old copy is gone", || {
         !selecting(app, "web").contains(&serving[0])
     });
@@ -199,8 +199,15 @@ fn replicas_that_are_cut_off_do_not_cover_a_lower_total(fleet: &Fleet) {
             "$NS",
             "$NS, annotations: {windlass.dev/divide-replicas: 'true'}",
         );
-    app.place(&[&service("web"), &web], "--class divided");
-    app.place(&[&service("wep"), &web], "--no-wait");
+    app.select(&[&service("web"), &web]);
+    app.kubectl("hub", "annotate crp divided windlass.dev/class=divided");
+    eventually("each cluster has its share", || {
+        MEMBERS
+            .iter()
+            .all(|it| app.on(it, "deploy", "{.items[*].spec.replicas}") == "3")
+    });
+    app.wait();
+    fleet.apply("hub", &app.text(&[&service("wep")]));
     app.says("the selector has app=wep");
     let serving = || -> u32 {
         let counts = selecting(app, "web")
