@@ -242,10 +242,10 @@ fn manifests_decide_with_kubefleets_agent(fleet: &mut Fleet) {
         .try_place(&[&other], "--cluster-names theirs")
         .unwrap();
     app.place(&[&service("other"), &web], "");
-    assert!(
-        !fleet
-            .get("hub", "crb", "{.items[*].metadata}")
-            .contains(RECORD)
-    );
+    let bindings = "crb -l kubernetes-fleet.io/parent-CRP=theirs";
+    eventually("the record is gone", || {
+        let metadata = fleet.get("hub", bindings, "{.items[*].metadata}");
+        !metadata.is_empty() && !metadata.contains(RECORD)
+    });
     move_with_a_typo(App::new(fleet, "to-theirs"), "theirs");
 }
