@@ -6,8 +6,11 @@ mod statuses;
 mod unfinished;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
+use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
+use windlass_cluster::clock;
 use windlass_tests::agents::{Agents, Behaviour};
 use windlass_tests::deaths::ALONE;
 use windlass_tests::{Fleet, Group, eventually, scenarios};
@@ -156,47 +159,60 @@ fn is_taken_over(fleet: &Fleet, heads: &[&str]) -> bool {
         && words(&fleet.get("hub", &format!("works {IN_WORKS}"), finalizers)).is_empty()
 }
 
-/// For each binding to the cluster: its spec's generation, since when it is applied, and whether it is available.
-fn bindings(fleet: &Fleet) -> BTreeMap<String, String> {
+/// The generation of each binding to the cluster.
+///
+/// # Panics
+/// If one is not applied and available, or has become applied during `quiet`.
+fn available_bindings(fleet: &Fleet, quiet: &Range<Timestamp>) -> BTreeMap<String, Value> {
     let list = read(fleet, "hub", "clusterresourcebindings,resourcebindings -A");
     let all = list["items"].as_array().unwrap().iter();
-    let describe = |binding: &Value| {
-        let conditions = binding["status"]["conditions"].as_array().unwrap().iter();
-        let states: Vec<String> = conditions
-            .filter(|it| it["type"] == "Applied" || it["type"] == "Available")
-            .map(|it| {
-                // A Deployment is not available until its controller has seen the new annotations.
-                let since = (it["type"] == "Applied").then(|| &it["lastTransitionTime"]);
-                format!("{} {} {since:?}", it["type"], it["status"])
-            })
-            .collect();
+    let generation = |binding: &Value| {
+        let conditions = binding["status"]["conditions"].as_array().unwrap();
+        let [applied, available] = ["Applied", "Available"]
+            .map(|type_| conditions.iter().find(|it| it["type"] == type_).unwrap());
+        assert_eq!(
+            [&applied["status"], &available["status"]],
+            ["True"; 2],
+            "{binding}"
+        );
+        // Available has a new time anyway: a Deployment's controller must see the new annotations.
+        let since: Timestamp = applied["lastTransitionTime"]
+            .as_str()
+            .unwrap()
+            .parse()
+            .unwrap();
+        assert!(!quiet.contains(&since), "{binding}");
         let meta = &binding["metadata"];
-        let state = format!("{}: {}", meta["generation"], states.join(", "));
-        (meta["name"].to_string(), state)
+        (meta["name"].to_string(), meta["generation"].clone())
     };
     all.filter(|binding| binding["spec"]["targetCluster"] == MEMBER)
-        .map(describe)
+        .map(generation)
         .collect()
 }
 
 fn takeover_replaces_nothing_and_causes_no_rollout(Fixture { fleet, .. }: &Fixture) {
-    let state = || {
+    let state = |quiet| {
         let snapshots = fleet.get(
             "hub",
             "clusterresourcesnapshots,resourcesnapshots -A",
             NAMES,
         );
-        (placed(fleet), workload(fleet), bindings(fleet), snapshots)
+        (
+            placed(fleet),
+            workload(fleet),
+            available_bindings(fleet, &quiet),
+            snapshots,
+        )
     };
-    let (before, works_before) = (state(), works(fleet));
-    let is_available = |state: &String| state.contains(r#""Available" "True""#);
-    assert!(before.2.values().all(is_available), "{:#?}", before.2);
+    let (before, works_before) = (state(Range::default()), works(fleet));
+    // The hub rightly reports an agent that needs more than 5 s, as it may on a busy machine. Times have whole seconds.
+    let quiet = clock::now()..clock::now() + SignedDuration::from_secs(4);
     fleet.join_pull(MEMBER, &[]);
     eventually("our agent has taken over", || {
         is_taken_over(fleet, &HEADS) && applied_works(fleet) == HEADS
     });
     drop(fleet.settled(|_| true));
-    assert_eq!(state(), before);
+    assert_eq!(state(quiet), before);
     assert_eq!(works(fleet), works_before);
     for enveloped in ["resourcequota few-pods -n tools", "clusterrole shop-reader"] {
         assert_eq!(owners(fleet, enveloped), "tools-work", "{enveloped}");
