@@ -9,8 +9,8 @@ use windlass_api::division::{
 use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::replicas::entry;
-use windlass_render::{is_app_envelope_name, revision};
+use windlass_render::replicas::{entry, may_be_divided};
+use windlass_render::revision;
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 
@@ -144,12 +144,6 @@ fn annotations_of(object: &mut Value) -> Option<&mut Value> {
 
 fn path_of(share: &Share) -> &str {
     share.path.as_deref().unwrap_or(DEFAULT_PATH)
-}
-
-/// Whether a manifest of an opened snapshot is selected itself, or is an app's.
-pub(crate) fn may_be_divided(manifest: &Manifest) -> bool {
-    let envelope = manifest.envelope.as_ref();
-    envelope.is_none_or(|it| is_app_envelope_name(&it.name))
 }
 
 /// Edits the workloads that have a share. Objects in envelopes other than an app's have none, even if their names match.

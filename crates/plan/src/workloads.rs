@@ -233,7 +233,7 @@ impl WorkloadResolver<'_> {
         }
         if manifest.envelope.is_some() && !is_deployment(id) {
             return Err(DivisionBlocker::Undivided(
-                "of an app's files, only Deployments can be divided; remove the annotation"
+                "an app from files can divide only its Deployments; remove the annotation"
                     .to_owned(),
             ));
         }

@@ -12,10 +12,9 @@ use windlass_api::overrides::{
     ResourceOverrideSpec,
 };
 use windlass_api::raw::RawValue;
-use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 
-use crate::fields::is_vouched;
+use crate::fields::{app_of, is_vouched};
 use crate::manifest::Manifest;
 use crate::object::ObjectId;
 use crate::overrides::Override;
@@ -43,11 +42,6 @@ enum AppOverrideSpec {
 pub fn is_override(object: &Value) -> bool {
     (object["kind"] == "ResourceOverride" || object["kind"] == "ClusterResourceOverride")
         && ObjectId::of(object).group == PLACEMENT_GROUP
-}
-
-/// Whether an envelope may have overrides.
-pub(crate) fn is_of_app(envelope: &Value) -> bool {
-    envelope["metadata"]["labels"][keys::APP].is_string()
 }
 
 /// The manifests of an opened snapshot that are no overrides.
@@ -92,7 +86,9 @@ impl AppOverride {
 
     /// The overrides in an envelope.
     pub fn find_in_envelope(envelope: &Value) -> impl Iterator<Item = Self> {
-        let data = envelope["data"].as_object().filter(|_| is_of_app(envelope));
+        let data = envelope["data"]
+            .as_object()
+            .filter(|_| app_of(envelope).is_some());
         let all = data.into_iter().flat_map(|it| it.values());
         all.filter(|it| is_override(it)).filter_map(|it| {
             Self::read(it, ObjectId::of(envelope).namespace, is_vouched(envelope)).ok()
@@ -124,8 +120,8 @@ impl AppOverride {
         view.vouched(self.is_vouched)
     }
 
-    /// The override with only each rule's position and variables in place of its patches. Within one version, that has the same effect on
-    /// two clusters exactly if the override has. It is small, and has no secrets.
+    /// Replaces each rule's patches by the variables that they use. The result is small and has no secrets, but it
+    /// still shows whether two clusters get the same objects from this version.
     #[must_use]
     pub fn into_outline(mut self) -> Self {
         let policy = match &mut self.spec {

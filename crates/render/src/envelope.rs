@@ -10,12 +10,12 @@ use windlass_api::placement::{EnvelopeIdentifier, EnvelopeType};
 use windlass_api::registry::keys;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class};
 
-use crate::app_overrides::{AppOverride, is_of_app, is_override};
+use crate::app_overrides::{AppOverride, is_override};
 use crate::error::describe;
-use crate::fields::{annotation, is_vouched};
-use crate::hooks;
+use crate::fields::{annotation, app_of, is_vouched};
 use crate::object::{ObjectId, is_cluster_scoped};
 use crate::variants::is_table;
+use crate::{hooks, replicas};
 
 /// The manifests of a snapshot, with its envelopes unpacked.
 #[derive(Clone, Debug, Default)]
@@ -154,14 +154,6 @@ pub fn manifests_or_self(object: &Value) -> impl Iterator<Item = &Value> {
     inner.filter(|it| !is_override(it)).chain(own)
 }
 
-/// Whether `windlass place` gives an envelope such a name. An opened manifest knows nothing else about its envelope.
-#[doc(hidden)]
-#[must_use]
-pub fn is_app_envelope_name(name: &str) -> bool {
-    let number = name.rsplit_once("-part");
-    number.is_some_and(|(_, it)| it.parse::<u32>().is_ok())
-}
-
 /// Counts the envelopes among the selected objects.
 #[must_use]
 pub fn envelopes<'a>(selected: impl Iterator<Item = &'a Value>) -> usize {
@@ -186,7 +178,7 @@ fn unpack(
         ));
         return;
     }
-    let (is_vouched, is_of_app) = (is_vouched(&object), is_of_app(&object));
+    let (is_vouched, app) = (is_vouched(&object), app_of(&object).map(str::to_owned));
     let data = object.get_mut("data").map(Value::take);
     let Some(Value::Object(data)) = data else {
         opened
@@ -199,10 +191,13 @@ fn unpack(
     reorder(&mut entries);
     for (name, mut manifest) in entries {
         hooks::resolve_generate_name(&mut manifest);
+        if let Some(app) = &app {
+            replicas::label_if_divided(&mut manifest, app);
+        }
         let id = ObjectId::of(&manifest);
         let is_table = is_vouched && is_table(&manifest);
         let is_excused = is_table || is_vouched && is_allowed_in_any_namespace(envelope, &id);
-        let is_override = is_of_app && is_override(&manifest);
+        let is_override = app.is_some() && is_override(&manifest);
         let fault = match is_override {
             true => AppOverride::read(&manifest, envelope.namespace.as_deref(), is_vouched).err(),
             false => enveloped_object_error(envelope, &id).filter(|_| !is_excused),

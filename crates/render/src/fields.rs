@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value};
-use windlass_api::labels;
+use windlass_api::registry::keys;
+use windlass_api::{PLACEMENT_GROUP, labels};
 
+use crate::object::ObjectId;
 use crate::pointer;
 
 /// The value of an annotation.
@@ -15,12 +17,27 @@ pub fn annotation<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
     object["metadata"]["annotations"][key].as_str()
 }
 
+/// The value of a label.
+#[must_use]
+pub fn label<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
+    object["metadata"]["labels"][key].as_str()
+}
+
 /// Sets an annotation. An object whose metadata is malformed stays as it is.
 pub fn annotate(object: &mut Value, key: &str, text: &str) {
+    set_in_metadata(object, "annotations", key, text);
+}
+
+/// As [`annotate`], for a label.
+pub fn set_label(object: &mut Value, key: &str, text: &str) {
+    set_in_metadata(object, "labels", key, text);
+}
+
+fn set_in_metadata(object: &mut Value, field: &str, key: &str, text: &str) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
-        let annotations = metadata.entry("annotations").or_insert(Value::Null);
-        if annotations.is_null() || annotations.is_object() {
-            annotations[key] = text.into();
+        let map = metadata.entry(field).or_insert(Value::Null);
+        if map.is_null() || map.is_object() {
+            map[key] = text.into();
         }
     }
 }
@@ -45,6 +62,14 @@ pub fn unannotate(object: &mut Value, key: &str) {
 pub fn is_vouched(object: &Value) -> bool {
     let annotations = object.pointer("/metadata/annotations");
     annotations.is_some_and(|all| all.get(labels::ADDON_VOUCHED).is_some())
+}
+
+/// The app of an envelope from `windlass place`.
+#[must_use]
+pub fn app_of(object: &Value) -> Option<&str> {
+    let app = label(object, keys::APP)?;
+    let id = ObjectId::of(object);
+    (id.group == PLACEMENT_GROUP && id.kind.ends_with("ResourceEnvelope")).then_some(app)
 }
 
 #[must_use]

@@ -91,7 +91,7 @@ use windlass_api::placement::EnvelopeIdentifier;
 pub use confine::Confinement;
 pub use envelope::{Opened, OpenedPart, envelopes, open, open_in_key_order, placed};
 #[doc(hidden)]
-pub use envelope::{is_app_envelope_name, manifests_or_self, reserved_namespace_advice};
+pub use envelope::{manifests_or_self, reserved_namespace_advice};
 pub use error::{OverrideName, RenderError};
 pub use fields::is_vouched;
 pub use idle::Placed;

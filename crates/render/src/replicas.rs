@@ -2,11 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-use windlass_api::division::DIVIDED_FIELD;
+use windlass_api::division::{DIVIDE_REPLICAS, DIVIDED_FIELD};
 #[doc(hidden)]
 pub use windlass_api::extension::binding::ReplicaConflict;
+use windlass_api::registry::keys;
 
-use crate::manifest::ManifestId;
+use crate::fields::{annotation, label, set_label};
+use crate::manifest::{Manifest, ManifestId};
 use crate::object::ObjectId;
 use crate::pointer;
 
@@ -61,6 +63,20 @@ pub fn entry<'a>(object: &'a mut Value, pointer: &str) -> Option<&'a mut Value> 
         let fields = parent.as_object_mut()?;
         Some(fields.entry(pointer::unescape(name)).or_insert(Value::Null))
     })
+}
+
+/// Marks a divided workload in an app's envelope, because an opened manifest knows only the name of its envelope.
+pub(crate) fn label_if_divided(object: &mut Value, app: &str) {
+    if annotation(object, DIVIDE_REPLICAS).is_some_and(|it| it != "false") {
+        set_label(object, keys::APP, app);
+    }
+}
+
+/// Whether a manifest of an opened snapshot can have a share: it is selected itself, or its envelope is an app's.
+#[doc(hidden)]
+#[must_use]
+pub fn may_be_divided(manifest: &Manifest) -> bool {
+    manifest.envelope.is_none() || label(&manifest.object, keys::APP).is_some()
 }
 
 /// Gives a field the value that it has in another object, or removes it if it has none there.

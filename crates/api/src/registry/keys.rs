@@ -404,12 +404,16 @@ entries! {
             RELATED = "windlass.dev/related", Annotation(Json);
         }
         on "an envelope from [`place`](place.md#how-a-version-is-written)" by "`place`" {
-            /// The app's name.
+            /// The app's name. The hub copies it to the Deployments in the envelope that divide their replicas.
             APP = "windlass.dev/app", Label(Name);
             /// The first 20 digits of a digest of the envelope's name and content.
             CONTENT = "windlass.dev/content", Label(Digest);
             /// The reserved namespaces that its objects may be in, separated by commas.
             RESERVED_NAMESPACES = "windlass.dev/reserved-namespaces", Annotation(List);
+        }
+        on "a [Secret whose source is in an app's files](place.md#secrets-from-the-hub)" by "`place`, through that source" {
+            /// Digests of the Secret's name and of its source. The placement's first selector lists the same value.
+            SECRET_SOURCE = "windlass.dev/secret-source", Label(Digest);
         }
         on "a ResourceEnvelope in a snapshot" by "the hub" {
             /// Its author had [the rights for its Roles and

@@ -19,8 +19,9 @@ use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::registry::keys;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, labels, text};
 use windlass_render::fields::annotation;
+pub use windlass_render::fields::app_of;
 use windlass_render::manifest::Manifest;
-use windlass_render::{ObjectId, envelopes, manifests_or_self};
+use windlass_render::{ObjectId, manifests_or_self};
 use windlass_status::digest::Digest;
 
 use super::error::SelectError;
@@ -96,13 +97,6 @@ pub fn digest(envelope: &Value) -> String {
     let mut text = Digest::of_json(&basis).to_string();
     text.truncate(20);
     text
-}
-
-/// The app of an envelope from `windlass place`.
-#[must_use]
-pub fn app_of(object: &Value) -> Option<&str> {
-    let app = object["metadata"]["labels"][keys::APP].as_str()?;
-    (envelopes(std::iter::once(object)) > 0).then_some(app)
 }
 
 /// Replaces the listed envelopes by the form in which they are placed, and removes the others.

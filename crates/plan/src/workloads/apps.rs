@@ -4,18 +4,25 @@
 use std::sync::Arc;
 
 use serde_json::Value;
-use windlass_api::PLACEMENT_GROUP;
 use windlass_api::placement::EnvelopeIdentifier;
+use windlass_render::fields::app_of;
 use windlass_render::manifest::Manifest;
-use windlass_render::{is_app_envelope_name, manifests_or_self};
+use windlass_render::manifests_or_self;
+use windlass_render::replicas::autoscaler_target;
+
+use super::requests_division;
 
 fn is_app_envelope(manifest: &Manifest) -> bool {
-    manifest.id.group == PLACEMENT_GROUP
-        && manifest.envelope.is_none()
-        && is_app_envelope_name(&manifest.id.name)
+    app_of(&manifest.object).is_some()
 }
 
-/// The manifests, with each envelope of an app replaced by its objects.
+fn affects_division(object: &Value) -> bool {
+    requests_division(object)
+        || object["kind"] == "PodDisruptionBudget"
+        || autoscaler_target(object).is_some()
+}
+
+/// The manifests, with each envelope of an app replaced by those of its objects that affect division.
 pub(super) fn open_envelopes(manifests: &[Arc<Manifest>]) -> Vec<Arc<Manifest>> {
     let (envelopes, mut all): (Vec<_>, Vec<_>) = manifests
         .iter()
@@ -26,7 +33,8 @@ pub(super) fn open_envelopes(manifests: &[Arc<Manifest>]) -> Vec<Arc<Manifest>> 
             name: envelope.id.name.clone(),
             ..EnvelopeIdentifier::default()
         });
-        all.extend(manifests_or_self(&envelope.object).map(|object| {
+        let objects = manifests_or_self(&envelope.object).filter(|it| affects_division(it));
+        all.extend(objects.map(|object| {
             Arc::new(Manifest::of_snapshot(object.clone()).from(0, Some(Arc::clone(&identifier))))
         }));
     }

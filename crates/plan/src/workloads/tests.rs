@@ -188,3 +188,23 @@ fn budget_of_its_own_pods_blocks_shares_up_to_a_size() {
         assert_eq!((0..20).rfind(blocks), expected, "{spec}");
     }
 }
+
+#[test]
+fn label_of_an_envelope_decides_whether_it_divides_and_its_name_does_not() {
+    for (name, labels, is_divided) in [
+        ("shop-part0", json!({"windlass.dev/app": "shop"}), true),
+        ("any", json!({"windlass.dev/app": "shop"}), true),
+        ("shop-part0", json!({}), false),
+    ] {
+        let mut envelope = envelope(&web(4));
+        envelope["metadata"]["name"] = json!(name);
+        envelope["metadata"]["labels"] = labels;
+        let objects = vec![envelope];
+        let found = workloads(&objects, &json!([]));
+        assert_eq!(found.divided.len(), usize::from(is_divided), "{name}");
+        let part = windlass_render::open(objects, &|_| None).parts.remove(0);
+        let opened = Manifest::of_snapshot(part.object).from(0, part.envelope);
+        assert_eq!(replicas::may_be_divided(&opened), is_divided, "{name}");
+        assert_eq!(opened.object == web(4), !is_divided, "{name}");
+    }
+}

@@ -503,7 +503,7 @@ impl AppObjectRules<'_> {
             && (id.group, id.kind) != ("apps", "Deployment")
         {
             return Some(format!(
-                "{id} has the annotation {DIVIDE_REPLICAS}, but of an app's files, only Deployments can be divided; \
+                "{id} has the annotation {DIVIDE_REPLICAS}, but an app from files can divide only its Deployments; \
                  apply it on the hub, and add a selector for it to the placement"
             ));
         }

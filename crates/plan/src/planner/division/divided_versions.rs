@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_api::division::{DEFAULT_PATH, DIVIDE_REPLICAS};
 use windlass_render::manifest::ManifestId;
+use windlass_render::replicas::may_be_divided;
 
 use super::parties::{DivisionParticipant, recorded_divided_workloads};
 use crate::content::Content;
 use crate::planner::context::PlanContext;
 use crate::planner::observed_state::ObservedState;
-use crate::shares::{key_of, may_be_divided};
+use crate::shares::key_of;
 use crate::workloads::{Scale, Workload, Workloads};
 
 pub struct DividedVersions<'a> {
