@@ -14,7 +14,7 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::{AWAITS_CHANGE, Reason, SCHEDULED, Stage, Status};
 use windlass_api::placement::{PerClusterPlacementStatus, ResourceIdentifier, RolloutStrategyType};
-use windlass_api::registry::condition_types;
+use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_status::freshness::{self, Freshness};
@@ -63,10 +63,12 @@ impl ClusterStatusEntry<'_> {
         self.statuses.contains(&Some(status))
     }
 
-    /// Whether overrides apply.
-    pub const fn is_overridden(&self) -> bool {
+    /// Whether overrides apply. Only the condition shows an app's own.
+    pub fn is_overridden(&self) -> bool {
+        let mut conditions = self.entry.conditions.iter().flatten();
         self.entry.applicable_resource_overrides.is_some()
             || self.entry.applicable_cluster_resource_overrides.is_some()
+            || conditions.any(|it| it.reason == reasons::APP_OVERRIDES_APPLIED)
     }
 }
 

@@ -11,7 +11,9 @@ use std::sync::Arc;
 use kube_core::ResourceExt;
 use windlass_api::collections::CollectMap;
 use windlass_api::labels;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{PolicySnapshot, Snapshot, SnapshotMeta};
+use windlass_render::cluster_rules::ClusterRules;
 
 /// One version of a placement's resources.
 #[derive(Clone, Debug, Default)]
@@ -170,6 +172,14 @@ pub fn index_of(snapshot: &SnapshotMeta) -> Option<u64> {
 
 pub(crate) fn annotation<'a>(snapshot: &'a SnapshotMeta, key: &str) -> Option<&'a str> {
     snapshot.annotations().get(key).map(String::as_str)
+}
+
+/// The rules within a version, from the annotation of its master.
+pub(crate) fn cluster_rules_of(master: &SnapshotMeta) -> Vec<ClusterRules> {
+    let rules = annotation(master, keys::ADDON_CLUSTER_VALUES);
+    rules
+        .and_then(|it| serde_json::from_str(it).ok())
+        .unwrap_or_default()
 }
 
 /// The metadata in the form that the watch delivers.

@@ -82,6 +82,10 @@ entries! {
             /// The rule has `failedIsFinal`.
             FINAL_FAILURE = "FinalFailure", Reason;
         }
+        on "a binding's `Overridden`" by "the hub" {
+            /// One of the [app's own overrides](place.md#overrides) applies, and maybe some on the hub.
+            APP_OVERRIDES_APPLIED = "AppOverridesApplied", Reason;
+        }
         on "a binding's `WorkSynchronized`" by "the hub" {
             /// The binding is being deleted, and the cluster is removing its objects. If something blocks that, the
             /// reason is `SyncWorkFailed`.

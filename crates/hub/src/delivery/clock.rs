@@ -9,6 +9,7 @@ use windlass_api::extension::Extended;
 use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_cluster::{ApiError, clock};
+use windlass_plan::binding_status::app_overrides::report_app_overrides;
 use windlass_plan::binding_status::clock::{About, Terms, timeout_of};
 use windlass_plan::binding_status::report::Report;
 use windlass_status::defaults::timeout;
@@ -71,7 +72,17 @@ impl Delivery {
         let terms = self.clock_inputs(binding);
         let (mut status, wake) = build(&terms, binding, extension);
         self.set_running_version(binding, &mut status.released);
+        self.set_app_overrides(binding, &mut status.released);
         (status, self.schedule_clock_check(binding, wake, terms.now))
+    }
+
+    fn set_app_overrides(&self, binding: &Binding, status: &mut BindingStatus) {
+        let (placement, spec) = (placement_key_of(binding), &binding.spec);
+        let master = ObjectKey::namespaced(&placement.namespace, &spec.resource_snapshot_name);
+        if let Some(master) = self.world.snapshots.get(&master) {
+            let member = || self.world.cluster(&spec.target_cluster);
+            report_app_overrides(status, binding, &placement, &master, member);
+        }
     }
 
     /// Reports a temporary delivery failure. The objects keep their last known state, because the hub learned nothing
@@ -85,7 +96,8 @@ impl Delivery {
         let terms = self.clock_inputs(binding);
         let extension = self.world.bindings.extension_of(binding);
         match terms.after_transient_error(binding, extension, digest, error.message()) {
-            Some(status) => {
+            Some(mut status) => {
+                self.set_app_overrides(binding, &mut status.released);
                 let is_known = has_timed_out(&status.released);
                 self.put_status(binding, status, is_known).await
             }

@@ -1,5 +1,7 @@
 //! The status of a binding.
 
+#[doc(hidden)]
+pub mod app_overrides;
 mod cause;
 pub mod clock;
 mod differences;

@@ -77,6 +77,15 @@ fn overrides_start_roll_back_and_end_with_their_version(fleet: &Fleet) {
     place(app, &[&object, &own, &tuned("3")], "").unwrap();
     assert_eq!(web(app, REPLICAS), ["3", "1"]);
     assert!(!exists(fleet, "hub", "ns tuned"));
+    let overridden =
+        || fleet.condition("crp tuned", "ClusterResourcePlacementOverridden", "reason");
+    assert_eq!(overridden(), "OverriddenSucceeded");
+    let of_clusters =
+        r#"{.status.placementStatuses[*].conditions[?(@.type=="Overridden")].reason}"#;
+    assert_eq!(
+        app.on("hub", "crp tuned", of_clusters),
+        "AppOverridesApplied NoOverrideSpecified"
+    );
 
     app.write(&[NAMESPACE, &object, &own, &tuned("4")]);
     let plan = app.run("windlass plan -f $NS.yaml").unwrap();
@@ -92,6 +101,7 @@ fn overrides_start_roll_back_and_end_with_their_version(fleet: &Fleet) {
     app.run("windlass resume $NS").unwrap();
     place(app, &[&object, &own], "").unwrap();
     assert_eq!(web(app, REPLICAS), ["1", "1"]);
+    assert_eq!(overridden(), "NoOverrideSpecified");
 
     let wrong = override_of_web("", &add("/spec/none/deeper", "1"));
     place(app, &[&object, &own, &wrong], "--no-wait").unwrap();

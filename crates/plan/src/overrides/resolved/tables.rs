@@ -12,7 +12,7 @@ use windlass_render::cluster_rules::ClusterRules;
 use windlass_render::manifest::Manifest;
 
 use super::Resolved;
-use crate::snapshots::{Groups, annotation};
+use crate::snapshots::{Groups, annotation, cluster_rules_of};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct SnapshotClusterRules {
@@ -51,11 +51,7 @@ impl Resolved {
         {
             return self;
         }
-        let stored = masters().map(|master| {
-            let tables = annotation(master, keys::ADDON_CLUSTER_VALUES)
-                .and_then(|it| serde_json::from_str(it).ok());
-            (master.name_any(), tables.unwrap_or_default())
-        });
+        let stored = masters().map(|it| (it.name_any(), cluster_rules_of(it)));
         Self {
             tables: SnapshotClusterRules {
                 stored: stored.collect_map(),
