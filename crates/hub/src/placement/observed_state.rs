@@ -20,8 +20,8 @@ use windlass_plan::planner::status_copy::problem;
 use windlass_plan::planner::{self, PlannerInput};
 use windlass_plan::related;
 use windlass_plan::selection::error::SelectError;
+use windlass_plan::selection::left_out;
 use windlass_plan::selection::outcome::Selection;
-use windlass_plan::selection::{left_out, listed};
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_plan::workloads::Workloads;
 use windlass_rollout::run::is_initialized;
@@ -134,19 +134,16 @@ impl Actor {
         let latest = groups.latest().map(|(_, group)| group);
         let settled = self
             .resources
-            .complete_selection_cached(placement, latest, Arc::clone(&found))
+            .complete_selection_cached(placement, latest, found)
             .await;
-        let selectors = &placement.spec.resource_selectors;
-        match &settled {
-            Err(SelectError::Api { .. }) => state.timers.push(CONTENT_RETRY),
-            Err(SelectError::Unwritten(_))
-                if !listed::lacks_listed_envelope(selectors, &found.manifests) =>
-            {
-                state.awaiting_secret = Some(found);
-            }
-            _ => {}
-        }
-        settled
+        let is_unread = matches!(settled, Err(SelectError::Api { .. }));
+        state.timers.extend(is_unread.then_some(CONTENT_RETRY));
+        let settled = settled?;
+        let Some(why) = settled.secret_wait else {
+            return Ok(settled.selection);
+        };
+        state.awaiting_secret = Some(settled.selection);
+        Err(SelectError::Unwritten(why))
     }
 
     /// The state of a placement whose first picks wait for a cluster. A short wait is not worth a status.

@@ -393,6 +393,7 @@ async fn run_selectors(
     filter: ApiFilter,
     groups: &Groups,
 ) -> Result<(Resources, Selection, Vec<LeftOut>), SelectError> {
+    let has_files = !filter.proposed().is_empty();
     let changed = Arc::new(Notify::new());
     let notifier = Arc::clone(&changed);
     let namespace = Some(key.namespace.clone()).filter(|namespace| !namespace.is_empty());
@@ -429,7 +430,14 @@ async fn run_selectors(
             let settled = resources
                 .complete_selection_cached(placement, latest, Arc::new(found))
                 .await?;
-            return Ok((resources, Arc::unwrap_or_clone(settled), left_out));
+            let mut selection = Arc::unwrap_or_clone(settled.selection);
+            match settled.secret_wait {
+                // The Secret can arrive only after the files are applied, and the rest of them is worth a preview.
+                Some(why) if has_files => selection.idle.push(why),
+                Some(why) => return Err(SelectError::Unwritten(why)),
+                None => {}
+            }
+            return Ok((resources, selection, left_out));
         };
         tokio::select! {
             biased;

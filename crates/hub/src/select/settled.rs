@@ -1,7 +1,7 @@
 //! Completes a selection with what only the latest snapshot knows:
 //!
 //! - the listed envelopes that somebody is overwriting ([`listed`]),
-//! - whether an app waits for a Secret ([`app_secrets`]),
+//! - the Secrets that an app keeps or waits for ([`RequiredSecrets`]),
 //! - the envelopes whose authors were checked ([`authors`]),
 //! - the objects of a GitOps tool that the clusters already have,
 //! - the counts of workloads that have dropped `replicas` ([`counts`]).
@@ -19,7 +19,7 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
-use windlass_plan::selection::app_secrets::{self, MissingSecret};
+use windlass_plan::selection::app_secrets::{RequiredSecrets, redundant_namespace};
 use windlass_plan::selection::authors::{self, AuthorCheckState};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::{Selection, hash_of};
@@ -42,7 +42,23 @@ struct CompletedSelectionEntry {
     snapshot: Option<String>,
     /// None if no envelope needs a check.
     authors: Option<AuthorCheckState>,
-    result: Arc<Selection>,
+    result: CompletedSelection,
+}
+
+#[derive(Clone)]
+pub(crate) struct CompletedSelection {
+    pub selection: Arc<Selection>,
+    /// If the selection must not become a version yet, a message about the Secret that it waits for.
+    pub secret_wait: Option<String>,
+}
+
+impl CompletedSelection {
+    fn unchanged(input: &Arc<Selection>) -> Self {
+        Self {
+            selection: Arc::clone(input),
+            secret_wait: None,
+        }
+    }
 }
 
 impl CompletedSelectionCache {
@@ -75,7 +91,7 @@ impl Resources {
         placement: &Placement,
         latest: Option<&Group>,
         input: Arc<Selection>,
-    ) -> Result<Arc<Selection>, SelectError> {
+    ) -> Result<CompletedSelection, SelectError> {
         let (key, settled) = (ObjectKey::of(placement), &self.inner.settled);
         let snapshot = latest.and_then(|group| group.master.as_ref()?.uid());
         if let Some(last) = settled.last.lock().get(&key)
@@ -89,7 +105,7 @@ impl Resources {
                 .as_ref()
                 .is_none_or(|it| *it == *settled.authors.lock())
         {
-            return Ok(Arc::clone(&last.result));
+            return Ok(last.result.clone());
         }
         let has_authors = key.namespace.is_empty()
             && input
@@ -100,7 +116,7 @@ impl Resources {
             input: None,
             snapshot,
             authors: has_authors.then_some(AuthorCheckState::Unknown),
-            result: Arc::clone(&input),
+            result: CompletedSelection::unchanged(&input),
         };
         if has_authors {
             // From now on, a change of the authors wakes the placement.
@@ -114,7 +130,7 @@ impl Resources {
         let result = self
             .complete_selection(placement, latest, &input, last.authors.as_ref())
             .await?;
-        (last.input, last.result) = (Some(input), Arc::clone(&result));
+        (last.input, last.result) = (Some(input), result.clone());
         settled.last.lock().insert(key, last);
         Ok(result)
     }
@@ -125,20 +141,20 @@ impl Resources {
         latest: Option<&Group>,
         input: &Arc<Selection>,
         authors: Option<&AuthorCheckState>,
-    ) -> Result<Arc<Selection>, SelectError> {
+    ) -> Result<CompletedSelection, SelectError> {
         let (key, selectors) = (ObjectKey::of(placement), &placement.spec.resource_selectors);
         let is_incomplete = listed::lacks_listed_envelope(selectors, &input.manifests);
         let defaulted = self.inner.store.default_replica_workloads(&key);
         let of_tool = self.inner.tool_objects.last(&key).unwrap_or_default();
-        let missing = MissingSecret::find(selectors, &input.manifests);
+        let secrets = RequiredSecrets::unmet(selectors, &input.manifests);
         if !is_incomplete
-            && missing.is_none()
-            && !app_secrets::has_namespace_twice(&input.manifests)
+            && secrets.is_none()
+            && redundant_namespace(&input.manifests).is_none()
             && of_tool.left_out.is_empty()
             && authors.is_none()
             && defaulted.is_empty()
         {
-            return Ok(Arc::clone(input));
+            return Ok(CompletedSelection::unchanged(input));
         }
         let stored = match latest {
             Some(group) => self.stored_objects(&key, group, input).await,
@@ -155,10 +171,13 @@ impl Resources {
             )?);
             manifests.stable_sort_by_key(|it| order::key(&it.id));
         }
-        if let Some(why) = missing.and_then(|it| it.wait_message(manifests, &stored)) {
-            return Err(SelectError::Unwritten(why));
+        let secret_wait = secrets.and_then(|it| {
+            notes.extend(it.keep_stored(manifests, &stored));
+            it.wait_message(manifests, &stored)
+        });
+        while let Some(position) = redundant_namespace(manifests) {
+            manifests.remove(position);
         }
-        app_secrets::omit_namespaces_of_app(manifests);
         if let Some(known) = authors {
             notes.extend(authors::mark_checked_envelopes(manifests, &stored, known)?);
         }
@@ -168,7 +187,10 @@ impl Resources {
         if digests(&result) != digests(input) {
             result.hash = hash_of(&result.manifests);
         }
-        Ok(Arc::new(result))
+        Ok(CompletedSelection {
+            selection: Arc::new(result),
+            secret_wait,
+        })
     }
 
     /// A command goes by the hub's record.

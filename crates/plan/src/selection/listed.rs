@@ -32,6 +32,8 @@ use super::rules::ApiFilter;
 pub struct AppEnvelopeList {
     pub app: String,
     pub digests: BTreeSet<String>,
+    /// The [`keys::SECRET_SOURCE`] of each Secret that the app's files create on the hub.
+    pub secret_sources: BTreeSet<String>,
 }
 
 impl AppEnvelopeList {
@@ -42,23 +44,31 @@ impl AppEnvelopeList {
             .label_selector
             .as_ref()
             .filter(|_| term.group == PLACEMENT_GROUP)?;
-        let mut expressions = selector.match_expressions.iter().flatten();
-        let listed = expressions.find(|it| it.key == keys::CONTENT && it.operator == "In")?;
+        let values = |key: &str, operator: &str| {
+            let mut expressions = selector.match_expressions.iter().flatten();
+            let found = expressions.find(|it| it.key == key && it.operator == operator)?;
+            Some(BTreeSet::from_iter(found.values.iter().flatten().cloned()))
+        };
         Some(Self {
             app: selector.match_labels.as_ref()?.get(keys::APP)?.clone(),
-            digests: listed.values.iter().flatten().cloned().collect(),
+            digests: values(keys::CONTENT, "In")?,
+            secret_sources: values(keys::SECRET_SOURCE, "NotIn").unwrap_or_default(),
         })
     }
 
     /// The selector with this list, for envelopes of a kind.
     #[must_use]
     pub fn selector(&self, kind: &str) -> Value {
+        let mut expressions =
+            vec![json!({"key": keys::CONTENT, "operator": "In", "values": self.digests})];
+        if !self.secret_sources.is_empty() {
+            // Every envelope matches this. An annotation would not change the placement's generation, by which tools
+            // tell an outdated status, and another selector for the Secrets would overlap with the author's.
+            expressions.push(json!({"key": keys::SECRET_SOURCE, "operator": "NotIn", "values": self.secret_sources}));
+        }
         json!({
             "group": PLACEMENT_GROUP, "version": STORAGE_VERSION, "kind": kind,
-            "labelSelector": {
-                "matchLabels": {keys::APP: self.app},
-                "matchExpressions": [{"key": keys::CONTENT, "operator": "In", "values": self.digests}],
-            },
+            "labelSelector": {"matchLabels": {keys::APP: self.app}, "matchExpressions": expressions},
         })
     }
 

@@ -1,9 +1,12 @@
 //! Keeps an app's Secrets out of Git: its files can have what creates them on the hub, where its placement selects them.
 
 use serde_json::Value;
+use windlass_api::registry::keys;
 use windlass_api::text;
-use windlass_render::ObjectId;
+use windlass_plan::selection::app_secrets::source_label;
 use windlass_render::fields::is_secret;
+use windlass_render::replicas::entry;
+use windlass_render::{ObjectId, pointer};
 
 use super::placement::PlacementFile;
 
@@ -16,34 +19,88 @@ pub fn is_encrypted(object: &Value) -> bool {
     !object["sops"].is_null()
 }
 
+/// The Secret that an object creates.
+struct CreatedSecret<'a> {
+    name: &'a str,
+    /// JSON pointer to the labels that the Secret gets.
+    labels: &'static str,
+    /// Whether each change of the object reaches the Secret.
+    follows_source: bool,
+}
+
+impl<'a> CreatedSecret<'a> {
+    fn of(object: &'a Value) -> Option<Self> {
+        let id = ObjectId::of(object);
+        let own = Self {
+            name: id.name,
+            labels: "/metadata/labels",
+            follows_source: true,
+        };
+        match (id.group, id.kind) {
+            ("", "Secret") if is_encrypted(object) => Some(own),
+            ("bitnami.com", "SealedSecret") => Some(Self {
+                labels: "/spec/template/metadata/labels",
+                ..own
+            }),
+            ("external-secrets.io", "ExternalSecret") => {
+                let target = &object["spec"]["target"];
+                Some(Self {
+                    name: target["name"]
+                        .as_str()
+                        .filter(|it| !it.is_empty())
+                        .unwrap_or(own.name),
+                    labels: match target["template"] {
+                        Value::Null => own.labels,
+                        _ => "/spec/target/template/metadata/labels",
+                    },
+                    follows_source: rewrites_its_secret(&object["spec"]),
+                })
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Whether an ExternalSecret is its Secret's only writer, and writes it more than once.
+fn rewrites_its_secret(spec: &Value) -> bool {
+    let is_zero = |it: &str| !it.contains(|digit| ('1'..='9').contains(&digit));
+    let refreshes = match spec["refreshPolicy"].as_str() {
+        Some("OnChange") => true,
+        Some("Periodic") | None => !spec["refreshInterval"].as_str().is_some_and(is_zero),
+        Some(_) => false,
+    };
+    refreshes
+        && matches!(
+            spec["target"]["creationPolicy"].as_str(),
+            Some("Owner" | "Orphan") | None
+        )
+}
+
 /// Whether an object is for the hub, because it creates a Secret that the placement selects in `namespace`.
 pub(super) fn creates_selected_secret(
     object: &Value,
     placement: &PlacementFile,
     namespace: &str,
 ) -> bool {
-    let (id, spec, own) = (ObjectId::of(object), &object["spec"], &object["metadata"]);
-    let (name, metadata) = match (id.group, id.kind) {
-        ("", "Secret") if is_encrypted(object) => (id.name, own),
-        ("bitnami.com", "SealedSecret") => (id.name, &spec["template"]["metadata"]),
-        ("external-secrets.io", "ExternalSecret") => {
-            let name = spec["target"]["name"].as_str().filter(|it| !it.is_empty());
-            // Without a template, the Secret gets the labels of the ExternalSecret.
-            let template = spec["target"].get("template");
-            (
-                name.unwrap_or(id.name),
-                template.map_or(own, |it| &it["metadata"]),
-            )
-        }
-        _ => return false,
-    };
-    let secret = ObjectId {
-        group: "",
-        kind: "Secret",
-        name,
-        ..id
-    };
-    id.namespace == Some(namespace) && placement.selects(&secret, &metadata["labels"])
+    CreatedSecret::of(object).is_some_and(|secret| {
+        let id = ObjectId {
+            group: "",
+            kind: "Secret",
+            name: secret.name,
+            ..ObjectId::of(object)
+        };
+        id.namespace == Some(namespace)
+            && placement.selects(&id, object.pointer(secret.labels).unwrap_or(&Value::Null))
+    })
+}
+
+/// Lets a source label its Secret, so that the hub knows when a new value has arrived. Returns the label's value.
+pub(super) fn label_source(source: &mut Value) -> Option<String> {
+    let secret = CreatedSecret::of(source).filter(|it| it.follows_source)?;
+    let value = source_label(secret.name, source);
+    let path = format!("{}/{}", secret.labels, pointer::escape(keys::SECRET_SOURCE));
+    *entry(source, &path)? = value.as_str().into();
+    Some(value)
 }
 
 /// A warning if any of the objects is a Secret with values.

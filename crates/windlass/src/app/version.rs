@@ -20,6 +20,7 @@ use windlass_views::placement::is_external;
 use super::objects::AppObjects;
 use super::placement::PlacementFile;
 use super::policy::PolicyFlags;
+use super::secrets::label_source;
 
 pub struct AppVersion {
     /// The namespace and name of the placement.
@@ -43,7 +44,12 @@ pub fn envelope_list_of(placement: &Placement) -> Option<AppEnvelopeList> {
 }
 
 impl AppVersion {
-    pub fn of(app: AppObjects) -> Result<Self, Failure> {
+    pub fn of(mut app: AppObjects) -> Result<Self, Failure> {
+        let secret_sources = app
+            .secret_sources
+            .iter_mut()
+            .filter_map(label_source)
+            .collect();
         let key = &app.key;
         let mut version = Self {
             key: key.clone(),
@@ -52,6 +58,7 @@ impl AppVersion {
             list: AppEnvelopeList {
                 app: key.name.clone(),
                 digests: Default::default(),
+                secret_sources,
             },
             file: app.placement,
             hub_namespace: app.hub_namespace,

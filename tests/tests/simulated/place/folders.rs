@@ -20,6 +20,7 @@ pub(super) fn tests() -> Group {
         placement_in_the_files_replaces_the_spec_and_flags_win,
         new_total_scales_without_a_version,
         version_waits_for_its_secret_and_holds_up_no_other_app,
+        new_secret_and_its_commit_are_one_version_in_either_order,
         edited_envelope_stalls_only_its_own_placement,
         post_sync_hook_waits_for_the_workload,
     }
@@ -29,6 +30,11 @@ pub(super) fn tests() -> Group {
 /// The second member has our agent.
 fn set_up() -> Fleet {
     let mut fleet = fleets::with_crds("place-folders", 2);
+    fleet.apply("hub", &crd("SealedSecret", "bitnami.com", &["v1alpha1"]));
+    fleet.kubectl(
+        "hub",
+        "wait --for=condition=Established crd/sealedsecrets.bitnami.com --timeout=30s",
+    );
     fleet.start_hub();
     fleet.join_pull(MEMBERS[1], &[]);
     fleets::join(&fleet, &MEMBERS[..1]);
@@ -246,7 +252,6 @@ fn bystander<'a>(fleet: &'a Fleet, name: &'a str) -> impl Fn() {
 
 fn version_waits_for_its_secret_and_holds_up_no_other_app(fleet: &Fleet) {
     let (app, delete_other) = (App::new(fleet, "sealed"), bystander(fleet, "beside-sealed"));
-    fleet.apply("hub", &crd("SealedSecret", "bitnami.com", &["v1alpha1"]));
     let sealed = "{apiVersion: bitnami.com/v1alpha1, kind: SealedSecret, metadata: {name: db, namespace: $NS}}";
     let labelled = NAMESPACE.replace("name:", "labels: {from: files}, name:");
     app.write(&[
@@ -255,9 +260,11 @@ fn version_waits_for_its_secret_and_holds_up_no_other_app(fleet: &Fleet) {
         sealed,
         &placement("", DB),
     ]);
-    eventually("the hub serves the kind", || {
-        app.run("windlass place -f $NS.yaml --no-wait").is_ok()
-    });
+    let plan = app
+        .run("windlass place -f $NS.yaml --dry-run 2>&1")
+        .unwrap();
+    has_all(&plan, &["member-1", "waits for Secret db"]);
+    app.run("windlass place -f $NS.yaml --no-wait").unwrap();
     app.says("this version of app sealed waits for Secret db on the hub");
     assert_eq!(
         fleet.condition("crp sealed", "Reconciling", "status"),
@@ -285,6 +292,59 @@ fn version_waits_for_its_secret_and_holds_up_no_other_app(fleet: &Fleet) {
         &app.run("windlass plan -f $NS.yaml").unwrap(),
         &["nothing changes on any cluster"],
     );
+}
+
+fn new_secret_and_its_commit_are_one_version_in_either_order(fleet: &Fleet) {
+    let app = App::new(fleet, "resealed");
+    let commit = |value: &str, image: &str| {
+        let sealed = format!(
+            "{{apiVersion: bitnami.com/v1alpha1, kind: SealedSecret, metadata: {{name: db, namespace: $NS}},
+              spec: {{encryptedData: {{key: {value}}}}}}}"
+        );
+        print(
+            app,
+            &[
+                &deployment("web", "", "").replace("app:1", image),
+                &sealed,
+                &placement("", DB),
+            ],
+        )
+    };
+    let unseal = |printed: &str| {
+        let spec = &documents(printed)[1]["spec"];
+        let secret = serde_json::json!({"apiVersion": "v1", "kind": "Secret", "data": spec["encryptedData"],
+            "metadata": {"name": "db", "namespace": app.name, "labels": spec["template"]["metadata"]["labels"]}});
+        fleet.apply("hub", &secret.to_string());
+    };
+    let assert_ready_with = |index: &str, value: &str| {
+        app.wait();
+        assert_eq!(app.index(), index);
+        assert_eq!(
+            MEMBERS.map(|it| app.on(it, "secret db", "{.data.key}")),
+            [value; 2]
+        );
+    };
+    let first = commit("AAAA", "app:1");
+    fleet.apply("hub", &first);
+    unseal(&first);
+    assert_ready_with("0", "AAAA");
+
+    let only_the_value = commit("BBBB", "app:1");
+    fleet.apply("hub", &only_the_value);
+    app.says("waits for the new value of Secret db");
+    assert_ne!(fleet.condition("crp resealed", "Ready", "status"), "True");
+    unseal(&only_the_value);
+    assert_ready_with("1", "BBBB");
+
+    let both = commit("CCCC", "app:2");
+    unseal(&both);
+    app.says("keeps its version of Secret resealed/db");
+    fleet.apply("hub", &both);
+    assert_ready_with("2", "CCCC");
+
+    app.kubectl("hub", "delete secret db");
+    app.says("keeps its version of Secret resealed/db");
+    assert_ready_with("2", "CCCC");
 }
 
 fn edited_envelope_stalls_only_its_own_placement(fleet: &Fleet) {

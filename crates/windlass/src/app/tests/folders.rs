@@ -241,6 +241,52 @@ fn only_what_creates_a_selected_secret_is_for_the_hub() {
 }
 
 #[test]
+fn source_labels_its_secret_only_if_each_change_reaches_that() {
+    let source = |kind: &str, spec: &str| {
+        format!("{{apiVersion: {kind}, metadata: {{name: db, namespace: shop}}, spec: {{{spec}}}}}")
+    };
+    let sealed = |spec| source("bitnami.com/v1alpha1, kind: SealedSecret", spec);
+    let external = |spec| source("external-secrets.io/v1, kind: ExternalSecret", spec);
+    let mut seen = std::collections::BTreeSet::new();
+    for (object, labelled) in [
+        (ENCRYPTED.to_owned(), Some("")),
+        (sealed("encryptedData: {a: b}"), Some("/spec/template")),
+        (sealed("encryptedData: {a: c}"), Some("/spec/template")),
+        (external("refreshInterval: 10m"), Some("")),
+        (
+            external("target: {template: {type: Opaque}}"),
+            Some("/spec/target/template"),
+        ),
+        (
+            external("refreshInterval: '0', refreshPolicy: OnChange"),
+            Some(""),
+        ),
+        (external("refreshInterval: 0h0m"), None),
+        (external("refreshPolicy: CreatedOnce"), None),
+        (external("target: {creationPolicy: Merge}"), None),
+    ] {
+        let files = [NAMESPACE, MAP, &object, &placement(DB)];
+        let app = || read("labelled", &files, RequestedApp::default()).unwrap();
+        let selector = &manifest(app()).unwrap()["spec"]["resourceSelectors"][0]["labelSelector"];
+        let listed = selector.pointer("/matchExpressions/1/values/0");
+        let path = format!(
+            "{}/metadata/labels/windlass.dev~1secret-source",
+            labelled.unwrap_or_default()
+        );
+        assert_eq!(
+            AppVersion::of(app()).unwrap().secret_sources[0].pointer(&path),
+            listed,
+            "{object}"
+        );
+        assert_eq!(
+            listed.is_some_and(|it| seen.insert(it.to_string())),
+            labelled.is_some(),
+            "{object}"
+        );
+    }
+}
+
+#[test]
 fn only_a_secret_with_values_is_worth_a_warning() {
     let secret = |data: Value| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a"}, "stringData": data});
     assert_eq!(plain_text_warning([secret(json!({}))].iter()), None);

@@ -53,6 +53,7 @@ pub(super) fn listing(envelopes: &[Value], app: &str) -> Option<Value> {
     let list = AppEnvelopeList {
         app: app.to_owned(),
         digests: envelopes.iter().map(digest).collect(),
+        secret_sources: [].into(),
     };
     Some(list.selector(envelopes.first()?["kind"].as_str()?))
 }
