@@ -189,25 +189,25 @@ impl AppObjects {
         mut all: Vec<LocatedManifest>,
         rules: &AppObjectRules<'_>,
     ) -> Result<(), String> {
-        fail_on_problems(duplicates(&all))?;
+        let mut sources = Vec::new();
         if let Some(placement) = &mut self.placement {
             self.hub_namespace = placement.resolve_hub_namespace(rules.key, &all, rules.filter)?;
             let namespace = self.hub_namespace.as_deref();
-            let sources = all.extract_if(.., |it| {
+            sources.extend(all.extract_if(.., |it| {
                 namespace
                     .is_some_and(|own| secrets::creates_selected_secret(&it.value, placement, own))
-            });
-            self.secret_sources = sources.map(|it| it.value).collect();
-            let for_hub = self
-                .secret_sources
-                .iter_mut()
-                .chain([&mut placement.manifest]);
-            for_hub.for_each(argo_cd::remove_ordering);
+            }));
+            let for_hub = sources.iter_mut().map(|it| &mut it.value);
+            for_hub
+                .chain([&mut placement.manifest])
+                .for_each(argo_cd::remove_ordering);
         }
-        fail_on_problems(all.iter().filter_map(|it| {
+        let refused = all.iter().filter_map(|it| {
             let why = self.selected_twice_reason(&it.value);
             Some((&it.at, why.or_else(|| rules.rejection_reason(&it.value))?))
-        }))?;
+        });
+        fail_on_problems(duplicates(&all).chain(duplicates(&sources)).chain(refused))?;
+        self.secret_sources = sources.into_iter().map(|it| it.value).collect();
         self.objects = all.into_iter().map(|it| it.value).collect();
         match self.objects.is_empty() {
             true => Err(EMPTY.to_owned()),

@@ -193,7 +193,7 @@ impl PlacementFile {
             .filter_map(|it| ObjectId::of(&it.value).namespace);
         let [namespace] = Vec::from_iter(BTreeSet::from_iter(used))[..] else {
             return Err(format!(
-                "{}: the app has not exactly one namespace, so say which one the selectors mean: add {{group: \"\", \
+                "{}: the files don't show which namespace the selectors mean; add the selector {{group: \"\", \
                  version: v1, kind: Namespace, name: NAME, selectionScope: NamespaceWithResourceSelectors}}",
                 self.at
             ));

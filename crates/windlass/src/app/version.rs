@@ -94,6 +94,11 @@ impl AppVersion {
         Some(json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}))
     }
 
+    /// As [`Self::hub_namespace`], but none for a tenant, who may not write its Namespace.
+    pub fn printed_namespace(&self) -> Option<Value> {
+        self.hub_namespace().filter(|_| self.namespace().is_none())
+    }
+
     /// Whether the placement among the files chooses the type of the strategy.
     pub fn names_strategy(&self) -> bool {
         self.file
@@ -116,9 +121,9 @@ impl AppVersion {
         self.envelopes.iter().flat_map(manifests_or_self)
     }
 
-    /// What a preview treats as applied. Nothing changes on the clusters until the Secrets' sources have had their effect.
+    /// What a preview treats as applied. It can't predict a Secret from its source, so it needs none of those.
     pub fn objects_to_preview(&self, placement: Value) -> impl Iterator<Item = Value> {
-        let namespace = self.hub_namespace().filter(|_| self.namespace().is_none());
+        let namespace = self.printed_namespace();
         let envelopes = self.envelopes.iter().cloned();
         namespace.into_iter().chain(envelopes).chain([placement])
     }

@@ -92,8 +92,10 @@ fn placement_names_the_app_and_must_agree_with_the_arguments() {
         (NAMESPACE, None, None, "the files have no placement"),
     ] {
         let found = read("named", &[MAP, file], RequestedApp { name, namespace });
-        let found = found.map_or_else(|it| it, |it| it.key.to_string());
-        assert!(found.starts_with(expected), "{found}");
+        match found {
+            Ok(app) => assert_eq!(app.key.to_string(), expected),
+            Err(error) => assert!(error.starts_with(expected), "{error}"),
+        }
     }
 }
 
@@ -126,7 +128,7 @@ fn mistake_in_the_placement_or_an_override_names_its_line() {
         ),
         (
             &[&placement(DB), &other],
-            "a.yaml:5: the app has not exactly one namespace",
+            "a.yaml:5: the files don't show which namespace",
         ),
         (
             &[&plain, ENCRYPTED],

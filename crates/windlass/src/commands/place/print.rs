@@ -26,10 +26,7 @@ pub fn to_yaml(version: &AppVersion, mut placement: Value) -> Result<String, Fai
     let mut admitted = placement.clone();
     drop(crd::admit(&crd::hub_crds()?, &mut admitted));
     copy_lists(&admitted, &mut placement);
-    // A tenant may not write its Namespace.
-    let mut namespace = version
-        .hub_namespace()
-        .filter(|_| version.namespace().is_none());
+    let mut namespace = version.printed_namespace();
     if let Some(namespace) = &mut namespace {
         for (key, value) in KEEP_MARKS {
             annotate(namespace, key, value);
