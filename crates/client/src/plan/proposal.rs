@@ -1,16 +1,18 @@
 //! Builds the placement that the API server would store, from a manifest, a name and `--set` changes.
 
-use std::cell::Cell;
+mod set_flag;
+
 use std::path::PathBuf;
 
 use kube::ResourceExt;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd, names};
-use windlass_cluster::{files, yaml};
+use windlass_cluster::files;
 use windlass_status::defaults::placement_type;
 use windlass_views::placement::is_external;
 
+use self::set_flag::apply_set_flag;
 use crate::Failure;
 
 /// The maximum number of placements in the input. Each placement costs requests.
@@ -258,94 +260,6 @@ fn immutability_violations(old: &Placement, new: &Placement) -> Vec<String> {
         refused.push("spec.strategy.type cannot be changed once it is External");
     }
     refused.into_iter().map(str::to_owned).collect()
-}
-
-/// Applies `path=value` to a manifest.
-fn apply_set_flag(manifest: &mut Value, change: &str) -> Result<(), Failure> {
-    let wrong = |why: &str| -> Failure { format!("--set {change}: {why}").into() };
-    let (path, text) = change
-        .split_once('=')
-        .ok_or_else(|| wrong("write PATH=VALUE"))?;
-    let left = Cell::new(yaml::LARGEST);
-    let value = yaml::read(text, &left).map_err(|error| wrong(&error.to_string()))?;
-    let mut value = value.into_iter().next().unwrap_or_default();
-    let steps =
-        parse_path(path).ok_or_else(|| wrong("write the path as spec.policy.clusterNames[0]"))?;
-    let is = |at: usize, name: &str| matches!(steps.get(at), Some(SetPathSegment::Field(it)) if it == name);
-    if is(0, "metadata") && is(1, "annotations") && steps.len() == 3 {
-        value = value.as_str().unwrap_or(text).into();
-    } else if !is(0, "spec") {
-        return Err(wrong(
-            r#"the path must begin with spec, or be metadata.annotations["KEY"]"#,
-        ));
-    }
-    let mut place = manifest;
-    for step in steps {
-        place = match step {
-            SetPathSegment::Field(name) => {
-                if place.is_null() {
-                    *place = Value::Object(Map::new());
-                }
-                place
-                    .as_object_mut()
-                    .ok_or_else(|| wrong(&format!("the parent of {name} is not an object")))?
-                    .entry(name)
-                    .or_insert(Value::Null)
-            }
-            SetPathSegment::Index(index) => {
-                if place.is_null() {
-                    *place = Value::Array(Vec::new());
-                }
-                let list = place
-                    .as_array_mut()
-                    .ok_or_else(|| wrong(&format!("the parent of [{index}] is not a list")))?;
-                // An index equal to the list's length appends an entry.
-                if index == list.len() {
-                    list.push(Value::Null);
-                }
-                list.get_mut(index)
-                    .ok_or_else(|| wrong(&format!("the list has no entry {index}")))?
-            }
-        };
-    }
-    *place = value;
-    Ok(())
-}
-
-enum SetPathSegment {
-    Field(String),
-    Index(usize),
-}
-
-/// Reads `a.b[0].c`; a key with dots in it is written `a["b.c"]`.
-fn parse_path(path: &str) -> Option<Vec<SetPathSegment>> {
-    let mut steps = Vec::new();
-    let mut rest = path;
-    loop {
-        if let Some(inner) = rest.strip_prefix('[') {
-            if let Some(quoted) = inner.strip_prefix('"') {
-                let (key, after) = quoted.split_once("\"]")?;
-                steps.push(SetPathSegment::Field(key.to_owned()));
-                rest = after;
-            } else {
-                let (index, after) = inner.split_once(']')?;
-                steps.push(SetPathSegment::Index(index.parse().ok()?));
-                rest = after;
-            }
-        } else {
-            let end = rest.find(['.', '[']).unwrap_or(rest.len());
-            let (key, after) = rest.split_at(end);
-            if key.is_empty() {
-                return None;
-            }
-            steps.push(SetPathSegment::Field(key.to_owned()));
-            rest = after;
-        }
-        if rest.is_empty() {
-            return Some(steps);
-        }
-        rest = rest.strip_prefix('.').unwrap_or(rest);
-    }
 }
 
 #[cfg(test)]
