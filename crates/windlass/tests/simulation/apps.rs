@@ -161,6 +161,20 @@ impl Wish {
             .then(|| when(true, self.object("v1", "Service", "app", spec)))
     }
 
+    fn secret_object(&self) -> Value {
+        let mut secret = self.object("v1", "Secret", "app", json!({}));
+        secret["metadata"]["labels"]["serial"] = json!(self.secret.to_string());
+        if self.has(Feature::Restarts) {
+            // Any four digits are valid base64.
+            secret["data"] = json!({ "SERIAL": format!("{:04}", self.secret) });
+        }
+        if let Some(source) = self.secret_source() {
+            secret["metadata"]["labels"][keys::SECRET_SOURCE] = json!(source);
+            secret["metadata"]["labels"]["image"] = json!(self.image().tag.to_string());
+        }
+        secret
+    }
+
     /// Everything that makes a version.
     pub fn content(&self) -> Vec<Manifest> {
         let image = self.image();
@@ -172,16 +186,10 @@ impl Wish {
                 json!({ "data": { "version": image.tag.to_string() } }),
             )
         };
-        let mut secret = self.object("v1", "Secret", "app", json!({}));
         // Our agent gets every other version in packs.
         let mut app = config("app");
         if image.tag % 2 == 1 {
             app["data"]["padding"] = json!("x".repeat(24_000));
-        }
-        secret["metadata"]["labels"]["serial"] = json!(self.secret.to_string());
-        if self.has(Feature::Restarts) {
-            // Any four digits are valid base64.
-            secret["data"] = json!({ "SERIAL": format!("{:04}", self.secret) });
         }
         let claim = json!({ "spec": crate::sharing::objects::claim_spec("standard") });
         let mut stray = config("stray");
@@ -220,9 +228,9 @@ impl Wish {
                 self.object("v1", "PersistentVolumeClaim", "app", claim),
             ),
             when(self.app.has_gadget(), gadget),
-            when(true, secret),
+            when(true, self.secret_object()),
             when(self.has_config, app),
-            when(true, self.deployment()),
+            when(!self.has(Feature::Folder), self.deployment()),
         ]);
         all
     }
@@ -339,11 +347,11 @@ impl Wish {
         if self.has(Feature::KeepsDrift) {
             strategy["applyStrategy"] = json!({ "whenToApply": "IfNotDrifted" });
         }
-        let selectors = Vec::from_iter(
-            self.selectors()
-                .into_iter()
-                .chain(listed::listing(&self.listed(), self.name)),
-        );
+        let selectors = Vec::from_iter(self.selectors().into_iter().chain(listed::listing(
+            &self.listed(),
+            self.name,
+            self.secret_source(),
+        )));
         let spec = json!({ "resourceSelectors": selectors, "policy": self.policy(), "strategy": strategy });
         let mut placement = self.scoped("ResourcePlacement", self.name, &spec);
         let class = match self.class {

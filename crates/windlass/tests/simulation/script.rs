@@ -190,6 +190,9 @@ pub enum Feature {
     Variants,
     /// It includes envelopes as `windlass place` writes them. Each new image then also changes the placement.
     Listed,
+    /// As `Listed`, with the Deployment in an envelope. Each image also changes the source of the Secret, a tool edits
+    /// some envelopes at first, and the post hook is a PostSync hook.
+    Folder,
     /// A Service selects its Pods.
     Service,
     /// Its Pods use its Secret, and restart when that changes.

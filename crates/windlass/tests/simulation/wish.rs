@@ -58,6 +58,9 @@ impl Wish {
         if app.has(Feature::Namespaced) {
             app.with.remove(&Feature::Variants);
         }
+        if app.has(Feature::Folder) {
+            app.with.insert(Feature::Listed);
+        }
         let (tag, quality) = (1, Quality::Good);
         Self {
             name: name.text(),

@@ -24,9 +24,14 @@ impl Wish {
             job["metadata"]["annotations"] = json!({ "windlass.dev/hook": events.join(","), "windlass.dev/hook-delete-policy": policy });
             job
         };
+        let mut announce = job("announce", "post", "hook-succeeded");
+        if self.has(Feature::Folder) {
+            announce["metadata"]["annotations"]["argocd.argoproj.io/hook"] = json!("PostSync");
+        }
         let mut install = job("install", "pre", "");
         install["metadata"]["annotations"]["windlass.dev/hook"] = json!("pre-install");
-        let data = json!({ "data": { "a": job("migrate", "pre", ""), "b": job("announce", "post", "hook-succeeded"), "c": install } });
+        let data =
+            json!({ "data": { "a": job("migrate", "pre", ""), "b": announce, "c": install } });
         let envelope = self.object(API, "ResourceEnvelope", "hooks", data);
         self.has(Feature::Hooks).then(|| when(true, envelope))
     }

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
+use windlass_plan::selection::app_secrets::source_label;
 use windlass_plan::selection::listed::{AppEnvelopeList, digest};
 
 use super::API;
@@ -23,6 +24,9 @@ impl Wish {
             envelope["data"] = json!({ "a": self.object("v1", "ConfigMap", name, data) });
             if name == "right" {
                 envelope["data"]["b"] = self.own_override();
+                if self.has(Feature::Folder) {
+                    envelope["data"]["c"] = self.deployment();
+                }
             }
             label_envelope(envelope, self.name)
         };
@@ -31,6 +35,12 @@ impl Wish {
             .filter(|_| self.has(Feature::Listed))
             .map(envelope)
             .collect()
+    }
+
+    /// The label that the Secret gets from its source.
+    pub(super) fn secret_source(&self) -> Option<String> {
+        self.has(Feature::Folder)
+            .then(|| source_label("app", &json!([self.image().tag, self.secret])))
     }
 
     fn own_override(&self) -> Value {
@@ -49,11 +59,15 @@ pub(super) fn label_envelope(mut envelope: Value, app: &str) -> Value {
 }
 
 /// The selector that lists an app's envelopes, if it has any.
-pub(super) fn listing(envelopes: &[Value], app: &str) -> Option<Value> {
+pub(super) fn listing(
+    envelopes: &[Value],
+    app: &str,
+    secret_source: Option<String>,
+) -> Option<Value> {
     let list = AppEnvelopeList {
         app: app.to_owned(),
         digests: envelopes.iter().map(digest).collect(),
-        secret_sources: [].into(),
+        secret_sources: secret_source.into_iter().collect(),
     };
     Some(list.selector(envelopes.first()?["kind"].as_str()?))
 }

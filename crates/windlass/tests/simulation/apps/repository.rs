@@ -206,7 +206,7 @@ impl Repository {
         let all =
             |group: &str, kind: &str| json!({ "group": group, "version": "v1", "kind": kind });
         if self.app.has(Habit::Printed) {
-            json!([listing(&[self.envelope()], &self.placement)])
+            json!([listing(&[self.envelope()], &self.placement, None)])
         } else if self.app.has(Habit::Namespaced) {
             json!([
                 all("apps", "Deployment"),

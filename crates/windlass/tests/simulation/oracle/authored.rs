@@ -75,6 +75,12 @@ impl Authored {
         let mut objects = resources.map(|it| hub.objects(it)).concat();
         objects.retain(|it| it["metadata"]["namespace"] == app && !view::is_deleted(it));
         objects.retain(|it| it["kind"] != "Secret" || !flags.excludes(Kind::Secret));
+        let envelopes = hub.objects("clusterresourceenvelopes.placement.kubernetes-fleet.io");
+        objects.extend(
+            envelopes
+                .into_iter()
+                .filter(|it| name_of(it).starts_with(app)),
+        );
         let mut overrides = view::of_both_scopes(hub, "resourceoverrides");
         overrides.retain(|it| name_of(it).starts_with(app) && !view::is_deleted(it));
         let placement = view::placement(hub, app).filter(|it| !view::is_deleted(it));

@@ -19,6 +19,10 @@ pub struct Hooks {
     announced: BTreeSet<(Cluster, u64)>,
     /// The UIDs of the install hooks so far.
     installs: BTreeSet<String>,
+    /// The same for PostSync hooks.
+    post_syncs: BTreeSet<String>,
+    /// The images that have been available on each cluster.
+    available: BTreeSet<(Cluster, u64)>,
     /// The clusters whose workload the hub has reported as available, and that have kept it.
     installed: BTreeSet<Cluster>,
     /// The clusters that users have restored or edited, and whose workload has not changed since. Each has the image that
@@ -50,6 +54,9 @@ impl Hooks {
             self.announced
                 .extend(succeeded(scene, cluster, "announce").map(|it| (*cluster, it)));
             self.judge_install(scene, cluster, verdicts);
+            if scene.wish.has(Feature::Folder) {
+                self.judge_post_sync(scene, cluster, verdicts);
+            }
             if scene.copies.contains_key(cluster) && scene.sight != Sight::Edit(cluster) {
                 self.judge_change(scene, cluster, before, offers.of(cluster), verdicts);
             } else {
@@ -68,6 +75,23 @@ impl Hooks {
         verdicts.require(Rule::WrongHook, !(is_new && has_app), || {
             format!("{cluster} runs the install hook, although it has the app")
         });
+    }
+
+    fn judge_post_sync(&mut self, scene: &Scene<'_>, cluster: Cluster, verdicts: &mut Verdicts) {
+        let Some(copy) = scene.copies.get(cluster) else {
+            return;
+        };
+        let running = (cluster, copy.version.image);
+        self.available.extend(copy.runs.then_some(running));
+        let uid = job(scene, cluster, "announce").map(|it| text(&it, "/metadata/uid").to_owned());
+        if uid.is_some_and(|it| self.post_syncs.insert(it)) {
+            verdicts.require_in(
+                Some(Situation::PostSyncStarted),
+                Rule::WrongHook,
+                self.available.contains(&running),
+                || format!("{cluster} runs its PostSync hook before its workload is available"),
+            );
+        }
     }
 
     fn judge_change(

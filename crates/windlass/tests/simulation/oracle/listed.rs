@@ -1,5 +1,5 @@
-//! The envelopes that `windlass place` lists make versions only together, and their override applies to exactly its own
-//! version.
+//! The envelopes that `windlass place` lists make versions only together, and only with their own Secret. Their override
+//! applies to exactly its own version.
 
 use serde_json::Value;
 use windlass_sim::text;
@@ -23,14 +23,19 @@ pub(super) fn judge(scene: &Scene<'_>, verdicts: &mut Verdicts) {
             let envelope: Option<&Value> = objects.find(|it| name_of(it) == format!("{own}{name}"));
             envelope.map(|it| text(it, "/data/a/data/version"))
         });
-        let is_whole = versions[0].is_some() && versions[0] == versions[1];
+        let secret =
+            items(&snapshot["spec"]["selectedResources"]).find(|it| it["kind"] == "Secret");
+        let secret = secret.map(|it| text(it, "/metadata/labels/image"));
+        let is_whole = versions[0].is_some()
+            && versions[0] == versions[1]
+            && (!scene.wish.has(Feature::Folder) || secret == versions[0]);
         verdicts.require_in(
             Some(Situation::EnvelopesListed),
             Rule::MixedVersion,
             is_whole,
             || {
                 format!(
-                    "{} has the envelopes of the images {versions:?}",
+                    "{} has the envelopes of the images {versions:?}, and the Secret of {secret:?}",
                     name_of(snapshot)
                 )
             },

@@ -312,7 +312,8 @@ impl Claim<'_> {
 
     fn is_exact(&self, scene: &Scene<'_>, verdicts: &mut Verdicts) {
         let Self { cluster, index, .. } = self;
-        for object in items(&self.snapshot["spec"]["selectedResources"]) {
+        for object in items(&self.snapshot["spec"]["selectedResources"]).map(view::workload_or_self)
+        {
             let (resource, object) = match (text(object, "/kind"), name_of(object)) {
                 ("Deployment", "app") => ("deployments.apps", object),
                 ("ConfigMap", "app") => ("configmaps", object),

@@ -76,6 +76,7 @@ situations! {
         RollbackMeetsEarlierVersion FixDuringRollback
         // Delivery.
         HookRan HookHangs HooksExcluded InstallNeverRecorded VariantDelivered EnvelopesListed DiedInDelivery
+        SecretAwaited EnvelopeEdited PostSyncStarted
         TakeoverOfRunningApp RunningCopyRebound LeftoverOfReleasedCopy LeftoverOfRollback EnvelopeOfFormerAgent
         // Failures and moves.
         AgentSilent NodesLost ClusterFull LockedOutForLong LostClusterFailsOver BrakeEngaged FailoversInLine

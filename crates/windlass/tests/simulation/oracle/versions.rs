@@ -32,7 +32,7 @@ pub fn serial_of(secret: &Value) -> Option<u64> {
 impl Content {
     pub fn of<'a>(objects: impl Iterator<Item = &'a Value>) -> Self {
         let mut content = Self::default();
-        for object in objects {
+        for object in objects.map(view::workload_or_self) {
             let first = || Some(image_of(&object["data"]["a"]));
             match (text(object, "/kind"), name_of(object)) {
                 ("Deployment", "app") => content.workload = Some(image_of(object)),

@@ -322,8 +322,19 @@ pub fn names_other_content(fleet: &Fleet, binding: &Bound) -> bool {
 
 /// Whether a binding names a snapshot without any object of a kind.
 pub fn lacks_kind(fleet: &Fleet, binding: &Bound, kind: &str) -> bool {
-    snapshot_of(fleet, binding)
-        .is_some_and(|it| items(&it["spec"]["selectedResources"]).all(|it| it["kind"] != kind))
+    snapshot_of(fleet, binding).is_some_and(|it| {
+        items(&it["spec"]["selectedResources"])
+            .map(workload_or_self)
+            .all(|it| it["kind"] != kind)
+    })
+}
+
+/// The Deployment in the envelope of a folder, or else the object itself.
+pub fn workload_or_self(object: &Value) -> &Value {
+    let packed = Some(&object["data"]["c"]);
+    packed
+        .filter(|it| it["kind"] == "Deployment")
+        .unwrap_or(object)
 }
 
 /// The object of an app with this name.

@@ -96,6 +96,8 @@ pub fn script(seed: u64, focus: Focus) -> Script {
         web.with
             .extend(seed.is_multiple_of(5).then_some(Feature::Variants));
         web.with.extend((seed % 8 == 4).then_some(Feature::Listed));
+        web.with
+            .extend((seed % 16 == 12).then_some(Feature::Folder));
     }
     if seed % 16 == 6 {
         add_restarts(&mut draw.script);

@@ -113,7 +113,41 @@ impl World {
     pub(super) async fn publish(&mut self, wish: &Wish, event: Event) {
         self.stage.oracle.expect(wish);
         self.stage.oracle.add(wish.name, event);
-        self.write(wish, wish.content()).await;
+        let mut content = wish.content();
+        let late = self.hold_back(wish, &mut content);
+        self.write(wish, content).await;
+        self.list_envelopes(wish);
+        if let Some(late) = late {
+            self.stage.oracle.look(&self.stage.fleet, Sight::User);
+            clock::sleep(Duration::from_secs(15)).await;
+            self.stage.oracle.add(wish.name, Event::Edited);
+            self.write(wish, vec![late]).await;
+        }
+    }
+
+    /// Takes out what reaches the hub only after the placement of a folder: its Secret, or an envelope without the
+    /// edit of a tool.
+    fn hold_back(&self, wish: &Wish, content: &mut Vec<Manifest>) -> Option<Manifest> {
+        let turn = wish.has(Feature::Folder).then_some(wish.images.len() % 3)?;
+        if turn == 2 {
+            self.stage.oracle.count(Situation::SecretAwaited);
+            return content
+                .extract_if(.., |it| it.object["kind"] == "Secret")
+                .next();
+        }
+        let envelope = content
+            .iter_mut()
+            .find(|it| turn == 0 && name_of(&it.object).ends_with("-left"))?;
+        let object = envelope.object.clone();
+        envelope.object["data"]["a"]["data"]["version"] = json!("edited");
+        self.stage.oracle.count(Situation::EnvelopeEdited);
+        Some(Manifest {
+            object,
+            is_wanted: true,
+        })
+    }
+
+    fn list_envelopes(&self, wish: &Wish) {
         if wish.has(Feature::Listed) && wish.is_placed {
             let placement = wish.placement();
             let spec =
@@ -149,6 +183,9 @@ impl World {
                 wish.total = wish.app.divide.and(Some(total))?;
                 self.stage.oracle.expect(&wish);
                 self.write(&wish, wish.content()).await;
+                if wish.has(Feature::Folder) {
+                    self.list_envelopes(&wish);
+                }
             }
             _ if !wish.is_placed => return None,
             Act::Remove => self.remove(wish).await,
