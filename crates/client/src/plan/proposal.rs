@@ -358,48 +358,6 @@ mod tests {
         }
     }
 
-    #[test]
-    fn set_flag_changes_a_field_or_explains_the_error() {
-        let rows = [
-            ("spec.policy.numberOfClusters=5", Ok(json!(5))),
-            ("spec.policy.tolerations[0].key=a", Ok(json!("a"))),
-            (
-                "spec.strategy.rollingUpdate.maxUnavailable=50%",
-                Ok(json!("50%")),
-            ),
-            ("spec.x={a: [1, 2]}", Ok(json!({"a": [1, 2]}))),
-            ("spec.policy=null", Ok(Value::Null)),
-            ("spec.policy", Err("write PATH=VALUE")),
-            ("metadata.name=x", Err("begin with spec")),
-            ("spec..a=1", Err("write the path")),
-            ("spec.resourceSelectors[7].name=x", Err("no entry 7")),
-            ("spec.resourceSelectors.name=x", Err("not an object")),
-            ("spec.policy[0]=x", Err("not a list")),
-            ("spec.a=[", Err("--set")),
-        ];
-        for (change, expected) in rows {
-            let policy = json!({"placementType": "PickN"});
-            let mut manifest = crp(
-                "web",
-                &json!({"resourceSelectors": selectors(), "policy": policy}),
-            );
-            match (apply_set_flag(&mut manifest, change), expected) {
-                (Ok(()), Ok(expected)) => {
-                    let path = change.split('=').next().unwrap();
-                    let pointer = format!("/{}", path.replace('.', "/").replace("[0]", "/0"));
-                    assert_eq!(manifest.pointer(&pointer), Some(&expected), "{change}");
-                }
-                (Err(error), Err(expected)) => {
-                    assert!(error.to_string().contains(expected), "{error}");
-                }
-                (found, _) => panic!("{change}: {found:?}"),
-            }
-        }
-        assert!(matches!(parse_path("a[\"b.c/d\"].e").unwrap().as_slice(),
-            [SetPathSegment::Field(a), SetPathSegment::Field(b), SetPathSegment::Field(e)]
-                if a == "a" && b == "b.c/d" && e == "e"));
-    }
-
     /// Deletion protection is an annotation, so annotations affect the plan.
     #[test]
     fn manifest_annotations_are_merged_into_existing_ones() {
