@@ -290,7 +290,7 @@ fn compare_with_plan(
         gates: gated,
     } = planner::plan(input);
     let is_new = plan.creates_snapshot();
-    if is_new && reported.reason == readiness::SNAPSHOT_REJECTED {
+    if (is_new || state.selection.is_err()) && reported.reason == readiness::SNAPSHOT_REJECTED {
         return reported;
     }
     if is_new || !state.pending.is_empty() {

@@ -31,7 +31,7 @@ pub(crate) fn tests() -> Vec<Group> {
         renames::preview_ignores_tracking_marks_and_names_what_the_same_tool_would_prune,
         renames::preview_knows_tracking_by_label_and_a_rename_without_the_apps_files,
     };
-    vec![list.build(), folders::tests()]
+    [list.build()].into_iter().chain(folders::tests()).collect()
 }
 
 fn set_up() -> Fleet {

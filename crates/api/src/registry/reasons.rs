@@ -19,7 +19,7 @@ entries! {
             NO_RESOURCE_SELECTED = "NoResourceSelected", Reason;
             /// The selected resources have changed, and wait for their snapshot.
             SNAPSHOT_PENDING = "SnapshotPending", Reason;
-            /// The API server refuses to store the selected resources.
+            /// The API server refuses to store the selected resources, or an app's Secret is two minutes late.
             SNAPSHOT_REJECTED = "SnapshotRejected", Reason;
             /// With strategy External: clusters wait for an update run, or their run waits or is stopped.
             ROLLOUT_PENDING = "RolloutPending", Reason;

@@ -27,6 +27,13 @@ use crate::world::World;
 /// Minimum delay before the hub retries a request that the API server rejected. A change triggers a retry at once.
 pub(super) const REFUSED_RETRY: Duration = Duration::from_secs(30);
 
+/// Since when a generation of an app's placement has waited for a Secret.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SecretWait {
+    pub(super) generation: Option<i64>,
+    pub(super) since: Instant,
+}
+
 /// The state that an actor keeps between two reconciles. It is safe to lose.
 #[derive(Default)]
 pub(super) struct PlacementMemory {
@@ -43,6 +50,7 @@ pub(super) struct PlacementMemory {
     pub(super) sync_inputs: SyncInputs,
     /// Since when an Addon's render has been incomplete.
     pub(super) unwritten_since: Option<Instant>,
+    pub(super) secret_wait: Option<SecretWait>,
     /// Since when a snapshot that drops an object has waited for the watches.
     pub(super) lagging_since: Option<Instant>,
     /// Since when a new ResourcePlacement has waited for clusters to report its namespace.

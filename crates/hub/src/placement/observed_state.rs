@@ -26,7 +26,7 @@ use windlass_plan::snapshots::{Group, Groups};
 use windlass_plan::workloads::Workloads;
 use windlass_rollout::run::is_initialized;
 
-use super::actor::Actor;
+use super::actor::{Actor, SecretWait};
 use super::cached::CachedStateSource;
 use super::state::{ClassLookup, PlacementReconcileState};
 use crate::caches::scoped::get_live;
@@ -38,6 +38,8 @@ use crate::select::{Known, content_awaiting_next_version, previously_selected_ob
 const UNREADABLE_RETRY: Duration = Duration::from_secs(60);
 /// How long a placement waits for an Addon's render, or for a cluster, before it reports that.
 const WRITING: Duration = Duration::from_secs(3);
+/// How long a commit is held as a whole for its Secret. Failovers and rollbacks wait, too, so it must end.
+const SECRET_TIMEOUT: Duration = Duration::from_secs(120);
 /// When to retry a failed read of a snapshot that the status shows.
 const CONTENT_RETRY: Duration = Duration::from_secs(5);
 /// When to ask again whether the watches have caught up. Each further delay is as long as the wait so far.
@@ -139,9 +141,24 @@ impl Actor {
         let is_unread = matches!(settled, Err(SelectError::Api { .. }));
         state.timers.extend(is_unread.then_some(CONTENT_RETRY));
         let settled = settled?;
+        let mut memory = self.memory.entry(state.observed.key()).or_default();
+        let earlier = memory.secret_wait.take();
         let Some(why) = settled.secret_wait else {
             return Ok(settled.selection);
         };
+        let (generation, now) = (placement.metadata.generation, clock::monotonic());
+        let since = earlier
+            .filter(|it| it.generation == generation)
+            .map_or(now, |it| it.since);
+        memory.secret_wait = Some(SecretWait { generation, since });
+        drop(memory);
+        let left = (since + SECRET_TIMEOUT).saturating_duration_since(now);
+        if !left.is_zero() {
+            state.timers.push(left);
+        } else if latest.is_some() {
+            state.overdue_secret = Some(why);
+            return Ok(settled.selection);
+        }
         state.awaiting_secret = Some(settled.selection);
         Err(SelectError::Unwritten(why))
     }
@@ -175,6 +192,7 @@ impl Actor {
             observed,
             selected: None,
             awaiting_secret: None,
+            overdue_secret: None,
             workloads: None,
             related: Vec::new(),
             clusters_of_predecessor: Default::default(),
@@ -345,7 +363,8 @@ impl Actor {
         let (selection, workloads) = divided.await?;
         let stands = latest.and_then(Group::name);
         let hash = self.resources.hash_in(&key, latest, &selection).await?;
-        let changed = latest.and_then(Group::hash) != Some(&hash.to_string());
+        let overdue = state.overdue_secret.take();
+        let changed = overdue.is_none() && latest.and_then(Group::hash) != Some(&hash.to_string());
         let waiting =
             left_out::note(content_awaiting_next_version(latest, &selection, hash).iter());
         // If an update run needs the latest content, its snapshot does not wait.
@@ -386,7 +405,8 @@ impl Actor {
             }
             _ => Places::new(),
         };
-        let earlier = stands.as_deref().filter(|_| wait.is_some());
+        let snapshot_waits = wait.is_some() || overdue.is_some();
+        let earlier = stands.as_deref().filter(|_| snapshot_waits);
         let input = SelectionInput {
             overrides: self
                 .resolve_overrides(observed, Some(&selection), earlier)
@@ -395,8 +415,10 @@ impl Actor {
             manifests: selection.manifests.clone(),
             idle: selection.idle.iter().cloned().chain(waiting).collect(),
             kept: selected.kept.clone(),
-            snapshot_waits: wait.is_some(),
-            refused: self.update_refusal_reason(&key, None, wait.is_some()),
+            snapshot_waits,
+            refused: self
+                .update_refusal_reason(&key, None, wait.is_some())
+                .or(overdue),
             hash,
             places,
         };

@@ -29,6 +29,8 @@ pub(super) struct PlacementReconcileState {
     pub(super) selected: Option<Protected>,
     /// All envelopes of an app that waits for a Secret.
     pub(super) awaiting_secret: Option<Arc<Selection>>,
+    /// Set instead if that Secret is overdue, so that the latest snapshot stays in use.
+    pub(super) overdue_secret: Option<String>,
     /// The selected workloads whose replicas the clusters share; `None` if the selection is unknown.
     pub(super) workloads: Option<Arc<Workloads>>,
     /// The objects that belong to the app of a new version, and that it lacks.

@@ -6,7 +6,7 @@
 //! | Argo CD or Flux is syncing | Reconciling | SnapshotPending |
 //! | an edit that selects nothing is held | Stalled | NoResourceSelected |
 //! | the selection is unknown, or no cluster is selected | as the other conditions say | theirs |
-//! | the API server rejects the snapshot | Stalled | SnapshotRejected |
+//! | the API server rejects the snapshot, or an app's Secret is overdue | Stalled | SnapshotRejected |
 //! | the rollout is over, and a change waits for its snapshot, or no object is selected | Reconciling | SnapshotPending, NoResourceSelected |
 //! | a cluster has timed out on the latest version | Stalled | Timeout |
 //! | a cluster blocks the rollout | Reconciling | the commonest cause |

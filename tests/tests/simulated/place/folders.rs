@@ -1,8 +1,10 @@
 //! A folder that says everything about an app: its placement, its overrides, and where its Secrets come from.
 
+use std::time::Duration;
+
 use windlass_tests::place::{App, NAMESPACE, config_map, crd, deployment, has_all};
 use windlass_tests::programs::documents;
-use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
+use windlass_tests::{Fleet, Group, eventually, eventually_within, fleets, scenarios};
 
 use super::{MEMBERS, exists};
 
@@ -11,8 +13,8 @@ const WEB: &str = "group: apps, version: v1, kind: Deployment, name: web";
 const DB: &str = "resourceSelectors: [{group: '', version: v1, kind: Secret, name: db}],";
 const REPLICAS: &str = "{.spec.replicas}";
 
-pub(super) fn tests() -> Group {
-    scenarios! { set_up;
+pub(super) fn tests() -> [Group; 2] {
+    let all = scenarios! { set_up;
         overrides_start_roll_back_and_end_with_their_version,
         changed_label_rolls_out_as_a_number,
         override_moves_from_the_hub_into_the_files_without_a_change,
@@ -23,8 +25,15 @@ pub(super) fn tests() -> Group {
         new_secret_and_its_commit_are_one_version_in_either_order,
         edited_envelope_stalls_only_its_own_placement,
         post_sync_hook_waits_for_the_workload,
-    }
-    .build()
+    };
+    let slow = scenarios! { in_virtual_time;
+        overdue_secret_stalls_its_version_and_the_earlier_ones_stay_in_use,
+    };
+    [all.build(), slow.build()]
+}
+
+fn in_virtual_time() -> Fleet {
+    fleets::in_virtual_time::joined("place-overdue", &MEMBERS)
 }
 
 /// The second member has our agent.
@@ -345,6 +354,43 @@ fn new_secret_and_its_commit_are_one_version_in_either_order(fleet: &Fleet) {
     app.kubectl("hub", "delete secret db");
     app.says("keeps its version of Secret resealed/db");
     assert_ready_with("2", "CCCC");
+}
+
+fn overdue_secret_stalls_its_version_and_the_earlier_ones_stay_in_use(fleet: &Fleet) {
+    let app = App::new(fleet, "late");
+    let commit = |value: &str, spec: &str, flags| {
+        place(app, &[&config_map("a", value), &placement("", spec)], flags).unwrap()
+    };
+    let all_have = |value: &str| {
+        MEMBERS
+            .iter()
+            .all(|it| app.on(it, "cm a", "{.data.*}") == value)
+    };
+    commit("1", "", "");
+    commit("2", "", "");
+    commit("3", DB, "--no-wait");
+    app.says("waits for Secret db");
+    eventually_within(Duration::from_secs(150), "the placement is stalled", || {
+        fleet
+            .condition("crp late", "Stalled", "message")
+            .contains("waits for Secret db")
+    });
+    has_all(
+        &app.run("windlass wait $NS --timeout 20s; echo code $?")
+            .unwrap(),
+        &["code 4", "Secret db"],
+    );
+    assert!(all_have("2"));
+    app.run("windlass rollback $NS").unwrap();
+    eventually("the clusters go back", || all_have("1"));
+    fleet.apply(
+        "hub",
+        "{apiVersion: v1, kind: Secret, metadata: {name: db, namespace: late}}",
+    );
+    app.run("windlass resume $NS").unwrap();
+    app.wait();
+    assert!(all_have("3"));
+    assert_eq!(app.index(), "2");
 }
 
 fn edited_envelope_stalls_only_its_own_placement(fleet: &Fleet) {
