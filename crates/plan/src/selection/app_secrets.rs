@@ -5,8 +5,8 @@
 //!
 //! | the Secret of a listed source | result |
 //! |---|---|
-//! | has the listed label, or none, because what creates it passes no labels on | it is placed |
-//! | has another label or is missing, and the latest snapshot has the listed one | the snapshot's copy is placed |
+//! | has the listed label | it is placed |
+//! | lacks it or is missing, and the latest snapshot has it | the snapshot's copy is placed |
 //! | otherwise | the placement stays as it is |
 
 use std::collections::BTreeSet;
@@ -100,9 +100,8 @@ impl RequiredSecrets {
                 .iter()
                 .find(|it| listed.starts_with(&it.0))
                 .map(|it| it.1);
-            let is_current = secret.is_some_and(|it| {
-                label(&it.object, keys::SECRET_SOURCE).is_none_or(|it| it == listed)
-            });
+            let is_current =
+                secret.is_some_and(|it| label(&it.object, keys::SECRET_SOURCE) == Some(listed));
             (!is_current).then(|| PendingSource {
                 label: listed,
                 secret: secret.map(|it| it.id.name.clone()),
@@ -154,7 +153,9 @@ impl RequiredSecrets {
             }) => format!("Secret {name}"),
             Some(term) => format!("a Secret that matches {term}"),
             None => match &pending.first()?.secret {
-                Some(name) => format!("the new value of Secret {name}"),
+                Some(name) => {
+                    format!("Secret {name} to get the value and the labels of its source")
+                }
                 None => "a Secret from its files".to_owned(),
             },
         };
@@ -201,14 +202,17 @@ mod tests {
 
     #[test]
     fn version_has_the_secret_of_its_own_source_or_waits() {
-        let (missing, outdated) = (Err("for Secret db"), Err("for the new value of Secret db"));
+        let (missing, outdated) = (
+            Err("Secret db on the hub"),
+            Err("Secret db to get the value"),
+        );
         for (listed, on_hub, stored, expected) in [
             (Some("new"), "new", "old", Ok("new")),
             (Some("new"), "old", "old", outdated),
             (Some("new"), "old", "plain", outdated),
             (Some("new"), "-", "-", missing),
             (Some("new"), "-", "old", missing),
-            (Some("new"), "plain", "old", Ok("plain")),
+            (Some("new"), "plain", "plain", outdated),
             (Some("old"), "new", "old", Ok("old")),
             (Some("old"), "-", "old", Ok("old")),
             (None, "new", "old", Ok("new")),

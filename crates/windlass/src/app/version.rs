@@ -13,6 +13,7 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels};
 use windlass_client::Failure;
 use windlass_client::plan::proposal::simulate_admission;
 use windlass_plan::selection::listed::{AppEnvelopeList, digest, namespace_of};
+use windlass_render::fields::label;
 use windlass_render::{ObjectId, manifests_or_self};
 use windlass_views::naming::placement_text;
 use windlass_views::placement::is_external;
@@ -20,7 +21,7 @@ use windlass_views::placement::is_external;
 use super::objects::AppObjects;
 use super::placement::PlacementFile;
 use super::policy::PolicyFlags;
-use super::secrets::label_source;
+use super::secrets::{is_encrypted, label_source};
 
 pub struct AppVersion {
     /// The namespace and name of the placement.
@@ -82,6 +83,14 @@ impl AppVersion {
             version.envelopes.push(envelope);
         }
         Ok(version)
+    }
+
+    /// Only Flux applies an encrypted Secret with its label. One that the user decrypts and applies has none.
+    pub fn unlist_encrypted_secrets(&mut self) {
+        let encrypted = self.secret_sources.iter().filter(|it| is_encrypted(it));
+        for listed in encrypted.filter_map(|it| label(it, keys::SECRET_SOURCE)) {
+            self.list.secret_sources.remove(listed);
+        }
     }
 
     pub fn namespace(&self) -> Option<&str> {

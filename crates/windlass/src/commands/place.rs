@@ -104,11 +104,12 @@ pub async fn run(args: PlaceArgs) -> Result<(), Failure> {
     let filter = args.selection.filter()?;
     let app = AppObjects::read(&args.file, asked, &args.reading, &filter)?;
     warn(&app.warnings);
-    let version = AppVersion::of(app)?;
-    let key = &version.key;
+    let mut version = AppVersion::of(app)?;
     if args.print {
         return print_manifests(&args, &version);
     }
+    version.unlist_encrypted_secrets();
+    let key = &version.key;
     let (files, is_namespaced) = (args.connection.files(), !key.namespace.is_empty());
     if args.dry_run {
         let registry = Registry::new();

@@ -283,8 +283,9 @@ fn version_waits_for_its_secret_and_holds_up_no_other_app(fleet: &Fleet) {
     delete_other();
 
     let owner = app.on("hub", "sealedsecret db", "{.metadata.uid}");
+    let labels = app.on("hub", "sealedsecret db", "{.spec.template.metadata.labels}");
     let secret = format!(
-        "{{apiVersion: v1, kind: Secret, stringData: {{key: a}}, metadata: {{name: db, namespace: $NS,
+        "{{apiVersion: v1, kind: Secret, stringData: {{key: a}}, metadata: {{name: db, namespace: $NS, labels: {labels},
           ownerReferences: [{{apiVersion: bitnami.com/v1alpha1, kind: SealedSecret, name: db, uid: {owner}, controller: true}}]}}}}"
     );
     fleet.apply("hub", &app.text(&[&secret]));
@@ -340,7 +341,7 @@ fn new_secret_and_its_commit_are_one_version_in_either_order(fleet: &Fleet) {
 
     let only_the_value = commit("BBBB", "app:1");
     fleet.apply("hub", &only_the_value);
-    app.says("waits for the new value of Secret db");
+    app.says("waits for Secret db to get the value");
     assert_ne!(fleet.condition("crp resealed", "Ready", "status"), "True");
     unseal(&only_the_value);
     assert_ready_with("1", "BBBB");
