@@ -175,6 +175,11 @@ async fn place(
     if let Some(existing) = stored.placement.as_ref().filter(|_| !args.prune) {
         let mut losses =
             dropped::dropped_workloads_and_data(client, existing, &stored, version).await?;
+        losses.extend(dropped::describe_dropped_selectors(
+            existing,
+            &draft.wanted,
+            version,
+        ));
         if existing.spec.policy != draft.wanted.spec.policy {
             let (plan, _) = plan(client, version, draft.manifest.clone(), filter.clone()).await?;
             losses.extend(dropped::describe_dropped_clusters(&plan.view));

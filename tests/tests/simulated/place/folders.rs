@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use windlass_tests::place::{App, NAMESPACE, config_map, crd, deployment, has_all};
 use windlass_tests::programs::documents;
-use windlass_tests::{Fleet, Group, eventually, eventually_within, fleets, scenarios};
+use windlass_tests::{Fleet, Group, eventually, fleets, scenarios, within};
 
 use super::{MEMBERS, exists};
 
@@ -20,6 +20,7 @@ pub(super) fn tests() -> [Group; 2] {
         override_moves_from_the_hub_into_the_files_without_a_change,
         only_a_tenants_override_is_confined,
         placement_in_the_files_replaces_the_spec_and_flags_win,
+        placement_that_drops_a_selector_needs_prune,
         new_total_scales_without_a_version,
         version_waits_for_its_secret_and_holds_up_no_other_app,
         new_secret_and_its_commit_are_one_version_in_either_order,
@@ -218,6 +219,32 @@ fn placement_in_the_files_replaces_the_spec_and_flags_win(fleet: &Fleet) {
     assert!(exists(fleet, MEMBERS[1], "cm a -n flags"));
 }
 
+fn placement_that_drops_a_selector_needs_prune(fleet: &Fleet) {
+    let (app, object) = (App::new(fleet, "mixed"), deployment("web", "", ""));
+    fleet.apply("hub", &app.text(&[NAMESPACE, &object]));
+    let (map, plain) = (config_map("a", "1"), placement("", ""));
+    place(
+        app,
+        &[
+            &map,
+            &placement("", &format!("resourceSelectors: [{{{WEB}}}],")),
+        ],
+        "",
+    )
+    .unwrap();
+    let before = web(app, "{.metadata.uid}");
+    let error = place(app, &[&map, &plain], "").unwrap_err();
+    has_all(
+        &error,
+        &[
+            "drops the objects of resourceSelectors[2] (Deployment web)",
+            "--prune",
+        ],
+    );
+    place(app, &[&map, &plain, &object], "").unwrap();
+    assert_eq!(web(app, "{.metadata.uid}"), before);
+}
+
 fn new_total_scales_without_a_version(fleet: &Fleet) {
     let app = App::new(fleet, "shared");
     fleet.apply(
@@ -365,13 +392,13 @@ fn overdue_secret_stalls_its_version_and_the_earlier_ones_stay_in_use(fleet: &Fl
     let all_have = |value: &str| {
         MEMBERS
             .iter()
-            .all(|it| app.on(it, "cm a", "{.data.*}") == value)
+            .all(|it| app.on(it, "cm a", "{.data.key}") == value)
     };
     commit("1", "", "");
     commit("2", "", "");
     commit("3", DB, "--no-wait");
     app.says("waits for Secret db");
-    eventually_within(Duration::from_secs(150), "the placement is stalled", || {
+    within(Duration::from_secs(150), "the placement is stalled", || {
         fleet
             .condition("crp late", "Stalled", "message")
             .contains("waits for Secret db")

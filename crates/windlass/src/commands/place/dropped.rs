@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, IsTerminal};
 
 use kube::Client;
 use serde_json::{Value, json};
+use windlass_api::placement::SelectionScope;
 use windlass_api::scoped::Placement;
 use windlass_api::text;
 use windlass_client::plan::View;
@@ -12,9 +13,10 @@ use windlass_client::{Failure, api_failure, stdio};
 use windlass_cluster::clock;
 use windlass_hub::preview::{Fate, latest_objects};
 use windlass_plan::identifier::{id_of, identifier_in};
-use windlass_plan::selection::listed::{app_of, digest};
+use windlass_plan::selection::listed::{AppEnvelopeList, app_of, digest};
+use windlass_plan::selection::matcher::{self, Choice, Term};
 use windlass_render::deletion::{holds_data, is_workload};
-use windlass_render::manifests_or_self;
+use windlass_render::{ObjectId, manifests_or_self};
 use windlass_status::health::is_custom;
 use windlass_views::table::line;
 
@@ -70,6 +72,32 @@ pub async fn dropped_workloads_and_data(
     Ok(Vec::from_iter((!named.is_empty()).then(|| {
         format!("drops {}", text::some_of(&named, NAMED))
     })))
+}
+
+/// The selectors that an app's placement loses to that in its files, unless the files have the object.
+pub fn describe_dropped_selectors(
+    existing: &Placement,
+    wanted: &Placement,
+    version: &AppVersion,
+) -> Option<String> {
+    envelope_list_of(existing)?;
+    let [before, after] =
+        [existing, wanted].map(|it| matcher::read(&it.spec.resource_selectors).unwrap_or_default());
+    let is_in_files = |term: &Term| {
+        term.scope != Some(SelectionScope::NamespaceWithResources)
+            && version.objects().map(ObjectId::of).any(|id| {
+                (id.group, id.kind) == (&*term.kind.group, &*term.kind.kind)
+                    && term.choice == Choice::Name(id.name.to_owned())
+            })
+    };
+    let dropped = Vec::from_iter(before.iter().filter(|old| {
+        AppEnvelopeList::of(&existing.spec.resource_selectors[old.index]).is_none()
+            && !after.iter().any(|new| {
+                (&new.kind, &new.choice, new.scope) == (&old.kind, &old.choice, old.scope)
+            })
+            && !is_in_files(old)
+    }));
+    (!dropped.is_empty()).then(|| format!("drops the objects of {}", text::some_of(dropped, NAMED)))
 }
 
 /// The clusters that a new policy takes the app from.
