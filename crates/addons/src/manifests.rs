@@ -24,7 +24,8 @@
 //! As in Helm, a namespaced object without a namespace gets the release's, and a cluster-scoped object's namespace is
 //! dropped.
 
-mod hooks;
+#[doc(hidden)]
+pub mod hooks;
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

@@ -21,14 +21,14 @@ const SETTINGS: [(&str, &str); 2] = [
     ("helm.sh/hook-delete-policy", keys::HOOK_DELETE_POLICY),
 ];
 
-pub(super) struct HookTranslation {
+pub struct HookTranslation {
     pub is_placed: bool,
     /// The hook and its events that don't run, as `Kind/name (events)`.
     pub skipped: Option<String>,
 }
 
 /// Gives a hook our annotations for the events that run. `source` is its template.
-pub(super) fn translate(object: &mut Value, policy: HookPolicy, source: &str) -> HookTranslation {
+pub fn translate(object: &mut Value, policy: HookPolicy, source: &str) -> HookTranslation {
     let events = Vec::from_iter(split_annotation_list(
         annotation(object, HELM_HOOK).unwrap_or_default(),
     ));

@@ -3,13 +3,18 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use windlass_addons::manifests::hooks::translate;
+use windlass_api::addon::extended::HookPolicy;
 use windlass_api::gitops::objects::ARGO_CD_HOOK;
+use windlass_api::hooks::HELM_HOOK;
 use windlass_api::registry::keys;
 use windlass_api::text;
 use windlass_cluster::files::located::LocatedManifest;
+use windlass_plan::identifier::{id_of, identifier_in};
 use windlass_render::ObjectId;
+use windlass_render::deletion::is_container;
 use windlass_render::fields::{annotate, annotation, unannotate};
-use windlass_render::hooks::{resolve_generate_name, split_annotation_list};
+use windlass_render::hooks::{is_runnable_kind, resolve_generate_name, split_annotation_list};
 
 const SYNC_WAVE: &str = "argocd.argoproj.io/sync-wave";
 const DELETE_POLICY: &str = "argocd.argoproj.io/hook-delete-policy";
@@ -18,11 +23,68 @@ const POST: &str = "post-install,post-upgrade";
 /// How many objects a warning names.
 const NAMED: usize = 5;
 
-/// Converts the hooks, and removes those that can't run. Returns warnings about all that has no equivalent.
-pub(super) fn convert_hooks(all: &mut Vec<LocatedManifest>) -> Vec<String> {
+/// The sync waves of an app's ordinary objects.
+#[derive(Clone, Copy)]
+struct OrdinaryWaves {
+    /// Namespaces and CRDs don't count, because they precede all hooks.
+    first: i64,
+    last_workload: i64,
+}
+
+impl OrdinaryWaves {
+    fn of(all: &[LocatedManifest]) -> Self {
+        let ordinary = || all.iter().map(|it| &it.value).filter(|it| !is_hook(it));
+        let contents = ordinary().filter(|it| !is_container(&id_of(&identifier_in(it))));
+        let workloads =
+            ordinary().filter(|it| it["spec"]["template"]["spec"]["containers"].is_array());
+        Self {
+            first: contents.map(wave).min().unwrap_or_default(),
+            last_workload: workloads.map(wave).max().unwrap_or_default(),
+        }
+    }
+
+    /// The events that come closest to a `Sync` hook's place among the waves.
+    const fn events_at(self, wave: i64) -> &'static str {
+        if wave >= self.last_workload {
+            POST
+        } else if wave < self.first {
+            PRE
+        } else {
+            // In an install, the objects that it needs don't exist any earlier.
+            "post-install,pre-upgrade"
+        }
+    }
+}
+
+fn is_hook(object: &Value) -> bool {
+    [ARGO_CD_HOOK, keys::HOOK]
+        .iter()
+        .any(|it| annotation(object, it).is_some())
+}
+
+/// Converts Helm's hooks, which Argo CD runs, too. Removes the Jobs and Pods that would never run, with a warning.
+pub(super) fn convert_helm_hooks(all: &mut Vec<LocatedManifest>) -> Vec<String> {
     let mut warnings = Vec::new();
     all.retain_mut(|it| {
-        let unsupported = convert_hook(&mut it.value);
+        let is_placed = is_hook(&it.value)
+            || translate(&mut it.value, HookPolicy::Run, "").is_placed
+            || !is_runnable_kind(&id_of(&identifier_in(&it.value)));
+        warnings.extend((!is_placed).then(|| {
+            format!(
+                "{}: this Helm hook is not placed, because it is for a test or a deletion",
+                it.at
+            )
+        }));
+        is_placed
+    });
+    warnings
+}
+
+/// Converts the hooks, and removes those that can't run. Returns warnings about all that has no equivalent.
+pub(super) fn convert_hooks(all: &mut Vec<LocatedManifest>) -> Vec<String> {
+    let (mut warnings, waves) = (Vec::new(), OrdinaryWaves::of(all));
+    all.retain_mut(|it| {
+        let unsupported = convert_hook(&mut it.value, waves);
         let is_placed = unsupported.is_empty() || annotation(&it.value, keys::HOOK).is_some();
         warnings.extend((!unsupported.is_empty()).then(|| {
             let result = match is_placed {
@@ -52,7 +114,7 @@ pub(super) fn convert_hooks(all: &mut Vec<LocatedManifest>) -> Vec<String> {
 }
 
 /// Adds our annotations, unless the author has. Returns the phases that we lack.
-fn convert_hook(object: &mut Value) -> Vec<String> {
+fn convert_hook(object: &mut Value, waves: OrdinaryWaves) -> Vec<String> {
     let phases =
         annotation(object, ARGO_CD_HOOK).filter(|_| annotation(object, keys::HOOK).is_none());
     let phases = phases.unwrap_or_default().split(',').map(str::trim);
@@ -60,8 +122,8 @@ fn convert_hook(object: &mut Value) -> Vec<String> {
     for phase in phases.filter(|it| !it.is_empty()) {
         events.extend(match phase {
             "PreSync" => Some(PRE),
-            "Sync" if wave(object) < 0 => Some(PRE),
-            "Sync" | "PostSync" => Some(POST),
+            "Sync" => Some(waves.events_at(wave(object))),
+            "PostSync" => Some(POST),
             "PreDelete" => Some("pre-delete"),
             _ => {
                 unsupported.push(phase.to_owned());
@@ -86,7 +148,7 @@ fn convert_hook(object: &mut Value) -> Vec<String> {
 
 /// Removes what would make Argo CD recreate an object on the hub in each sync, or wait for the placement before it.
 pub(super) fn remove_ordering(object: &mut Value) {
-    for key in [ARGO_CD_HOOK, DELETE_POLICY, SYNC_WAVE] {
+    for key in [ARGO_CD_HOOK, HELM_HOOK, DELETE_POLICY, SYNC_WAVE] {
         unannotate(object, key);
     }
 }

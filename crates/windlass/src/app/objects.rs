@@ -12,6 +12,7 @@ use windlass_addons::pack::check_size;
 use windlass_api::division::DIVIDE_REPLICAS;
 use windlass_api::names::{is_hub_namespace, is_name};
 use windlass_api::placement::EnvelopeIdentifier;
+use windlass_api::registry::keys;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, crd, text};
 use windlass_client::Failure;
 use windlass_cluster::files::located::{self, DocumentPosition, LocatedManifest};
@@ -154,6 +155,12 @@ impl AppObjects {
             ));
         }
         let rules = AppObjectRules { key, flags, filter };
+        // Files without a placement may be from a release that placed Helm's hooks as ordinary objects.
+        let mut warnings = match placement {
+            Some(_) => argo_cd::convert_helm_hooks(&mut all),
+            None => Vec::new(),
+        };
+        warnings.extend(argo_cd::convert_hooks(&mut all));
         let mut app = Self {
             key: key.clone(),
             objects: Vec::new(),
@@ -162,7 +169,7 @@ impl AppObjects {
             hub_namespace: None,
             secret_sources: Vec::new(),
             reserved: BTreeSet::new(),
-            warnings: argo_cd::convert_hooks(&mut all),
+            warnings,
         };
         fail_on_problems(
             all.iter()
@@ -208,6 +215,9 @@ impl AppObjects {
         });
         fail_on_problems(duplicates(&all).chain(duplicates(&sources)).chain(refused))?;
         self.secret_sources = sources.into_iter().map(|it| it.value).collect();
+        self.secret_sources
+            .iter_mut()
+            .for_each(secrets::pass_hook_on);
         self.objects = all.into_iter().map(|it| it.value).collect();
         match self.objects.is_empty() {
             true => Err(EMPTY.to_owned()),
@@ -399,7 +409,8 @@ fn encrypted_error(id: &ObjectId<'_>) -> String {
 
 /// The events of a Job or Pod that Helm runs only to remove or roll back an app. Such a hook may delete the app's data.
 fn delete_or_rollback_hook(object: &Value) -> Option<&str> {
-    let events = annotation(object, "helm.sh/hook")?;
+    let events =
+        annotation(object, "helm.sh/hook").filter(|_| annotation(object, keys::HOOK).is_none())?;
     let has = |words: [&str; 2]| words.iter().any(|it| events.to_lowercase().contains(it));
     let runs = object["kind"] == "Job" || object["kind"] == "Pod";
     (runs && has(["delete", "rollback"]) && !has(["install", "upgrade"])).then_some(events)

@@ -4,7 +4,7 @@ use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::text;
 use windlass_plan::selection::app_secrets::source_label;
-use windlass_render::fields::is_secret;
+use windlass_render::fields::{annotation, is_secret, unannotate};
 use windlass_render::replicas::entry;
 use windlass_render::{ObjectId, pointer};
 
@@ -22,8 +22,8 @@ pub fn is_encrypted(object: &Value) -> bool {
 /// The Secret that an object creates.
 struct CreatedSecret<'a> {
     name: &'a str,
-    /// JSON pointer to the labels that the Secret gets.
-    labels: &'static str,
+    /// JSON pointer to the labels and annotations that the Secret gets.
+    metadata: &'static str,
     /// Whether each change of the object reaches the Secret.
     follows_source: bool,
 }
@@ -33,13 +33,13 @@ impl<'a> CreatedSecret<'a> {
         let id = ObjectId::of(object);
         let own = Self {
             name: id.name,
-            labels: "/metadata/labels",
+            metadata: "/metadata",
             follows_source: true,
         };
         match (id.group, id.kind) {
             ("", "Secret") if is_encrypted(object) => Some(own),
             ("bitnami.com", "SealedSecret") => Some(Self {
-                labels: "/spec/template/metadata/labels",
+                metadata: "/spec/template/metadata",
                 ..own
             }),
             ("external-secrets.io", "ExternalSecret") => {
@@ -49,9 +49,9 @@ impl<'a> CreatedSecret<'a> {
                         .as_str()
                         .filter(|it| !it.is_empty())
                         .unwrap_or(own.name),
-                    labels: match target["template"] {
-                        Value::Null => own.labels,
-                        _ => "/spec/target/template/metadata/labels",
+                    metadata: match target["template"] {
+                        Value::Null => own.metadata,
+                        _ => "/spec/target/template/metadata",
                     },
                     follows_source: rewrites_its_secret(&object["spec"]),
                 })
@@ -90,15 +90,42 @@ pub(super) fn creates_selected_secret(
             ..ObjectId::of(object)
         };
         id.namespace == Some(namespace)
-            && placement.selects(&id, object.pointer(secret.labels).unwrap_or(&Value::Null))
+            && placement.selects(
+                &id,
+                object
+                    .pointer(&format!("{}/labels", secret.metadata))
+                    .unwrap_or(&Value::Null),
+            )
     })
+}
+
+/// If a source is a hook, makes its Secret that hook, too, so that a migration finds it on each cluster.
+pub(super) fn pass_hook_on(source: &mut Value) {
+    let Some(metadata) = CreatedSecret::of(source).map(|it| it.metadata) else {
+        return;
+    };
+    // The workloads may need the Secret after the hooks.
+    unannotate(source, keys::HOOK_DELETE_POLICY);
+    for key in [keys::HOOK, keys::HOOK_WEIGHT] {
+        let value = annotation(source, key).map(Value::from);
+        let path = format!("{metadata}/annotations/{}", pointer::escape(key));
+        if let Some(value) = value
+            && let Some(field) = entry(source, &path)
+        {
+            *field = value;
+        }
+    }
 }
 
 /// Lets a source label its Secret, so that the hub knows when a new value has arrived. Returns the label's value.
 pub(super) fn label_source(source: &mut Value) -> Option<String> {
     let secret = CreatedSecret::of(source).filter(|it| it.follows_source)?;
     let value = source_label(secret.name, source);
-    let path = format!("{}/{}", secret.labels, pointer::escape(keys::SECRET_SOURCE));
+    let path = format!(
+        "{}/labels/{}",
+        secret.metadata,
+        pointer::escape(keys::SECRET_SOURCE)
+    );
     *entry(source, &path)? = value.as_str().into();
     Some(value)
 }

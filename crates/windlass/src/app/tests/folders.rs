@@ -361,3 +361,85 @@ fn hook_with_generate_name_gets_a_name() {
     let app = read("generated", &[job, &placement("")], RequestedApp::default()).unwrap();
     assert!(names(&app.objects)[0].starts_with("Job default/migrate-"));
 }
+
+fn annotated(kind: &str, name: &str, annotations: &str) -> String {
+    format!(
+        "{{apiVersion: {kind}, metadata: {{name: {name}, namespace: shop, annotations: {{{annotations}}}}}, \
+         spec: {{template: {{spec: {{containers: []}}}}}}}}"
+    )
+}
+
+#[test]
+fn sync_hook_keeps_its_place_between_the_waves() {
+    let in_wave = |wave: i32| format!("argocd.argoproj.io/sync-wave: '{wave}'");
+    // The ConfigMap is in wave 0.
+    for (hook, workload, expected) in [
+        (-1, 0, "pre-install,pre-upgrade"),
+        (0, 1, "post-install,pre-upgrade"),
+        (1, 2, "post-install,pre-upgrade"),
+        (2, 2, "post-install,post-upgrade"),
+        (-1, -2, "post-install,post-upgrade"),
+    ] {
+        let job = annotated(
+            "batch/v1, kind: Job",
+            "j",
+            &format!("argocd.argoproj.io/hook: Sync, {}", in_wave(hook)),
+        );
+        let web = annotated("apps/v1, kind: Deployment", "web", &in_wave(workload));
+        let app = read(
+            "waves",
+            &[&job, MAP, &web, &placement("")],
+            RequestedApp::default(),
+        )
+        .unwrap();
+        assert_eq!(
+            app.objects[0]["metadata"]["annotations"]["windlass.dev/hook"], expected,
+            "{hook} {workload}"
+        );
+    }
+}
+
+#[test]
+fn helm_hooks_count_only_in_files_with_a_placement() {
+    let job = annotated("batch/v1, kind: Job", "j", "helm.sh/hook: pre-upgrade");
+    let test = annotated("v1, kind: Pod", "test", "helm.sh/hook: test");
+    let asked = RequestedApp {
+        name: Some("shop"),
+        namespace: None,
+    };
+    for (more, events, has_test) in [
+        (&*placement(""), Some("pre-upgrade"), false),
+        (MAP, None, true),
+    ] {
+        let app = read("helm", &[&job, &test, NAMESPACE, more], asked).unwrap();
+        assert_eq!(
+            app.objects[0]["metadata"]["annotations"]["windlass.dev/hook"].as_str(),
+            events
+        );
+        assert_eq!(
+            [app.objects[1]["kind"] == "Pod", app.warnings.is_empty()],
+            [has_test; 2]
+        );
+    }
+}
+
+#[test]
+fn secret_of_a_pre_sync_source_is_a_pre_hook() {
+    let annotations = "argocd.argoproj.io/hook: PreSync, argocd.argoproj.io/sync-wave: '-1'";
+    let sealed = annotated(
+        "bitnami.com/v1alpha1, kind: SealedSecret",
+        "db",
+        annotations,
+    );
+    let app = read(
+        "early",
+        &[NAMESPACE, MAP, &sealed, &placement(DB)],
+        RequestedApp::default(),
+    )
+    .unwrap();
+    assert_eq!(
+        app.secret_sources[0]["spec"]["template"]["metadata"]["annotations"],
+        json!({"windlass.dev/hook": "pre-install,pre-upgrade", "windlass.dev/hook-weight": "-1"})
+    );
+    assert!(!app.secret_sources[0].to_string().contains("argocd"));
+}
