@@ -44,6 +44,17 @@ pub fn is_override(object: &Value) -> bool {
         && ObjectId::of(object).group == PLACEMENT_GROUP
 }
 
+/// The kinds in the selectors of an override.
+pub fn selected_kinds(one: &Value) -> impl Iterator<Item = &str> {
+    let lists =
+        ["resourceSelectors", "clusterResourceSelectors"].map(|it| one["spec"][it].as_array());
+    lists
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(|it| it["kind"].as_str())
+}
+
 /// The manifests of an opened snapshot that are no overrides.
 #[must_use]
 pub fn without_overrides(manifests: &Arc<[Arc<Manifest>]>) -> Arc<[Arc<Manifest>]> {

@@ -210,7 +210,11 @@ impl AppObjects {
                 .for_each(argo_cd::remove_ordering);
         }
         let refused = all.iter().filter_map(|it| {
-            let why = self.selected_twice_reason(&it.value);
+            let why = self
+                .placement
+                .as_ref()
+                .and_then(|_| secrets::misplaced_reason(&it.value, &sources, &all));
+            let why = why.or_else(|| self.selected_twice_reason(&it.value));
             Some((&it.at, why.or_else(|| rules.rejection_reason(&it.value))?))
         });
         fail_on_problems(duplicates(&all).chain(duplicates(&sources)).chain(refused))?;
@@ -254,9 +258,18 @@ impl AppObjects {
         fail_on_problems(duplicates(&all))?;
         let admitted = Vec::from_iter(results.into_iter().flatten());
         overrides::check_total_size(&admitted)?;
-        let idle = admitted.iter();
-        let idle = idle.filter_map(|it| overrides::idle_warning(it, &self.objects));
-        self.warnings.extend(idle);
+        let idle = all
+            .iter()
+            .zip(&admitted)
+            .filter_map(|(file, one)| Some((file, overrides::idle_warning(one, &self.objects)?)));
+        match &self.placement {
+            // Under a GitOps tool, nobody would read a warning.
+            Some(placement) => {
+                let idle = idle.filter(|it| !placement.may_select_target_of(&it.0.value));
+                fail_on_problems(idle.map(|(file, why)| (&file.at, why)))?;
+            }
+            None => self.warnings.extend(idle.map(|it| it.1)),
+        }
         self.overrides = all.into_iter().map(|it| it.value).collect();
         Ok(())
     }

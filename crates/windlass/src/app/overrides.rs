@@ -99,6 +99,9 @@ pub(super) fn idle_warning(one: &AppOverride, objects: &[Value]) -> Option<Strin
     let view = one.as_override();
     let is_idle = !objects.iter().any(|it| view.selects(&ObjectId::of(it)));
     is_idle.then(|| {
-        format!("{one} selects no object in the files; check its namespace, and the group, version, kind and name")
+        format!(
+            "{one} selects no object in the files; check its namespace, and the group, version, kind and name. If \
+             Kustomize renames the object, use the final name"
+        )
     })
 }

@@ -10,6 +10,7 @@ use windlass_client::plan::proposal::{is_placement, key_of_manifest};
 use windlass_cluster::files::located::{DocumentPosition, LocatedManifest};
 use windlass_hub::ApiFilter;
 use windlass_plan::selection::matcher::{self, Choice, Term, is_namespace};
+use windlass_render::app_overrides::selected_kinds;
 use windlass_render::{ObjectId, is_cluster_scoped};
 
 const BOUNDING: Option<SelectionScope> = Some(SelectionScope::NamespaceWithResourceSelectors);
@@ -151,6 +152,14 @@ impl PlacementFile {
             (it.kind.group.as_str(), it.kind.kind.as_str()) == (id.group, id.kind)
                 && it.scope != BOUNDING
                 && it.choice.picks(id.name, &labels)
+        })
+    }
+
+    /// Whether an override may be meant for an object on the hub.
+    pub(super) fn may_select_target_of(&self, one: &Value) -> bool {
+        self.terms.iter().any(|term| {
+            term.scope == Some(SelectionScope::NamespaceWithResources)
+                || selected_kinds(one).any(|it| it == term.kind.kind)
         })
     }
 

@@ -3,8 +3,9 @@
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::text;
+use windlass_cluster::files::located::LocatedManifest;
 use windlass_plan::selection::app_secrets::source_label;
-use windlass_render::fields::{annotation, is_secret, unannotate};
+use windlass_render::fields::{annotation, decode_base64_text, is_secret, unannotate};
 use windlass_render::replicas::entry;
 use windlass_render::{ObjectId, pointer};
 
@@ -128,6 +129,37 @@ pub(super) fn label_source(source: &mut Value) -> Option<String> {
     );
     *entry(source, &path)? = value.as_str().into();
     Some(value)
+}
+
+/// Why an object would be of no use on the clusters. `sources` are for the hub, and `placed` are all other objects.
+pub(super) fn misplaced_reason(
+    object: &Value,
+    sources: &[LocatedManifest],
+    placed: &[LocatedManifest],
+) -> Option<String> {
+    let id = ObjectId::of(object);
+    let uses_it = |user: &LocatedManifest| {
+        let store = &user.value["spec"]["secretStoreRef"];
+        store["name"] == id.name && store["kind"].as_str().unwrap_or("SecretStore") == id.kind
+    };
+    if id.group == "external-secrets.io"
+        && sources.iter().any(uses_it)
+        && !placed.iter().any(uses_it)
+    {
+        return Some(format!(
+            "only the hub needs {id}; apply it there with its credentials, and keep it out of the app's files"
+        ));
+    }
+    let data = object["data"].as_object().filter(|_| is_secret(object))?;
+    let mut values = data
+        .values()
+        .filter_map(|it| decode_base64_text(it.as_str()?));
+    values.any(|it| it.contains("ENC[AES256_GCM,")).then(|| {
+        format!(
+            "{id} has values that SOPS has encrypted, and nothing would decrypt them; encrypt a whole Secret instead \
+             of the input of a secretGenerator. Then {ADVICE}"
+        )
+    })
 }
 
 /// A warning if any of the objects is a Secret with values.

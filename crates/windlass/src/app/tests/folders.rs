@@ -443,3 +443,50 @@ fn secret_of_a_pre_sync_source_is_a_pre_hook() {
     );
     assert!(!app.secret_sources[0].to_string().contains("argocd"));
 }
+
+#[test]
+fn what_would_silently_not_work_is_refused() {
+    let external = |name: &str| {
+        format!(
+            "{{apiVersion: external-secrets.io/v1, kind: ExternalSecret, metadata: {{name: {name}, namespace: shop}}, \
+             spec: {{secretStoreRef: {{name: vault}}}}}}"
+        )
+    };
+    let store = annotated("external-secrets.io/v1, kind: SecretStore", "vault", "");
+    let ciphertext = windlass_render::fields::encode_base64("ENC[AES256_GCM,data:a]");
+    let generated = ENCRYPTED.replace(
+        "sops: {version: '3'}",
+        &format!("data: {{key: {ciphertext}}}"),
+    );
+    let of_map = override_of_map("", RULE);
+    let rows: [(&[&str], &str); 5] = [
+        (
+            &[&store, &external("db")],
+            "a.yaml:7: only the hub needs SecretStore shop/vault",
+        ),
+        (&[&store, &external("db"), &external("other")], ""),
+        (
+            &[&generated],
+            "a.yaml:7: Secret shop/db has values that SOPS has encrypted, and nothing would decrypt them",
+        ),
+        (
+            &[&of_map.replace("name: a", "name: b")],
+            "a.yaml:7: ResourceOverride shop/o selects no object in the files",
+        ),
+        (
+            &[&of_map.replace("ConfigMap, name: a", "Secret, name: db")],
+            "",
+        ),
+    ];
+    for (more, expected) in rows {
+        let app = read(
+            "silent",
+            &[&[NAMESPACE, MAP, &placement(DB)], more].concat(),
+            RequestedApp::default(),
+        );
+        assert_eq!(
+            app.err().unwrap_or_default().split(';').next(),
+            Some(expected)
+        );
+    }
+}
