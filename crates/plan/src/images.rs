@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use windlass_api::text;
+use windlass_render::app_overrides::is_override;
 
 /// Kinds whose fields are a user's data or a schema, whatever they are called.
 const OPAQUE: [&str; 3] = ["Secret", "ConfigMap", "CustomResourceDefinition"];
@@ -41,6 +42,15 @@ pub(crate) fn images_in_override_rule(rule: &Value) -> Images {
 fn collect_images(value: &Value, found: &mut Images) {
     match value {
         Value::Object(_) if OPAQUE.iter().any(|kind| value["kind"] == *kind) => {}
+        Value::Object(_) if is_override(value) => {
+            let rules = value["spec"]["policy"]["overrideRules"].as_array();
+            found.extend(
+                rules
+                    .into_iter()
+                    .flatten()
+                    .flat_map(images_in_override_rule),
+            );
+        }
         Value::Object(fields) => {
             found.extend(valid_image_name(&value["image"]));
             fields.values().for_each(|it| collect_images(it, found));
@@ -115,6 +125,13 @@ mod tests {
         let rule = json!({"jsonPatchOverrides": patches});
         assert_eq!(
             Vec::from_iter(images_in_override_rule(&rule)),
+            ["proxy:1", "web:2"]
+        );
+        let own = json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceOverride",
+            "spec": {"policy": {"overrideRules": [rule]}}});
+        let envelope = json!({"kind": "ResourceEnvelope", "data": {"a": own}});
+        assert_eq!(
+            Vec::from_iter(images_in_objects([&envelope])),
             ["proxy:1", "web:2"]
         );
     }
