@@ -55,6 +55,22 @@ pub fn selected_kinds(one: &Value) -> impl Iterator<Item = &str> {
         .filter_map(|it| it["kind"].as_str())
 }
 
+/// Whether an object is an override that may set the values of a Secret.
+#[must_use]
+pub fn may_set_secret_values(object: &Value) -> bool {
+    let rules = object["spec"]["policy"]["overrideRules"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    let patches = rules
+        .filter_map(|it| it["jsonPatchOverrides"].as_array())
+        .flatten();
+    let mut paths = patches.filter_map(|it| it["path"].as_str());
+    is_override(object)
+        && selected_kinds(object).any(|it| it == "Secret" || it == "Namespace")
+        && paths.any(|it| it.starts_with("/data") || it.starts_with("/stringData"))
+}
+
 /// The manifests of an opened snapshot that are no overrides.
 #[must_use]
 pub fn without_overrides(manifests: &Arc<[Arc<Manifest>]>) -> Arc<[Arc<Manifest>]> {

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
+use windlass_render::app_overrides::may_set_secret_values;
 use windlass_render::differences::is_secret;
 use windlass_render::manifest::ManifestId;
 
@@ -26,6 +27,12 @@ fn mask_secret_values(
         && (value["data"].is_object() || value["stringData"].is_object());
     let is_hidden = is_inner_secret || is_secret(&id.group, &id.kind, path);
     match value {
+        _ if may_set_secret_values(value) => {
+            let mut masked = value.clone();
+            masked["spec"]["policy"] =
+                mask(&value["spec"]["policy"], &other["spec"]["policy"], mark);
+            masked
+        }
         Value::Array(items) if !is_hidden => {
             let each = items.iter().enumerate().map(|(at, value)| {
                 mask_secret_values(id, &format!("{path}/{at}"), value, &other[at], mark)
@@ -43,8 +50,14 @@ fn mask_secret_values(
             Value::Object(each.collect_map())
         }
         _ if value.is_null() || !is_hidden => value.clone(),
-        _ if value == other || other.is_null() => json!("***"),
-        _ => json!(format!("*** ({mark})")),
+        _ => mask(value, other, mark),
+    }
+}
+
+fn mask(value: &Value, other: &Value, mark: &str) -> Value {
+    match value == other || other.is_null() {
+        true => json!("***"),
+        false => json!(format!("*** ({mark})")),
     }
 }
 
@@ -63,4 +76,28 @@ fn yaml(id: &ManifestId, mut object: Value) -> String {
     object["kind"] = json!(id.kind);
     object.sort_all_objects();
     yaml_serde::to_string(&object).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn override_shows_its_values_unless_they_may_be_a_secrets() {
+        for (kind, path, is_shown) in [
+            ("Secret", "/data/key", false),
+            ("Namespace", "/stringData", false),
+            ("Secret", "/metadata/labels/a", true),
+            ("ConfigMap", "/data/key", true),
+        ] {
+            let [before, after] = ["value-1", "value-2"].map(|value| {
+                json!({"apiVersion": "placement.kubernetes-fleet.io/v1beta1", "kind": "ResourceOverride", "metadata": {},
+                    "spec": {"resourceSelectors": [{"kind": kind}],
+                        "policy": {"overrideRules": [{"jsonPatchOverrides": [{"path": path, "value": value}]}]}}})
+            });
+            let texts = versions(&ManifestId::default(), &before, &after);
+            assert_ne!(texts[0], texts[1]);
+            assert_eq!(texts.concat().contains("value-"), is_shown, "{kind} {path}");
+        }
+    }
 }

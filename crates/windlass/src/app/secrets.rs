@@ -5,6 +5,7 @@ use windlass_api::registry::keys;
 use windlass_api::text;
 use windlass_cluster::files::located::LocatedManifest;
 use windlass_plan::selection::app_secrets::source_label;
+use windlass_render::app_overrides::may_set_secret_values;
 use windlass_render::fields::{annotation, decode_base64_text, is_secret, unannotate};
 use windlass_render::replicas::entry;
 use windlass_render::{ObjectId, pointer};
@@ -162,7 +163,7 @@ pub(super) fn misplaced_reason(
     })
 }
 
-/// A warning if any of the objects is a Secret with values.
+/// A warning if any of the objects is a Secret with values, or an override that sets some.
 pub fn plain_text_warning<'a>(objects: impl Iterator<Item = &'a Value>) -> Option<String> {
     let has_values = |secret: &Value| {
         let mut maps = ["data", "stringData"]
@@ -170,7 +171,7 @@ pub fn plain_text_warning<'a>(objects: impl Iterator<Item = &'a Value>) -> Optio
             .map(|it| secret[it].as_object());
         maps.any(|it| it.is_some_and(|it| !it.is_empty()))
     };
-    let secrets = objects.filter(|it| is_secret(it) && has_values(it));
+    let secrets = objects.filter(|it| is_secret(it) && has_values(it) || may_set_secret_values(it));
     let names = Vec::from_iter(secrets.map(ObjectId::of));
     (!names.is_empty()).then(|| {
         format!(

@@ -59,6 +59,10 @@ pub fn warnings(version: &AppVersion) -> Vec<String> {
     let too_large = sizes.any(|it| it > LARGEST_ANNOTATION).then(|| {
         "an object is too large for a client-side apply; use kubectl apply --server-side".to_owned()
     });
-    let secrets = plain_text_warning(version.objects());
+    let contents = version
+        .envelopes
+        .iter()
+        .filter_map(|it| it["data"].as_object());
+    let secrets = plain_text_warning(contents.flat_map(|it| it.values()));
     too_large.into_iter().chain(secrets).collect()
 }
