@@ -175,7 +175,9 @@ pub(crate) fn annotation<'a>(snapshot: &'a SnapshotMeta, key: &str) -> Option<&'
 }
 
 /// The rules within a version, from the annotation of its master.
-pub(crate) fn cluster_rules_of(master: &SnapshotMeta) -> Vec<ClusterRules> {
+#[doc(hidden)]
+#[must_use]
+pub fn cluster_rules_of(master: &SnapshotMeta) -> Vec<ClusterRules> {
     let rules = annotation(master, keys::ADDON_CLUSTER_VALUES);
     rules
         .and_then(|it| serde_json::from_str(it).ok())

@@ -8,10 +8,12 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::extension::Extended;
 use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, Scope};
+use windlass_api::values::labels_and_values;
 use windlass_cluster::{ApiError, clock};
 use windlass_plan::binding_status::app_overrides::report_app_overrides;
 use windlass_plan::binding_status::clock::{About, Terms, timeout_of};
 use windlass_plan::binding_status::report::Report;
+use windlass_plan::snapshots::cluster_rules_of;
 use windlass_status::defaults::timeout;
 use windlass_status::digest::Digest;
 use windlass_status::processing::{Contact, Wake, has_timed_out, reachable_since};
@@ -79,9 +81,18 @@ impl Delivery {
     fn set_app_overrides(&self, binding: &Binding, status: &mut BindingStatus) {
         let (placement, spec) = (placement_key_of(binding), &binding.spec);
         let master = ObjectKey::namespaced(&placement.namespace, &spec.resource_snapshot_name);
-        if let Some(master) = self.world.snapshots.get(&master) {
-            let member = || self.world.cluster(&spec.target_cluster);
-            report_app_overrides(status, binding, &placement, &master, member);
+        let master = self.world.snapshots.get(&master);
+        let rules = master.as_deref().map(cluster_rules_of).unwrap_or_default();
+        if !rules.is_empty()
+            && let Some(cluster) = self.world.cluster(&spec.target_cluster)
+        {
+            report_app_overrides(
+                status,
+                binding,
+                &placement,
+                &rules,
+                &labels_and_values(&cluster),
+            );
         }
     }
 

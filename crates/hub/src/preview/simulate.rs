@@ -13,6 +13,7 @@ use kube::ResourceExt;
 use serde::Serialize;
 use windlass_api::binding::BindingState;
 use windlass_api::scoped::Binding;
+use windlass_plan::binding_status::app_overrides::report_app_overrides;
 use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Lists;
 use windlass_plan::planner::bindings::{BindingPlan, Digests};
@@ -348,7 +349,7 @@ impl Simulation {
                     .filter(|_| snapshot == latest.name);
                 let refusal =
                     refusal.filter(|why| matches!(why, Refusal::Content(_)) || has_wanted());
-                let status = match (refusal, digest) {
+                let mut status = match (refusal, digest) {
                     (Some(refusal), Some(digest)) => {
                         refused::status(binding, digest, &latest.name, refusal, self.observed.now)
                     }
@@ -357,6 +358,12 @@ impl Simulation {
                         refused::arrived(binding, about, self.observed.now)
                     }
                 };
+                let overrides = &live.picture.overrides;
+                let (rules, labels) = (
+                    overrides.cluster_rules(&snapshot),
+                    overrides.labels(&binding.spec.target_cluster),
+                );
+                report_app_overrides(&mut status, binding, &live.picture.key(), rules, labels);
                 Arc::make_mut(binding).status = Some(status);
                 settled = true;
             }

@@ -1,43 +1,35 @@
 //! Reports an app's own overrides, which no binding names.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
-use windlass_api::member::MemberCluster;
 use windlass_api::registry::reasons;
-use windlass_api::scoped::{Binding, SnapshotMeta};
-use windlass_api::values::labels_and_values;
+use windlass_api::scoped::Binding;
 use windlass_render::Cluster;
+use windlass_render::cluster_rules::ClusterRules;
 use windlass_status::conditions;
 
 use crate::overrides::pinned::labels_for;
 use crate::overrides::resolved::placement_key;
 use crate::owner::named_by;
-use crate::snapshots::cluster_rules_of;
 
-/// Corrects a successful `Overridden` condition if an override in the binding's snapshot applies to its cluster.
+/// Corrects a successful `Overridden` condition if an override among the `rules` of the binding's snapshot applies to
+/// its cluster, which has these `labels` now.
 pub fn report_app_overrides(
     status: &mut BindingStatus,
     binding: &Binding,
     placement: &ObjectKey,
-    master: &SnapshotMeta,
-    member: impl FnOnce() -> Option<Arc<MemberCluster>>,
+    rules: &[ClusterRules],
+    labels: &BTreeMap<String, String>,
 ) {
-    let mut rules = cluster_rules_of(master);
-    rules.retain(|it| it.outline().is_some());
-    let Some(member) = (!rules.is_empty()).then(member).flatten() else {
-        return;
-    };
-    let current = labels_and_values(&member);
     let cluster = Cluster {
         name: &binding.spec.target_cluster,
-        labels: &labels_for(binding, &current),
+        labels: &labels_for(binding, labels),
     };
     let mut effects = BTreeMap::new();
-    for own in &rules {
+    for own in rules.iter().filter(|it| it.outline().is_some()) {
         own.add_effect(placement_key(placement), cluster, &mut effects);
     }
     let succeeded = status.conditions.iter_mut().flatten().find(|it| {

@@ -421,7 +421,9 @@ impl Resolved {
     }
 
     /// The current labels and values of a cluster.
-    pub(crate) fn labels(&self, cluster: &str) -> &BTreeMap<String, String> {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn labels(&self, cluster: &str) -> &BTreeMap<String, String> {
         static NONE: BTreeMap<String, String> = BTreeMap::new();
         if let Some(all) = self.with_values.get(cluster) {
             return all;

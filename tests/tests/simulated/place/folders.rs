@@ -105,7 +105,14 @@ fn overrides_start_roll_back_and_end_with_their_version(fleet: &Fleet) {
 
     app.write(&[NAMESPACE, &object, &own, &tuned("4")]);
     let plan = app.run("windlass plan -f $NS.yaml").unwrap();
-    has_all(&plan, &["change Deployment tuned/web", "+  replicas: 4"]);
+    has_all(
+        &plan,
+        &[
+            "change Deployment tuned/web",
+            "+  replicas: 4",
+            "(OverriddenSucceeded)",
+        ],
+    );
     assert!(!plan.contains("DELETIONS"), "{plan}");
     place(app, &[&object, &own, &tuned("4")], "").unwrap();
     assert_eq!((&*app.index(), &*web(app, REPLICAS)[0]), ("1", "4"));

@@ -68,7 +68,9 @@ impl Resolved {
         self.tables.rules_text().next().is_some()
     }
 
-    pub(crate) fn cluster_rules(&self, snapshot: &str) -> &[ClusterRules] {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn cluster_rules(&self, snapshot: &str) -> &[ClusterRules] {
         self.tables
             .stored
             .get(snapshot)
