@@ -144,7 +144,7 @@ impl AppOverride {
                 Override::of_namespace(&self.namespace, &self.name, spec)
             }
         };
-        view.vouched(self.is_vouched)
+        view.in_app_files(self.is_vouched)
     }
 
     /// Replaces each rule's patches by the variables that they use. The result is small and has no secrets, but it

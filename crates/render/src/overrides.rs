@@ -27,6 +27,13 @@ pub struct Override<'a> {
     pub(crate) rules: &'a [OverrideRule],
     /// Whether its author may have rights in only one namespace.
     pub(crate) is_confined: bool,
+    pub(crate) origin: OverrideOrigin,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OverrideOrigin {
+    Hub,
+    AppFiles,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +55,7 @@ impl<'a> Override<'a> {
             selectors: OverrideSelectors::Cluster(&spec.cluster_resource_selectors),
             rules: &spec.policy.override_rules,
             is_confined: false,
+            origin: OverrideOrigin::Hub,
         }
     }
 
@@ -67,6 +75,7 @@ impl<'a> Override<'a> {
             selectors: OverrideSelectors::Namespace(namespace, &spec.resource_selectors),
             rules: &spec.policy.override_rules,
             is_confined: true,
+            origin: OverrideOrigin::Hub,
         }
     }
 
@@ -201,8 +210,9 @@ impl<'a> Override<'a> {
         self.rules.iter().any(deletes) && self.selects(id)
     }
 
-    /// Lifts the limits of a ResourceOverride if an administrator has written it.
-    pub(crate) const fn vouched(mut self, is_vouched: bool) -> Self {
+    /// Marks an app's own override. The limits for tenants don't apply if an administrator has placed the app.
+    pub(crate) const fn in_app_files(mut self, is_vouched: bool) -> Self {
+        self.origin = OverrideOrigin::AppFiles;
         self.is_confined &= !is_vouched;
         self
     }

@@ -5,14 +5,16 @@
 //! |---|---|
 //! | is in a map of texts, such as `labels` or `data` | stays text |
 //! | is an integer in every built-in kind | an integer, or an error |
-//! | has a number, can be one in a built-in kind, or is called like `replicas` | a number, if it is one |
-//! | has a boolean | a boolean, if it is one |
+//! | is in a built-in kind, and can be an integer or has a boolean | that, if it is one |
+//! | is patched by an override on the hub | stays text, which may have worked before an upgrade |
+//! | has a number or a boolean, or is called like `replicas` | that, if it is one |
 //! | any other | stays text |
 
 use serde_json::{Number, Value};
 use windlass_status::health::is_custom;
 
 use crate::object::ObjectId;
+use crate::overrides::OverrideOrigin;
 use crate::pointer;
 
 const MAPS_OF_TEXTS: [&str; 13] = [
@@ -66,23 +68,24 @@ pub(super) fn convert_variables(
     filled: &mut Value,
     path: &str,
     object: &Value,
+    origin: OverrideOrigin,
 ) -> Result<(), String> {
     match filled {
         _ if *filled == *written => {}
         Value::Array(items) => {
             for (at, item) in items.iter_mut().enumerate() {
-                convert_variables(&written[at], item, &format!("{path}/{at}"), object)?;
+                convert_variables(&written[at], item, &format!("{path}/{at}"), object, origin)?;
             }
         }
         Value::Object(fields) => {
             // A key with a variable is in a map of texts.
             for (key, field) in fields.iter_mut().filter(|it| written.get(it.0).is_some()) {
                 let path = format!("{path}/{}", pointer::escape(key));
-                convert_variables(&written[key], field, &path, object)?;
+                convert_variables(&written[key], field, &path, object, origin)?;
             }
         }
         Value::String(text) => {
-            if let Some(converted) = convert_text(text, path, object)? {
+            if let Some(converted) = convert_text(text, path, object, origin)? {
                 *filled = converted;
             }
         }
@@ -91,7 +94,12 @@ pub(super) fn convert_variables(
     Ok(())
 }
 
-fn convert_text(text: &str, path: &str, object: &Value) -> Result<Option<Value>, String> {
+fn convert_text(
+    text: &str,
+    path: &str,
+    object: &Value,
+    origin: OverrideOrigin,
+) -> Result<Option<Value>, String> {
     let mut names = path.rsplit('/');
     let (name, parent) = (names.next().unwrap_or_default(), names.next());
     let (is_built_in, old) = (!is_custom(ObjectId::of(object).group), object.pointer(path));
@@ -112,6 +120,11 @@ fn convert_text(text: &str, path: &str, object: &Value) -> Result<Option<Value>,
             format!("{name} needs a whole number; correct the cluster's label or value")
         })?),
         _ if is_built_in && INTEGERS_OR_TEXTS.contains(&name) => integer,
+        _ if origin == OverrideOrigin::Hub
+            && !(is_built_in && old.is_some_and(Value::is_boolean)) =>
+        {
+            None
+        }
         // In a built-in kind, a quantity such as 0.5 is valid as text.
         Some(Value::Number(_)) if is_built_in => integer,
         Some(Value::Number(_)) => number,
@@ -129,7 +142,14 @@ mod tests {
 
     fn converted(object: &Value, path: &str, text: &str) -> Result<Value, String> {
         let mut filled = json!(text);
-        convert_variables(&json!("${}"), &mut filled, path, object).map(|()| filled)
+        convert_variables(
+            &json!("${}"),
+            &mut filled,
+            path,
+            object,
+            OverrideOrigin::AppFiles,
+        )
+        .map(|()| filled)
     }
 
     #[test]
@@ -165,6 +185,29 @@ mod tests {
     }
 
     #[test]
+    fn override_on_the_hub_converts_only_what_no_cluster_accepts_as_text() {
+        for (version, name, old, expected) in [
+            ("apps/v1", "replicas", json!(1), json!(2)),
+            ("apps/v1", "paused", json!(false), json!(true)),
+            ("apps/v1", "cpu", json!(1), json!("2")),
+            ("example.com/v1", "replicas", json!(1), json!("2")),
+            ("example.com/v1", "paused", json!(false), json!("true")),
+        ] {
+            let object = json!({"apiVersion": version, name: old});
+            let mut filled = json!(expected.to_string().trim_matches('"'));
+            convert_variables(
+                &json!("${}"),
+                &mut filled,
+                &format!("/{name}"),
+                &object,
+                OverrideOrigin::Hub,
+            )
+            .unwrap();
+            assert_eq!(filled, expected, "{version} {name}");
+        }
+    }
+
+    #[test]
     fn only_variables_are_converted_within_a_larger_value() {
         let written = json!([{"containerPort": "${}", "hostPort": "80", "name": "${}"}]);
         let mut filled = json!([{"containerPort": "80", "hostPort": "80", "name": "80"}]);
@@ -173,6 +216,7 @@ mod tests {
             &mut filled,
             "/ports",
             &json!({"apiVersion": "v1"}),
+            OverrideOrigin::Hub,
         )
         .unwrap();
         assert_eq!(
