@@ -12,9 +12,9 @@ use windlass_api::text;
 use windlass_cluster::files::located::LocatedManifest;
 use windlass_plan::identifier::{id_of, identifier_in};
 use windlass_render::ObjectId;
-use windlass_render::deletion::is_container;
+use windlass_render::deletion::{holds_data, is_container};
 use windlass_render::fields::{annotate, annotation, unannotate};
-use windlass_render::hooks::{is_runnable_kind, resolve_generate_name, split_annotation_list};
+use windlass_render::hooks::{resolve_generate_name, split_annotation_list};
 
 const SYNC_WAVE: &str = "argocd.argoproj.io/sync-wave";
 const DELETE_POLICY: &str = "argocd.argoproj.io/hook-delete-policy";
@@ -62,13 +62,18 @@ fn is_hook(object: &Value) -> bool {
         .any(|it| annotation(object, it).is_some())
 }
 
-/// Converts Helm's hooks, which Argo CD runs, too. Removes the Jobs and Pods that would never run, with a warning.
+/// Converts Helm's hooks, which Argo CD runs, too. Removes those that would never run, unless they hold data.
 pub(super) fn convert_helm_hooks(all: &mut Vec<LocatedManifest>) -> Vec<String> {
     let mut warnings = Vec::new();
     all.retain_mut(|it| {
-        let is_placed = is_hook(&it.value)
-            || translate(&mut it.value, HookPolicy::Run, "").is_placed
-            || !is_runnable_kind(&id_of(&identifier_in(&it.value)));
+        if is_hook(&it.value) {
+            return true;
+        }
+        let is_placed = translate(&mut it.value, HookPolicy::Run, "").is_placed
+            || holds_data(&id_of(&identifier_in(&it.value)), &it.value);
+        if is_hook(&it.value) {
+            set_weight(&mut it.value);
+        }
         warnings.extend((!is_placed).then(|| {
             format!(
                 "{}: this Helm hook is not placed, because it is for a test or a deletion",
@@ -105,8 +110,8 @@ pub(super) fn convert_hooks(all: &mut Vec<LocatedManifest>) -> Vec<String> {
     let waved = Vec::from_iter(ordinary.filter(|it| wave(it) != 0).map(ObjectId::of));
     warnings.extend((!waved.is_empty()).then(|| {
         format!(
-            "sync waves are not supported, so {} won't wait for other objects; use a hook for a step that must \
-             finish first",
+            "sync waves are not supported, so {} won't wait for other objects; use a PreSync hook for a step that \
+             must finish first, also on a new cluster",
             text::some_of(&waved, NAMED)
         )
     }));
@@ -135,10 +140,7 @@ fn convert_hook(object: &mut Value, waves: OrdinaryWaves) -> Vec<String> {
         return unsupported;
     }
     annotate(object, keys::HOOK, &Vec::from_iter(events).join(","));
-    let weight = wave(object);
-    if weight != 0 {
-        annotate(object, keys::HOOK_WEIGHT, &weight.to_string());
-    }
+    set_weight(object);
     let policies = annotation(object, DELETE_POLICY).unwrap_or_default();
     if split_annotation_list(policies).any(|it| it == "hooksucceeded") {
         annotate(object, keys::HOOK_DELETE_POLICY, "hook-succeeded");
@@ -153,7 +155,18 @@ pub(super) fn remove_ordering(object: &mut Value) {
     }
 }
 
+fn set_weight(hook: &mut Value) {
+    let weight = wave(hook);
+    if weight != 0 {
+        annotate(hook, keys::HOOK_WEIGHT, &weight.to_string());
+    }
+}
+
+/// Argo CD takes Helm's weight for a hook that has no wave.
 fn wave(object: &Value) -> i64 {
-    let wave = annotation(object, SYNC_WAVE).and_then(|it| it.trim().parse().ok());
+    let weight = annotation(object, "helm.sh/hook-weight").filter(|_| is_hook(object));
+    let wave = annotation(object, SYNC_WAVE)
+        .or(weight)
+        .and_then(|it| it.trim().parse().ok());
     wave.unwrap_or_default()
 }

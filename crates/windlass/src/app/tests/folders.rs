@@ -402,7 +402,7 @@ fn sync_hook_keeps_its_place_between_the_waves() {
 #[test]
 fn helm_hooks_count_only_in_files_with_a_placement() {
     let job = annotated("batch/v1, kind: Job", "j", "helm.sh/hook: pre-upgrade");
-    let test = annotated("v1, kind: Pod", "test", "helm.sh/hook: test");
+    let test = annotated("v1, kind: ServiceAccount", "test", "helm.sh/hook: test");
     let asked = RequestedApp {
         name: Some("shop"),
         namespace: None,
@@ -417,7 +417,10 @@ fn helm_hooks_count_only_in_files_with_a_placement() {
             events
         );
         assert_eq!(
-            [app.objects[1]["kind"] == "Pod", app.warnings.is_empty()],
+            [
+                app.objects[1]["kind"] == "ServiceAccount",
+                app.warnings.is_empty()
+            ],
             [has_test; 2]
         );
     }
@@ -487,6 +490,21 @@ fn what_would_silently_not_work_is_refused() {
         assert_eq!(
             app.err().unwrap_or_default().split(';').next(),
             Some(expected)
+        );
+    }
+}
+
+#[test]
+fn weight_of_a_hook_is_its_wave_or_else_helms_weight() {
+    for annotations in [
+        "helm.sh/hook: pre-install, helm.sh/hook-weight: '1', argocd.argoproj.io/sync-wave: '5'",
+        "argocd.argoproj.io/hook: PreSync, helm.sh/hook-weight: '5'",
+    ] {
+        let job = annotated("batch/v1, kind: Job", "j", annotations);
+        let app = read("weights", &[&job, &placement("")], RequestedApp::default()).unwrap();
+        assert_eq!(
+            app.objects[0]["metadata"]["annotations"]["windlass.dev/hook-weight"], "5",
+            "{annotations}"
         );
     }
 }
