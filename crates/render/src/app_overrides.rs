@@ -44,15 +44,11 @@ pub fn is_override(object: &Value) -> bool {
         && ObjectId::of(object).group == PLACEMENT_GROUP
 }
 
-/// The kinds in the selectors of an override.
-pub fn selected_kinds(one: &Value) -> impl Iterator<Item = &str> {
+/// The resource selectors of an override.
+pub fn selectors_of(one: &Value) -> impl Iterator<Item = &Value> {
     let lists =
         ["resourceSelectors", "clusterResourceSelectors"].map(|it| one["spec"][it].as_array());
-    lists
-        .into_iter()
-        .flatten()
-        .flatten()
-        .filter_map(|it| it["kind"].as_str())
+    lists.into_iter().flatten().flatten()
 }
 
 /// Whether an object is an override that may set the values of a Secret.
@@ -67,7 +63,7 @@ pub fn may_set_secret_values(object: &Value) -> bool {
         .flatten();
     let mut paths = patches.filter_map(|it| it["path"].as_str());
     is_override(object)
-        && selected_kinds(object).any(|it| it == "Secret" || it == "Namespace")
+        && selectors_of(object).any(|it| it["kind"] == "Secret" || it["kind"] == "Namespace")
         && paths.any(|it| it.starts_with("/data") || it.starts_with("/stringData"))
 }
 

@@ -10,7 +10,7 @@ use windlass_client::plan::proposal::{is_placement, key_of_manifest};
 use windlass_cluster::files::located::{DocumentPosition, LocatedManifest};
 use windlass_hub::ApiFilter;
 use windlass_plan::selection::matcher::{self, Choice, Term, is_namespace};
-use windlass_render::app_overrides::selected_kinds;
+use windlass_render::app_overrides::selectors_of;
 use windlass_render::{ObjectId, is_cluster_scoped};
 
 const BOUNDING: Option<SelectionScope> = Some(SelectionScope::NamespaceWithResourceSelectors);
@@ -159,7 +159,10 @@ impl PlacementFile {
     pub(super) fn may_select_target_of(&self, one: &Value) -> bool {
         self.terms.iter().any(|term| {
             term.scope == Some(SelectionScope::NamespaceWithResources)
-                || selected_kinds(one).any(|it| it == term.kind.kind)
+                || selectors_of(one).any(|it| {
+                    it["kind"] == term.kind.kind
+                        && !matches!(&term.choice, Choice::Name(name) if it["name"] != *name)
+                })
         })
     }
 

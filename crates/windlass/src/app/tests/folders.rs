@@ -462,7 +462,11 @@ fn what_would_silently_not_work_is_refused() {
         &format!("data: {{key: {ciphertext}}}"),
     );
     let of_map = override_of_map("", RULE);
-    let rows: [(&[&str], &str); 5] = [
+    let rows: [(&[&str], &str); 6] = [
+        (
+            &[&of_map.replace("ConfigMap", "Secret")],
+            "a.yaml:7: ResourceOverride shop/o selects no object in the files",
+        ),
         (
             &[&store, &external("db")],
             "a.yaml:7: only the hub needs SecretStore shop/vault",
