@@ -234,6 +234,10 @@ impl ProposedFiles {
         !self.ignored.is_empty()
     }
 
+    pub fn add_warnings(&mut self, more: impl IntoIterator<Item = String>) {
+        self.warnings.extend(more);
+    }
+
     pub fn record_ignored(&mut self, why: String) {
         self.ignored.push(why);
     }

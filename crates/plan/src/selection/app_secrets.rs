@@ -154,7 +154,7 @@ impl RequiredSecrets {
             Some(term) => format!("a Secret that matches {term}"),
             None => match &pending.first()?.secret {
                 Some(name) => {
-                    format!("Secret {name} to get the value and the labels of its source")
+                    format!("an update of Secret {name} from its source")
                 }
                 None => "a Secret from its files".to_owned(),
             },
@@ -202,10 +202,7 @@ mod tests {
 
     #[test]
     fn version_has_the_secret_of_its_own_source_or_waits() {
-        let (missing, outdated) = (
-            Err("Secret db on the hub"),
-            Err("Secret db to get the value"),
-        );
+        let (missing, outdated) = (Err("Secret db on the hub"), Err("an update of Secret db"));
         for (listed, on_hub, stored, expected) in [
             (Some("new"), "new", "old", Ok("new")),
             (Some("new"), "old", "old", outdated),

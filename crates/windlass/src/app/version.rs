@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use windlass_addons::pack::pack_app;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels};
+use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, text};
 use windlass_client::Failure;
 use windlass_client::plan::proposal::simulate_admission;
 use windlass_plan::selection::listed::{AppEnvelopeList, digest, namespace_of};
@@ -135,6 +135,13 @@ impl AppVersion {
         let namespace = self.printed_namespace();
         let envelopes = self.envelopes.iter().cloned();
         namespace.into_iter().chain(envelopes).chain([placement])
+    }
+
+    pub fn preview_warning(&self) -> Option<String> {
+        (!self.secret_sources.is_empty()).then(|| {
+            let sources = text::some_of(self.secret_sources.iter().map(ObjectId::of), 5);
+            format!("this preview can't show a new value from {sources}; that would roll out, too")
+        })
     }
 
     pub fn is_listed_by(&self, placement: &Placement) -> bool {

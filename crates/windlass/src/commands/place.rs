@@ -147,6 +147,7 @@ async fn plan(
     filter: ApiFilter,
 ) -> Result<(Plan, Vec<String>), Failure> {
     let mut review = ProposedFiles::of(version.objects_to_preview(manifest).collect(), false)?;
+    review.add_warnings(version.preview_warning());
     let namespace = &version.key.namespace;
     let how = ProposedApplyOptions {
         namespace,

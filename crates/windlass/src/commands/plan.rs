@@ -233,7 +233,10 @@ impl PlanArgs {
         let version = AppVersion::of(app)?;
         let (manifest, _) = version.build_placement(placement.as_ref(), &PolicyFlags::default())?;
         let others = others.into_iter().map(|it| it.value);
-        self.build_review(others.chain(version.objects_to_preview(manifest)).collect())
+        let mut review =
+            self.build_review(others.chain(version.objects_to_preview(manifest)).collect())?;
+        review.add_warnings(version.preview_warning());
+        Ok(review)
     }
 
     /// The namespace of objects without one.

@@ -306,7 +306,10 @@ fn version_waits_for_its_secret_and_holds_up_no_other_app(fleet: &Fleet) {
     let plan = app
         .run("windlass place -f $NS.yaml --dry-run 2>&1")
         .unwrap();
-    has_all(&plan, &["member-1", "waits for Secret db"]);
+    has_all(
+        &plan,
+        &["member-1", "waits for Secret db", "SealedSecret sealed/db"],
+    );
     app.run("windlass place -f $NS.yaml --no-wait").unwrap();
     app.says("this version of app sealed waits for Secret db on the hub");
     assert_eq!(
@@ -375,7 +378,7 @@ fn new_secret_and_its_commit_are_one_version_in_either_order(fleet: &Fleet) {
 
     let only_the_value = commit("BBBB", "app:1");
     fleet.apply("hub", &only_the_value);
-    app.says("waits for Secret db to get the value");
+    app.says("waits for an update of Secret db");
     assert_ne!(fleet.condition("crp resealed", "Ready", "status"), "True");
     unseal(&only_the_value);
     assert_ready_with("1", "BBBB");
