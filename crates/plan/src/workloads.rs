@@ -167,6 +167,22 @@ impl Workloads {
         self
     }
 
+    /// Replaces the totals of a selection that can't become a version by those that the bindings record.
+    #[doc(hidden)]
+    pub fn use_recorded_totals(&mut self, bindings: &[Arc<Binding>]) {
+        let records = Vec::from_iter(
+            bindings
+                .iter()
+                .filter_map(|it| crate::record::shares_of(it)),
+        );
+        self.divided.retain_mut(|workload| {
+            let totals = records
+                .iter()
+                .filter_map(|it| it.workloads.get(&workload.key)?.total);
+            totals.max().inspect(|it| workload.total = *it).is_some()
+        });
+    }
+
     fn record_undivided(&mut self, id: &ManifestId, obstacle: DivisionBlocker) {
         let key = key_of(id);
         let why = match obstacle {

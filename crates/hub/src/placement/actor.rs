@@ -16,6 +16,7 @@ use windlass_plan::selection::rules::ApiFilter;
 use super::debounce::{Debounce, SyncWait};
 use super::deleted_overrides::DeletedOverrides;
 use super::pacing::StatusPacing;
+use super::secret_wait::SecretWait;
 use super::sync_inputs::SyncInputs;
 use crate::contents::Contents;
 use crate::fleet_changes::FleetChangeCounts;
@@ -26,13 +27,6 @@ use crate::world::World;
 
 /// Minimum delay before the hub retries a request that the API server rejected. A change triggers a retry at once.
 pub(super) const REFUSED_RETRY: Duration = Duration::from_secs(30);
-
-/// Since when a generation of an app's placement has waited for a Secret.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct SecretWait {
-    pub(super) generation: Option<i64>,
-    pub(super) since: Instant,
-}
 
 /// The state that an actor keeps between two reconciles. It is safe to lose.
 #[derive(Default)]

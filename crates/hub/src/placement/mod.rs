@@ -26,6 +26,7 @@ mod overrides;
 mod pacing;
 mod reconcile;
 mod runs;
+mod secret_wait;
 pub mod snapshot_marks;
 mod state;
 pub mod status;

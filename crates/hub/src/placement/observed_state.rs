@@ -26,8 +26,9 @@ use windlass_plan::snapshots::{Group, Groups};
 use windlass_plan::workloads::Workloads;
 use windlass_rollout::run::is_initialized;
 
-use super::actor::{Actor, SecretWait};
+use super::actor::Actor;
 use super::cached::CachedStateSource;
+use super::secret_wait::SecretWait;
 use super::state::{ClassLookup, PlacementReconcileState};
 use crate::caches::scoped::get_live;
 use crate::observe::rolled_up;
@@ -38,8 +39,6 @@ use crate::select::{Known, content_awaiting_next_version, previously_selected_ob
 const UNREADABLE_RETRY: Duration = Duration::from_secs(60);
 /// How long a placement waits for an Addon's render, or for a cluster, before it reports that.
 const WRITING: Duration = Duration::from_secs(3);
-/// How long a commit is held as a whole for its Secret. Failovers and rollbacks wait, too, so it must end.
-const SECRET_TIMEOUT: Duration = Duration::from_secs(120);
 /// When to retry a failed read of a snapshot that the status shows.
 const CONTENT_RETRY: Duration = Duration::from_secs(5);
 /// When to ask again whether the watches have caught up. Each further delay is as long as the wait so far.
@@ -146,14 +145,11 @@ impl Actor {
         let Some(why) = settled.secret_wait else {
             return Ok(settled.selection);
         };
-        let (generation, now) = (placement.metadata.generation, clock::monotonic());
-        let since = earlier
-            .filter(|it| it.generation == generation)
-            .map_or(now, |it| it.since);
-        memory.secret_wait = Some(SecretWait { generation, since });
+        let now = clock::monotonic();
+        let wait = SecretWait::after(earlier, placement, &why, now);
+        let left = memory.secret_wait.insert(wait).time_left(placement, now);
         drop(memory);
-        let left = (since + SECRET_TIMEOUT).saturating_duration_since(now);
-        if !left.is_zero() {
+        if let Some(left) = left {
             state.timers.push(left);
         } else if latest.is_some() {
             state.overdue_secret = Some(why);
@@ -360,10 +356,13 @@ impl Actor {
         state.class = class_of(&*observed.placement).map(|name| self.world.classes.get(name));
         let divided =
             self.split_divided_workloads(observed, state.class.as_ref(), &selected.selection);
-        let (selection, workloads) = divided.await?;
+        let (selection, mut workloads) = divided.await?;
+        let overdue = state.overdue_secret.take();
+        if overdue.is_some() {
+            Arc::make_mut(&mut workloads).use_recorded_totals(&observed.bindings);
+        }
         let stands = latest.and_then(Group::name);
         let hash = self.resources.hash_in(&key, latest, &selection).await?;
-        let overdue = state.overdue_secret.take();
         let changed = overdue.is_none() && latest.and_then(Group::hash) != Some(&hash.to_string());
         let waiting =
             left_out::note(content_awaiting_next_version(latest, &selection, hash).iter());

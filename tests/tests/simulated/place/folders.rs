@@ -29,6 +29,7 @@ pub(super) fn tests() -> [Group; 2] {
     };
     let slow = scenarios! { in_virtual_time;
         overdue_secret_stalls_its_version_and_the_earlier_ones_stay_in_use,
+        rollback_does_not_wait_for_a_secret_and_ignores_the_total_of_its_commit,
     };
     [all.build(), slow.build()]
 }
@@ -252,6 +253,14 @@ fn placement_that_drops_a_selector_needs_prune(fleet: &Fleet) {
     assert_eq!(web(app, "{.metadata.uid}"), before);
 }
 
+fn divided(total: u32, image: &str) -> String {
+    let marked = "metadata: {annotations: {windlass.dev/divide-replicas: 'true'}, ";
+    let object = deployment("web", &format!("replicas: {total},"), "");
+    object
+        .replacen("metadata: {", marked, 1)
+        .replace("app:1", image)
+}
+
 fn new_total_scales_without_a_version(fleet: &Fleet) {
     let app = App::new(fleet, "shared");
     fleet.apply(
@@ -260,25 +269,18 @@ fn new_total_scales_without_a_version(fleet: &Fleet) {
           spec: {replicas: {clusters: [{labelSelector: {matchLabels: {env: prod}}, weight: 3}, {labelSelector: {}}]}}}",
     );
     let own = placement("annotations: {windlass.dev/class: shared},", "");
-    let object = |total: u32, image: &str| {
-        let marked = "metadata: {annotations: {windlass.dev/divide-replicas: 'true'}, ";
-        let object = deployment("web", &format!("replicas: {total},"), "");
-        object
-            .replacen("metadata: {", marked, 1)
-            .replace("app:1", image)
-    };
     for (total, image, shares, index) in [
         (8, "app:1", ["6", "2"], "0"),
         (12, "app:1", ["9", "3"], "0"),
         (4, "app:2", ["3", "1"], "1"),
         (0, "app:2", ["0", "0"], "1"),
     ] {
-        place(app, &[&object(total, image), &own], "").unwrap();
+        place(app, &[&divided(total, image), &own], "").unwrap();
         assert_eq!(web(app, REPLICAS), shares, "{total}");
         assert_eq!(app.index(), index, "{total}");
     }
     let excluded = override_of_web("env: prod", "overrideType: Delete");
-    place(app, &[&object(4, "app:2"), &own, &excluded], "").unwrap();
+    place(app, &[&divided(4, "app:2"), &own, &excluded], "").unwrap();
     assert_eq!(web(app, REPLICAS), ["", "4"]);
 }
 
@@ -418,6 +420,10 @@ fn overdue_secret_stalls_its_version_and_the_earlier_ones_stay_in_use(fleet: &Fl
             .unwrap(),
         &["code 4", "Secret db"],
     );
+    commit("4", DB, "--no-wait");
+    eventually("another commit leaves it stalled", || {
+        fleet.condition("crp late", "Stalled", "observedGeneration") == "4"
+    });
     assert!(all_have("2"));
     app.run("windlass rollback $NS").unwrap();
     eventually("the clusters go back", || all_have("1"));
@@ -427,8 +433,31 @@ fn overdue_secret_stalls_its_version_and_the_earlier_ones_stay_in_use(fleet: &Fl
     );
     app.run("windlass resume $NS").unwrap();
     app.wait();
-    assert!(all_have("3"));
+    assert!(all_have("4"));
     assert_eq!(app.index(), "2");
+}
+
+fn rollback_does_not_wait_for_a_secret_and_ignores_the_total_of_its_commit(fleet: &Fleet) {
+    let app = App::new(fleet, "held");
+    fleet.apply(
+        "hub",
+        "{apiVersion: placement.windlass.dev/v1alpha1, kind: PlacementClass, metadata: {name: held}, spec: {replicas: {}}}",
+    );
+    for (total, image, spec, flags) in [
+        (4, "app:1", "", ""),
+        (4, "app:2", "", ""),
+        (6, "app:2", "", ""),
+        (0, "app:3", DB, "--no-wait"),
+    ] {
+        let own = placement("annotations: {windlass.dev/class: held},", spec);
+        place(app, &[&divided(total, image), &own], flags).unwrap();
+    }
+    app.says("waits for Secret db");
+    app.run("windlass rollback $NS").unwrap();
+    eventually("the clusters go back", || {
+        web(app, "{.spec.template.spec.containers[0].image}") == ["example/app:1"; 2]
+    });
+    assert_eq!(web(app, REPLICAS), ["3"; 2]);
 }
 
 fn edited_envelope_stalls_only_its_own_placement(fleet: &Fleet) {
