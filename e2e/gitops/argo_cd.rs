@@ -110,7 +110,7 @@ impl Tool for ArgoCd {
         "argocd.argoproj.io/sync-options: 'Prune=false,Delete=false'"
     }
 
-    /// An automated sync writes the same `operation`. This one doesn't retry, so a row sees how each sync ends.
+    /// An automated sync writes the same `operation`. Only a replace retries, so a row sees how each sync ends.
     fn sync(&self, fleet: &Fleet, folder: &Folder, objects: &[Value]) {
         let repository = format!("{}/{}/{}", self.dir.display(), folder.cluster, folder.name);
         let revision = run("sh", &["-ec", COMMIT, &repository], &yaml(objects)).unwrap();
@@ -120,7 +120,7 @@ impl Tool for ArgoCd {
         if let Setting::SyncOption(option) = folder.setting {
             options.push(option);
         }
-        let application = json!({
+        let mut application = json!({
             "apiVersion": "argoproj.io/v1alpha1",
             "kind": "Application",
             "metadata": {
@@ -140,6 +140,11 @@ impl Tool for ArgoCd {
                 "syncStrategy": {"hook": {"force": folder.setting == Setting::Force}},
             }},
         });
+        // A replace reads an object's version and then writes, so it conflicts with any controller's status write in
+        // between. An automated sync has these retries.
+        if folder.setting == Setting::SyncOption("Replace=true") {
+            application["operation"]["retry"] = json!({"limit": 5});
+        }
         fleet.apply(folder.cluster, &application.to_string());
     }
 
