@@ -13,6 +13,7 @@
 //! | is still wanted by its own placement | hold |
 //! | is wanted by another placement, and is not being deleted | hand over |
 //! | was adopted, has a mark that keeps it, or is needed by the hub | orphan |
+//! | is from a chart's folder `crds/`, and its placement stays on the cluster | orphan |
 //! | has an owner that is not a placement, and its placement stays on the cluster | hold |
 //! | has another owner | orphan |
 //! | is being deleted | hold |
@@ -367,6 +368,9 @@ fn verdict_if_kept_or_shared(facts: &DeletionFacts<'_>, cause: Cause) -> Option<
     }
     // Earlier hub versions placed the hub's own objects. Orphan them, or they would be deleted with their owner.
     if facts.owners.is_adopted || facts.is_kept() || is_own(facts.object.id) {
+        return Some(Verdict::Release);
+    }
+    if facts.object.is_minimum && cause.is_pruning() {
         return Some(Verdict::Release);
     }
     match &facts.owners.co_owner {

@@ -48,6 +48,23 @@ fn verdict(
 }
 
 #[test]
+fn crd_from_a_charts_folder_is_deleted_only_when_its_placement_leaves() {
+    let crd = manifest("apiextensions.k8s.io/v1", "CustomResourceDefinition");
+    for (cause, expected) in [
+        (Cause::Removed, "Release"),
+        (Cause::Override, "Release"),
+        (Cause::PlacementDeleted, "Delete"),
+        (Cause::Deselected, "Delete"),
+    ] {
+        let found = verdict(&crd, cause, &[], |facts| {
+            facts.object.is_minimum = true;
+            facts.survey.contents = Contents::Nothing;
+        });
+        assert_eq!(found, expected, "{cause:?}");
+    }
+}
+
+#[test]
 fn deletion_permit_records_the_object_and_the_cause() {
     let (claim, own) = (manifest("v1", "PersistentVolumeClaim"), key("own"));
     let case = |cause| Case::new((&claim.id, &claim.object), &own, cause, &[]);

@@ -25,6 +25,8 @@
 //! - **Which objects hold data; how long they are retained:** `volumes.rs`; `crates/plan/src/removal.rs`; in a
 //!   placement's status: `crates/plan/src/planner/retention.rs`; in previews:
 //!   `crates/hub/src/preview/deletions/retention.rs`.
+//! - **When a CRD from a chart's `crds/` is applied:** the table in `chart_crds.rs`; on a cluster:
+//!   `crates/member/src/sync/inspect/chart_crds.rs`.
 //! - **What clusters add by themselves:** the table in `added.rs`.
 //! - **Which version a cluster has, and whether this hub may change it:** `revision.rs`; what is reported:
 //!   `crates/plan/src/binding_status/kept.rs`.
@@ -35,6 +37,8 @@ pub mod added;
 pub mod app_overrides;
 pub mod availability;
 pub mod cause;
+#[doc(hidden)]
+pub mod chart_crds;
 #[doc(hidden)]
 pub mod cluster_rules;
 mod compat;

@@ -81,6 +81,9 @@ entries! {
             /// True while a cluster's own Argo CD or Flux [may prune placed objects](gitops-marks.md#tracking-marks).
             /// It doesn't affect `Ready`. Absent otherwise.
             TRACKED_ON_CLUSTER = "TrackedOnCluster", Condition;
+            /// True while a cluster [keeps a CRD](chart-crds.md) although the chart's has more. It doesn't affect
+            /// `Ready`. Absent otherwise.
+            CRDS_KEPT = "CRDsKept", Condition;
             /// Whether the class's [health rules](health-rules.md) decide availability. Absent if no rule is for a
             /// placed kind. A placement has it only while it is False.
             HEALTH_RULES_APPLIED = "HealthRulesApplied", Condition;

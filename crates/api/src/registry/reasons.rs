@@ -70,6 +70,10 @@ entries! {
             /// A tool on the cluster has put its tracking marks on the objects.
             TRACKING_MARKS_FOUND = "TrackingMarksFound", Reason;
         }
+        on "`CRDsKept`" by "the hub" {
+            /// The message says what the cluster's CRD lacks, and why it stays.
+            CHART_CRD_NOT_APPLIED = "ChartCRDNotApplied", Reason;
+        }
         on "`HealthRulesApplied`" by "the hub" {
             /// True: the rules decide availability.
             RULES_EVALUATED = "RulesEvaluated", Reason;

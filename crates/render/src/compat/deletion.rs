@@ -80,6 +80,7 @@ impl<'a> Case<'a> {
     pub fn facts(&self, cause: Cause) -> DeletionFacts<'a> {
         DeletionFacts {
             object: ObjectFacts {
+                is_minimum: false,
                 id: self.id,
                 uid: self.uid.map(str::to_owned),
                 is_kept: self.is_kept,

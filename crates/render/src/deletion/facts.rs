@@ -15,6 +15,7 @@ use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
 
 use super::{Cause, CoOwner, Contents, Protection, Rollout, Want, holds_data, is_kept};
+use crate::chart_crds::is_minimum;
 use crate::data::{AffectedVolumes, DataRetention};
 use crate::manifest::ManifestId;
 
@@ -73,6 +74,8 @@ impl DeletionFacts<'_> {
             "it existed before, and stays"
         } else if self.is_kept() {
             "an annotation keeps it"
+        } else if self.object.is_minimum && self.hub.cause.is_pruning() {
+            "it is from a chart's folder crds/, and stays"
         } else if self.owners.co_owner != CoOwner::Nobody {
             "it has another owner, and stays"
         } else if self.hub.retention == DataRetention::Unlimited && self.survey.has_volumes() {
@@ -87,12 +90,15 @@ impl DeletionFacts<'_> {
 
 /// What the object itself says.
 #[derive(Clone, Debug)]
+#[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ObjectFacts<'a> {
     pub id: &'a ManifestId,
     /// The object's UID on the cluster. A manifest has none.
     pub uid: Option<String>,
     /// An annotation keeps the object on the cluster ([`is_kept`]).
     pub is_kept: bool,
+    /// The object is from a chart's folder `crds/` ([`crate::chart_crds`]).
+    pub is_minimum: bool,
     /// Objects of its kind may hold data ([`holds_data`]).
     pub holds_data: bool,
     pub is_terminating: bool,
@@ -110,6 +116,7 @@ impl<'a> ObjectFacts<'a> {
             id,
             uid: metadata["uid"].as_str().map(str::to_owned),
             is_kept: is_kept(object),
+            is_minimum: is_minimum(object),
             holds_data: holds_data(id, object),
             is_terminating: metadata["deletionTimestamp"].is_string(),
             retained_since: since.and_then(|text| text.parse().ok()),

@@ -1,0 +1,177 @@
+//! The objects in a chart's folder `crds/` are a minimum (docs/reference/chart-crds.md). Their authors count on Helm,
+//! which only creates what is missing. The hub marks each with its chart and version.
+//!
+//! The first matching row decides about an object that exists:
+//!
+//! | the cluster's object | the chart's is applied |
+//! |---|---|
+//! | was not created by this placement | never |
+//! | is from a later version of the chart | never |
+//! | has schemas that somebody else has written since | if it adds something, and removes nothing |
+//! | is from an earlier version of the chart | yes |
+//! | is from the same version, another chart, or a render without marks | if it removes nothing |
+//!
+//! [`crate::deletion`] keeps such an object when a version drops it.
+
+mod gaps;
+
+use std::cmp::Ordering;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use windlass_api::registry::keys::ADDON_CHART_VERSION;
+use windlass_api::text;
+
+use self::gaps::gaps;
+use crate::fields::annotation;
+use crate::manifest::ManifestId;
+
+/// How many gaps a message names.
+const NAMED: usize = 3;
+/// The most bytes of a message about one object.
+const LONGEST: usize = 800;
+
+/// Whether an object comes from a chart's folder `crds/`.
+#[must_use]
+pub fn is_minimum(object: &Value) -> bool {
+    annotation(object, ADDON_CHART_VERSION).is_some()
+}
+
+/// The value of the annotation that marks such an object.
+#[must_use]
+pub fn mark(chart: &str, version: &semver::Version) -> String {
+    format!("{chart} {version}")
+}
+
+/// Compares the versions in the marks of two objects. Those of different charts have no order.
+fn compare_marks(first: &Value, second: &Value) -> Option<Ordering> {
+    let read = |object| {
+        let (chart, version) = annotation(object, ADDON_CHART_VERSION)?.rsplit_once(' ')?;
+        Some((chart, semver::Version::parse(version).ok()?))
+    };
+    let (first, second) = (read(first)?, read(second)?);
+    (first.0 == second.0).then(|| first.1.cmp(&second.1))
+}
+
+/// Who has written the object on the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Authorship {
+    /// This placement has created it, and has written its schemas.
+    Own,
+    /// This placement has created it, and somebody else has replaced its schemas.
+    Edited,
+    /// Somebody else has created it.
+    Foreign,
+}
+
+/// What happens to an object that exists.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CrdAction {
+    Apply,
+    /// It stays as it is. There is a cause if it lacks something that the chart's has.
+    Keep(Option<KeepCause>),
+}
+
+/// Why a cluster keeps a CRD although the chart's has more.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum KeepCause {
+    /// Somebody else has created it.
+    Foreign { lacks: String },
+    /// It is from a later version of the chart.
+    Later { lacks: String },
+    /// The chart's would remove something.
+    Diverged { lacks: String, removes: String },
+    /// The chart's drops a version in which resources may still be stored, and which the cluster no longer writes.
+    StoredVersion { version: String },
+    /// The chart's drops the version in which the cluster stores its resources.
+    StorageVersion { version: String },
+    /// The cluster rejects the chart's.
+    Rejected { why: String },
+}
+
+/// Decides by the module's table.
+#[must_use]
+pub fn decide(manifest: &Value, live: &Value, authorship: Authorship) -> CrdAction {
+    let list = |all: Vec<String>| (!all.is_empty()).then(|| text::some_of(all, NAMED));
+    let lacks = || list(gaps(live, manifest));
+    match (authorship, compare_marks(manifest, live)) {
+        (Authorship::Foreign, _) => {
+            CrdAction::Keep(lacks().map(|lacks| KeepCause::Foreign { lacks }))
+        }
+        (_, Some(Ordering::Less)) => {
+            CrdAction::Keep(lacks().map(|lacks| KeepCause::Later { lacks }))
+        }
+        (Authorship::Own, Some(Ordering::Greater)) => CrdAction::Apply,
+        _ => match list(gaps(manifest, live)) {
+            Some(removes) => {
+                CrdAction::Keep(lacks().map(|lacks| KeepCause::Diverged { lacks, removes }))
+            }
+            None if authorship == Authorship::Edited && lacks().is_none() => CrdAction::Keep(None),
+            None => CrdAction::Apply,
+        },
+    }
+}
+
+impl KeepCause {
+    /// The cause if a manifest drops a version in which the cluster may have stored resources. Every server refuses that.
+    #[must_use]
+    pub fn of_stored_versions(manifest: &Value, live: &Value) -> Option<Self> {
+        let stored = live["status"]["storedVersions"].as_array()?.iter();
+        let mut dropped = stored
+            .filter_map(Value::as_str)
+            .filter(|name| gaps::find_version(manifest, name).is_none());
+        let is_storage =
+            |name: &&str| gaps::find_version(live, name).is_some_and(|it| it["storage"] == true);
+        let storage = dropped.clone().find(is_storage).map(str::to_owned);
+        match storage {
+            Some(version) => Some(Self::StorageVersion { version }),
+            None => dropped.next().map(|it| Self::StoredVersion {
+                version: it.to_owned(),
+            }),
+        }
+    }
+}
+
+/// A CRD that a cluster keeps although the chart's has more.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct KeptCrd {
+    pub id: ManifestId,
+    pub cause: KeepCause,
+}
+
+impl fmt::Display for KeptCrd {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let rest = match &self.cause {
+            KeepCause::Foreign { lacks } => format!(
+                "lacks {lacks}, and stays because this Addon did not create it; upgrade it with the tool that manages \
+                 it, or apply the chart's on the cluster"
+            ),
+            KeepCause::Later { lacks } => {
+                format!("lacks {lacks}, and stays because it is from a later version of the chart")
+            }
+            KeepCause::Diverged { lacks, removes } => format!(
+                "lacks {lacks}, and stays because the chart's would remove {removes}; if no resource needs that, apply \
+                 the chart's on the cluster"
+            ),
+            KeepCause::StoredVersion { version } => format!(
+                "is not upgraded, because the chart's drops {version}, in which resources may be stored; write each \
+                 resource again, and then remove {version} from its status.storedVersions"
+            ),
+            KeepCause::StorageVersion { version } => format!(
+                "is not upgraded, because the chart's drops {version}, in which the cluster stores its resources; \
+                 first go to a version of the chart that has {version} and stores another, or delete it on the \
+                 cluster with all its resources"
+            ),
+            KeepCause::Rejected { why } => {
+                format!("is not upgraded, because the cluster rejects the chart's: {why}")
+            }
+        };
+        write!(f, "{} {}", self.id, text::shortened(&rest, LONGEST))
+    }
+}
+
+#[cfg(test)]
+mod tests;
