@@ -5,7 +5,7 @@
 //! | an object | placed |
 //! | a list | its items are placed |
 //! | an empty document | ignored. Helm prints no notes here |
-//! | a CRD in `crds/` | placed like any other object. `crd-install` hooks of Helm 2 charts are not, because Helm doesn't print them |
+//! | a CRD in `crds/` | placed with a mark (`crds_folder.rs`), and never as a hook. Helm doesn't print the `crd-install` hooks among the templates of Helm 2 charts |
 //! | a test hook | skipped silently |
 //! | any other hook | placed as a hook if the Addon asks for that; otherwise skipped and reported |
 //! | `helm.sh/resource-policy: keep` | placed with the annotation, which keeps the object on clusters (`windlass_render::deletion`) |
@@ -19,11 +19,13 @@
 //!
 //! An unknown kind is assumed to be namespaced, as most kinds are. This way, a chart's `Certificate` is placed even if
 //! only the members have cert-manager's CRDs. Such kinds are listed in [`Content::assumed`]. If the assumption is wrong
-//! (as for a `ClusterIssuer`), the member reports an error, and installing the CRD on the hub fixes it.
+//! (as for a `ClusterIssuer`), the apply engine drops the namespace.
 //!
 //! As in Helm, a namespaced object without a namespace gets the release's, and a cluster-scoped object's namespace is
 //! dropped.
 
+#[allow(dead_code)]
+pub(crate) mod crds_folder;
 #[doc(hidden)]
 pub mod hooks;
 
@@ -36,7 +38,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::text;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{files, yaml};
-use windlass_render::{ObjectId, is_cluster_scoped};
+use windlass_render::{ObjectId, chart_crds, is_cluster_scoped};
 
 use crate::render_error::{RenderError, RenderFault};
 
@@ -132,7 +134,7 @@ pub struct Content {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Document {
     source: String,
-    object: Map<String, Value>,
+    object: Value,
 }
 
 /// Parses the output of `helm template`.
@@ -155,7 +157,7 @@ pub fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
             match value {
                 Value::Null => {}
                 Value::Object(object) if object.is_empty() => {}
-                Value::Object(object) => all.push(Document {
+                object @ Value::Object(_) => all.push(Document {
                     source: source.to_owned(),
                     object,
                 }),
@@ -206,12 +208,14 @@ impl Content {
         };
         let mut content = Self::default();
         let mut assumed = BTreeSet::new();
-        for Document { source, object } in documents {
-            let mut object = Value::Object(object);
-            let translation = hooks::translate(&mut object, policy, &source);
-            content.skipped_hooks.extend(translation.skipped);
-            if !translation.is_placed {
-                continue;
+        for Document { source, mut object } in documents {
+            // Helm looks for hooks only among the templates.
+            if !chart_crds::is_minimum(&object) {
+                let translation = hooks::translate(&mut object, policy, &source);
+                content.skipped_hooks.extend(translation.skipped);
+                if !translation.is_placed {
+                    continue;
+                }
             }
             check_identity_fields(&object)
                 .map_err(|why| object_rejected_error(format!("{source}: {why}")))?;
@@ -245,7 +249,15 @@ impl Content {
 }
 
 fn chart_crd_scopes(documents: &[Document]) -> HashMap<(String, String), KindScope> {
-    crd_scopes(documents.iter().map(|it| &it.object))
+    crd_scopes(documents.iter().filter_map(|it| it.object.as_object()))
+}
+
+/// The scope of a kind according to an earlier render. Only objects without a namespace prove it.
+#[allow(dead_code)]
+pub(crate) fn scope_in_render(objects: &[Value], group: &str, kind: &str) -> Option<KindScope> {
+    let mut ids = objects.iter().map(ObjectId::of);
+    ids.any(|id| id.group == group && id.kind == kind && id.namespace.is_none())
+        .then_some(KindScope::Cluster)
 }
 
 /// The scopes of the kinds that the CRDs among some objects define, by group and kind.

@@ -1,0 +1,116 @@
+//! Finds the objects of a render that come from a folder `crds/` ([`windlass_render::chart_crds`]).
+//!
+//! Helm's output names the source of each file in a comment. But many files in `crds/` have such comments of their own,
+//! so the archive decides.
+
+use std::cell::Cell;
+use std::collections::HashSet;
+
+use serde_json::Value;
+use windlass_api::registry::keys;
+use windlass_cluster::yaml;
+use windlass_render::chart_crds;
+use windlass_render::fields::annotate;
+use windlass_status::Digest;
+
+use super::{Document, documents};
+use crate::version::Loose;
+
+/// The objects in the folders `crds/` of a chart and its subcharts.
+#[derive(Default)]
+pub(crate) struct CrdsFolder {
+    /// The name and version of the chart. Those of a subchart don't count, because users choose only the chart's.
+    mark: String,
+    objects: HashSet<Digest>,
+}
+
+impl CrdsFolder {
+    /// Takes note of one file of an archive. `depth` is the number of packed subcharts that it is in.
+    pub fn read_file(&mut self, path: &str, content: &[u8], depth: usize) {
+        let content = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(content);
+        let words = Vec::from_iter(path.split('/').skip(1));
+        if depth == 0 && words == ["Chart.yaml"] {
+            self.mark = read_mark(content).unwrap_or_default();
+        }
+        let mut inner = words.as_slice();
+        while let ["charts", _, rest @ ..] = inner {
+            inner = rest;
+        }
+        if let ["crds", _, ..] = inner {
+            // The render reports a broken file, unless Helm ignores it.
+            let found = documents(content).unwrap_or_default();
+            self.objects.extend(found.iter().map(Document::digest));
+        }
+    }
+
+    /// Marks the documents of a render that are from such a folder.
+    pub fn mark(&self, documents: &mut [Document]) {
+        if self.objects.is_empty() {
+            return;
+        }
+        for document in documents {
+            if self.objects.contains(&document.digest()) {
+                annotate(&mut document.object, keys::ADDON_CHART_VERSION, &self.mark);
+            }
+        }
+    }
+}
+
+impl Document {
+    /// Identifies an object by its content. A text at the end of a file has one more line break in Helm's output.
+    fn digest(&self) -> Digest {
+        Digest::of_bytes(self.object.to_string().replace("\\n", "").as_bytes())
+    }
+}
+
+fn read_mark(chart_file: &[u8]) -> Option<String> {
+    let text = std::str::from_utf8(chart_file).ok()?;
+    let chart = yaml::read(text, &Cell::new(yaml::LARGEST)).ok()?.pop()?;
+    let [name, version] = ["name", "version"].map(|field| match &chart[field] {
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    });
+    Some(chart_crds::mark(&name, &Loose::parse(&version)?.parsed))
+}
+
+#[cfg(test)]
+mod tests {
+    use windlass_render::fields::annotation;
+
+    use super::*;
+
+    const CRD: &str = "# Source: w/templates/crd.yaml\nkind: CustomResourceDefinition\nmetadata: {name: a}\nx: |\n  y";
+
+    fn mark_of(path: &str, depth: usize, output: &str) -> Option<String> {
+        let mut folder = CrdsFolder::default();
+        folder.read_file(path, CRD.as_bytes(), depth);
+        folder.read_file("w/Chart.yaml", b"name: w\nversion: v1.2\n", 0);
+        folder.read_file("w/charts/s/Chart.yaml", b"name: s\nversion: 7.0.0\n", 0);
+        folder.read_file("p/Chart.yaml", b"name: p\nversion: 8.0.0\n", 1);
+        let mut rendered = documents(format!("---\n{output}\n").as_bytes()).unwrap();
+        folder.mark(&mut rendered);
+        annotation(&rendered[0].object, keys::ADDON_CHART_VERSION).map(str::to_owned)
+    }
+
+    #[test]
+    fn objects_in_a_crds_folder_get_the_version_of_the_outermost_chart() {
+        for (path, depth, is_marked) in [
+            ("w/crds/a.yaml", 0, true),
+            ("w/crds/more/a.yaml", 0, true),
+            ("w/charts/s/crds/a.yaml", 0, true),
+            ("p/crds/a.yaml", 1, true),
+            ("w/templates/crds/a.yaml", 0, false),
+            ("w/files/crds/a.yaml", 0, false),
+            ("w/charts/crds/templates/a.yaml", 0, false),
+            ("crds/templates/a.yaml", 0, false),
+        ] {
+            let expected = is_marked.then_some("w 1.2.0");
+            assert_eq!(mark_of(path, depth, CRD).as_deref(), expected, "{path}");
+        }
+    }
+
+    #[test]
+    fn template_with_another_form_of_the_object_is_not_marked() {
+        assert_eq!(mark_of("w/crds/a.yaml", 0, &CRD.replace('y', "z")), None);
+    }
+}
