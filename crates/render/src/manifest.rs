@@ -13,7 +13,7 @@ use windlass_api::placement::EnvelopeIdentifier;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP};
 use windlass_status::digest::Digest;
 
-use crate::object::ObjectId;
+use crate::object::{ObjectId, is_cluster_scoped};
 
 /// Identifies an object on a member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
@@ -176,6 +176,21 @@ impl Manifest {
         let mut object = self.object.clone();
         remove_tracking_marks(&mut object);
         Cow::Owned(self.with_object(object))
+    }
+
+    /// The object's ID on a cluster on which its kind is cluster-scoped, if the hub may only have guessed that it has a
+    /// namespace. A tenant must not reach a cluster-scoped object in this way, so the hub must vouch for the manifest.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn id_if_cluster_scoped(&self) -> Option<ManifestId> {
+        let id = &self.id;
+        let is_open = self.vouched
+            && id.namespace.is_some()
+            && is_cluster_scoped(&id.group, &id.kind).is_none();
+        is_open.then(|| ManifestId {
+            namespace: None,
+            ..id.clone()
+        })
     }
 
     /// Sets the snapshot part and the envelope that contain the manifest.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use windlass_api::ObjectKey;
+use windlass_render::chart_crds::KeptCrd;
 use windlass_render::data::{DataReport, DataRetention};
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
@@ -203,6 +204,10 @@ pub trait Demand: Send + Sync {
     /// Reports the placed objects that the cluster's own Argo CD or Flux tracks.
     #[doc(hidden)]
     fn report_tracked(&self, _objects: Vec<ManifestId>) {}
+
+    /// Reports the CRDs that stay although the chart's have more.
+    #[doc(hidden)]
+    fn report_kept_crds(&self, _kept: Vec<KeptCrd>) {}
 
     /// The placements whose objects the desired state takes, because this placement is their new name.
     #[doc(hidden)]

@@ -8,6 +8,7 @@ use kube::ResourceExt;
 use windlass_api::work::ExtendedAppliedWork;
 use windlass_cluster::ApiError;
 use windlass_render::data::{DataReport, DroppedObjects};
+use windlass_render::manifest::Manifest;
 use windlass_render::parent::whose;
 pub use windlass_render::revision::Kept;
 use windlass_render::revision::{Known, Standing, Unknown, assess_version_with_counts, text_of};
@@ -45,8 +46,10 @@ use crate::sync::pods::{delete_stuck_pods, judge_crashes};
 use crate::sync::prune::{dropped_kinds, prune};
 use crate::sync::reclaim::Reclaimer;
 use crate::sync::record::{ensure_work_is_current, needs_writes, record_result, write_ahead};
+use crate::sync::related::UnplacedObject;
 use crate::sync::replace_jobs::JobReplacer;
 use crate::sync::report_only::report_diff;
+use crate::sync::resolve::resolve_scopes;
 use crate::sync::restarts::{Restarter, workloads_with_old_values};
 use crate::sync::services::ServiceChecker;
 use crate::sync::share::SharedNamespaceUpdater;
@@ -139,7 +142,7 @@ impl WorkSync<'_> {
         if self.judge_applied_version(&work) == Standing::Kept(why) {
             return Ok(keep_applied_version(&work, why));
         }
-        let manifests = &self.desired.manifests;
+        let manifests = &resolve_scopes(&self.connection.discovery, self.desired).await?;
         let adapted =
             fill_generated_values(self.connection, &self.watchers.placed, &work, manifests).await?;
         // Values that can't be kept are differences.
@@ -180,14 +183,14 @@ impl WorkSync<'_> {
         if let Standing::Kept(why) = standing {
             return Ok(keep_applied_version(&work, why));
         }
-        let manifests = &self.desired.manifests;
+        let manifests = &resolve_scopes(&self.connection.discovery, self.desired).await?;
         if work.metadata.deletion_timestamp.is_some() {
             return Ok(Ok(wait_for_work_deletion(
                 &work,
                 build_sync_items(self.desired, manifests),
             )));
         }
-        let work = Box::pin(self.take_from_predecessors(work)).await?;
+        let work = Box::pin(self.take_from_predecessors(work, manifests)).await?;
         let manifests =
             match fill_generated_values(self.connection, &self.watchers.placed, &work, manifests)
                 .await?
@@ -215,6 +218,7 @@ impl WorkSync<'_> {
     async fn take_from_predecessors(
         &self,
         mut work: ExtendedAppliedWork,
+        manifests: &[Arc<Manifest>],
     ) -> Result<ExtendedAppliedWork, ApiError> {
         let transferrer = OwnershipTransferrer {
             connection: self.connection,
@@ -222,7 +226,7 @@ impl WorkSync<'_> {
             memory: self.remover.memory,
             wake: self.remover.wake,
         };
-        let (placement, manifests) = (&self.desired.parent.placement, &self.desired.manifests);
+        let placement = &self.desired.parent.placement;
         let predecessors = self.references.map(|it| it.predecessors());
         for predecessor in predecessors.unwrap_or_default() {
             self.lock_client.check_write_allowed().await?;
@@ -253,7 +257,7 @@ impl WorkSync<'_> {
         if hooks.is_none() {
             new_namespaces::assume_namespaces_missing(&inspector.planner(), &mut items);
         }
-        inspector.inspect_uncached(&mut items).await?;
+        let kept = inspector.inspect_uncached(&mut items).await?;
         rule_out_outage(connection, &mut items).await?;
         match self
             .known
@@ -286,7 +290,7 @@ impl WorkSync<'_> {
             }
         };
         Ok(Ok(self
-            .report_and_watch(items, hooks, pruned, &facts)
+            .report_and_watch(items, hooks, pruned, kept, &facts)
             .await?))
     }
 
@@ -374,6 +378,7 @@ impl WorkSync<'_> {
         mut items: Vec<SyncItem<'m>>,
         hooks: Option<EventHooks<'m>>,
         pruned: RemovalProgress,
+        mut unplaced: Vec<UnplacedObject>,
         facts: &SyncContext,
     ) -> Result<Outcome, ApiError> {
         let (connection, watchers) = (self.connection, self.watchers);
@@ -410,8 +415,10 @@ impl WorkSync<'_> {
         }
         let without_status = first_without_status(&connection.discovery, &items).await?;
         facts.references.report_without_status(without_status);
-        let related = related::read_related_objects(connection, &watchers.unmarked, facts).await;
-        let again = watch_unlabelled_objects(watchers, &items, &related, facts).await;
+        let kept = unplaced.iter().filter_map(UnplacedObject::kept_crd);
+        facts.references.report_kept_crds(kept.collect());
+        unplaced.extend(related::read_related_objects(connection, &watchers.unmarked, facts).await);
+        let again = watch_unlabelled_objects(watchers, &items, &unplaced, facts).await;
         let mut outcome = Outcome {
             leftovers: pruned.waits,
             stuck: pruned.stuck,

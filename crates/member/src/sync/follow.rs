@@ -11,7 +11,7 @@ use windlass_render::manifest::ManifestId;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{COMPARE_INTERVAL, SyncItem, WAIT};
 use crate::sync::outcome::Desired;
-use crate::sync::related::LiveRelatedObject;
+use crate::sync::related::UnplacedObject;
 use crate::sync::webhooks::update_endpoint_watches;
 use crate::watch::causes::WorkloadState;
 use crate::watch::placed::Watches;
@@ -126,7 +126,7 @@ pub(crate) fn track_availability(
 pub(crate) async fn watch_unlabelled_objects(
     watchers: &Watchers,
     items: &[SyncItem<'_>],
-    related: &[LiveRelatedObject],
+    unplaced: &[UnplacedObject],
     facts: &SyncContext,
 ) -> Option<Duration> {
     let comparisons = items.iter().filter_map(|item| {
@@ -145,9 +145,10 @@ pub(crate) async fn watch_unlabelled_objects(
                 id: item.id(),
                 live: item.live.as_deref(),
                 follows_status: false,
+                kept: None,
             })
         })
-        .chain(related.iter().map(LiveRelatedObject::as_read))
+        .chain(unplaced.iter().map(UnplacedObject::as_read))
         .collect();
     let needs_polling = |item: &SyncItem<'_>| {
         let reports_drift = !item.is_unmarked && (item.is_conditional || item.listed_as.is_some());

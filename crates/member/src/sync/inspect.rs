@@ -1,5 +1,7 @@
 //! Decides the action for each manifest. The caches suffice for most objects; the others are read and compared.
 
+mod chart_crds;
+
 use std::collections::HashSet;
 
 use futures::FutureExt;
@@ -14,6 +16,7 @@ use crate::sync::dry_run::DriftComparer;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
 use crate::sync::planner::SyncPlanner;
+use crate::sync::related::UnplacedObject;
 use crate::sync::resolve::resolve_kinds;
 use crate::sync::webhooks::enforce_ready_webhooks;
 use crate::watch::unmarked::UnlabelledLookup;
@@ -40,7 +43,7 @@ impl Inspector<'_> {
     /// The cluster did not answer.
     pub async fn inspect(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
         self.inspect_cached(items);
-        self.inspect_uncached(items).await
+        self.inspect_uncached(items).await.map(drop)
     }
 
     /// The first half of [`Self::inspect`], which sends no request.
@@ -50,9 +53,13 @@ impl Inspector<'_> {
         }
     }
 
-    /// The second half of [`Self::inspect`].
-    pub async fn inspect_uncached(&self, items: &mut [SyncItem<'_>]) -> Result<(), ApiError> {
+    /// The second half of [`Self::inspect`]. Returns the objects from a chart's folder `crds/` that stay as they are.
+    pub async fn inspect_uncached(
+        &self,
+        items: &mut [SyncItem<'_>],
+    ) -> Result<Vec<UnplacedObject>, ApiError> {
         let planner = self.planner();
+        let kept = Box::pin(self.inspect_chart_crds(items)).await?;
         // Namespaces come first: a missing namespace is empty, so its objects need no request.
         self.inspect_live(items, |item| item.manifest.id.kind == "Namespace")
             .await?;
@@ -81,7 +88,7 @@ impl Inspector<'_> {
         self.inspect_live(items, |_| true).await?;
         self.inspect_differences(items).await?;
         ignore_autoscaled_replicas(self.connection.writer.client(), &planner, items).await;
-        Ok(())
+        Ok(kept)
     }
 
     async fn inspect_live(

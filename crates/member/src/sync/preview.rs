@@ -30,6 +30,7 @@ use crate::sync::inspect::{Inspector, rule_out_outage};
 use crate::sync::item::{ItemAction, SyncItem, build_sync_items};
 use crate::sync::outcome::Desired;
 use crate::sync::report_only::read_all;
+use crate::sync::resolve::resolve_scopes;
 use crate::watch::watchers::Watchers;
 
 /// The type of a preview.
@@ -71,7 +72,8 @@ pub(crate) struct Previewer<'a> {
 impl Previewer<'_> {
     pub async fn all_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
         let facts = self.preview_context().await?;
-        let mut objects = self.preview_items(&facts).await?;
+        let manifests = resolve_scopes(&self.connection.discovery, self.desired).await?;
+        let mut objects = self.preview_items(&manifests, &facts).await?;
         let record = Record::read(&facts.work);
         if record
             .revision
@@ -80,7 +82,7 @@ impl Previewer<'_> {
             let is_delivery = self.question == Question::Delivery;
             objects.extend(is_delivery.then(|| earlier_placement_preview(self.desired)));
         } else if !record.is_taking {
-            let listed = self.desired.manifests.iter().map(|manifest| &manifest.id);
+            let listed = manifests.iter().map(|manifest| &manifest.id);
             for entry in facts.inventory.surplus(listed) {
                 objects.extend(self.preview_obsolete_entry(&entry, &facts).await?);
             }
@@ -90,7 +92,8 @@ impl Previewer<'_> {
 
     pub async fn listed_objects(&self) -> Result<Vec<ObjectPreview>, ApiError> {
         let facts = self.preview_context().await?;
-        self.preview_items(&facts).await
+        let manifests = resolve_scopes(&self.connection.discovery, self.desired).await?;
+        self.preview_items(&manifests, &facts).await
     }
 
     async fn preview_context(&self) -> Result<SyncContext, ApiError> {
@@ -102,14 +105,17 @@ impl Previewer<'_> {
         Ok(SyncContext::new(self.desired, Some(revision), work))
     }
 
-    async fn preview_items(&self, facts: &SyncContext) -> Result<Vec<ObjectPreview>, ApiError> {
+    async fn preview_items(
+        &self,
+        manifests: &Arc<[Arc<Manifest>]>,
+        facts: &SyncContext,
+    ) -> Result<Vec<ObjectPreview>, ApiError> {
         let inspector = Inspector {
             connection: self.connection,
             works: self.works,
             watchers: self.watchers,
             facts,
         };
-        let manifests = &self.desired.manifests;
         let manifests = match fill_generated_values(
             self.connection,
             &self.watchers.placed,

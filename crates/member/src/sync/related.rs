@@ -2,27 +2,41 @@
 
 use kube::core::DynamicObject;
 use windlass_cluster::discovery::KnownKind;
+use windlass_render::chart_crds::{CrdAction, KeptCrd};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::connection::MemberApiConnection;
 use crate::sync::facts::SyncContext;
 use crate::watch::unmarked::{ObjectRead, UnlabelledLookup, UnlabelledWatches};
 
-/// A related object, as the cluster has it.
-pub(crate) struct LiveRelatedObject {
-    kind: KnownKind,
-    id: ManifestId,
-    live: Option<DynamicObject>,
+/// An object that a sync depends on and doesn't write, as the cluster has it.
+pub(crate) struct UnplacedObject {
+    pub kind: KnownKind,
+    pub id: ManifestId,
+    pub live: Option<DynamicObject>,
+    /// The decision to keep the object, if it is from a chart's folder `crds/`.
+    pub kept: Option<CrdAction>,
 }
 
-impl LiveRelatedObject {
+impl UnplacedObject {
     pub fn as_read(&self) -> ObjectRead<'_> {
         ObjectRead {
             kind: &self.kind,
             id: &self.id,
             live: self.live.as_ref(),
-            follows_status: false,
+            // The status of a CRD says whether it is established, and which versions are stored.
+            follows_status: self.kept.is_some(),
+            kept: self.kept.as_ref(),
         }
+    }
+
+    /// The report on a CRD that stays although the chart's has more.
+    pub fn kept_crd(&self) -> Option<KeptCrd> {
+        let Some(CrdAction::Keep(Some(cause))) = self.kept.clone() else {
+            return None;
+        };
+        let id = self.id.clone();
+        Some(KeptCrd { id, cause })
     }
 }
 
@@ -31,7 +45,7 @@ pub(crate) async fn read_related_objects(
     connection: &MemberApiConnection,
     watched: &UnlabelledWatches,
     facts: &SyncContext,
-) -> Vec<LiveRelatedObject> {
+) -> Vec<UnplacedObject> {
     let mut all = Vec::new();
     for id in facts.references.related() {
         let Ok(Some(kind)) = connection.discovery.kind(&id.gvk()).await else {
@@ -47,8 +61,13 @@ pub(crate) async fn read_related_objects(
             if let Some(live) = &mut live {
                 (live.data, live.metadata.managed_fields) = (serde_json::json!({}), None);
             }
-            let id = id.clone();
-            all.push(LiveRelatedObject { kind, id, live });
+            let (id, kept) = (id.clone(), None);
+            all.push(UnplacedObject {
+                kind,
+                id,
+                live,
+                kept,
+            });
         }
     }
     let missing = all.iter().filter(|it| it.live.is_none());

@@ -86,7 +86,10 @@ fn resolve_unserved_kinds(memory: &Memory, items: &mut [SyncItem<'_>], facts: &S
         }
         item.retry = None;
         // If the cluster has the definition, the object may exist in another version.
-        if !crds.iter().any(|crd| crd_defines_kind(crd, item.id())) {
+        if !crds
+            .iter()
+            .any(|crd| crd_defines_kind(&crd.object, item.id()))
+        {
             let (kind, version) = (&item.id().kind, item.id().api_version());
             let message = format!(
                 "this cluster does not serve {kind} in {version}; update its CustomResourceDefinition there"

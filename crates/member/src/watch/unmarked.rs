@@ -19,6 +19,7 @@ use windlass_api::ObjectKey;
 use windlass_cluster::cache::DeltaText;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
+use windlass_render::chart_crds::{CrdAction, KeepCause};
 use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
@@ -59,6 +60,7 @@ struct LastReadObject {
     version: Option<String>,
     fingerprint: String,
     follows_status: bool,
+    kept: Option<CrdAction>,
     /// The object as JSON. Its copies on other clusters share most of that memory.
     json: DeltaText,
 }
@@ -71,6 +73,7 @@ impl LastReadObject {
             version: live.metadata.resource_version.clone(),
             fingerprint: fingerprint(&live.metadata, has_reliable_generation(&id.kind)),
             follows_status: read.follows_status,
+            kept: read.kept.cloned(),
             json: DeltaText::new(&json, id),
         }
     }
@@ -83,6 +86,8 @@ pub(crate) struct ObjectRead<'a> {
     pub live: Option<&'a DynamicObject>,
     /// Whether a change of only its status wakes the Work, too.
     pub follows_status: bool,
+    /// The decision to keep the object, if it is from a chart's folder `crds/`.
+    pub kept: Option<&'a CrdAction>,
 }
 
 /// The cached state of an object that lacks the hub's label.
@@ -138,6 +143,25 @@ impl UnlabelledWatches {
                     .map_or(UnlabelledLookup::Unknown, UnlabelledLookup::Object)
             }
             _ => UnlabelledLookup::Unknown,
+        }
+    }
+
+    /// An object that the Work has decided to keep, and why, if it has not changed since.
+    pub fn kept_crd(
+        &self,
+        work: &str,
+        desired: Digest,
+        kind: &KnownKind,
+        id: &ManifestId,
+    ) -> Option<(DynamicObject, Option<KeepCause>)> {
+        let UnlabelledLookup::Object(live) = self.get(work, desired, kind, id) else {
+            return None;
+        };
+        let watch = self.kinds.lock().get(&gvk(kind)).cloned()?;
+        let readers = watch.readers.lock();
+        match &readers.get(work)?.objects.get(&key_of(id))?.as_ref()?.kept {
+            Some(CrdAction::Keep(cause)) => Some((*live, cause.clone())),
+            _ => None,
         }
     }
 
