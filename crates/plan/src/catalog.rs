@@ -61,6 +61,8 @@ impl Listed {
 #[derive(Debug, Default)]
 pub struct Catalog {
     objects: HashMap<ManifestId, Listed>,
+    /// The objects whose scope each cluster decides, by their IDs without a namespace.
+    if_cluster_scoped: HashMap<ManifestId, ManifestId>,
     has_overrides: bool,
 }
 
@@ -98,6 +100,10 @@ impl Catalog {
             };
             // A tenant must not inherit an object that it may not place.
             let is_refused = refusal(scope, filter.confinement(), &part).is_some();
+            if let (Scope::Cluster, Some(other)) = (scope, manifest.id_if_cluster_scoped()) {
+                all.if_cluster_scoped
+                    .insert(other.any_version(), id.any_version());
+            }
             all.objects
                 .entry(id.any_version())
                 .or_insert_with(|| Listed {
@@ -130,7 +136,10 @@ impl Catalog {
     /// Looks up an object, regardless of its API version.
     #[must_use]
     pub fn get(&self, id: &ManifestId) -> Option<&Listed> {
-        self.objects.get(&id.any_version())
+        let id = id.any_version();
+        self.objects
+            .get(&id)
+            .or_else(|| self.objects.get(self.if_cluster_scoped.get(&id)?))
     }
 
     /// Whether the catalog contains the object and the placement is allowed to place.

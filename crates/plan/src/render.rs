@@ -269,13 +269,15 @@ pub(crate) fn apply_overrides(
     if rendered.iter().all(|part| *part == Rendered::Same) {
         return Ok(Arc::clone(manifests));
     }
+    // What a tenant may have patched must stay in its namespace, even if its kind turns out to be cluster-scoped.
+    let has_tenants = overrides.iter().any(|it| it.is_confined);
     let put = |(manifest, part): (&Arc<Manifest>, Rendered)| match part {
         Rendered::Same => Some(Arc::clone(manifest)),
         Rendered::LeftOut => None,
         Rendered::Changed(object) => {
             let mut changed = Manifest::of_snapshot(object)
                 .from(manifest.part, manifest.envelope.clone())
-                .vouched(manifest.vouched)
+                .vouched(manifest.vouched && !has_tenants)
                 .made_from(manifest.source.clone());
             changed.problem = changed.problem.or_else(|| manifest.problem.clone());
             Some(Arc::new(changed))

@@ -24,7 +24,7 @@ use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::{EffectiveApply, rollout_type};
 use windlass_status::omissions::omitted_entries;
 
-use super::{DropTrigger, HubReferenceLookup, find_manifest, is_same_object};
+use super::{DropTrigger, HubReferenceLookup, find_manifest, is_manifest_of};
 use crate::caches::addons::addon_placement_name;
 use crate::decisions::ReconcileDecision;
 use crate::world::World;
@@ -273,9 +273,7 @@ impl HubReferenceLookup {
         }
         let bound = |id: &ManifestId| match &rendered {
             _ if !catalog.places(id) => Bound::Without,
-            Some(all) if !all.iter().any(|manifest| is_same_object(&manifest.id, id)) => {
-                Bound::LeftOut
-            }
+            Some(all) if !all.iter().any(|manifest| is_manifest_of(manifest, id)) => Bound::LeftOut,
             _ => Bound::With,
         };
         Ok(ids.iter().map(bound).collect())

@@ -109,6 +109,10 @@ pub struct Version {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub predecessors: Vec<Parent>,
+    /// The positions of the manifests whose scope the cluster decides ([`Manifest::id_if_cluster_scoped`]).
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unscoped: Vec<usize>,
     /// Which copies the version may change that its binding has not placed.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "MayReplace::is_anything")]
@@ -244,6 +248,7 @@ impl OrderId {
             version.may_replace = MayReplace::Anything;
             // The digest covers them, and earlier releases left them out.
             version.counts = None;
+            version.unscoped.clear();
         });
         Some(Self {
             text: Digest::of_bytes(text.as_bytes()),
@@ -294,6 +299,9 @@ impl Version {
             related: Vec::new(),
             inherited_routes: Vec::new(),
             predecessors: Vec::new(),
+            unscoped: (0..manifests.len())
+                .filter(|at| manifests[*at].id_if_cluster_scoped().is_some())
+                .collect(),
             may_replace: MayReplace::Anything,
         }
     }
@@ -336,6 +344,7 @@ impl Version {
                     }
                 };
                 let uid = sources.next().filter(|uid| !uid.is_empty());
+                let manifest = manifest.vouched(self.unscoped.contains(&all.len()));
                 let manifest = Arc::new(manifest.made_from(uid.map(|uid| Source::new(uid, None))));
                 all.push(Placed { manifest, work });
             }
