@@ -15,7 +15,7 @@ use windlass_plan::restarts::restarts_on_config_change;
 use windlass_plan::works::agent::supports_hooks;
 use windlass_render::config::{Reads, workloads_with_new_values};
 use windlass_render::hooks::record::RolloutDirection;
-use windlass_render::{generated, hooks};
+use windlass_render::{chart_crds, generated, hooks};
 use windlass_status::defaults::EffectiveApply;
 
 use super::{Delivery, PreparedDelivery};
@@ -111,8 +111,8 @@ impl Delivery {
         Ok(Next::After(RECHECK))
     }
 
-    /// The apply strategy for an agent. One that can't keep generated values takes over only equal objects, so that it
-    /// doesn't overwrite the password of a Helm release.
+    /// The apply strategy for an agent. One that can't keep generated values or CRDs takes over only equal objects, so
+    /// that it overwrites neither the password of a Helm release nor somebody's newer CRD.
     pub(super) fn strategy_for(
         &self,
         sending: &PreparedDelivery<'_>,
@@ -120,9 +120,19 @@ impl Delivery {
     ) -> Option<ApplyStrategy> {
         let spec = &sending.binding.spec;
         let mut apply = EffectiveApply::of(spec.apply_strategy.as_ref());
+        let (cluster, manifests) = (&spec.target_cluster, &sending.manifests);
+        let overwrites_values =
+            || !self.can_run_hooks(cluster, kind) && generated::has_generated_fields(manifests);
+        // No release of our agent restarts workloads but overwrites CRDs.
+        let overwrites_crds = || {
+            manifests
+                .iter()
+                .any(|it| chart_crds::is_minimum(&it.object))
+                && (kind == DeliveryKind::KubeFleetAgent
+                    || !self.members.can_restart_workloads(cluster))
+        };
         if apply.when_to_take_over != WhenToTakeOver::Always
-            || self.can_run_hooks(&spec.target_cluster, kind)
-            || !generated::has_generated_fields(&sending.manifests)
+            || !overwrites_values() && !overwrites_crds()
         {
             return spec.apply_strategy.clone();
         }

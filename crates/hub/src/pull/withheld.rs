@@ -1,5 +1,6 @@
 //! Objects in envelopes that the hub refuses to place, for example because of a new flag. An agent deletes every object
-//! that leaves its Works, so such an object stays there in its last version. Generated values stay there, too.
+//! that leaves its Works, so such an object stays there in its last version. Generated values and a
+//! chart's newer CRDs stay there, too.
 
 use std::sync::Arc;
 
@@ -8,14 +9,15 @@ use windlass_api::ObjectKey;
 use windlass_api::pull::Work;
 use windlass_cluster::ApiError;
 use windlass_plan::works::withheld::{is_refused, keep_placed, preserve_generated_values};
-use windlass_render::generated;
 use windlass_render::manifest::Manifest;
+use windlass_render::{chart_crds, generated};
 
 use super::deliver::Pull;
 
 impl Pull {
     /// The manifests for the Works of a placement on a cluster. The cache has no specs, so the Works are read if any
-    /// manifest is refused or has generated values. The inner error says why those can't be kept.
+    /// manifest is refused, is from a folder `crds/`, or has generated values.
+    /// The inner error says why those can't be kept.
     pub(crate) async fn merge_with_placed_manifests(
         &self,
         cluster: &str,
@@ -23,7 +25,8 @@ impl Pull {
         manifests: &[Arc<Manifest>],
     ) -> Result<Result<Vec<Arc<Manifest>>, String>, ApiError> {
         let mut works = Vec::new();
-        if manifests.iter().any(|it| is_refused(it)) || generated::has_generated_fields(manifests) {
+        let may_stay = |it: &Arc<Manifest>| is_refused(it) || chart_crds::is_minimum(&it.object);
+        if manifests.iter().any(may_stay) || generated::has_generated_fields(manifests) {
             for known in self.caches.works_of(cluster, placement) {
                 let (namespace, name) = (known.namespace(), known.name_any());
                 works.extend(self.writer.get::<Work>(namespace.as_deref(), &name).await?);

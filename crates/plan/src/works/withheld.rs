@@ -7,6 +7,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::pull::Work;
 use windlass_render::ObjectId;
+use windlass_render::chart_crds::{self, Authorship, CrdAction};
 use windlass_render::fields::move_string_data_to_data;
 use windlass_render::generated::{
     LiveCounterpart, ObjectWithGeneratedFields, manifests_with_live_values,
@@ -21,7 +22,8 @@ pub fn is_refused(manifest: &Manifest) -> bool {
     problem.is_some_and(|problem| problem.reason == ManifestReason::ManifestApplyFailed)
 }
 
-/// Replaces each refused manifest with the version that these Works contain, if they contain one.
+/// Replaces a manifest with the version that these Works contain if it is refused, or if it would downgrade a CRD from
+/// a chart's folder `crds/`.
 #[must_use]
 pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Manifest>> {
     let lists = works
@@ -30,8 +32,13 @@ pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Man
     let placed = lists.flatten().map(|raw| Manifest::of_snapshot(raw.0));
     let mut placed: HashMap<_, _> = placed.map(|last| (last.id.any_version(), last)).collect();
     let kept = |manifest: &Arc<Manifest>| {
-        let last = is_refused(manifest).then(|| placed.remove(&manifest.id.any_version()));
-        match last.flatten() {
+        let stays = |last: &Manifest| {
+            is_refused(manifest)
+                || chart_crds::is_minimum(&manifest.object)
+                    && chart_crds::decide(&manifest.object, &last.object, Authorship::Own)
+                        != CrdAction::Apply
+        };
+        match placed.remove(&manifest.id.any_version()).filter(stays) {
             Some(last) => Arc::new(last.from(manifest.part, manifest.envelope.clone())),
             None => Arc::clone(manifest),
         }
