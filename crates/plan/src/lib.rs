@@ -85,6 +85,7 @@ mod effect;
 pub mod identifier;
 #[doc(hidden)]
 pub mod images;
+mod kept_crds;
 #[doc(hidden)]
 pub mod left_apps;
 mod legacy;

@@ -231,9 +231,9 @@ pub fn notes<'a>(placement: &'a Placement, shown: Option<&Condition>) -> Vec<&'a
             type_ if type_ == placement_deletion_held(scope) && condition.status == "True" => {
                 Some(&*condition.message)
             }
-            condition_types::RESOURCES_MISSING | condition_types::RESTART_REQUIRED => {
-                Some(&*condition.message)
-            }
+            condition_types::RESOURCES_MISSING
+            | condition_types::RESTART_REQUIRED
+            | condition_types::CRDS_KEPT => Some(&*condition.message),
             _ => None,
         })
         .collect()

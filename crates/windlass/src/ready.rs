@@ -208,6 +208,7 @@ fn warn_about_what_clusters_lack(placement: &Placement) {
         condition_types::RESOURCES_MISSING,
         condition_types::RESTART_REQUIRED,
         condition_types::TRACKED_ON_CLUSTER,
+        condition_types::CRDS_KEPT,
     ];
     for found in types.into_iter().filter_map(|it| find(conditions, it)) {
         warn(&ObjectKey::of(placement), &found.message);

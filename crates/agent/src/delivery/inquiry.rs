@@ -19,6 +19,7 @@ use windlass_member::demand::{Assessment, Demand, Freshness};
 use windlass_plan::works::agent::order::{Order, Task};
 use windlass_plan::works::agent::question::{Answer, Facts, Question};
 use windlass_plan::works::agent::report::Deleted;
+use windlass_render::chart_crds::KeptCrd;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection};
@@ -82,6 +83,7 @@ pub(super) struct InquiryLog {
     pub without_status: Option<ManifestId>,
     pub old_values: Vec<ManifestId>,
     pub tracked: Vec<ManifestId>,
+    pub kept_crds: Vec<KeptCrd>,
     pub found: Option<FoundCopy>,
 }
 
@@ -321,6 +323,10 @@ impl Demand for HubAnswerReferences {
 
     fn report_tracked(&self, objects: Vec<ManifestId>) {
         self.needs.lock().tracked = objects;
+    }
+
+    fn report_kept_crds(&self, kept: Vec<KeptCrd>) {
+        self.needs.lock().kept_crds = kept;
     }
 
     fn report_old_values(&self, workloads: Vec<ManifestId>) {

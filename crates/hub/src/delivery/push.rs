@@ -14,6 +14,7 @@ use windlass_plan::binding_status::report::ignored;
 use windlass_plan::planner::protection::is_protected;
 use windlass_plan::{report_back, shares};
 use windlass_render::cause::Diagnoses;
+use windlass_render::chart_crds::KeptCrd;
 use windlass_render::hooks::HookReport;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::ReplicaReport;
@@ -30,6 +31,7 @@ pub(super) struct SyncObservations {
     pub missing: Vec<ManifestId>,
     pub old_values: Vec<ManifestId>,
     pub tracked: Vec<ManifestId>,
+    pub kept_crds: Vec<KeptCrd>,
     pub without_status: Option<ManifestId>,
 }
 
@@ -88,6 +90,7 @@ impl Delivery {
             missing: references.take_missing_objects(),
             old_values: references.take_old_values(),
             tracked: references.take_tracked(),
+            kept_crds: references.take_kept_crds(),
             without_status: references.take_without_status(),
         };
         let binding = self
@@ -136,6 +139,7 @@ impl Delivery {
             missing,
             old_values,
             tracked,
+            kept_crds,
             without_status,
         } = observed;
         if let Some(error) = &outcome.error {
@@ -176,6 +180,7 @@ impl Delivery {
                         report.set_serving(replicas);
                         report.set_restart_required(old_values);
                         report.set_tracked(tracked);
+                        report.set_kept_crds(kept_crds);
                         let awaited = without_status.as_ref().map(AwaitedStatus::Missing);
                         pending = report.await_status(awaited, sending.placement);
                         if class_of(sending.placement).is_some() || !replicas.divided.is_empty() {

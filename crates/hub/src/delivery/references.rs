@@ -31,6 +31,7 @@ use windlass_plan::removal::{
     allows_recreation, causes, is_deleted_by_tool, skips_delete_hooks, tools,
 };
 use windlass_plan::restarts::restarts_on_config_change;
+use windlass_render::chart_crds::KeptCrd;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
@@ -78,6 +79,7 @@ pub(super) struct HubReferenceLookup {
     without_status: Mutex<Option<ManifestId>>,
     old_values: Mutex<Vec<ManifestId>>,
     tracked: Mutex<Vec<ManifestId>>,
+    kept_crds: Mutex<Vec<KeptCrd>>,
     found: Mutex<Option<FoundCopy>>,
 }
 
@@ -162,6 +164,7 @@ impl Delivery {
             without_status: Mutex::default(),
             old_values: Mutex::default(),
             tracked: Mutex::default(),
+            kept_crds: Mutex::default(),
             found: Mutex::default(),
         }
     }
@@ -186,6 +189,10 @@ impl HubReferenceLookup {
 
     pub(super) fn take_tracked(&self) -> Vec<ManifestId> {
         std::mem::take(&mut self.tracked.lock())
+    }
+
+    pub(super) fn take_kept_crds(&self) -> Vec<KeptCrd> {
+        std::mem::take(&mut self.kept_crds.lock())
     }
 
     pub(super) fn take_old_values(&self) -> Vec<ManifestId> {
@@ -345,12 +352,17 @@ fn find_manifest<'a>(content: &'a Content, id: &ManifestId) -> Option<&'a Arc<Ma
     content
         .manifests
         .iter()
-        .find(|manifest| is_same_object(&manifest.id, id))
+        .find(|manifest| is_manifest_of(manifest, id))
 }
 
-/// Whether two identifiers name the same object, in any API version.
-fn is_same_object(a: &ManifestId, b: &ManifestId) -> bool {
-    a.name == b.name && a.kind == b.kind && a.namespace == b.namespace && a.group == b.group
+/// Whether a manifest is for an object on a cluster, in any API version.
+fn is_manifest_of(manifest: &Manifest, id: &ManifestId) -> bool {
+    let own = &manifest.id;
+    own.name == id.name
+        && own.kind == id.kind
+        && own.group == id.group
+        && (own.namespace == id.namespace
+            || id.namespace.is_none() && manifest.id_if_cluster_scoped().is_some())
 }
 
 impl Demand for HubReferenceLookup {
@@ -465,6 +477,10 @@ impl Demand for HubReferenceLookup {
 
     fn report_tracked(&self, objects: Vec<ManifestId>) {
         *self.tracked.lock() = objects;
+    }
+
+    fn report_kept_crds(&self, kept: Vec<KeptCrd>) {
+        *self.kept_crds.lock() = kept;
     }
 
     fn report_old_values(&self, workloads: Vec<ManifestId>) {

@@ -1,14 +1,16 @@
-//! Puts warnings into a binding's status: missing objects, restarts for new values, and objects that a tool tracks.
+//! Puts warnings into a binding's status: missing objects, restarts for new values, objects that a tool tracks, and
+//! CRDs that stay.
 
 use windlass_api::conditions::Status;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::text;
+use windlass_render::chart_crds::KeptCrd;
 use windlass_render::manifest::ManifestId;
 
 use super::report::Report;
 use crate::related::missing_objects_message;
 use crate::restarts::workloads_text;
-use crate::tracked;
+use crate::{kept_crds, tracked};
 
 impl Report<'_> {
     #[doc(hidden)]
@@ -19,6 +21,18 @@ impl Report<'_> {
                 Status::True,
                 reasons::TRACKING_MARKS_FOUND,
                 text::some_of(objects, tracked::NAMED),
+            );
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn set_kept_crds(&mut self, kept: &[KeptCrd]) {
+        if let Some(message) = kept_crds::binding_message(kept) {
+            self.add_condition(
+                condition_types::CRDS_KEPT,
+                Status::True,
+                reasons::CHART_CRD_NOT_APPLIED,
+                message,
             );
         }
     }

@@ -11,6 +11,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::placement::EnvelopeIdentifier;
 use windlass_render::availability::Availability;
 use windlass_render::cause::{Diagnoses, Diagnosis};
+use windlass_render::chart_crds::KeptCrd;
 use windlass_render::data::DataReport;
 use windlass_render::deletion::{Cause, Permit};
 use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
@@ -72,6 +73,10 @@ pub struct AgentReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tracked: Vec<ManifestId>,
+    /// The CRDs that stay although the chart's have more.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept_crds: Vec<KeptCrd>,
     /// The first custom resource that has no status although its kind has one.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -99,6 +104,7 @@ impl AgentReport {
             missing: Vec::new(),
             old_values: Vec::new(),
             tracked: Vec::new(),
+            kept_crds: Vec::new(),
             without_status: None,
             found: None,
         }
