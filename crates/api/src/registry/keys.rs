@@ -518,6 +518,11 @@ entries! {
             /// The webhooks that [fail open](rolling-updates.md#new-webhooks) until their Service has a ready endpoint.
             FAILING_OPEN = "windlass.dev/failing-open", Annotation(List);
         }
+        on "a webhook configuration, an APIService, or a CRD with a conversion webhook" by "the hub or our agent" {
+            /// Short digests of the manifest's values that [a controller may
+            /// replace](drift.md#what-a-controller-completes). They show whether a new version changes one.
+            APPLIED_VALUES = "windlass.dev/applied-values", Annotation(List);
+        }
         on "retained objects" by "the hub or our agent" {
             /// When the hub could first have deleted the object. With KubeFleet's agent, the manifest in the Work has
             /// it, too.
