@@ -1,7 +1,13 @@
 //! Packs rendered objects into envelopes. This module is pure.
 //!
-//! Namespaced objects go into ResourceEnvelopes in their namespace. Cluster-scoped objects go into
-//! ClusterResourceEnvelopes, and so do objects for reserved namespaces, which no placement selects.
+//! Namespaced objects go into ResourceEnvelopes in their namespace, if the placement can select that on the hub. All
+//! others go into ClusterResourceEnvelopes, which need no namespace there:
+//!
+//! | the object's namespace | why the placement doesn't select it |
+//! |---|---|
+//! | is reserved | no placement can |
+//! | is among the objects | it would be placed twice |
+//! | is not the release's, and the hub creates the placement | it belongs to somebody else, on the hub and on the clusters |
 //!
 //! An envelope that would exceed 800 KiB or 50 objects is split by a hash of each object's group, kind and name.
 //! Objects whose first bit is 0 stay, and the others move to a new envelope. If needed, each half is split again by the
@@ -12,7 +18,7 @@
 //! second bit creates `web-2` from `web-0`, and `web-3` from `web-1`. Names of different Addons can't collide, because
 //! the part after the last hyphen is always the number.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, json};
@@ -141,19 +147,50 @@ pub fn pack(
     objects: Vec<Value>,
     rules: &Rules<'_>,
 ) -> Result<Vec<Envelope>, RenderError> {
+    let ids = objects.iter().map(ObjectId::of);
+    let namespaces = ids.filter(|it| (it.group, it.kind) == ("", "Namespace"));
+    let rendered = BTreeSet::from_iter(namespaces.map(|it| it.name.to_owned()));
+    pack_selecting(addon, objects, rules, &|it| !rendered.contains(it))
+}
+
+/// As [`pack`], for a placement that selects no other namespace on the hub than the `release`'s.
+///
+/// # Errors
+/// See [`pack`].
+#[doc(hidden)]
+pub fn pack_for_namespace(
+    addon: &str,
+    objects: Vec<Value>,
+    rules: &Rules<'_>,
+    release: &str,
+) -> Result<Vec<Envelope>, RenderError> {
+    pack_selecting(addon, objects, rules, &|it| it == release)
+}
+
+fn pack_selecting(
+    addon: &str,
+    objects: Vec<Value>,
+    rules: &Rules<'_>,
+    is_selected: &dyn Fn(&str) -> bool,
+) -> Result<Vec<Envelope>, RenderError> {
+    if let Some(why) = rejection_reason(&objects, rules) {
+        return Err(RenderError::new(RenderFault::ObjectRejected, why));
+    }
     let mut by_namespace: BTreeMap<Option<String>, BTreeMap<String, EnvelopeItem>> =
         BTreeMap::new();
     for object in objects {
         let id = ObjectId::of(&object);
-        if let Some(why) = rejection_reason(&id, rules) {
-            return Err(RenderError::new(RenderFault::ObjectRejected, why));
-        }
         let is_reserved = id
             .namespace
             .is_some_and(|name| rules.reserves_namespace(name));
-        let item = EnvelopeItem::of(&object, &id, is_reserved)?;
+        let namespace = id.namespace.filter(|it| !is_reserved && is_selected(it));
+        let mut item = EnvelopeItem::of(&object, &id, namespace.is_none())?;
+        // A chart may render one name in many namespaces, and only the key has the namespace.
+        if namespace != id.namespace && !is_reserved {
+            item.bits = short_digest(&item.key);
+        }
         let is_crd = id.kind == "CustomResourceDefinition";
-        let namespace = id.namespace.filter(|_| !is_reserved).map(str::to_owned);
+        let namespace = namespace.map(str::to_owned);
         let description = id.to_string();
         let item = EnvelopeItem { object, ..item };
         let items = by_namespace.entry(namespace).or_default();
@@ -251,9 +288,9 @@ struct EnvelopeItem {
 }
 
 impl EnvelopeItem {
-    /// Computes all fields except `object`, which the caller sets.
-    fn of(object: &Value, id: &ObjectId<'_>, is_reserved: bool) -> Result<Self, RenderError> {
-        let mut key = envelope_data_key(id, id.namespace.filter(|_| is_reserved));
+    /// Computes all fields except `object`, which the caller sets. `is_mixed`: the envelope is for any namespace.
+    fn of(object: &Value, id: &ObjectId<'_>, is_mixed: bool) -> Result<Self, RenderError> {
+        let mut key = envelope_data_key(id, id.namespace.filter(|_| is_mixed));
         let mut called = format!("{}/{}/{}", id.group, id.kind, id.name);
         // Each variant has its own form of an object.
         if let Some(variants) = annotation(object, keys::ADDON_VARIANTS) {
@@ -307,18 +344,22 @@ fn split_by_hash(
     split_by_hash(go, largest, depth + 1, number | 1 << depth, leaves)
 }
 
-fn rejection_reason(id: &ObjectId<'_>, rules: &Rules<'_>) -> Option<String> {
-    if id.group == addon::GROUP {
+fn rejection_reason(objects: &[Value], rules: &Rules<'_>) -> Option<String> {
+    let ids = || objects.iter().map(ObjectId::of);
+    if let Some(id) = ids().find(|it| it.group == addon::GROUP) {
         return Some(format!(
             "{id} is of a kind that only the hub uses, so it can't be placed"
         ));
     }
     let refused = |name: &&str| rules.reserves_namespace(name) && !rules.permits_namespace(name);
-    let namespace = id.namespace.filter(refused)?;
-    let permit = if is_hub_namespace(namespace) {
-        ""
-    } else {
-        "allow it in spec.reservedNamespaces, or "
+    let (id, namespace) = ids().find_map(|it| Some((it, it.namespace.filter(refused)?)))?;
+    // One change of the Addon must be enough.
+    let all = BTreeSet::from_iter(ids().filter_map(|it| it.namespace.filter(refused)));
+    let all = Vec::from_iter(all.into_iter().filter(|it| !is_hub_namespace(it)));
+    let permit = match (is_hub_namespace(namespace), all.as_slice()) {
+        (true, _) => String::new(),
+        (false, [_]) => "allow it in spec.reservedNamespaces, or ".to_owned(),
+        (false, all) => format!("allow {} in spec.reservedNamespaces, or ", all.join(" and ")),
     };
     Some(format!(
         "{id}: namespace {namespace} is reserved; {permit}choose another one if the chart has a value for it"

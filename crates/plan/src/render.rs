@@ -156,11 +156,10 @@ pub(crate) fn open_envelopes_for_edition(
     }
 }
 
-/// The reserved Namespaces that administrators have placed with their apps. Selection has checked that they meant to.
+/// The reserved Namespaces that administrators have placed with their apps or Addons. The hub has checked that they
+/// meant to.
 fn reserved_namespaces_of_apps(objects: &[Value], filter: &ApiFilter) -> Vec<Value> {
-    let of_apps = objects
-        .iter()
-        .filter(|it| windlass_render::is_vouched(it) && listed::app_of(it).is_some());
+    let of_apps = objects.iter().filter(|it| windlass_render::is_vouched(it));
     let is_reserved = |it: &&Value| {
         let id = windlass_render::ObjectId::of(it);
         listed::is_allowed_app_namespace(&id) && filter.is_reserved(id.name)

@@ -495,9 +495,9 @@ entries! {
             HELM_FAILED = "HelmFailed", Reason;
         }
         on "an Addon's placement" by "the hub" {
-            /// List `spec.namespace` in `reservedNamespaces`, or choose another one.
+            /// List `spec.namespace` in `reservedNamespaces`, or create the Addon again with another one.
             NAMESPACE_RESERVED = "NamespaceReserved", Reason;
-            /// Change the chart's values so that it uses only `spec.namespace`, or use `spec.placement.ref`.
+            /// Only earlier releases refuse a chart with objects in other namespaces; upgrade the hub.
             OTHER_NAMESPACES = "OtherNamespaces", Reason;
             /// The hub's API server rejected or changed an envelope, for example because of an admission policy; the
             /// hub retries.

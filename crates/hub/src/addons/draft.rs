@@ -11,7 +11,7 @@ use windlass_addons::archive::{self, Archive};
 use windlass_addons::catalogue::{InUse, object_name};
 use windlass_addons::manifests::Scopes;
 use windlass_addons::pack::Mark;
-use windlass_addons::placed::{Outcome, Placed};
+use windlass_addons::placed::Outcome;
 use windlass_addons::release::{ReleaseRenderRequest, RenderScope};
 use windlass_addons::render::{Limits, Renderer};
 use windlass_addons::{Before, Reading};
@@ -59,9 +59,8 @@ fn outcome_message(outcome: Outcome) -> String {
     match outcome {
         Outcome::Refused(why)
         | Outcome::Waits(why)
-        | Outcome::Failed(why, _)
-        | Outcome::Rendered(Placed::Refused(why)) => why.message,
-        other => format!("{other:?}"),
+        | Outcome::Failed(why, _) => why.message,
+        other @ Outcome::Rendered(_) => format!("{other:?}"),
     }
 }
 
@@ -96,9 +95,6 @@ impl AddonPreviewer<'_> {
         let known = live.and_then(|it| it.addon.status).unwrap_or_default();
         let made = self.render(&addon, &known).await?;
         let listed = envelopes::status_entries(&made.envelopes);
-        if let Some(placed) = rendering::check_envelope_namespaces(&addon, &listed) {
-            return Err(outcome_message(Outcome::Rendered(placed)));
-        }
         let mark = Mark {
             addon: addon.name_any(),
             render: Digest::of_bytes(b"preview"),
@@ -194,7 +190,7 @@ impl AddonPreviewer<'_> {
         };
         let release = release_request.render().await;
         release
-            .and_then(|it| rendering::pack_release(self.filter, &release_request, it))
+            .and_then(|it| rendering::pack_release(self.filter, addon, &release_request, it))
             .map_err(outcome_message)
     }
 

@@ -78,8 +78,8 @@ pub(super) async fn ensure_placement(
     let is_owned = is_owned_by(&*live, addon);
     if !is_owned && !is_from_earlier_addon(&live, addon) {
         let message = format!(
-            "ClusterResourcePlacement {name} does not belong to this Addon; rename one of them, or reference the \
-             placement in spec.placement.ref"
+            "ClusterResourcePlacement {name} does not belong to this Addon; create the Addon again, with another \
+             name or with that placement in spec.placement.ref"
         );
         return Ok(Err(Placed::Refused(Why::new(
             reasons::PLACEMENT_CONFLICT,

@@ -306,12 +306,6 @@ impl AddonActor {
             Ok(made) => made,
             Err(outcome) => return Ok(Err(outcome)),
         };
-        // Check before any write, because this Addon must not write into other namespaces.
-        if let Some(placed) =
-            rendering::check_envelope_namespaces(live, &envelopes::status_entries(&made.envelopes))
-        {
-            return Ok(Err(Outcome::Rendered(placed)));
-        }
         if let Some(outcome) = envelopes::find_name_conflict(self, live, &made.envelopes).await? {
             return Ok(Err(outcome));
         }
@@ -439,9 +433,6 @@ impl AddonActor {
         known: &AddonStatus,
     ) -> Result<Outcome, ApiError> {
         let listed = known.envelopes.clone().unwrap_or_default();
-        if let Some(placed) = rendering::check_envelope_namespaces(addon, &listed) {
-            return Ok(Outcome::Rendered(placed));
-        }
         if let Err(placed) =
             placement::ensure_placement(&self.world, &self.writer, addon, &self.filter, &listed)
                 .await?

@@ -1,28 +1,29 @@
 //! From a selected version to envelopes: downloads the archive, renders it with Helm, and packs the objects.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::ResourceExt;
 use serde_json::Value;
 use windlass_addons::archive::Archive;
 use windlass_addons::manifests::{Content, Scopes};
-use windlass_addons::pack::{Envelope, Rules, pack};
-use windlass_addons::placed::{Outcome, Placed, Why};
+use windlass_addons::pack::{Envelope, Rules, pack, pack_for_namespace};
+use windlass_addons::placed::{Outcome, Why};
 use windlass_addons::release::fleet::FleetVariants;
 use windlass_addons::release::{Release, ReleaseRenderRequest, RenderScope, add_missing};
 use windlass_addons::render::RenderRequest;
 use windlass_addons::{Fault, Source, archive};
 use windlass_api::ObjectKey;
 use windlass_api::addon::extended::{AddonStatusExtension, ExtendedAddon};
-use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
+use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::member::MemberCluster;
 use windlass_api::names::is_hub_namespace;
 use windlass_api::registry::reasons;
 use windlass_api::values;
 use windlass_cluster::{ApiError, clock};
+use windlass_plan::selection::listed::is_allowed_app_namespace;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::Cluster;
+use windlass_render::{Cluster, ObjectId};
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
@@ -233,12 +234,13 @@ pub(super) async fn render_and_pack(
             );
             release.is_reproducible &= known.not_reproducible != Some(true);
         }
-        pack_release(&actor.filter, &release_request, release)
+        pack_release(&actor.filter, addon, &release_request, release)
     }))
 }
 
 pub(super) fn pack_release(
     filter: &ApiFilter,
+    addon: &Addon,
     release_request: &ReleaseRenderRequest<'_>,
     release: Release,
 ) -> Result<PackedRender, Outcome> {
@@ -255,23 +257,39 @@ pub(super) fn pack_release(
             message,
         )));
     }
+    let permitted = &release_request.request.reserved_namespaces;
     let rules = Rules {
-        refuses: &|object| filter.refuses_enveloped(object),
+        refuses: &|object| refusal(filter, permitted, object),
         is_reserved: &|namespace| filter.is_reserved(namespace),
-        permitted: &release_request.request.reserved_namespaces,
+        permitted,
+    };
+    let name = release_request.addon;
+    let envelopes = match addon.spec.placement.inline {
+        Some(_) => pack_for_namespace(name, objects, &rules, &addon.spec.namespace)?,
+        None => pack(name, objects, &rules)?,
     };
     skipped_hooks.truncate(HOOKS);
     assumed.truncate(KINDS);
     Ok(PackedRender {
         chart_digest: release_request.request.chart_digest.clone(),
         details: release.details,
-        envelopes: pack(release_request.addon, objects, &rules)?,
+        envelopes,
         objects: release.counts,
         skipped_hooks,
         assumed,
         namespace,
         is_reproducible: release.is_reproducible,
     })
+}
+
+/// Why an object is never placed. A chart may bring a reserved Namespace of its own, if the Addon names it.
+fn refusal(filter: &ApiFilter, permitted: &[String], object: &Value) -> Option<String> {
+    let (why, id) = (filter.refuses_enveloped(object)?, ObjectId::of(object));
+    if !is_allowed_app_namespace(&id) || !filter.is_reserved(id.name) {
+        return Some(why);
+    }
+    let is_named = permitted.iter().any(|it| it == id.name);
+    (!is_named).then(|| format!("{why}; allow it in spec.reservedNamespaces"))
 }
 
 pub(super) fn is_in_reserved_namespace(addon: &Addon, filter: &ApiFilter) -> bool {
@@ -289,9 +307,9 @@ pub(super) fn check_target_namespace(addon: &Addon, filter: &ApiFilter) -> Optio
         .any(|it| it == namespace);
     let advice = match (is_hub_namespace(namespace), is_listed) {
         _ if !is_in_reserved_namespace(addon, filter) => return None,
-        (true, _) => "so nothing can be placed in it; use another namespace",
+        (true, _) => "so nothing can be placed in it; create the Addon again with another namespace",
         (false, false) => {
-            "so the Addon must list it in spec.reservedNamespaces, or use another namespace"
+            "so the Addon must list it in spec.reservedNamespaces, or be created again with another namespace"
         }
         (false, true) => return None,
     };
@@ -309,31 +327,4 @@ pub(super) fn chart_digest(chosen: &ChosenVersion, archive: &Archive) -> String 
         .digest
         .clone()
         .unwrap_or_else(|| archive.digest.to_string())
-}
-
-/// Reports envelopes outside the Addon's namespace. A placement that the hub creates selects only that namespace, so
-/// the user must create the placement for such a chart.
-pub(super) fn check_envelope_namespaces(
-    addon: &Addon,
-    listed: &[RenderedEnvelope],
-) -> Option<Placed> {
-    addon.spec.placement.inline.as_ref()?;
-    let own = &addon.spec.namespace;
-    let others: BTreeSet<&String> = listed
-        .iter()
-        .filter_map(|envelope| envelope.namespace.as_ref())
-        .collect();
-    let others: Vec<&str> = others
-        .into_iter()
-        .filter(|namespace| *namespace != own)
-        .map(String::as_str)
-        .collect();
-    (!others.is_empty()).then(|| {
-        let message = format!(
-            "The chart also renders objects in namespaces other than {own}: {}; change its values, or set \
-             spec.placement.ref to a ClusterResourcePlacement that selects these namespaces",
-            others.join(", ")
-        );
-        Placed::Refused(Why::new(reasons::OTHER_NAMESPACES, message))
-    })
 }

@@ -21,7 +21,7 @@ use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::registry::keys;
-use windlass_api::{ObjectKey, finalizers, labels};
+use windlass_api::{ObjectKey, finalizers, labels, text};
 use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
@@ -219,21 +219,30 @@ pub fn settle(
         )));
     }
     for listing in &listings {
-        let expected = listing.envelopes.as_ref().map_or(0, Vec::len);
-        let found = whole
+        let all = listing.envelopes.as_deref().unwrap_or_default();
+        let missing = all
             .iter()
-            .filter(|(addon, _)| *addon == listing.addon)
-            .count();
-        if found < expected {
-            return Err(SelectError::Unwritten(format!(
-                "Addon {}: {found} of its {expected} envelopes are selected and up to date; until all are, the \
-                 placed resources stay as they are. Select them by the label {}",
-                listing.addon,
-                labels::ADDON
-            )));
+            .filter(|it| !whole.contains(&(&*listing.addon, *it)));
+        let missing = Vec::from_iter(missing);
+        if !missing.is_empty() {
+            return Err(incomplete_render(&listing.addon, all.len(), &missing));
         }
     }
     Ok(settled)
+}
+
+fn incomplete_render(addon: &str, expected: usize, missing: &[&RenderedEnvelope]) -> SelectError {
+    let namespaces = BTreeSet::from_iter(missing.iter().filter_map(|it| it.namespace.as_deref()));
+    let where_ = match namespaces.is_empty() {
+        true => String::new(),
+        false => format!(", and select the Namespace {}", text::some_of(namespaces, 5)),
+    };
+    SelectError::Unwritten(format!(
+        "Addon {addon}: {} of its {expected} envelopes are selected and up to date; until all are, the placed \
+         resources stay as they are. Select them by the label {}{where_}",
+        expected - missing.len(),
+        labels::ADDON
+    ))
 }
 
 /// Digest of the content of an envelope.
