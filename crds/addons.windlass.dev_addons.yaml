@@ -720,8 +720,8 @@ spec:
             properties:
               assumedKinds:
                 description: |-
-                  Rendered kinds, as `kind.group`, that the hub assumes are namespaced because neither Kubernetes, the chart nor
-                  the hub defines their scope. To define it, install their CRDs on the hub. Lists at most 20.
+                  Rendered kinds, as `kind.group`, whose scope the hub does not know. Each cluster decides it, but KubeFleet's
+                  agent treats them as namespaced. To define the scope, install their CRDs on the hub. Lists at most 20.
                 items:
                   type: string
                 type: array

@@ -104,7 +104,9 @@ impl Envelope {
     }
 
     /// Builds the envelope as a placement sees it, with the annotation that marks it as rendered by the hub.
-    fn to_selected_object(&self) -> Value {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn to_selected_object(&self) -> Value {
         json!({
             "apiVersion": format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"),
             "kind": self.kind(),

@@ -253,6 +253,19 @@ fn assess_rendered_and_ready(inputs: &Inputs<'_>) -> (ConditionAssessment, Condi
     (rendered, ready)
 }
 
+/// The Jobs and Pods, as `Kind/name`, that the render has left out although they are `pre-delete` hooks.
+#[doc(hidden)]
+#[must_use]
+pub fn skipped_delete_hooks(status: &AddonStatus) -> Vec<String> {
+    let skipped = status.skipped_hooks.iter().flatten();
+    let runnable = skipped.filter(|it| it.starts_with("Job/") || it.starts_with("Pod/"));
+    let named = runnable.filter_map(|it| it.rsplit_once(" ("));
+    named
+        .filter(|(_, events)| events.contains("pre-delete"))
+        .map(|(name, _)| name.to_owned())
+        .collect()
+}
+
 fn rendered_message(status: &AddonStatus) -> String {
     let version = status.version.as_deref().unwrap_or_default();
     let objects: i32 = status
@@ -279,7 +292,7 @@ fn rendered_message(status: &AddonStatus) -> String {
     }
     if let Some(assumed) = &status.assumed_kinds {
         message.push_str(&format!(
-            " The hub does not know these kinds and treats them as namespaced: {}.",
+            " The hub does not know the scope of these kinds, so each cluster decides it: {}.",
             assumed.join(", ")
         ));
     }

@@ -15,6 +15,7 @@ mod found;
 mod health_rules;
 mod hooks;
 pub mod kept;
+mod late_hooks;
 mod layout;
 mod migrate;
 mod prepare;

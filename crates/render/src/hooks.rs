@@ -1,5 +1,6 @@
 //! What the annotations of a hook mean (docs/reference/hooks.md). [`record`] says how far a cluster has come.
 
+pub mod late;
 pub mod record;
 
 use std::fmt;

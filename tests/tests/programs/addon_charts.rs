@@ -1,6 +1,6 @@
 //! Small charts with the features of common add-ons, rendered by the real Helm.
 
-mod bed;
+pub(crate) mod bed;
 mod generated;
 mod installs;
 mod variants;

@@ -25,6 +25,7 @@ use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection};
 use windlass_render::found::{FoundCopy, MayReplace};
 use windlass_render::hooks::HookReport;
+use windlass_render::hooks::late::LateHooks;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
 use windlass_render::replicas::ReplicaReport;
@@ -189,6 +190,7 @@ pub(super) struct HubAnswerReferences {
     direction: RolloutDirection,
     may_replace: MayReplace,
     skips_delete_hooks: bool,
+    late_hooks: Option<Box<LateHooks>>,
     allows_recreation: bool,
     restarts_on_config_change: bool,
     related: Vec<ManifestId>,
@@ -218,6 +220,7 @@ impl HubAnswerReferences {
                 .unwrap_or(RolloutDirection::Forward),
             may_replace: version.map(|it| it.may_replace).unwrap_or_default(),
             skips_delete_hooks: desired_state.skips_delete_hooks,
+            late_hooks: desired_state.late_hooks.clone(),
             allows_recreation: version.is_some_and(|it| it.allows_recreation),
             restarts_on_config_change: version.is_some_and(|it| it.restarts_on_config_change),
             related: version.map(|it| it.related.clone()).unwrap_or_default(),
@@ -311,6 +314,10 @@ impl Demand for HubAnswerReferences {
 
     fn skips_delete_hooks(&self) -> bool {
         self.skips_delete_hooks
+    }
+
+    fn late_hooks(&self) -> Option<&LateHooks> {
+        self.late_hooks.as_deref()
     }
 
     fn report_hooks(&self, report: HookReport) {

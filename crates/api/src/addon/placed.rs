@@ -239,8 +239,8 @@ pub struct AddonStatus {
     /// Chart hooks that the hub skipped, as `kind/name (events)`. Lists at most 50.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub skipped_hooks: Option<Vec<String>>,
-    /// Rendered kinds, as `kind.group`, that the hub assumes are namespaced because neither Kubernetes, the chart nor
-    /// the hub defines their scope. To define it, install their CRDs on the hub. Lists at most 20.
+    /// Rendered kinds, as `kind.group`, whose scope the hub does not know. Each cluster decides it, but KubeFleet's
+    /// agent treats them as namespaced. To define the scope, install their CRDs on the hub. Lists at most 20.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub assumed_kinds: Option<Vec<String>>,
     /// Whether the chart renders differently each time because it contains random values or dates. These values change

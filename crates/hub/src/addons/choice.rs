@@ -50,6 +50,21 @@ pub(super) fn choose_version(
         .map_err(|error| explain_choice_error(caches, addon, chart.as_deref(), &error))
 }
 
+/// Like [`choose_version`], but follows no newer version.
+pub(super) fn choose_running_version(
+    caches: &AddonCaches,
+    addon: &Addon,
+    known: &AddonStatus,
+) -> Result<ChosenVersion, Outcome> {
+    let chosen = choose_version(caches, addon, known)?;
+    if known.version.as_ref() == Some(&chosen.version.version) {
+        return Ok(chosen);
+    }
+    let mut pinned = addon.clone();
+    pinned.spec.update_policy = None;
+    choose_version(caches, &pinned, known)
+}
+
 /// Like [`choose_version`], but takes the available versions as an argument.
 pub(super) fn choose_version_among(
     addon: &Addon,

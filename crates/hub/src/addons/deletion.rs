@@ -15,13 +15,15 @@ use windlass_addons::placed::{Outcome, Placed, Why};
 use windlass_aggregator::readiness::{Readiness, State};
 use windlass_api::addon::Addon;
 use windlass_api::addon::extended::ExtendedAddon;
+use windlass_api::conditions::placement_deleting;
 use windlass_api::registry::reasons;
-use windlass_api::scoped::Placement;
-use windlass_api::{ObjectKey, finalizers, labels};
+use windlass_api::scoped::{Placement, Scope};
+use windlass_api::{ObjectKey, finalizers, labels, text};
 use windlass_cluster::ApiError;
 use windlass_plan::binding_status::pruning::may_have_dropped_objects;
 use windlass_plan::removal::{ORPHAN, confirm};
 use windlass_plan::snapshots::Group;
+use windlass_status::conditions::find;
 
 use super::addon::AddonActor;
 use super::envelopes::{envelope_api_resource, status_entry_without_digest};
@@ -37,6 +39,8 @@ use crate::worker::Next;
 /// The status of a large placement omits details, so it may not change when a binding has finished its deletions.
 /// Nor does any event tell a waiting Addon that its CustomResourceDefinition is being deleted.
 const RECHECK: Duration = Duration::from_secs(20);
+/// How much of the placement's message the Addon repeats.
+const DETAIL: usize = 2048;
 
 impl AddonActor {
     /// Adds the finalizer to the Addon. If the hub lacks permission to do so, deleting the CustomResourceDefinition
@@ -82,7 +86,10 @@ impl AddonActor {
             None
         } else {
             match placement.filter(|_| !finalizers::has(&*addon, ORPHAN)) {
-                Some(own) if is_own(&own) => self.delete_placement(&addon, own).await?,
+                Some(own) if is_own(&own) => {
+                    self.update_last_render(&addon).await?;
+                    self.delete_placement(&addon, own).await?
+                }
                 Some(users) if addon.spec.placement.reference.is_some() => {
                     // The user's placement stays. It drops the render when the Addon lists nothing.
                     known.envelopes = Some(Vec::new());
@@ -210,8 +217,13 @@ impl AddonActor {
 fn deletion_wait_reason(placement: &Placement) -> Why {
     let name = placement.name_any();
     let unfinished = Readiness::reported(placement).filter(|it| it.state != State::Ready);
-    let detail = unfinished
-        .map(|it| format!(": {}", it.message.trim_end_matches('.')))
+    let conditions = placement.status.as_ref();
+    let conditions = conditions.and_then(|it| it.conditions.as_deref());
+    let deleting = find(conditions.unwrap_or_default(), placement_deleting(Scope::Cluster));
+    let detail = deleting
+        .map(|it| &it.message)
+        .or(unfinished.as_ref().map(|it| &it.message))
+        .map(|it| format!(": {}", text::shortened(it.trim_end_matches('.'), DETAIL)))
         .unwrap_or_default();
     let message = format!(
         "Waiting until ClusterResourcePlacement {name} has removed the Addon's objects from its clusters{detail}; see \

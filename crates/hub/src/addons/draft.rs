@@ -11,7 +11,6 @@ use windlass_addons::archive::{self, Archive};
 use windlass_addons::catalogue::{InUse, object_name};
 use windlass_addons::manifests::Scopes;
 use windlass_addons::pack::Mark;
-use windlass_addons::placed::Outcome;
 use windlass_addons::release::{ReleaseRenderRequest, RenderScope};
 use windlass_addons::render::{Limits, Renderer};
 use windlass_addons::{Before, Reading};
@@ -25,7 +24,7 @@ use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::digest::Digest;
 
 use super::choice::{ChosenVersion, choose_version_among};
-use super::rendering::{self, PackedRender};
+use super::rendering::{self, PackedRender, outcome_message};
 use super::{envelopes, placement, source};
 use crate::caches::addons::addon_placement_name;
 use crate::owner::owner_reference;
@@ -53,15 +52,6 @@ pub struct AddonPreviewer<'a> {
 
 fn api_error_message(error: &ApiError) -> String {
     error.message().to_owned()
-}
-
-fn outcome_message(outcome: Outcome) -> String {
-    match outcome {
-        Outcome::Refused(why)
-        | Outcome::Waits(why)
-        | Outcome::Failed(why, _) => why.message,
-        other @ Outcome::Rendered(_) => format!("{other:?}"),
-    }
 }
 
 impl AddonPreviewer<'_> {

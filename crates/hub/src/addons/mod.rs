@@ -15,6 +15,7 @@ pub mod draft;
 pub mod envelope_digests;
 mod envelopes;
 pub(crate) mod gates;
+mod last_render;
 mod owner;
 mod placement;
 mod previous;

@@ -12,13 +12,12 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
-use serde_json::json;
-use windlass_addons::placed::{self, Outcome, Placed, Terms, Why};
+use windlass_addons::placed::{self, Outcome, Placed, Terms};
 use windlass_addons::release::fleet::FleetVariants;
 use windlass_addons::release::{self, RenderScope};
 use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_api::ObjectKey;
-use windlass_api::addon::extended::{AddonStatusExtension, ExtendedAddon};
+use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{Addon, AddonStatus, RenderedEnvelope};
 use windlass_api::registry::reasons;
 use windlass_cluster::clock::Instant;
@@ -70,7 +69,12 @@ impl AddonActor {
             ended => {
                 let next = match ended {
                     Some(addon) => self.reconcile_deletion(addon).await?,
-                    None => Next::Event,
+                    None => {
+                        // A deletion may render, too.
+                        self.refused.lock().remove(name);
+                        self.world.addons.last_renders.forget(name);
+                        Next::Event
+                    }
                 };
                 self.forget(name);
                 return Ok(next);
@@ -116,7 +120,6 @@ impl AddonActor {
 
     /// Drops the state of a deleted Addon. Garbage collection and the placement remove its objects.
     fn forget(&self, name: &str) {
-        self.refused.lock().remove(name);
         self.tried.lock().remove(name);
         self.seen.forget(name);
         self.world.addons.read_requests().forget_addon(name);
@@ -189,13 +192,6 @@ impl AddonActor {
                 self.verify_or_restore_envelopes(addon, known, listed).await
             }
             _ => Ok(false),
-        }
-    }
-
-    fn group_clusters_by_values(&self, addon: &ExtendedAddon) -> Result<FleetVariants, Why> {
-        match addon.options.values_rules().is_empty() {
-            true => rendering::group_clusters_by_values(addon, &[]),
-            false => rendering::group_clusters_by_values(addon, &self.world.clusters.list()),
         }
     }
 
@@ -342,41 +338,6 @@ impl AddonActor {
         Ok(envelopes::write(self, addon, &envelopes, render, None)
             .await?
             .is_ok())
-    }
-
-    /// Renders and packs the chart, unless the same render was rejected before.
-    async fn render_unless_rejected(
-        &self,
-        addon: &ExtendedAddon,
-        known: &FullAddonStatus,
-        job: &AddonRenderJob<'_>,
-        archive: Option<LoadedArchive>,
-    ) -> Result<Result<PackedRender, Outcome>, ApiError> {
-        let name = addon.name_any();
-        let variants = job
-            .fleet
-            .missing_variants_digest(&AddonStatusExtension::default())
-            .map(|it| it.to_string());
-        let digest = Digest::of_json(&json!([job.digest.to_string(), variants, addon.options]));
-        let before = self.refused.lock().get(&name).cloned();
-        if let Some((_, why)) = before.filter(|(of, _)| *of == digest) {
-            return Ok(Err(Outcome::Refused(why)));
-        }
-        let held = match archive {
-            Some(held) => held,
-            None => match self.fetch_archive(addon, job.chosen).await? {
-                Ok(held) => held,
-                Err(outcome) => return Ok(Err(outcome)),
-            },
-        };
-        let made = rendering::render_and_pack(self, addon, known, job, &held.archive).await?;
-        // A temporary absence of Helm is not a fault of the chart.
-        if let Err(Outcome::Refused(why)) = &made
-            && !RenderFault::is_of_helm(why.reason)
-        {
-            self.refused.lock().insert(name, (digest, why.clone()));
-        }
-        Ok(made)
     }
 
     /// Records the new render in the status, then writes its envelopes.

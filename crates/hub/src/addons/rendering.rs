@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::ResourceExt;
-use serde_json::Value;
+use serde_json::{Value, json};
 use windlass_addons::archive::Archive;
 use windlass_addons::manifests::{Content, Scopes};
 use windlass_addons::pack::{Envelope, Rules, pack, pack_for_namespace};
 use windlass_addons::placed::{Outcome, Why};
 use windlass_addons::release::fleet::FleetVariants;
 use windlass_addons::release::{Release, ReleaseRenderRequest, RenderScope, add_missing};
-use windlass_addons::render::RenderRequest;
+use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_addons::{Fault, Source, archive};
 use windlass_api::ObjectKey;
 use windlass_api::addon::extended::{AddonStatusExtension, ExtendedAddon};
@@ -113,6 +113,48 @@ pub(super) fn group_clusters_by_values(
 }
 
 impl AddonActor {
+    pub(super) fn group_clusters_by_values(&self, addon: &ExtendedAddon) -> Result<FleetVariants, Why> {
+        match addon.options.values_rules().is_empty() {
+            true => group_clusters_by_values(addon, &[]),
+            false => group_clusters_by_values(addon, &self.world.clusters.list()),
+        }
+    }
+
+    /// Renders and packs the chart, unless the same render was rejected before.
+    pub(super) async fn render_unless_rejected(
+        &self,
+        addon: &ExtendedAddon,
+        known: &AddonStatus,
+        job: &AddonRenderJob<'_>,
+        archive: Option<LoadedArchive>,
+    ) -> Result<Result<PackedRender, Outcome>, ApiError> {
+        let name = addon.name_any();
+        let variants = job
+            .fleet
+            .missing_variants_digest(&AddonStatusExtension::default())
+            .map(|it| it.to_string());
+        let digest = Digest::of_json(&json!([job.digest.to_string(), variants, addon.options]));
+        let before = self.refused.lock().get(&name).cloned();
+        if let Some((_, why)) = before.filter(|(of, _)| *of == digest) {
+            return Ok(Err(Outcome::Refused(why)));
+        }
+        let held = match archive {
+            Some(held) => held,
+            None => match self.fetch_archive(addon, job.chosen).await? {
+                Ok(held) => held,
+                Err(outcome) => return Ok(Err(outcome)),
+            },
+        };
+        let made = render_and_pack(self, addon, known, job, &held.archive).await?;
+        // A temporary absence of Helm is not a fault of the chart.
+        if let Err(Outcome::Refused(why)) = &made
+            && !RenderFault::is_of_helm(why.reason)
+        {
+            self.refused.lock().insert(name, (digest, why.clone()));
+        }
+        Ok(made)
+    }
+
     /// The archive of the selected version.
     pub(super) async fn fetch_archive(
         &self,
@@ -193,7 +235,7 @@ pub(super) struct LoadedArchive {
 }
 
 /// Renders the chart, and packs the result into envelopes.
-pub(super) async fn render_and_pack(
+async fn render_and_pack(
     actor: &AddonActor,
     addon: &ExtendedAddon,
     known: &AddonStatus,
@@ -328,3 +370,14 @@ pub(super) fn chart_digest(chosen: &ChosenVersion, archive: &Archive) -> String 
         .clone()
         .unwrap_or_else(|| archive.digest.to_string())
 }
+
+/// Why there is no render.
+pub(super) fn outcome_message(outcome: Outcome) -> String {
+    match outcome {
+        Outcome::Refused(why)
+        | Outcome::Waits(why)
+        | Outcome::Failed(why, _) => why.message,
+        other @ Outcome::Rendered(_) => format!("{other:?}"),
+    }
+}
+

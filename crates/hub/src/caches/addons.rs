@@ -1,6 +1,8 @@
 //! Caches for add-ons: repositories, their charts, Addons and their envelopes. Only the metadata of Secrets is
 //! cached, and only of those in the hub's own namespace, whatever a repository refers to.
 
+mod last_renders;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -17,6 +19,7 @@ use windlass_api::addon::extended::ExtendedAddon;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository, RepositorySpec};
 use windlass_api::class::{CLASS, DEPENDS_ON};
 use windlass_api::member::MemberCluster;
+use windlass_api::scoped::Placement;
 use windlass_api::registry::keys;
 use windlass_api::values;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, labels, names};
@@ -24,6 +27,7 @@ use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Queue, clock};
 use windlass_plan::selection::renders::{Listing, Renders};
 
+use self::last_renders::LastRenders;
 use crate::caches::{indexed_options, unindexed_options};
 use crate::queues::{Queues, enqueue};
 
@@ -90,6 +94,8 @@ pub struct AddonCaches {
     pub(crate) envelopes: [Cache<DynamicObjectMeta>; 2],
     /// Repositories that must be read before their normal time.
     pub(crate) wanted: Wanted,
+    /// The renders of deleted Addons, for their `pre-delete` hooks.
+    pub(crate) last_renders: LastRenders,
 }
 
 impl AddonCaches {
@@ -187,6 +193,7 @@ impl AddonCaches {
             envelopes,
             repositories,
             wanted,
+            last_renders: LastRenders::default(),
         }
     }
 
@@ -244,6 +251,16 @@ impl AddonCaches {
     pub fn is_there(&self, owner: &OwnerReference) -> bool {
         let addon = self.addons.get(&ObjectKey::cluster(&owner.name));
         addon.is_some_and(|addon| addon.uid().as_ref() == Some(&owner.uid))
+    }
+
+    /// The Addon that owns a placement, while it waits for the hub to finish its deletion.
+    pub(crate) fn deleted_owner_of(&self, placement: &Placement) -> Option<Arc<ExtendedAddon>> {
+        let mut owners = placement.owner_references().iter();
+        let owner = owners.find(|it| it.kind == "Addon")?;
+        let addon = self.extended.get(&ObjectKey::cluster(&owner.name))?;
+        let is_awaited = addon.metadata.deletion_timestamp.is_some()
+            && windlass_api::finalizers::has(&addon.addon, labels::ADDON_FINALIZER);
+        (is_awaited && addon.metadata.uid.as_ref() == Some(&owner.uid)).then_some(addon)
     }
 
     /// Caches an Addon that was written.

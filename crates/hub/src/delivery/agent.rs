@@ -365,6 +365,8 @@ impl Delivery {
             task,
         );
         desired_state.skips_delete_hooks = live.is_some_and(removal::skips_delete_hooks);
+        let late_hooks = Box::pin(self.late_hooks(binding, live, mode)).await?;
+        desired_state.late_hooks = late_hooks.map(Box::new);
         let desired_state = desired_state.text();
         let before = self.first_work(&desired, &plan);
         match &before {

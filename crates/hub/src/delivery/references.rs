@@ -37,6 +37,7 @@ use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::found::{FoundCopy, MayReplace};
 use windlass_render::hooks::HookReport;
+use windlass_render::hooks::late::LateHooks;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::parent::Parent;
@@ -68,6 +69,7 @@ pub(super) struct HubReferenceLookup {
     /// The placement, if a tool has deleted it. The cache may lack it: a tool that replaces it drops its finalizer, and
     /// its deletion doesn't wait for an unreachable cluster.
     tool_deletion: Option<Arc<Placement>>,
+    late_hooks: Option<LateHooks>,
     counts: Option<ReplicaCountsRevision>,
     data: Mutex<Option<DataReport>>,
     replicas: Mutex<ReplicaReport>,
@@ -91,8 +93,20 @@ impl Delivery {
         placement: Option<&Placement>,
         mode: RemovalMode,
     ) -> Arc<HubReferenceLookup> {
+        self.reference_lookup_with_hooks(binding, placement, mode, None)
+    }
+
+    /// As [`Self::reference_lookup_for_removal`], for the apply engine itself.
+    pub(super) fn reference_lookup_with_hooks(
+        self: &Arc<Self>,
+        binding: &Binding,
+        placement: Option<&Placement>,
+        mode: RemovalMode,
+        late_hooks: Option<LateHooks>,
+    ) -> Arc<HubReferenceLookup> {
         let occasion = DropTrigger::Removal(causes::cause(mode, placement, binding));
         Arc::new(HubReferenceLookup {
+            late_hooks,
             tool_deletion: placement
                 .filter(|it| is_deleted_by_tool(it))
                 .cloned()
@@ -153,6 +167,7 @@ impl Delivery {
             binding,
             occasion,
             tool_deletion: None,
+            late_hooks: None,
             counts: None,
             data: Mutex::default(),
             replicas: Mutex::default(),
@@ -459,6 +474,10 @@ impl Demand for HubReferenceLookup {
     fn skips_delete_hooks(&self) -> bool {
         self.own_placement()
             .is_some_and(|it| skips_delete_hooks(&it))
+    }
+
+    fn late_hooks(&self) -> Option<&LateHooks> {
+        self.late_hooks.as_ref()
     }
 
     fn report_hooks(&self, report: HookReport) {

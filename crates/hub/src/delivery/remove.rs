@@ -227,7 +227,8 @@ impl Delivery {
                 .report_removal_wait(binding, RemovalWait::Blocked(message))
                 .await;
         };
-        let references = self.reference_lookup_for_removal(binding, live, mode);
+        let late_hooks = Box::pin(self.late_hooks(binding, live, mode)).await?;
+        let references = self.reference_lookup_with_hooks(binding, live, mode, late_hooks);
         let step = self
             .remove_from_member(&member, binding, &*references, live, mode)
             .await?;

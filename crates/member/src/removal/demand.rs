@@ -12,6 +12,7 @@ use windlass_render::deletion::facts::HubFacts;
 use windlass_render::deletion::{Cause, Permit, Protection, Want};
 use windlass_render::found::{FoundCopy, MayReplace};
 use windlass_render::hooks::HookReport;
+use windlass_render::hooks::late::LateHooks;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::ManifestId;
 use windlass_render::parent::Parent;
@@ -179,6 +180,12 @@ pub trait Demand: Send + Sync {
     #[doc(hidden)]
     fn skips_delete_hooks(&self) -> bool {
         false
+    }
+
+    /// The `pre-delete` hooks of a deleted Addon, if the cluster's version lacks them.
+    #[doc(hidden)]
+    fn late_hooks(&self) -> Option<&LateHooks> {
+        None
     }
 
     /// Reports the state of a version's hooks after a sync, if it has any.

@@ -4,6 +4,7 @@ pub mod contents;
 pub mod demand;
 pub(crate) mod examiner;
 pub(crate) mod forecast;
+pub(crate) mod late_hooks;
 mod leave;
 mod operators;
 mod order;

@@ -16,12 +16,13 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};
 use crate::removal::demand::Demand;
+use crate::removal::late_hooks::{advise_skipped_hooks, late_hook_choice};
 use crate::removal::leave::leave_for_successor;
 use crate::removal::regroup::merge_former_agent_works;
 use crate::removal::release::{
     OrphanedObjects, has_orphan_finalizer, orphan_all, remove_finalizer,
 };
-use crate::removal::remover::{Removal, RemovalIntent, RemovalStep, RemovalTask, Remover};
+use crate::removal::remover::{Progress, Removal, RemovalIntent, RemovalStep, RemovalTask, Remover};
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::watch::watchers::Watchers;
 
@@ -147,7 +148,7 @@ impl WorkRemover<'_> {
         let inventory = inventory_of(&work);
         self.watch_inventory_kinds(name, &inventory).await?;
         let task = RemovalTask::for_all_objects(&work, RemovalIntent::Removed(references));
-        let removed = self
+        let mut removed = self
             .remover
             .remove_entries(inventory.entries(), task)
             .await?;
@@ -157,6 +158,10 @@ impl WorkRemover<'_> {
                 holdings: None,
                 dropped: removed.retention_report(true),
             });
+            if removed.progress == Progress::Blocked {
+                let choice = late_hook_choice(&work, &left, references);
+                advise_skipped_hooks(choice, &mut removed.waits);
+            }
             if !removed.gone.is_empty() {
                 // What is left, such as retained data, is no complete version.
                 let mut version = version_of(&work);

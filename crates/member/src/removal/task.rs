@@ -74,7 +74,9 @@ pub(crate) struct RemovalTask<'a> {
 impl<'a> RemovalTask<'a> {
     /// The task for all objects of an AppliedWork.
     pub fn for_all_objects(work: &'a ExtendedAppliedWork, intent: RemovalIntent<'a>) -> Self {
-        let about = Digest::of_bytes(b"removal");
+        // Hooks that run in the middle of a removal may delete what has blocked it.
+        let hooks = HookRecord::of(work).map_or(0, |it| it.serial);
+        let about = Digest::of_bytes(format!("removal {hooks}").as_bytes());
         Self {
             work,
             intent,

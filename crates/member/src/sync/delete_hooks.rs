@@ -1,15 +1,19 @@
-//! Runs the `pre-delete` hooks that the AppliedWork has stored, before a removal deletes anything.
+//! Runs the `pre-delete` hooks that the AppliedWork has stored, before a removal deletes anything. If it has none,
+//! those of a deleted Addon can still run while the removal has left all workloads ([`late_hook_choice`]).
 
 use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use kube::ResourceExt;
+use serde_json::Value;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::registry::keys::SKIP_DELETE_HOOKS;
 use windlass_api::work::ExtendedAppliedWork;
+use windlass_render::hooks::late::LateHookChoice;
 use windlass_render::hooks::record::HookRecord;
 use windlass_render::hooks::{HookEvent, State};
 use windlass_render::manifest::Manifest;
@@ -20,13 +24,16 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;
 use crate::removal::demand::Demand;
 use crate::removal::forecast::{WorkloadRemovalForecast, forecast_workload_removal};
+use crate::removal::late_hooks::late_hook_choice;
 use crate::removal::remove_work::{PreRemovalResult, PreRemovalStep};
 use crate::removal::remover::{Progress, Removal, RemovalStep};
+use crate::rules::inventory::inventory_of;
 use crate::sync::facts::SyncContext;
 use crate::sync::hook_objects::{HookObjects, POLL};
 use crate::sync::hook_runner::HookRunner;
 use crate::sync::hooks::EventHooks;
-use crate::sync::item::build_sync_items;
+use crate::sync::inspect::Inspector;
+use crate::sync::item::{ItemAction, build_sync_items};
 use crate::sync::outcome::Desired;
 use crate::sync::resolve::resolve_kinds;
 use crate::watch::watchers::Watchers;
@@ -50,12 +57,37 @@ impl PreRemovalStep for DeleteHooks<'_> {
 impl DeleteHooks<'_> {
     async fn step(
         &self,
-        mut work: ExtendedAppliedWork,
+        work: ExtendedAppliedWork,
         references: &dyn Demand,
     ) -> PreRemovalResult {
-        let Some(mut record) = HookRecord::of(&work) else {
-            return Ok(Continue(work));
+        let stored = HookRecord::of(&work);
+        let (record, helpers) = match late_hook_choice(&work, &inventory_of(&work), references) {
+            Some(LateHookChoice::Rendered { hooks, helpers }) => {
+                (record_with_hooks(stored, hooks), helpers.as_slice())
+            }
+            Some(LateHookChoice::Rendering) => {
+                return Ok(Break(routine_wait("the hub to render the pre-delete hooks")));
+            }
+            Some(LateHookChoice::Failed(why)) => {
+                let why = format!("The hub can't render them: {why}");
+                return Ok(Break(wait_for_hooks(&why, None, Progress::Blocked)));
+            }
+            Some(LateHookChoice::Skipped(_)) | None => match stored {
+                Some(stored) => (stored, [].as_slice()),
+                None => return Ok(Continue(work)),
+            },
         };
+        self.decide(work, record, helpers, references).await
+    }
+
+    /// Runs the hooks of a record if all workloads go.
+    async fn decide(
+        &self,
+        mut work: ExtendedAppliedWork,
+        mut record: HookRecord,
+        helpers: &[Value],
+        references: &dyn Demand,
+    ) -> PreRemovalResult {
         let has_hooks = !record.on_delete.is_empty() && !references.skips_delete_hooks();
         match (record.event, has_hooks) {
             (HookEvent::Delete, true) => return self.run(work, record, references).await,
@@ -64,7 +96,10 @@ impl DeleteHooks<'_> {
         }
         match forecast_workload_removal(self.connection, &work, references).await? {
             WorkloadRemovalForecast::Deleted if has_hooks => {
-                self.run(work, record, references).await
+                match Box::pin(self.create_helpers(work, helpers, references)).await? {
+                    Continue(work) => self.run(work, record, references).await,
+                    waits @ Break(_) => Ok(waits),
+                }
             }
             // The AppliedWork may stay for retained data. If the placement returns, its hooks must run again.
             WorkloadRemovalForecast::Deleted => {
@@ -79,21 +114,57 @@ impl DeleteHooks<'_> {
             // The next step would no longer see the workloads that this one gives away.
             WorkloadRemovalForecast::Stays => {
                 record.on_delete.clear();
+                record.is_settled = true;
                 self.works.put_hooks(&mut work, &record).await?;
                 Ok(Continue(work))
             }
-            WorkloadRemovalForecast::Unknown => {
-                let for_what =
-                    vec!["the hub to decide whether the pre-delete hooks run".to_owned()];
-                Ok(Break(
-                    Removal::Waiting {
-                        for_what,
-                        retry: None,
-                    }
-                    .into(),
-                ))
-            }
+            WorkloadRemovalForecast::Unknown => Ok(Break(routine_wait(
+                "the hub to decide whether the pre-delete hooks run",
+            ))),
         }
+    }
+
+    const fn runner(&self) -> HookRunner<'_> {
+        HookRunner {
+            objects: HookObjects {
+                connection: self.connection,
+                works: self.works,
+                watchers: self.watchers,
+            },
+        }
+    }
+
+    /// Creates those of the objects that are missing. They are not part of the record, because some are Secrets.
+    async fn create_helpers(
+        &self,
+        work: ExtendedAppliedWork,
+        helpers: &[Value],
+        references: &dyn Demand,
+    ) -> PreRemovalResult {
+        if helpers.is_empty() {
+            return Ok(Continue(work));
+        }
+        let desired = hooks_as_desired(&work, helpers, references);
+        let mut facts = SyncContext::new(&desired, None, work);
+        let mut items = build_sync_items(&desired, &desired.manifests);
+        let inspector = Inspector {
+            connection: self.connection,
+            works: self.works,
+            watchers: self.watchers,
+            facts: &facts,
+        };
+        inspector.resolve_kinds(&mut items).await?;
+        inspector.inspect(&mut items).await?;
+        items.retain(|it| match &it.todo {
+            ItemAction::Apply(basis) => basis.absent,
+            _ => it.live.is_none(),
+        });
+        self.runner().apply(&mut items, &mut facts).await?;
+        let failed = items.iter().find_map(|it| Some((it, it.problem.as_ref()?)));
+        Ok(failed.map_or(Continue(facts.work), |(item, problem)| {
+            let why = format!("They need {}: {}", item.id(), problem.message);
+            Break(wait_for_hooks(&why, item.retry, Progress::Blocked))
+        }))
     }
 
     async fn run(
@@ -102,19 +173,8 @@ impl DeleteHooks<'_> {
         last: HookRecord,
         references: &dyn Demand,
     ) -> PreRemovalResult {
-        let Self {
-            connection,
-            works,
-            watchers,
-        } = *self;
-        let runner = HookRunner {
-            objects: HookObjects {
-                connection,
-                works,
-                watchers,
-            },
-        };
-        let desired = stored_hooks_as_desired(&work, &last, references);
+        let (connection, watchers, runner) = (self.connection, self.watchers, self.runner());
+        let desired = hooks_as_desired(&work, &last.on_delete, references);
         let mut facts = SyncContext::new(&desired, None, work);
         let mut items = build_sync_items(&desired, &desired.manifests);
         resolve_kinds(&connection.discovery, &watchers.memory, &mut items, &facts).await?;
@@ -127,6 +187,7 @@ impl DeleteHooks<'_> {
                 .begin_next_event(Some(last), record, &mut items, &mut facts)
                 .await?
         };
+        hooks.record.is_settled = true;
         let (name, kinds) = (
             &desired.work_name,
             Vec::from_iter(hooks.awaited_kinds(&facts)),
@@ -142,32 +203,50 @@ impl DeleteHooks<'_> {
         let Some(report) = report.filter(|it| it.state != State::Succeeded) else {
             return Ok(Continue(facts.work));
         };
-        let what = format!(
-            "the pre-delete hooks. {}. To remove the objects without them, annotate the placement or its Addon with \
-             {SKIP_DELETE_HOOKS}=true {LASTING_HINT}",
-            report.message
-        );
         let retry = hooks.items.iter().filter_map(|it| it.retry).min();
-        Ok(Break(RemovalStep {
-            removal: Removal::Waiting {
-                for_what: vec![what],
-                retry: retry.or(hooks.earlier.map(|_| POLL)),
-            },
-            progress: match report.state == State::Failed || report.finding.is_some() {
-                true => Progress::Blocked,
-                false => Progress::Routine,
-            },
-        }))
+        let retry = retry.or(hooks.earlier.map(|_| POLL));
+        let progress = match report.state == State::Failed || report.finding.is_some() {
+            true => Progress::Blocked,
+            false => Progress::Routine,
+        };
+        Ok(Break(wait_for_hooks(&report.message, retry, progress)))
     }
 }
 
-/// The stored hooks as a desired state.
-fn stored_hooks_as_desired(
+fn routine_wait(what: &str) -> RemovalStep {
+    let (for_what, retry) = (vec![what.to_owned()], None);
+    Removal::Waiting { for_what, retry }.into()
+}
+
+fn wait_for_hooks(state: &str, retry: Option<Duration>, progress: Progress) -> RemovalStep {
+    let for_what = vec![format!(
+        "the pre-delete hooks. {}. To remove the objects without them, annotate the placement or its Addon with \
+         {SKIP_DELETE_HOOKS}=true {LASTING_HINT}",
+        state.trim_end_matches('.')
+    )];
+    let removal = Removal::Waiting { for_what, retry };
+    RemovalStep { removal, progress }
+}
+
+/// The record that the cluster would have if its version had come with these hooks, and no removal had begun.
+fn record_with_hooks(stored: Option<HookRecord>, hooks: &[Value]) -> HookRecord {
+    let mut record = match stored {
+        Some(stored) if stored.event != HookEvent::Delete => stored,
+        stored => HookRecord {
+            phase: None,
+            ..HookRecord::start_event(stored, String::new(), HookEvent::Upgrade)
+        },
+    };
+    record.on_delete = hooks.to_vec();
+    record
+}
+
+fn hooks_as_desired(
     work: &ExtendedAppliedWork,
-    record: &HookRecord,
+    hooks: &[Value],
     references: &dyn Demand,
 ) -> Desired {
-    let manifest = |object: &serde_json::Value| Arc::new(Manifest::of_snapshot(object.clone()));
+    let manifest = |object: &Value| Arc::new(Manifest::of_snapshot(object.clone()));
     Desired {
         parent: Parent {
             placement: references.placement().clone(),
@@ -180,6 +259,6 @@ fn stored_hooks_as_desired(
         mirror: false,
         ignored: Vec::new(),
         is_protected: false,
-        manifests: record.on_delete.iter().map(manifest).collect(),
+        manifests: hooks.iter().map(manifest).collect(),
     }
 }

@@ -28,7 +28,7 @@ use windlass_render::deletion::facts::{OwnerFacts, SurveyFacts};
 use windlass_render::deletion::{Cause, Hold, Verdict};
 use windlass_render::fields::annotate;
 use windlass_render::hooks::record::HookRecord;
-use windlass_render::hooks::{State, is_runnable_kind, is_unstarted_pod};
+use windlass_render::hooks::{HookEvent, State, is_runnable_kind, is_unstarted_pod};
 use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal};
@@ -120,7 +120,10 @@ impl HookObjects<'_> {
                     Availability::Failed(why) => why,
                     _ => "the Pod has failed".to_owned(),
                 };
-                let advice = "to run it again, delete it on the cluster, or roll out a new version";
+                let advice = match record.event {
+                    HookEvent::Delete => "to run it again, delete it on the cluster",
+                    _ => "to run it again, delete it on the cluster, or roll out a new version",
+                };
                 item.skip_with_problem(ManifestApplyFailed, format!("{why}; {advice}"), poll);
             }
             _ => {

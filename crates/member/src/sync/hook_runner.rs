@@ -237,7 +237,8 @@ impl HookRunner<'_> {
         Ok(())
     }
 
-    async fn apply(
+    /// Applies inspected items. The cluster keeps its version meanwhile.
+    pub async fn apply(
         &self,
         items: &mut [SyncItem<'_>],
         facts: &mut SyncContext,

@@ -44,6 +44,9 @@ pub struct HookRecord {
     /// The `pre-delete` hooks of the version that runs. Its snapshot may be gone when they are needed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub on_delete: Vec<Value>,
+    /// The removal has started its hooks, or has found that none may run. It takes no [`super::late`] ones then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_settled: bool,
 }
 
 /// What a cluster has of a placement before an event.
@@ -137,6 +140,7 @@ impl HookRecord {
             succeeded: Vec::new(),
             started: None,
             on_delete: last.map(|it| it.on_delete).unwrap_or_default(),
+            is_settled: false,
         }
     }
 

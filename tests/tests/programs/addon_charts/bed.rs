@@ -3,7 +3,7 @@
 use std::os::unix::fs::PermissionsExt;
 
 use serde_json::{Value, json};
-use windlass_tests::charts::{Helm, Web};
+use windlass_tests::charts::{Chart, Helm, Web};
 use windlass_tests::pages::run;
 use windlass_tests::{Fleet, eventually, fleets};
 
@@ -36,40 +36,48 @@ pub struct Addon<'a> {
     chart: &'a str,
 }
 
+fn common_charts(url: &str) -> Vec<Chart> {
+    let all = [
+        super::generated::charts(),
+        super::installs::charts(url),
+        super::variants::charts(),
+    ];
+    all.into_iter().flatten().collect()
+}
+
 impl Bed {
     pub fn up() -> Self {
-        Self::with_agent("addon-charts", &[])
+        Self::with_agent("addon-charts", &[], common_charts)
+    }
+
+    /// A fleet whose repository has only these charts. The function gets the address of the repository's server.
+    pub fn with_charts(suite: &str, charts: fn(&str) -> Vec<Chart>) -> Self {
+        Self::with_agent(suite, &[], charts)
     }
 
     pub fn up_in_kubefleets_form() -> Self {
-        Self::with_agent("addon-charts-form", &["--status-form=kubefleet"])
+        Self::with_agent("addon-charts-form", &["--status-form=kubefleet"], common_charts)
     }
 
-    fn with_agent(suite: &str, flags: &[&str]) -> Self {
-        let bed = Self::start(suite, flags);
+    fn with_agent(suite: &str, flags: &[&str], charts: fn(&str) -> Vec<Chart>) -> Self {
+        let bed = Self::start(suite, flags, charts);
         bed.fleet.join_pull(MEMBERS[1], &[]);
         bed.healthy(MEMBERS[1]);
         bed
     }
 
     pub fn up_large() -> Self {
-        Self::start("addon-charts-large", &[])
+        Self::start("addon-charts-large", &[], common_charts)
     }
 
-    fn start(suite: &str, flags: &[&str]) -> Self {
+    fn start(suite: &str, flags: &[&str], charts: fn(&str) -> Vec<Chart>) -> Self {
         let mut fleet = fleets::with_crds(suite, 2);
         let (helm, web) = (Helm::new(suite), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
         web.serve("/charts", &helm.path("charts"));
-        let charts = [
-            super::generated::charts(),
-            super::installs::charts(&web.url()),
-            super::variants::charts(),
-        ];
-        charts
-            .iter()
-            .flatten()
-            .for_each(|chart| drop(helm.pack("charts", chart)));
+        for chart in charts(&web.url()) {
+            helm.pack("charts", &chart);
+        }
         helm.index("charts");
         let (counter, runs) = (helm.path("counter"), helm.path("runs"));
         let real = std::env::var_os("WINDLASS_TEST_HELM").map_or_else(Helm::binary, Into::into);

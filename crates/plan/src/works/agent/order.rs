@@ -9,6 +9,7 @@ use windlass_api::placement::{ApplyStrategy, EnvelopeIdentifier, IgnoredDifferen
 use windlass_api::work::RemovalMode;
 use windlass_render::deletion::Protection;
 use windlass_render::found::MayReplace;
+use windlass_render::hooks::late::LateHooks;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::{Manifest, ManifestId, Problem, Source};
 use windlass_render::parent::Parent;
@@ -37,6 +38,10 @@ pub struct Order {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skips_delete_hooks: bool,
+    /// For a removal: the `pre-delete` hooks that the cluster's version lacks.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub late_hooks: Option<Box<LateHooks>>,
 }
 
 /// Whether an agent delivers or removes a placement.
@@ -189,6 +194,7 @@ impl Order {
             protection,
             task,
             skips_delete_hooks: false,
+            late_hooks: None,
         }
     }
 
