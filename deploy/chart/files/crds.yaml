@@ -482,8 +482,8 @@ spec:
             description: Desired state.
             properties:
               capabilities:
-                description: Cluster capabilities to render the chart with. If unset,
-                  Helm uses its defaults.
+                description: Cluster capabilities to render the chart with. Defaults
+                  to the newest Kubernetes version that the hub knows.
                 properties:
                   apiVersions:
                     description: API versions that the clusters serve in addition
@@ -1423,7 +1423,8 @@ spec:
                   type: string
                 type: array
               helmVersion:
-                description: Version of Helm that rendered the chart.
+                description: Version of Helm that rendered the chart. Another version
+                  alone causes no render.
                 type: string
               nextAttemptTime:
                 description: When the hub retries after a failed attempt.

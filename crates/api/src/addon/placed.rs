@@ -81,7 +81,7 @@ pub struct AddonSpec {
     /// How the hub handles a newer version in the range, or a republished version. Defaults to Manual.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub update_policy: Option<UpdatePolicy>,
-    /// Cluster capabilities to render the chart with. If unset, Helm uses its defaults.
+    /// Cluster capabilities to render the chart with. Defaults to the newest Kubernetes version that the hub knows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub capabilities: Option<Capabilities>,
     /// Reserved namespaces that the chart may write to, such as `kube-system`. The hub's own namespaces (`fleet-*`,
@@ -136,7 +136,7 @@ pub enum UpdatePolicy {
     Automatic,
 }
 
-/// Cluster capabilities that the hub passes to `helm template`.
+/// What a chart sees in `.Capabilities`.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Capabilities {
@@ -225,7 +225,7 @@ pub struct AddonStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Time>")]
     pub rendered_at: Option<Time>,
-    /// Version of Helm that rendered the chart.
+    /// Version of Helm that rendered the chart. Another version alone causes no render.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub helm_version: Option<String>,
     /// Envelopes that hold the rendered objects. The hub places their content only if it matches this list. Until every

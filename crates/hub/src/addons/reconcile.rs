@@ -162,8 +162,7 @@ impl AddonActor {
             return Ok((self.update_placement_and_prune(live, known).await?, None));
         };
         let holds = self.ensure_running_envelopes(live, known).await?;
-        // The user has changed nothing: only the version of Helm or of the chart is new. The running version is still
-        // valid.
+        // The user has changed nothing: only the chart's version is new. The running version is still valid.
         if !holds || !render_matches_spec(live, known) || self.lacks_variant(live, known, &fleet) {
             return Ok((outcome, None));
         }
@@ -209,17 +208,15 @@ impl AddonActor {
         chosen: &ChosenVersion,
         fleet: &FleetVariants,
     ) -> Result<Result<(), Outcome>, ApiError> {
-        let helm = match self.renderer.version().await {
-            Ok(version) => version,
-            Err(error) => return Ok(Err(error.into())),
-        };
         let RenderInput { request, archive } = match self.render_input(live, known, chosen).await? {
             Ok(render_input) => render_input,
             Err(outcome) => return Ok(Err(outcome)),
         };
-        let digest = release::digest(&request, &live.options, &helm);
+        // Another Helm causes no render. It applies at the Addon's next change.
+        let recorded = known.helm_version.as_deref().unwrap_or_default();
+        let recorded = release::digest(&request, &live.options, recorded);
         let listed = known.envelopes.clone().unwrap_or_default();
-        let is_current = is_render_in_status(known, digest)
+        let is_current = is_render_in_status(known, recorded)
             && !self.is_assumed_scope_known(known).await?
             && self
                 .verify_or_restore_envelopes(live, known, &listed)
@@ -227,10 +224,16 @@ impl AddonActor {
         if is_current && !self.lacks_variant(live, known, fleet) {
             return Ok(Ok(()));
         }
-        let scope = if is_current {
-            RenderScope::MissingVariants
-        } else {
-            RenderScope::All
+        let helm = match self.renderer.version().await {
+            Ok(version) => version,
+            Err(error) => return Ok(Err(error.into())),
+        };
+        let (scope, digest) = match is_current {
+            true => (RenderScope::MissingVariants, recorded),
+            false => (
+                RenderScope::All,
+                release::digest(&request, &live.options, &helm),
+            ),
         };
         let job = AddonRenderJob {
             chosen,
@@ -362,7 +365,10 @@ impl AddonActor {
             known.rendered_at = Some(time(clock::now()));
         }
         known.render_digest = Some(digest);
-        known.helm_version = Some(job.helm.to_owned());
+        // The version must stay the one in the digest.
+        if job.scope == RenderScope::All {
+            known.helm_version = Some(job.helm.to_owned());
+        }
         known.details = made.details;
         job.fleet.update_cluster_counts(&mut known.details);
         known.envelopes = Some(listed);
@@ -416,7 +422,7 @@ fn is_render_in_status(known: &AddonStatus, digest: Digest) -> bool {
     reported.is_some_and(|reported| digest.is(reported))
 }
 
-/// Whether the current render matches the Addon's spec, apart from the version of Helm and newer versions in a range.
+/// Whether the current render matches the Addon's spec, apart from newer versions in a range.
 fn render_matches_spec(addon: &ExtendedAddon, known: &AddonStatus) -> bool {
     let (Some(chart), Some(helm)) = (&known.chart_digest, &known.helm_version) else {
         return false;

@@ -113,7 +113,10 @@ pub(super) fn group_clusters_by_values(
 }
 
 impl AddonActor {
-    pub(super) fn group_clusters_by_values(&self, addon: &ExtendedAddon) -> Result<FleetVariants, Why> {
+    pub(super) fn group_clusters_by_values(
+        &self,
+        addon: &ExtendedAddon,
+    ) -> Result<FleetVariants, Why> {
         match addon.options.values_rules().is_empty() {
             true => group_clusters_by_values(addon, &[]),
             false => group_clusters_by_values(addon, &self.world.clusters.list()),
@@ -133,7 +136,12 @@ impl AddonActor {
             .fleet
             .missing_variants_digest(&AddonStatusExtension::default())
             .map(|it| it.to_string());
-        let digest = Digest::of_json(&json!([job.digest.to_string(), variants, addon.options]));
+        let digest = Digest::of_json(&json!([
+            job.digest.to_string(),
+            job.helm,
+            variants,
+            addon.options
+        ]));
         let before = self.refused.lock().get(&name).cloned();
         if let Some((_, why)) = before.filter(|(of, _)| *of == digest) {
             return Ok(Err(Outcome::Refused(why)));
@@ -349,7 +357,9 @@ pub(super) fn check_target_namespace(addon: &Addon, filter: &ApiFilter) -> Optio
         .any(|it| it == namespace);
     let advice = match (is_hub_namespace(namespace), is_listed) {
         _ if !is_in_reserved_namespace(addon, filter) => return None,
-        (true, _) => "so nothing can be placed in it; create the Addon again with another namespace",
+        (true, _) => {
+            "so nothing can be placed in it; create the Addon again with another namespace"
+        }
         (false, false) => {
             "so the Addon must list it in spec.reservedNamespaces, or be created again with another namespace"
         }
@@ -374,10 +384,7 @@ pub(super) fn chart_digest(chosen: &ChosenVersion, archive: &Archive) -> String 
 /// Why there is no render.
 pub(super) fn outcome_message(outcome: Outcome) -> String {
     match outcome {
-        Outcome::Refused(why)
-        | Outcome::Waits(why)
-        | Outcome::Failed(why, _) => why.message,
+        Outcome::Refused(why) | Outcome::Waits(why) | Outcome::Failed(why, _) => why.message,
         other @ Outcome::Rendered(_) => format!("{other:?}"),
     }
 }
-
