@@ -129,16 +129,11 @@ pub fn addon_leaves_foreign_namespaces_and_objects_alone(bed: &Bed) {
         "1.0.0",
         "  values: {other: elsewhere}",
     ));
-    bed.says("stray", "OtherNamespaces", "elsewhere");
+    bed.says("stray", "PlacementFailing", "elsewhere");
     assert_eq!(
         bed.get("ns elsewhere", "{.metadata.name}"),
         "",
         "it is not made"
-    );
-    assert_eq!(
-        bed.get("resourceenvelope -n stray", "{.items}"),
-        "[]",
-        "nothing is written"
     );
     // Foreign objects already have the names that the Addon needs.
     bed.apply(

@@ -361,7 +361,10 @@ fn rejection_reason(objects: &[Value], rules: &Rules<'_>) -> Option<String> {
     let permit = match (is_hub_namespace(namespace), all.as_slice()) {
         (true, _) => String::new(),
         (false, [_]) => "allow it in spec.reservedNamespaces, or ".to_owned(),
-        (false, all) => format!("allow {} in spec.reservedNamespaces, or ", all.join(" and ")),
+        (false, all) => format!(
+            "allow {} in spec.reservedNamespaces, or ",
+            all.join(" and ")
+        ),
     };
     Some(format!(
         "{id}: namespace {namespace} is reserved; {permit}choose another one if the chart has a value for it"

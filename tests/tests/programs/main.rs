@@ -23,6 +23,7 @@ mod upgrade;
 fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
         addon_charts::tests(),
+        addon_charts::tests_of_namespaces_and_removals(),
         addon_gates::tests(),
         addon_repositories::tests(),
         chart::tests(),

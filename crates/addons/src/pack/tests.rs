@@ -98,6 +98,33 @@ fn packed_objects_are_unchanged_when_envelopes_are_opened() {
 }
 
 #[test]
+fn only_selected_namespaces_get_envelopes() {
+    let namespace =
+        json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "rendered"}});
+    let maps = ["own", "other", "rendered"].map(|it| map(Some(it), "a", 1));
+    let objects = [&maps[..], &[namespace]].concat();
+    let shape = |envelopes: Vec<Envelope>| {
+        json!(Vec::from_iter(
+            envelopes.iter().map(|it| (&it.namespace, it.data.len()))
+        ))
+    };
+    let for_hub = pack_for_namespace("web", objects.clone(), &allow(), "own").unwrap();
+    assert_eq!(shape(for_hub), json!([[null, 3], ["own", 1]]));
+    let for_user = pack("web", objects, &allow()).unwrap();
+    assert_eq!(
+        shape(for_user),
+        json!([[null, 2], ["other", 1], ["own", 1]])
+    );
+}
+
+#[test]
+fn one_name_in_many_namespaces_is_split_over_envelopes() {
+    let objects = (0..3 * MOST).map(|it| map(Some(&format!("team-{it}")), "a", 1));
+    let envelopes = pack_for_namespace("web", objects.collect(), &allow(), "own").unwrap();
+    assert_eq!(places(&envelopes).len(), 3 * MOST);
+}
+
+#[test]
 fn packing_error_names_the_rejected_object() {
     let object = |version: &str, kind: &str, namespace: Option<&str>| json!({"apiVersion": version, "kind": kind, "metadata": {"name": "x", "namespace": namespace}});
     let envelope = object(

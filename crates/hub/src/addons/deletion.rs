@@ -219,7 +219,10 @@ fn deletion_wait_reason(placement: &Placement) -> Why {
     let unfinished = Readiness::reported(placement).filter(|it| it.state != State::Ready);
     let conditions = placement.status.as_ref();
     let conditions = conditions.and_then(|it| it.conditions.as_deref());
-    let deleting = find(conditions.unwrap_or_default(), placement_deleting(Scope::Cluster));
+    let deleting = find(
+        conditions.unwrap_or_default(),
+        placement_deleting(Scope::Cluster),
+    );
     let detail = deleting
         .map(|it| &it.message)
         .or(unfinished.as_ref().map(|it| &it.message))

@@ -60,14 +60,15 @@ impl AddonActor {
             let chosen = choose_running_version(&self.world.addons, addon, &known)?;
             let fleet = self.group_clusters_by_values(addon);
             let fleet = fleet.map_err(Outcome::Refused)?;
-            Ok((chosen, fleet, self.renderer.version().await?))
+            Ok::<_, Outcome>((chosen, fleet, self.renderer.version().await?))
         };
         let (chosen, fleet, helm) = match inputs.await {
             Ok(inputs) => inputs,
             Err(outcome) => return Ok(Err(outcome)),
         };
         let chart = chosen.version.digest.as_ref();
-        let request = rendering::render_request(addon, chart.unwrap_or(&chosen.version.version).clone());
+        let request =
+            rendering::render_request(addon, chart.unwrap_or(&chosen.version.version).clone());
         let job = AddonRenderJob {
             chosen: &chosen,
             fleet: &fleet,

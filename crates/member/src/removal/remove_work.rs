@@ -22,7 +22,9 @@ use crate::removal::regroup::merge_former_agent_works;
 use crate::removal::release::{
     OrphanedObjects, has_orphan_finalizer, orphan_all, remove_finalizer,
 };
-use crate::removal::remover::{Progress, Removal, RemovalIntent, RemovalStep, RemovalTask, Remover};
+use crate::removal::remover::{
+    Progress, Removal, RemovalIntent, RemovalStep, RemovalTask, Remover,
+};
 use crate::rules::inventory::{Inventory, id_of, inventory_of};
 use crate::watch::watchers::Watchers;
 

@@ -55,18 +55,16 @@ impl PreRemovalStep for DeleteHooks<'_> {
 }
 
 impl DeleteHooks<'_> {
-    async fn step(
-        &self,
-        work: ExtendedAppliedWork,
-        references: &dyn Demand,
-    ) -> PreRemovalResult {
+    async fn step(&self, work: ExtendedAppliedWork, references: &dyn Demand) -> PreRemovalResult {
         let stored = HookRecord::of(&work);
         let (record, helpers) = match late_hook_choice(&work, &inventory_of(&work), references) {
             Some(LateHookChoice::Rendered { hooks, helpers }) => {
                 (record_with_hooks(stored, hooks), helpers.as_slice())
             }
             Some(LateHookChoice::Rendering) => {
-                return Ok(Break(routine_wait("the hub to render the pre-delete hooks")));
+                return Ok(Break(routine_wait(
+                    "the hub to render the pre-delete hooks",
+                )));
             }
             Some(LateHookChoice::Failed(why)) => {
                 let why = format!("The hub can't render them: {why}");

@@ -235,7 +235,10 @@ fn incomplete_render(addon: &str, expected: usize, missing: &[&RenderedEnvelope]
     let namespaces = BTreeSet::from_iter(missing.iter().filter_map(|it| it.namespace.as_deref()));
     let where_ = match namespaces.is_empty() {
         true => String::new(),
-        false => format!(", and select the Namespace {}", text::some_of(namespaces, 5)),
+        false => format!(
+            ", and select the Namespace {}",
+            text::some_of(namespaces, 5)
+        ),
     };
     SelectError::Unwritten(format!(
         "Addon {addon}: {} of its {expected} envelopes are selected and up to date; until all are, the placed \

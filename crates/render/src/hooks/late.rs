@@ -123,9 +123,8 @@ mod tests {
             manifest("example.com/v1", "Database", ""),
             manifest("batch/v1", "Job", "pre-install"),
         ];
-        let kinds = |version: &[_]| {
-            Vec::from_iter(required_objects(version).into_iter().map(|it| it.kind))
-        };
+        let kinds =
+            |version: &[_]| Vec::from_iter(required_objects(version).into_iter().map(|it| it.kind));
         assert_eq!(kinds(&version), ["ConfigMap", "Database"]);
         version.push(manifest("apps/v1", "DaemonSet", ""));
         assert_eq!(kinds(&version), ["DaemonSet"]);

@@ -56,7 +56,11 @@ impl Bed {
     }
 
     pub fn up_in_kubefleets_form() -> Self {
-        Self::with_agent("addon-charts-form", &["--status-form=kubefleet"], common_charts)
+        Self::with_agent(
+            "addon-charts-form",
+            &["--status-form=kubefleet"],
+            common_charts,
+        )
     }
 
     fn with_agent(suite: &str, flags: &[&str], charts: fn(&str) -> Vec<Chart>) -> Self {
@@ -97,6 +101,12 @@ impl Bed {
         let bed = Self { fleet, web, helm };
         bed.healthy(MEMBERS[0]);
         bed
+    }
+
+    pub fn restart_hub(&mut self) {
+        self.fleet.kill_hub();
+        let binary = format!("--helm-binary={}", self.helm.path("counter").display());
+        self.fleet.start_hub_with(&[&binary]);
     }
 
     fn healthy(&self, member: &str) {

@@ -1,0 +1,286 @@
+//! A storage system whose removal waits for the volumes that only its uninstall hook deletes.
+
+use serde_json::{Value, json};
+use windlass_tests::charts::Chart;
+use windlass_tests::place::{App, crd, deployment};
+use windlass_tests::{QUIET, eventually, unchanged_for};
+
+use super::bed::{Addon, Bed, DEPLOYMENT, MEMBERS};
+
+/// The Job is suspended, so that a test can play it.
+const UNINSTALL: &str = r#"
+{{- if .Values.broken }}{{ fail "it is broken" }}{{ end }}
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: manager}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: token, annotations: {helm.sh/hook: pre-delete}}
+stringData: {token: confidential}
+---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: prepare, annotations: {helm.sh/hook: "pre-install,pre-upgrade", helm.sh/hook-delete-policy: hook-succeeded}}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "app:1"}]}}}
+---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: uninstall, annotations: {helm.sh/hook: pre-delete}}
+spec:
+  suspend: true
+  template:
+    spec:
+      serviceAccountName: manager
+      restartPolicy: Never
+      containers: [{name: c, image: "app:{{ .Values.tag | default .Chart.Version }}"}]
+"#;
+const ADVICE: &str = "skipped pre-delete hook Job/uninstall may remove (to run it, and let it delete data, set \
+                      spec.hooks: RunWithDelete on the Addon)";
+
+pub fn up() -> Bed {
+    Bed::with_charts("addon-removals", |_| {
+        let definition = crd("Volume", "{{ .Release.Name }}.example.com", &["v1"]);
+        let chart = Chart::new("storage", "1.0.0").file("templates/a.yaml", DEPLOYMENT);
+        let chart = chart.file("templates/crd.yaml", &format!("# Volumes\n{definition}"));
+        vec![chart.file("templates/uninstall.yaml", UNINSTALL)]
+    })
+}
+
+#[derive(Clone, Copy)]
+struct Storage<'a> {
+    addon: Addon<'a>,
+    app: App<'a>,
+}
+
+impl<'a> Storage<'a> {
+    const fn new(bed: &'a Bed, name: &'a str) -> Self {
+        Self {
+            addon: bed.addon(name, "storage"),
+            app: App::new(&bed.fleet, name),
+        }
+    }
+
+    /// Installs it, and creates a volume on each member.
+    fn install(bed: &'a Bed, name: &'a str, fields: &Value) -> Self {
+        let this = Self::new(bed, name);
+        this.addon.install("1.0.0", fields);
+        this.create_volumes();
+        this
+    }
+
+    fn create_volumes(self) {
+        let volume = "{apiVersion: $NS.example.com/v1, kind: Volume, metadata: {name: data, namespace: $NS}}";
+        for member in MEMBERS {
+            self.app.fleet.apply(member, &self.app.text(&[volume]));
+        }
+    }
+
+    fn volume(self) -> String {
+        format!("volumes.{}.example.com data", self.app.name)
+    }
+
+    fn on_each_member(self, command: &str) {
+        for member in MEMBERS {
+            self.app.kubectl(member, command);
+        }
+    }
+
+    fn begin_deletion(self) {
+        let command = format!("delete addon {} --wait=false", self.app.name);
+        self.app.fleet.kubectl("hub", &command);
+    }
+
+    /// Deletes it, and waits until each member has the advice.
+    fn delete_until_it_waits(self) {
+        self.begin_deletion();
+        for member in MEMBERS {
+            let words =
+                format!("{member} (removing; waiting for objects that the chart's {ADVICE}");
+            self.addon.says("Deleting", &words);
+        }
+    }
+
+    fn set(self, spec: &Value) {
+        let patch = json!({"spec": spec});
+        let command = format!("patch addon {} --type=merge -p {patch}", self.app.name);
+        self.app.fleet.kubectl("hub", &command);
+    }
+
+    fn hook_starts(self, images: [&str; 2]) {
+        let image = "{.spec.template.spec.containers[0].image}";
+        self.addon.members_get("job uninstall", image, images);
+        let manager = format!("deployment {}", self.app.name);
+        for needed in [
+            &manager,
+            "serviceaccount manager",
+            "secret token",
+            &self.volume(),
+        ] {
+            assert!(
+                !self
+                    .addon
+                    .on_members(needed, "{.kind}")
+                    .contains(&String::new()),
+                "{needed}"
+            );
+        }
+    }
+
+    fn finish_hook(self) {
+        self.on_each_member(r#"patch job uninstall --type=merge -p {"spec":{"suspend":false}}"#);
+    }
+
+    fn delete_volumes(self) {
+        self.on_each_member(&format!("delete {}", self.volume()));
+    }
+
+    fn has_no_hook(self) {
+        let jobs = || self.addon.on_members("job uninstall", "{.kind}").concat();
+        assert_eq!(unchanged_for(QUIET, jobs), "");
+    }
+
+    fn is_removed(self) {
+        eventually("the Addon is gone", || self.addon.get("{.kind}").is_empty());
+        let namespace = format!("namespace {}", self.app.name);
+        assert_eq!(self.addon.on_members(&namespace, "{.kind}"), ["", ""]);
+    }
+}
+
+pub fn hook_that_is_turned_on_during_the_removal_finishes_it(bed: &Bed) {
+    for (name, hooks) in [("from-run", "Run"), ("from-skip", "Skip")] {
+        let storage = Storage::install(bed, name, &json!({"hooks": hooks}));
+        storage.delete_until_it_waits();
+        storage.has_no_hook();
+        storage.set(&json!({"hooks": "RunWithDelete"}));
+        storage.hook_starts(["app:1.0.0"; 2]);
+        assert_eq!(storage.addon.on_members("job prepare", "{.kind}"), ["", ""]);
+        for member in MEMBERS {
+            let records = bed
+                .fleet
+                .get(member, "appliedworks", "{.items[*].metadata.annotations}");
+            assert!(records.contains("uninstall") && !records.contains("confidential"));
+        }
+        storage.delete_volumes();
+        storage.finish_hook();
+        storage.is_removed();
+    }
+}
+
+pub fn hook_runs_once_and_what_it_leaves_needs_a_decision(bed: &mut Bed) {
+    let storage = Storage::install(bed, "once", &json!({"hooks": "Run"}));
+    storage.delete_until_it_waits();
+    storage.set(&json!({"hooks": "RunWithDelete"}));
+    storage.hook_starts(["app:1.0.0"; 2]);
+    bed.restart_hub();
+    let storage = Storage::new(bed, "once");
+    let uids = || storage.addon.on_members("job uninstall", "{.metadata.uid}");
+    let first = uids();
+    storage.finish_hook();
+    for member in MEMBERS {
+        let words = format!("{member} (removing; waiting for CustomResourceDefinition");
+        storage.addon.says("Deleting", &words);
+    }
+    storage.addon.says(
+        "Deleting",
+        "annotate it with windlass.dev/allow-cascade=true",
+    );
+    assert_eq!(uids(), first);
+    storage.on_each_member(
+        "annotate customresourcedefinition volumes.once.example.com windlass.dev/allow-cascade=true",
+    );
+    storage.is_removed();
+}
+
+pub fn removal_ends_without_the_hook_once_the_resources_are_deleted(bed: &Bed) {
+    let storage = Storage::install(bed, "by-hand", &json!({}));
+    storage.delete_until_it_waits();
+    storage
+        .addon
+        .says("Deleting", "delete it if its data is not needed");
+    storage.delete_volumes();
+    storage.is_removed();
+}
+
+pub fn hook_runs_although_its_version_has_not_reached_the_clusters(bed: &Bed) {
+    let storage = Storage::install(bed, "held", &json!({}));
+    let external = json!({"type": "External", "rollingUpdate": null});
+    storage.set(&json!({"placement": {"inline": {"strategy": external}}}));
+    eventually("the placement waits for runs", || {
+        storage
+            .app
+            .on("hub", "crp addon-held", "{.spec.strategy.type}")
+            == "External"
+    });
+    storage.set(&json!({"hooks": "RunWithDelete"}));
+    eventually("it is rendered", || {
+        storage.addon.get("{.status.skippedHooks}").is_empty()
+    });
+    storage.begin_deletion();
+    storage.hook_starts(["app:1.0.0"; 2]);
+    storage.delete_volumes();
+    storage.finish_hook();
+    storage.is_removed();
+}
+
+pub fn late_hook_has_each_clusters_values(bed: &Bed) {
+    let rule = json!({"name": "all", "values": {"tag": "${MEMBER-CLUSTER-NAME}"}});
+    let storage = Storage::install(bed, "varied", &json!({"clusterValues": [rule]}));
+    storage.delete_until_it_waits();
+    storage.set(&json!({"hooks": "RunWithDelete"}));
+    storage.hook_starts(["app:member-1", "app:member-2"]);
+    storage
+        .addon
+        .says("Deleting", "windlass.dev/skip-delete-hooks=true");
+    bed.fleet.kubectl(
+        "hub",
+        "annotate addon varied windlass.dev/skip-delete-hooks=true",
+    );
+    storage.delete_volumes();
+    storage.is_removed();
+}
+
+pub fn removal_waits_for_a_hook_that_can_not_be_rendered(bed: &Bed) {
+    let storage = Storage::install(bed, "broken", &json!({}));
+    storage.set(&json!({"hooks": "RunWithDelete", "values": {"broken": true}}));
+    storage.begin_deletion();
+    storage.addon.says("Deleting", "it is broken");
+    storage.set(&json!({"values": {"broken": false}}));
+    storage.hook_starts(["app:1.0.0"; 2]);
+    storage.delete_volumes();
+    storage.finish_hook();
+    storage.is_removed();
+}
+
+pub fn late_hook_does_not_run_against_the_workloads_of_others(bed: &Bed) {
+    let storage = Storage::new(bed, "theirs");
+    storage.on_each_member("create namespace theirs");
+    for member in MEMBERS {
+        bed.fleet
+            .apply(member, &storage.app.text(&[&deployment("theirs", "", "")]));
+    }
+    let strategy = json!({"applyStrategy": {"whenToTakeOver": "Never"}});
+    storage.addon.apply(
+        "1.0.0",
+        &json!({"placement": {"inline": {"strategy": strategy}}}),
+    );
+    let definition = "customresourcedefinition volumes.theirs.example.com";
+    let established = r#"{.status.conditions[?(@.type=="Established")].status}"#;
+    storage
+        .addon
+        .members_get(definition, established, ["True"; 2]);
+    storage.create_volumes();
+    storage.begin_deletion();
+    storage.addon.says(
+        "Deleting",
+        "(removing; waiting for CustomResourceDefinition",
+    );
+    storage.set(&json!({"hooks": "RunWithDelete"}));
+    storage.addon.says(
+        "Deleting",
+        "(removing; waiting for CustomResourceDefinition",
+    );
+    storage.has_no_hook();
+    storage.delete_volumes();
+    eventually("the Addon is gone", || {
+        storage.addon.get("{.kind}").is_empty()
+    });
+}
