@@ -126,7 +126,7 @@ const POD_SECURITY: [&str; 7] = [
     "hostPath",
 ];
 /// Volume types that the restricted Pod Security Standard does not allow.
-const VOLUMES: [&str; 21] = [
+const VOLUMES: [&str; 20] = [
     "awsElasticBlockStore",
     "azureDisk",
     "azureFile",
@@ -138,7 +138,6 @@ const VOLUMES: [&str; 21] = [
     "gcePersistentDisk",
     "gitRepo",
     "glusterfs",
-    "image",
     "iscsi",
     "nfs",
     "photonPersistentDisk",

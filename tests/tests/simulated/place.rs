@@ -272,6 +272,13 @@ fn tenant_is_confined_to_its_namespace(fleet: &Fleet) {
     // The placement of the whole Namespace leaves the envelopes to the tenant's.
     assert_eq!(app.index(), "0");
     assert!(exists(fleet, "member-2", "deploy web -n tenant"));
+    let model = deployment(
+        "model",
+        "",
+        "volumes: [{name: m, image: {reference: 'model:1'}}],",
+    );
+    app.try_place(&[&web, &model], "-n tenant --dry-run")
+        .unwrap();
     for (object, why) in [
         (NAMESPACE, "only objects of its own namespace"),
         (

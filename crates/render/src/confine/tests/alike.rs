@@ -97,6 +97,18 @@ fn envelope_accepts_restrictive_pod_security_settings() {
 }
 
 #[test]
+fn volumes_of_the_restricted_level_need_no_privilege() {
+    let kinds =
+        "configMap csi downwardAPI emptyDir ephemeral image persistentVolumeClaim projected secret";
+    for kind in kinds.split(' ') {
+        let with = workload(&json!({"volumes": [{"name": "v", kind: {"a": "b"}}]}));
+        assert_eq!(allowing("").check_enveloped_object(&with), Ok(()), "{kind}");
+        let changed = allowing("").change(&workload(&json!({})), &with);
+        assert!(changed.is_ok(), "{kind}: {changed:?}");
+    }
+}
+
+#[test]
 fn enveloped_custom_resource_with_role_ref_requires_the_rbac_privilege() {
     let mut binding = object("example.com/v1", "Grant", "web");
     binding["roleRef"] = json!({"name": "admin"});
