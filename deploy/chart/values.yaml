@@ -33,9 +33,9 @@ credentialProviders:
   # Entries with name, execConfig and allowedHosts (docs/reference/credential-providers.md).
   providers: []
   # Images with the programs, such as [{name: aws, reference: registry.example.com/aws-auth:1}]. Each is mounted at
-  # /plugins/NAME. The cluster must support image volumes.
+  # /plugins/NAME. This needs Kubernetes 1.35, or 1.31 with the feature gate ImageVolume.
   images: []
-  # Otherwise, init containers that copy the programs to /plugins/bin. Each needs name, image and command.
+  # On any version: init containers that copy the programs to /plugins/bin. Each needs name, image and command.
   initContainers: []
 # Annotations of the hub's ServiceAccount, for a cloud's workload identity.
 serviceAccountAnnotations: {}

@@ -122,3 +122,34 @@ the Pod, so that only those who may change the Pod can name a program, and a cha
   {{- $_ := set $pod.spec "volumes" (concat ($pod.spec.volumes | default list) $volumes) }}
 {{- end }}
 {{- end }}
+
+{{/*
+A warning if the values have an image volume that the cluster may drop. Kubernetes 1.31 to 1.34 keep one only with a
+feature gate, which a chart can't see. So the chart fails only where a provider can't work.
+*/}}
+{{- define "windlass.imageVolumeWarning" -}}
+{{- $version := .Capabilities.KubeVersion.Version }}
+{{- $values := .Values.credentialProviders | default dict }}
+{{- $advice := "Copy the programs with credentialProviders.initContainers instead (docs/operations/cloud-credentials.md#add-the-program)" }}
+{{- $problem := printf "image volumes, which Kubernetes %s drops" $version }}
+{{- if semverCompare ">=1.31.0-0" $version }}
+  {{- $problem = print $problem " unless the feature gate ImageVolume is on; that is the default from 1.35" }}
+{{- else }}
+  {{- range $provider := $values.providers }}
+    {{- range $values.images }}
+      {{- if hasPrefix (printf "/plugins/%s/" .name) $provider.execConfig.command }}
+        {{- fail (printf "credentialProviders.images needs %s. %s. If the cluster is newer, give helm template its --kube-version" $problem $advice) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- if semverCompare "<1.35.0-0" $version }}
+  {{- if and $values.providers $values.images }}
+WARNING: credentialProviders.images needs {{ $problem }}.
+{{ $advice }}.
+  {{- end }}
+  {{- range .Values.extraVolumes }}{{ if .image }}
+WARNING: {{ .name }} in extraVolumes needs {{ $problem }}.
+  {{- end }}{{ end }}
+{{- end }}
+{{- end }}

@@ -41,6 +41,10 @@
     {{- with $.Values.rbac.readRules }}{{ $_ := set $object "rules" . }}{{ end }}
   {{- end }}
   {{- include "windlass.print" (list $ .) }}
+  {{- if eq .kind "Deployment" }}
+    {{- /* `helm template` prints no notes. */}}
+    {{- include "windlass.imageVolumeWarning" $ | replace "\n" "\n# " }}
+  {{- end }}
   {{- if and (eq .kind "Service") $.Values.dashboard.enabled }}
     {{- /* A Service of its own, so that an Ingress for it can't expose the metrics. */}}
     {{- $ports := list (dict "name" "dashboard" "port" $.Values.dashboard.port "targetPort" "dashboard") }}

@@ -14,6 +14,8 @@ pub(crate) fn tests() -> Vec<Group> {
             helm_chart_renders_the_same_objects_as_kustomize,
             chart_values_set_the_expected_manifest_fields,
             credential_providers_reach_the_hub_and_discover_only_through_their_pods,
+            image_volume_before_1_35_gets_a_warning_that_names_init_containers,
+            cloud_recipes_have_their_program_on_every_version,
             invalid_value_error_names_the_value,
             approvers_policy_uses_the_served_api_version,
             all_packages_have_the_version_of_the_program,
@@ -205,6 +207,84 @@ fn credential_providers_reach_the_hub_and_discover_only_through_their_pods() {
             .to_string()
             .contains("secrets")
     );
+}
+
+/// The output of `helm template` for a version of Kubernetes.
+fn render_for(version: &str, values: &str) -> Result<String, String> {
+    let version = format!("--kube-version={version}");
+    let args = [
+        "template",
+        "windlass",
+        "deploy/chart",
+        "--values=-",
+        WITHOUT_CRDS,
+        &version,
+    ];
+    run(built("helm"), &args, values)
+}
+
+fn image_volume_before_1_35_gets_a_warning_that_names_init_containers() {
+    let with_image = |command: &str| {
+        format!(
+            "credentialProviders: {{images: [{{name: aws, reference: 'auth:1'}}], \
+             providers: [{{name: a, execConfig: {{command: {command}}}, allowedHosts: [a.test]}}]}}"
+        )
+    };
+    let (used, unused) = (
+        with_image("/plugins/aws/auth"),
+        with_image("/plugins/bin/auth"),
+    );
+    let extra = "extraVolumes: [{name: ca, image: {reference: 'ca:1'}}]";
+    let step = "credentialProviders.initContainers";
+    for (version, values, warning) in [
+        ("1.30.3", &*unused, Some(step)),
+        ("1.31.0", &used, Some(step)),
+        ("1.34.3", &used, Some(step)),
+        ("v1.34.3-eks-1a2b", &used, Some(step)),
+        ("1.34.3", extra, Some("ca in extraVolumes")),
+        ("1.34.3", "{}", None),
+        ("v1.35.0-gke.100", &used, None),
+        ("1.36.1", extra, None),
+    ] {
+        let text = render_for(version, values).unwrap();
+        assert_eq!(
+            text.contains("# WARNING"),
+            warning.is_some(),
+            "{version} {values}"
+        );
+        has_all(&text, warning.as_slice());
+        assert!(by_name(documents(&text)).contains_key("Deployment/windlass-hub"));
+    }
+    has_all(&render_for("1.30.3", &used).unwrap_err(), &["1.30.3", step]);
+}
+
+/// The recipes take the step that the warning names.
+fn cloud_recipes_have_their_program_on_every_version() {
+    let page = read("docs/operations/cloud-credentials.md");
+    let blocks = page.split("```").filter_map(|it| it.strip_prefix("yaml"));
+    let recipes: Vec<_> = blocks.filter(|it| it.contains("execConfig")).collect();
+    assert_eq!(recipes.len(), 3);
+    for recipe in recipes {
+        let mut values = documents(recipe).remove(0);
+        values["discover"] = json!({"enabled": true, "from": "argo-cd"});
+        let text = render_for("1.30.3", &values.to_string()).unwrap();
+        assert!(!text.contains("# WARNING"), "{recipe}");
+        let objects = by_name(documents(&text));
+        let command = &values["credentialProviders"]["providers"][0]["execConfig"]["command"];
+        let program = command
+            .as_str()
+            .unwrap()
+            .strip_prefix("/plugins/bin")
+            .unwrap();
+        for name in ["Deployment/windlass-hub", "Deployment/windlass-discover"] {
+            let pod = &objects[name]["spec"]["template"]["spec"];
+            let copy = &pod["initContainers"][0];
+            assert_eq!(copy["command"], json!(["cp", program, "/plugins/bin/"]));
+            for container in [copy, &pod["containers"][0]] {
+                has_all(&container["volumeMounts"].to_string(), &["/plugins/bin"]);
+            }
+        }
+    }
 }
 
 fn invalid_value_error_names_the_value() {
