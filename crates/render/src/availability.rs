@@ -9,7 +9,7 @@
 //! | a DaemonSet that has lost all its Pods to a new choice of nodes | not yet |
 //! | a tracked custom resource ([`health::is_tracked`]) that is Current | yes; marked if it is scaled to zero |
 //! | a tracked custom resource that is InProgress or being deleted | not yet |
-//! | a tracked custom resource that is Failed | no, it failed |
+//! | a tracked custom resource that is Failed | no, it failed; not yet if that was an earlier generation |
 //! | anything else, including an unreadable status | can't be tracked |
 //!
 //! # Pods that the cluster rejects
@@ -27,6 +27,8 @@
 //! [`crate::cause`] finds the reasons that are only in Pods and events.
 
 mod gateway;
+#[cfg(test)]
+mod own_cause_tests;
 
 use jiff::Timestamp;
 use kube_core::{DynamicObject, ResourceExt};
@@ -36,8 +38,8 @@ use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::ALLOW_NO_PODS;
 use windlass_api::text;
-use windlass_status::health;
 use windlass_status::kstatus::Status;
+use windlass_status::{health, own_cause};
 
 use crate::manifest::ManifestId;
 
@@ -123,6 +125,19 @@ pub fn assess(id: &ManifestId, live: &DynamicObject) -> Availability {
     }
 }
 
+/// Why an object may not work, for the message of a health rule. A custom resource needs no standard condition here.
+#[doc(hidden)]
+#[must_use]
+pub fn known_cause(id: &ManifestId, live: &DynamicObject) -> Option<String> {
+    match assess(id, live) {
+        Availability::NotYet(cause) | Availability::Failed(cause) => Some(cause),
+        _ if health::is_custom(&id.group) => {
+            own_cause::reported_problem(&health_fields(id, live)).map(|it| truncate_message(&it))
+        }
+        _ => None,
+    }
+}
+
 /// Whether an object is a custom resource whose status no controller has written. Some CRDs, such as those of Flux,
 /// give it a default with a negative generation.
 #[doc(hidden)]
@@ -164,11 +179,12 @@ fn custom_resource_availability(summary: &Value) -> Availability {
     }
     // The time matters only for pods.
     let health = health::assess(summary, Timestamp::UNIX_EPOCH);
+    let why = || truncate_message(&own_cause::explain(summary, &health));
     match health.verdict.status {
         Status::Current if health::is_scaled_to_zero(summary) => Availability::ScaledToZero,
         Status::Current => Availability::Available,
-        Status::Failed => Availability::Failed(health.why()),
-        Status::InProgress | Status::Terminating => Availability::NotYet(health.why()),
+        Status::Failed if !own_cause::has_stalled_earlier(summary) => Availability::Failed(why()),
+        Status::Failed | Status::InProgress | Status::Terminating => Availability::NotYet(why()),
         // Waiting for an unreadable status would block the rollout forever.
         Status::Unknown => Availability::NotTrackable,
     }
@@ -221,10 +237,7 @@ pub fn is_status_generation_stale(live: &DynamicObject) -> bool {
         .flatten()
         .chain([&live.data["status"]]);
     parts.any(|part| {
-        let observed = &part["observedGeneration"];
-        let observed = observed
-            .as_i64()
-            .or_else(|| observed.as_str()?.parse().ok());
+        let observed = own_cause::observed_generation(part);
         observed.is_some_and(|observed| Some(observed) < live.metadata.generation)
     })
 }

@@ -291,11 +291,11 @@ fn check_stale_status(object: &Value, verdict: &Verdict) -> Option<Verdict> {
         let of = integer_at(condition, "/observedGeneration").filter(|of| *of < generation)?;
         Some((kind, of))
     });
-    stale.map(|(kind, of)| {
-        in_progress_verdict(format!(
-            "condition {kind} is for generation {of}, but the latest is {generation}"
-        ))
-    })
+    stale.map(|(kind, of)| in_progress_verdict(outdated_condition(kind, of, generation)))
+}
+
+pub(crate) fn outdated_condition(kind: &str, of: i64, latest: i64) -> String {
+    format!("condition {kind} is for generation {of}, but the latest is {latest}")
 }
 
 fn check_available_condition(

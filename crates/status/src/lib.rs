@@ -9,8 +9,8 @@
 //!   `crates/hub/src/select/stored.rs`.
 //! - **Processing time and timeouts:** `clock.rs`, for bindings, Addons and components.
 //! - **The health of an object of any kind:** `kstatus` has the library's verdicts to the letter, `health.rs` our
-//!   exceptions; how that becomes availability: `crates/render/src/availability.rs`; DaemonSets that lose their Pods:
-//!   `crates/member/src/rules/daemon_sets.rs`.
+//!   exceptions, `own_cause.rs` the choice of a custom resource's message; how that becomes availability:
+//!   `crates/render/src/availability.rs`; DaemonSets that lose their Pods: `crates/member/src/rules/daemon_sets.rs`.
 
 pub mod addon_transitions;
 pub mod assignment;
@@ -30,6 +30,8 @@ pub mod kubefleet;
 mod legacy;
 pub mod managed_fields;
 pub mod omissions;
+#[doc(hidden)]
+pub mod own_cause;
 pub mod processing;
 pub mod ready;
 pub mod run_transitions;

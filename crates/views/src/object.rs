@@ -9,6 +9,7 @@ use serde_json::Value;
 use windlass_api::{ObjectKey, Time};
 use windlass_status::health::{self, Health};
 use windlass_status::kstatus::Status;
+use windlass_status::own_cause;
 
 use crate::naming;
 use crate::placement::view::Clock;
@@ -22,6 +23,8 @@ pub struct Summary {
     kind: String,
     key: ObjectKey,
     health: Health,
+    /// Why the object is not Current.
+    why: String,
     /// The value of `status.state`.
     state: Option<String>,
     ready: Option<ReadyCondition>,
@@ -90,10 +93,12 @@ impl Summary {
             ends: deadline.map_or(Ends::Never, Ends::At),
         });
         let name = text("/metadata/name").unwrap_or_default();
+        let health = health::assess(object, now);
         Self {
             kind: text("/kind").unwrap_or_default(),
             key: ObjectKey::namespaced(text("/metadata/namespace").unwrap_or_default(), name),
-            health: health::assess(object, now),
+            why: own_cause::explain(object, &health),
+            health,
             state: text("/status/state"),
             ready: ReadyCondition::of(object),
             clock,
@@ -141,7 +146,7 @@ impl Summary {
             Status::Failed => "failed",
             Status::InProgress | Status::Terminating | Status::Unknown => "waits for",
         };
-        Some((what, line(&self.health.why())))
+        Some((what, line(&self.why)))
     }
 
     /// The cells of the columns WAITING and TIMES OUT.

@@ -16,6 +16,7 @@ pub(crate) fn tests() -> Vec<Group> {
         ],
         resource_scaled_to_zero_is_available_and_reported after [resource_without_a_status_is_reported_as_untrackable],
         rollout_stops_at_a_failing_cluster after [progressing_and_failed_resources_are_reported_per_cluster],
+        own_message_is_the_cause_while_the_observed_generation_lags after [rollout_stops_at_a_failing_cluster],
         windlass_kinds_are_unavailable_until_their_controller_reports after [
             resource_without_a_status_is_reported_as_untrackable,
         ],
@@ -318,6 +319,55 @@ fn resource_scaled_to_zero_is_available_and_reported(fleet: &Fleet) {
 
 fn size(fleet: &Fleet, member: &str) -> String {
     fleet.get(member, "sites a -n shop", "{.spec.size}")
+}
+
+/// Flux leaves `status.observedGeneration` behind while it fails.
+fn own_message_is_the_cause_while_the_observed_generation_lags(fleet: &Fleet) {
+    fleet.apply("hub", &site("a", 3));
+    let moved = || MEMBERS.into_iter().find(|it| size(fleet, it) == "3");
+    eventually("a cluster has it", || moved().is_some());
+    let first = moved().unwrap();
+    let other = MEMBERS.into_iter().find(|it| *it != first).unwrap();
+    let own = "ArtifactFailed: path not found";
+    for (observed, of_condition, expected) in [
+        (2, 3, own),
+        (
+            2,
+            2,
+            "its controller has seen generation 2, but the latest is 3",
+        ),
+        (-1, 3, own),
+    ] {
+        let patch = json!({"status": {"observedGeneration": observed, "conditions": [
+            {"type": "Reconciling", "status": "True", "reason": "Retry", "observedGeneration": of_condition},
+            {"type": "Ready", "status": "False", "reason": "ArtifactFailed", "message": "path not found",
+             "observedGeneration": of_condition}]}});
+        let args =
+            "patch sites/a -n shop --subresource=status --type=merge --patch-file=/dev/stdin";
+        fleet
+            .try_kubectl(first, args, Some(&patch.to_string()))
+            .unwrap();
+        eventually("the cluster's entry and the summary have the cause", || {
+            failed(fleet, first) == failure("a", "ManifestNotAvailableYet", expected)
+                && fleet
+                    .get(
+                        "hub",
+                        "crp shop",
+                        "{.status.conditions[?(@.type==\"Ready\")].message}",
+                    )
+                    .contains(expected)
+        });
+        let shown = status(fleet, first, &["sites/a", "-n", "shop"]).unwrap();
+        assert!(shown.contains(expected), "{shown}");
+    }
+    assert_eq!(size(fleet, other), "2");
+
+    says(fleet, first, "sites/a", 3, &[READY]);
+    eventually("the other one gets it then", || size(fleet, other) == "3");
+    says(fleet, other, "sites/a", 3, &[READY]);
+    eventually("all have it", || {
+        condition(fleet, "shop", "Available", "status") == "True"
+    });
 }
 
 fn rollout_stops_at_a_failing_cluster(fleet: &Fleet) {

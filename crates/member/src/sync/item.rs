@@ -11,7 +11,7 @@ use windlass_api::labels;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::availability::{Availability, HealthRules, assess, holds};
+use windlass_render::availability::{Availability, HealthRules, assess, holds, known_cause};
 use windlass_render::cause::crash::WorkloadCrashes;
 use windlass_render::deletion::facts::OwnerFacts;
 use windlass_render::deletion::{Cause, is_crd, is_job, is_kept};
@@ -414,8 +414,7 @@ impl SyncItem<'_> {
             Some(live) => rules.assess(id, live).map(|mut verdict| {
                 // A rule only decides. The built-in rules often know the cause.
                 if let Availability::NotYet(why) | Availability::Failed(why) = &mut verdict
-                    && let Availability::NotYet(cause) | Availability::Failed(cause) =
-                        assess(id, live)
+                    && let Some(cause) = known_cause(id, live)
                 {
                     *why = format!("{why}; {cause}");
                 }

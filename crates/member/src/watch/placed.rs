@@ -19,7 +19,9 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
-use windlass_render::availability::{assess, has_earlier_pods, has_outdated_status, lacks_status};
+use windlass_render::availability::{
+    Availability, assess, has_earlier_pods, has_outdated_status, known_cause, lacks_status,
+};
 use windlass_render::cause::Workload;
 use windlass_render::deletion::{is_container, is_crd};
 use windlass_render::hooks;
@@ -401,8 +403,13 @@ impl ChangeListener {
     ) {
         for (work, rules) in self.rules.works_with_rules(|| (self.scope.owners)(new)) {
             let result = |live| Some((rules.assess(id, live)?, has_outdated_status(live)));
-            if change.old.as_deref().and_then(result) != result(new) {
+            let (old, now) = (change.old.as_deref(), result(new));
+            if old.and_then(result) != now {
                 (self.wake)(&work, AT_ONCE);
+            } else if now.is_some_and(|(verdict, _)| verdict != Availability::Available)
+                && old.and_then(|old| known_cause(id, old)) != known_cause(id, new)
+            {
+                (self.wake)(&work, MESSAGE_DELAY);
             }
         }
     }
