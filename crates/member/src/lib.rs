@@ -24,6 +24,8 @@
 //!   step before the write that depends on it. A sync never waits: the watch of a Job starts the next one.
 //! - **Large apps.** The cache of a member's CRDs has no schemas: a generation proves that one is unchanged, and
 //!   otherwise the engine reads it. The engine drops the schemas from the answer to an apply, too.
+//! - **Lost owners.** An object stays a placement's while the inventory has its UID, and no other AppliedWork owns it.
+//!   No write restores only the owner reference, so a sync tells the watches whom such an object must wake.
 //! - **Own writes.** A watch may report a write before its answer arrives. So a change during a sync triggers another
 //!   sync only if the sync did not write it (`watch/echoes.rs`).
 //!
@@ -44,6 +46,9 @@
 //!   `rules/decision.rs`.
 //! - **Which fields of others an apply removes; which fields a cluster fills in:** the tables in `rules/additions.rs`
 //!   and `filled.rs`; the dry runs for rejected applies: `sync/overwrite.rs`.
+//! - **What an app's controller may complete; what switches a webhook off:** the tables in `rules/completed.rs` and
+//!   `admission.rs`.
+//! - **When repeated changes are a fight; its message:** the table in `watch/reverts.rs`; `rules/disputes.rs`.
 //! - **Dropped fields; keys in atomic maps; immutable fields:** the tables in `sync/update.rs` and
 //!   `rules/kept_keys.rs`; `sync/recreate.rs`.
 //! - **What counts as drift or as a difference:** `rules/changed_fields.rs`, `stamps.rs` and `ignored.rs`; which

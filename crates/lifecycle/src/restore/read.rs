@@ -10,7 +10,7 @@ use windlass_client::member_clusters::unanswered;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_member::extract::manifest_of;
 use windlass_member::inventory::{digest_of, id_of};
-use windlass_member::object::{FIELD_MANAGER, is_owned_by};
+use windlass_member::object::{FIELD_MANAGER, is_ours};
 use windlass_plan::selection::order;
 use windlass_status::digest::Digest;
 
@@ -75,7 +75,12 @@ fn reconstruct_object(
     live: Option<&DynamicObject>,
 ) -> Result<RestoredObject, &'static str> {
     let live = live.ok_or("no longer exists: create it on the hub")?;
-    if !is_owned_by(live, &work.uid().unwrap_or_default()) {
+    if !is_ours(
+        live,
+        &work.uid().unwrap_or_default(),
+        entry.uid.as_deref(),
+        |_, _| true,
+    ) {
         return Err("now has another owner: create it on the hub");
     }
     let changed =

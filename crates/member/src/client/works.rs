@@ -1,8 +1,10 @@
 //! The AppliedWorks on the cluster: a cache that includes the engine's own writes, and one lock per name.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use dashmap::DashMap;
+use kube::core::{DynamicObject, ObjectMeta};
 use kube::runtime::watcher;
 use kube::{Api, Resource, ResourceExt};
 use windlass_api::ObjectKey;
@@ -19,7 +21,9 @@ use windlass_render::parent::{Parent, Rival, whose};
 use windlass_render::revision::{set_version, text_of};
 
 use crate::client::writer::MemberWriter;
-use crate::rules::marks::state_of_meta;
+use crate::rules::marks::{
+    has_lost_its_work, has_watch_label, lacks_work, owner_reference, state_of_meta,
+};
 use crate::watch::echoes::OwnWriteFilter;
 use crate::watch::first_list::InitialListFilter;
 use crate::watch::placed::SYNC_TIMEOUT;
@@ -142,6 +146,38 @@ impl AppliedWorkStore {
             || self
                 .cached(name)
                 .is_some_and(|work| work.uid().as_deref() == Some(uid))
+    }
+
+    /// An object with the owners that decide whose it is. If somebody has removed or replaced those of a placed object,
+    /// the result has only its UID, and the AppliedWork that lists it, if one does. A renamed placement and its
+    /// predecessor both do, so the newer one counts.
+    pub fn with_rightful_owners<'a>(&self, live: &'a DynamicObject) -> Cow<'a, DynamicObject> {
+        let may_be_listed = lacks_work(live) && has_watch_label(live);
+        let Some(all) = may_be_listed.then(|| self.all_cached()).flatten() else {
+            return Cow::Borrowed(live);
+        };
+        let listing = all.iter().filter(|work| {
+            let mut entries = work
+                .status
+                .iter()
+                .flat_map(|it| it.applied_resources.iter().flatten());
+            !work.annotations().contains_key(keys::LEFT_BY)
+                && entries.any(|it| it.uid == live.metadata.uid)
+        });
+        let placer = listing.max_by_key(|work| work.creation_timestamp().map(|it| it.0));
+        if placer.is_none() && !has_lost_its_work(&live.metadata) {
+            return Cow::Borrowed(live);
+        }
+        let owner = placer.and_then(|work| serde_json::from_value(owner_reference(work)).ok());
+        Cow::Owned(DynamicObject {
+            types: None,
+            metadata: ObjectMeta {
+                uid: live.uid(),
+                owner_references: owner.map(|it| vec![it]),
+                ..ObjectMeta::default()
+            },
+            data: serde_json::Value::Null,
+        })
     }
 
     /// The AppliedWork of that name, only from the cache.

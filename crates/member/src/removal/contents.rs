@@ -10,6 +10,7 @@ use kube::{Api, Client, ResourceExt};
 use parking_lot::Mutex;
 use windlass_api::labels;
 use windlass_api::registry::keys;
+use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::discovery::AllKinds;
 use windlass_cluster::{ApiError, Discovery};
 use windlass_render::added::{self, is_controller_managed_kind};
@@ -19,7 +20,7 @@ use windlass_render::volumes::Owner;
 
 use crate::client::connection::{MemberApiConnection, served_kind};
 use crate::removal::task::{RemovalIntent, RemovalTask};
-use crate::rules::marks::{OWNER_KIND, annotation};
+use crate::rules::marks::{OWNER_KIND, annotation, has_lost_its_work};
 use crate::rules::waves::{LAST, wave};
 
 /// Objects per page of a list.
@@ -29,6 +30,7 @@ const PAGE: u32 = 500;
 #[derive(Clone, Copy)]
 pub(super) struct DeletingWork<'a> {
     pub work_uid: &'a str,
+    pub inventory: &'a [AppliedResourceMeta],
     /// The placement stays on the cluster, so it still wants the objects that it owns.
     pub goes_on: bool,
     /// The objects that it owns only until the end of a retention.
@@ -40,8 +42,12 @@ pub(super) struct DeletingWork<'a> {
 
 impl<'a> DeletingWork<'a> {
     pub fn new(task: RemovalTask<'a>, lingering: &'a [ManifestId]) -> Self {
+        let status = task.work.status.as_ref();
         Self {
             work_uid: task.work_uid(),
+            inventory: status
+                .and_then(|it| it.applied_resources.as_deref())
+                .unwrap_or_default(),
             goes_on: matches!(task.intent, RemovalIntent::Pruned(..)),
             lingering,
             leaves_traces: task.may_leave_unowned_objects(),
@@ -185,7 +191,11 @@ impl ContentClassifier<'_> {
     fn classify_object(&self, kind: &str, object: &Metadata) -> BlockingLevel {
         let owners = object.owner_references();
         let is_alive = object.metadata.deletion_timestamp.is_none();
-        if owners.iter().any(|owner| owner.uid == self.asking.work_uid) {
+        let is_disowned = has_lost_its_work(&object.metadata);
+        let is_listed = |entry: &AppliedResourceMeta| entry.uid == object.metadata.uid;
+        if owners.iter().any(|owner| owner.uid == self.asking.work_uid)
+            || is_disowned && self.asking.inventory.iter().any(is_listed)
+        {
             let lingers = self.asking.lingering.iter().any(|id| {
                 id.kind == kind
                     && id.namespace == object.metadata.namespace
@@ -202,7 +212,7 @@ impl ContentClassifier<'_> {
             self.inside.contains(&(group.to_owned(), kind.to_owned()))
                 || is_controller_managed_kind(group, kind)
         };
-        let is_placed = owners.iter().any(|owner| owner.kind == OWNER_KIND);
+        let is_placed = is_disowned || owners.iter().any(|owner| owner.kind == OWNER_KIND);
         let is_owned_outside = added::classify_auto_created(kind, &object.metadata).is_none()
             && !owners.iter().all(|it| is_inside(&it.api_version, &it.kind));
         let is_kept = has_keep_mark(&object.metadata);
@@ -412,6 +422,7 @@ mod tests {
                         asking: DeletingWork {
                             leaves_traces: false,
                             work_uid: "us",
+                            inventory: &[],
                             goes_on,
                             lingering: &[],
                         },

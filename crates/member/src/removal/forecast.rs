@@ -15,7 +15,7 @@ use crate::removal::examiner::{DeletionExaminer, RemovalCandidate};
 use crate::removal::ownership_transfer::InventoryObject;
 use crate::removal::task::{RemovalIntent, RemovalTask};
 use crate::rules::inventory::{id_of, inventory_of};
-use crate::rules::marks::{as_json, is_owned_by, owning_works};
+use crate::rules::marks::{as_json, is_placed_by, owning_works};
 
 /// The variants are in the order of their precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,7 +53,7 @@ pub(crate) async fn forecast_workload_removal(
         let Some((kind, live)) = live.filter(|(_, live)| !is_hook(live)) else {
             continue;
         };
-        if is_owned_by(&live, &uid) {
+        if is_placed_by(&live, &uid, Some(entry)) {
             let object =
                 RemovalCandidate::after_earlier_stages(InventoryObject { entry, kind, live });
             let surveyed = examiner.survey(&object).await?;

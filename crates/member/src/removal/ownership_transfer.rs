@@ -161,7 +161,9 @@ impl OwnershipTransferrer<'_> {
         let reads = self.connection.send_concurrently(reads.collect()).await;
         let (uid, mut objects) = (owner.uid().unwrap_or_default(), Vec::new());
         for (entry, read) in entries.into_iter().zip(reads) {
-            let owned = read?.filter(|(_, live)| is_owned_by(live, &uid) && !is_going(live));
+            let owned = read?.filter(|(_, live)| {
+                is_owned_by(&self.works.with_rightful_owners(live), &uid) && !is_going(live)
+            });
             objects.extend(owned.map(|(kind, live)| InventoryObject { entry, kind, live }));
         }
         Ok(objects)

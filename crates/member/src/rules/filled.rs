@@ -6,7 +6,8 @@
 //! | the rules of an aggregated ClusterRole | nothing |
 //! | an empty certificate or key in a Secret or ConfigMap | the cluster's value, because some types need the key; but not the value of an earlier manifest |
 //! | the size of a claim that has grown on the cluster | the cluster's size, because a claim can't shrink; but not a size that its volume can't get |
-//! | the `namespaceSelector` of a webhook | the selector with the expressions that AKS has added |
+//! | the `namespaceSelector` of a webhook | the selector with the expressions that AKS or Knative has added |
+//! | what [`completed`] leaves to an app's controller | nothing |
 //!
 //! Every other empty value is meant as it is: a Role with `rules: []` grants nothing.
 
@@ -19,24 +20,15 @@ use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::replicas::copy;
 use windlass_status::managed_fields::lookup;
 
+use crate::rules::admission::{SELECTORS, has_webhooks};
+use crate::rules::completed;
 use crate::rules::field_path::{self, FieldSelection};
 use crate::rules::marks::{FIELD_MANAGER, is_outdated, normalize_string_data};
 use crate::rules::ownership::owned_fields;
 use crate::rules::schema::{Schema, is_empty};
 
-const ADMISSION: &str = "admissionregistration.k8s.io";
-const OF_WEBHOOKS: &[&str] = &["/webhooks/*/clientConfig/caBundle", "/webhooks/*/rules"];
-
 /// By group and kind, the fields that an API server or a controller fills in if they are empty.
-const FILLED: [(&str, &str, &[&str]); 11] = [
-    (ADMISSION, "MutatingWebhookConfiguration", OF_WEBHOOKS),
-    (ADMISSION, "ValidatingWebhookConfiguration", OF_WEBHOOKS),
-    (
-        "apiextensions.k8s.io",
-        "CustomResourceDefinition",
-        &["/spec/conversion/webhook/clientConfig/caBundle"],
-    ),
-    ("apiregistration.k8s.io", "APIService", &["/spec/caBundle"]),
+const FILLED: [(&str, &str, &[&str]); 7] = [
     ("route.openshift.io", "Route", &["/spec/host"]),
     ("", "Endpoints", &["/subsets"]),
     ("", "PersistentVolume", &["/spec/claimRef"]),
@@ -62,11 +54,7 @@ const ENFORCED: [&str; 2] = ["kubernetes.azure.com/managedby", "control-plane"];
 
 /// Whether the result of [`omit_cluster_filled_fields`] depends on the managedFields of the live object.
 pub(crate) fn needs_managed_fields(manifest: &Manifest) -> bool {
-    has_webhooks(&manifest.id) || empty_certificate_keys(manifest).next().is_some()
-}
-
-pub(crate) fn has_webhooks(id: &ManifestId) -> bool {
-    id.group == ADMISSION && id.kind.ends_with("WebhookConfiguration")
+    completed::needs_managed_fields(manifest) || empty_certificate_keys(manifest).next().is_some()
 }
 
 /// The manifest without the values that the cluster fills in. With [`FieldSelection::All`], it has the live values of
@@ -92,11 +80,14 @@ pub(crate) fn omit_cluster_filled_fields<'a>(
             field_path::copy_live_value(Schema::of(&manifest.id), "", &path, object, values);
         }
     }
+    completed::leave_to_controller(&mut result, live, extent);
     if let Some(live) = live {
         keep_certificates(&mut result, live);
         keep_volume_size(&mut result, live);
         if has_webhooks(&manifest.id) {
-            keep_aks_selector_expressions(&mut result, live, extent);
+            for selector in SELECTORS {
+                keep_added_expressions(&mut result, live, selector);
+            }
         }
     }
     result
@@ -109,9 +100,7 @@ fn placeholder_pointers(Manifest { id, object, .. }: &Manifest) -> Vec<String> {
     let of_kind = FILLED
         .iter()
         .filter(|(group, kind, _)| id.group == *group && id.kind == *kind);
-    // Kubebuilder's placeholder for a CA is an encoded line break.
-    let is_placeholder =
-        |value: &Value| is_empty(value) || value == "" || value == 0 || value == "Cg==";
+    let is_placeholder = |value: &Value| is_empty(value) || value == "" || value == 0;
     of_kind
         .flat_map(|(_, _, pointers)| *pointers)
         .flat_map(|pointer| field_path::expand_wildcards(pointer, object, &Value::Null))
@@ -188,11 +177,7 @@ fn is_written_only_by_hub(live: &DynamicObject, key: &str) -> bool {
 
 /// A selector has only one owner, so the managed fields don't say which expressions AKS has added. While the manifest
 /// stays the same, those are all that it lacks. A new manifest may have dropped some, so then only the known ones stay.
-fn keep_aks_selector_expressions(
-    manifest: &mut Cow<'_, Manifest>,
-    live: &DynamicObject,
-    extent: FieldSelection,
-) {
+fn keep_added_expressions(manifest: &mut Cow<'_, Manifest>, live: &DynamicObject, field: &str) {
     let owned = Value::from(owned_fields(live, |entry| {
         entry.manager.as_deref() == Some(ENFORCER)
     }));
@@ -200,21 +185,22 @@ fn keep_aks_selector_expressions(
     for index in 0..array_or_empty(&manifest.object["webhooks"]).len() {
         let webhook = &manifest.object["webhooks"][index];
         let element = format!("k:{}", json!({"name": webhook["name"]}));
-        let selector = &webhook["namespaceSelector"];
-        let is_sent = selector.is_object() || selector.is_null() && extent == FieldSelection::All;
-        let Some(twin) = lookup(&element, &live.data["webhooks"]).filter(|_| is_sent) else {
+        let selector = &webhook[field];
+        let Some(twin) = lookup(&element, &live.data["webhooks"]).filter(|_| selector.is_object())
+        else {
             continue;
         };
         let wanted = array_or_empty(&selector["matchExpressions"]);
-        let found = array_or_empty(&twin["namespaceSelector"]["matchExpressions"]);
-        let is_owner = !owned["f:webhooks"][&element]["f:namespaceSelector"].is_null();
+        let found = array_or_empty(&twin[field]["matchExpressions"]);
+        let is_owner = !owned["f:webhooks"][&element][format!("f:{field}")].is_null();
         let is_aks = is_owner
             || found
                 .iter()
                 .any(|expression| expression["key"] == ENFORCED[0]);
         let is_added = |expression: &&Value| {
             let is_known = ENFORCED.iter().any(|key| expression["key"] == *key);
-            !wanted.contains(expression) && (is_owner && !is_outdated || is_aks && is_known)
+            !wanted.contains(expression)
+                && (is_owner && !is_outdated || is_aks && is_known || is_knatives(expression))
         };
         let added: Vec<&Value> = found.iter().filter(is_added).collect();
         if added.is_empty() {
@@ -227,8 +213,18 @@ fn keep_aks_selector_expressions(
             true => found.into(),
             false => wanted.iter().chain(added).cloned().collect(),
         };
-        manifest.to_mut().object["webhooks"][index]["namespaceSelector"]["matchExpressions"] = all;
+        manifest.to_mut().object["webhooks"][index][field]["matchExpressions"] = all;
     }
+}
+
+/// Whether an expression lets a label of Knative exempt something from a webhook.
+fn is_knatives(expression: &Value) -> bool {
+    let key = expression["key"].as_str().unwrap_or_default();
+    key.ends_with(".knative.dev/exclude")
+        && matches!(
+            expression["operator"].as_str(),
+            Some("DoesNotExist" | "NotIn")
+        )
 }
 
 fn array_or_empty(value: &Value) -> &[Value] {

@@ -113,6 +113,11 @@ impl IgnoredFields {
         }
     }
 
+    /// Digest of only the rules.
+    pub fn rules_digest(&self) -> Digest {
+        Digest::of_json(&json!([self.pointers, self.managers]))
+    }
+
     /// The manifest with the live object's values in these fields. Its digest stays that of the original manifest.
     /// Field managers count only if `live` has its managedFields.
     pub fn with_live_values<'a>(

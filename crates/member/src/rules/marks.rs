@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use windlass_api::gitops::{is_tracking_mark, remove_tracking_marks_from};
 use windlass_api::labels;
 use windlass_api::registry::keys;
-use windlass_api::work::AppliedWork;
+use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_render::deletion::CoOwner;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::pointer;
@@ -51,9 +51,10 @@ pub const UNSENT_ANNOTATIONS: [&str; 4] = [
 ];
 
 /// Whether an annotation of a manifest is not sent. A manifest that was copied from a cluster must not bring the
-/// records of a retention or a release along.
+/// records of an apply, a retention or a release along.
 pub(crate) fn is_unsent_annotation(key: &str) -> bool {
-    UNSENT_ANNOTATIONS.contains(&key) || [keys::RETAINED_SINCE, keys::RELEASED].contains(&key)
+    UNSENT_ANNOTATIONS.contains(&key)
+        || [keys::APPLIED_VALUES, keys::RETAINED_SINCE, keys::RELEASED].contains(&key)
 }
 
 /// Whether a label or annotation never counts as a difference from the manifest.
@@ -294,9 +295,51 @@ pub fn is_ours(
             && !owning_works(live).any(|owner| exists(&owner.name, &owner.uid))
 }
 
-/// The first owner of an object that `is_excluded` doesn't accept by its UID.
+/// Whether no AppliedWork is among the owners of an object.
+pub(crate) fn lacks_work(live: &DynamicObject) -> bool {
+    owning_works(live).next().is_none()
+}
+
+/// Whether an AppliedWork owns an object, or did until somebody removed or replaced the owners. `entry` is from its
+/// inventory, and has no UID between the apply and the record of its result.
+pub(crate) fn is_placed_by(
+    live: &DynamicObject,
+    work_uid: &str,
+    entry: Option<&AppliedResourceMeta>,
+) -> bool {
+    let is_listed = |entry: &AppliedResourceMeta| match entry.uid {
+        Some(_) => entry.uid == live.metadata.uid,
+        None => has_watch_label(live),
+    };
+    is_owned_by(live, work_uid) || lacks_work(live) && entry.is_some_and(is_listed)
+}
+
+/// Whether a placement has applied an object, and somebody has removed or replaced its owners. The label is no proof,
+/// because controllers copy labels to their own objects. `metadata` has its managedFields.
+pub(crate) fn has_lost_its_work(metadata: &ObjectMeta) -> bool {
+    let mut owners = metadata.owner_references.iter().flatten();
+    let mut entries = metadata.managed_fields.iter().flatten();
+    owners.all(|it| it.kind != OWNER_KIND)
+        && metadata
+            .labels
+            .as_ref()
+            .is_some_and(|it| it.contains_key(labels::PLACED))
+        && entries.any(|it| it.manager.as_deref() == Some(FIELD_MANAGER))
+}
+
+/// The owners that may need an object. A Namespace runs nothing, so its reference only says when the object must go.
+pub(crate) fn interested_owners(live: &DynamicObject) -> impl Iterator<Item = &OwnerReference> {
+    let owners = live.owner_references().iter();
+    owners.filter(|owner| owner.kind != "Namespace" || owner.api_version != "v1")
+}
+
+/// The first owner of an object that `is_excluded` doesn't accept by its UID. Owners that have replaced the AppliedWork
+/// of a placed object don't count.
 pub(crate) fn co_owner(live: &DynamicObject, is_excluded: impl Fn(&str) -> bool) -> CoOwner {
-    let mut owners = live.owner_references().iter();
+    if lacks_work(live) && has_watch_label(live) {
+        return CoOwner::Nobody;
+    }
+    let mut owners = interested_owners(live);
     match owners.find(|owner| !is_excluded(&owner.uid)) {
         None => CoOwner::Nobody,
         Some(owner) if owner.kind == OWNER_KIND => CoOwner::Work,
@@ -380,6 +423,7 @@ pub fn release(live: &mut DynamicObject, work_uid: &str) {
         annotations.remove(labels::LAST_APPLIED);
         annotations.remove(keys::RETAINED_SINCE);
         annotations.remove(keys::RELEASED);
+        annotations.remove(keys::APPLIED_VALUES);
     }
     if let Some(managers) = &mut metadata.managed_fields {
         managers.retain(|entry| {

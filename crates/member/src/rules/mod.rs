@@ -4,9 +4,12 @@
 //! the fields that differ, with their values, for a status or a preview.
 
 pub(crate) mod additions;
+pub(crate) mod admission;
 pub mod changed_fields;
+pub(crate) mod completed;
 pub(crate) mod daemon_sets;
 pub mod decision;
+pub(crate) mod disputes;
 pub(crate) mod dropped;
 pub mod extract;
 pub(crate) mod field_path;

@@ -28,7 +28,7 @@ use windlass_scheduler::selector::has_labels;
 use windlass_status::digest::Digest;
 use windlass_status::health::is_custom;
 
-use crate::rules::filled::has_webhooks;
+use crate::rules::admission::{has_webhooks, webhooks};
 use crate::rules::marks::annotation;
 
 const POLICY: &str = "failurePolicy";
@@ -274,10 +274,6 @@ fn set_failure_policy(object: &mut Value, names: &[&str], policy: &str) {
             webhook[POLICY] = json!(policy);
         }
     }
-}
-
-fn webhooks(object: &Value) -> impl Iterator<Item = &Value> {
-    object["webhooks"].as_array().into_iter().flatten()
 }
 
 fn fails_closed(webhook: &Value) -> bool {

@@ -11,6 +11,7 @@ use windlass_render::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
 use crate::client::connection::MemberApiConnection;
+use crate::rules::completed::record_applied_values;
 use crate::rules::daemon_sets;
 use crate::rules::field_path::FieldSelection;
 use crate::rules::filled::omit_cluster_filled_fields;
@@ -157,6 +158,7 @@ impl WaveApplier<'_> {
                 FieldSelection::InManifest,
             );
             let mut object = prepared(&manifest, work).ok_or_else(malformed_metadata_error)?;
+            record_applied_values(item.effective_manifest(), &mut object);
             object.metadata.resource_version = basis.is_presumed.then(|| UNUSED_VERSION.to_owned());
             let application = Application {
                 kind,
@@ -169,7 +171,7 @@ impl WaveApplier<'_> {
             return Ok(overwrite(self.connection, item, &application).await?);
         };
         let mut update = PendingUpdate::new(&self.connection.writer, kind, item, work, live);
-        update.migration = basis.migration.as_ref();
+        (update.migration, update.is_disowned) = (basis.migration.as_ref(), basis.disowned);
         let object = &update.prepare().await?;
         let application = &Application {
             kind,

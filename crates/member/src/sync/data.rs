@@ -16,7 +16,7 @@ use crate::client::connection::MemberApiConnection;
 use crate::client::survey::{OwnerTraceDepth, trace_volume_owners};
 use crate::client::writer::MemberWriter;
 use crate::rules::inventory::id_of;
-use crate::rules::marks::{OWNER_KIND, is_owned_by, retention_patch};
+use crate::rules::marks::{OWNER_KIND, retention_patch};
 use crate::sync::facts::SyncContext;
 use crate::sync::item::SyncItem;
 use crate::watch::claims::{VolumeWatchScope, VolumeWatches};
@@ -37,7 +37,7 @@ pub(crate) async fn cancel_retention(
             continue;
         };
         let is_retained = live.annotations().contains_key(keys::RETAINED_SINCE);
-        if !is_retained || !is_owned_by(live, &facts.work_uid) {
+        if !is_retained || !facts.owns(item.id(), live) {
             continue;
         }
         let patch = retention_patch(live, None);

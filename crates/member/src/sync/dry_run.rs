@@ -236,6 +236,7 @@ impl DriftComparer<'_> {
                 && matches!(item.todo, ItemAction::Nothing)
                 && item.live.is_some()
                 && !item.is_shared
+                && item.fight.is_none()
         };
         for (item, answer) in self.compare_all(items, is_applied).await? {
             match answer {

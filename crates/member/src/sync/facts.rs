@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use kube::core::DynamicObject;
 use windlass_api::extension::work::AppliedVersion;
 use windlass_api::placement::ApplyStrategyType;
 use windlass_api::work::{AppliedResourceMeta, ExtendedAppliedWork};
+use windlass_cluster::discovery::KnownKind;
 use windlass_render::deletion::Cause;
 use windlass_render::manifest::ManifestId;
 use windlass_render::revision::{Record, Revision, version_of};
@@ -14,8 +16,10 @@ use windlass_status::digest::Digest;
 
 use crate::removal::demand::{Demand, SinglePlacementReferences};
 use crate::rules::inventory::{Inventory, inventory_of};
+use crate::rules::marks::{is_placed_by, lacks_work};
 use crate::rules::released::Lineage;
 use crate::sync::outcome::Desired;
+use crate::watch::placed::Watches;
 
 pub(crate) struct SyncContext {
     pub work: ExtendedAppliedWork,
@@ -57,6 +61,27 @@ impl SyncContext {
                 Cause::Removed,
                 desired.is_protected,
             ),
+        }
+    }
+
+    /// Whether an object is this placement's, even if somebody has removed or replaced its owners.
+    pub fn owns(&self, id: &ManifestId, live: &DynamicObject) -> bool {
+        is_placed_by(live, &self.work_uid, self.inventory.get(id))
+    }
+
+    /// An object from the cache. If it is this placement's, its next change causes a sync, whatever its owners are.
+    pub fn cached_object(
+        &self,
+        watches: &Watches,
+        kind: &KnownKind,
+        id: &ManifestId,
+    ) -> Option<Arc<DynamicObject>> {
+        let live = watches.get(kind, id)?;
+        // A change until now has woken nobody.
+        match lacks_work(&live) && self.owns(id, &live) && watches.wake_for(&live, self.work_name())
+        {
+            true => watches.get(kind, id),
+            false => Some(live),
         }
     }
 

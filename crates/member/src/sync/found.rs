@@ -7,7 +7,7 @@ use windlass_render::found::{FoundCopy, MayReplace, shows_running_app};
 use windlass_render::revision::{Kept, Known, Record, Unknown, text_of};
 
 use crate::rules::inventory::{HANDED_OVER, id_of};
-use crate::rules::marks::{is_going, is_owned_by};
+use crate::rules::marks::is_going;
 use crate::rules::reclaim::is_untouched;
 use crate::rules::released::ReleaseRecord;
 use crate::rules::subset::{covers, metadata_difference};
@@ -91,8 +91,7 @@ fn find_record(items: &[SyncItem<'_>], facts: &SyncContext, known: &Known) -> Op
     }
     // An orphaned object looks like anybody's, so only a workload that serves counts.
     let runs = signs.any(|(item, live)| {
-        let is_adopted =
-            matches!(item.todo, ItemAction::Apply(_)) && !is_owned_by(live, &facts.work_uid);
+        let is_adopted = matches!(item.todo, ItemAction::Apply(_)) && !facts.owns(item.id(), live);
         is_workload(item.id())
             && (is_adopted || is_from_predecessor(item, facts))
             && (!item.is_unavailable() || available_replicas(item) > Some(0))
@@ -140,7 +139,7 @@ fn is_edited_since_release(items: &[SyncItem<'_>], facts: &SyncContext) -> bool 
     let is_ours = |item: &SyncItem<'_>| {
         item.live
             .as_deref()
-            .is_some_and(|it| is_owned_by(it, &facts.work_uid))
+            .is_some_and(|it| facts.owns(item.id(), it))
     };
     items.iter().any(|it| record(it).is_some())
         && items

@@ -10,7 +10,8 @@ use windlass_render::generated::{self, LiveCounterpart, ObjectWithGeneratedField
 use windlass_render::manifest::{Manifest, ManifestId};
 
 use crate::client::connection::MemberApiConnection;
-use crate::rules::marks::{as_json, is_owned_by};
+use crate::rules::inventory::inventory_of;
+use crate::rules::marks::{as_json, is_owned_by, is_placed_by};
 use crate::watch::placed::Watches;
 
 /// The manifests for this cluster, or why they can't be applied.
@@ -63,6 +64,8 @@ async fn read(
     };
     Ok(live.map(|live| LiveCounterpart {
         object: as_json(&live),
-        is_ours: work.uid().is_some_and(|uid| is_owned_by(&live, &uid)),
+        is_ours: work.uid().is_some_and(|uid| {
+            is_owned_by(&live, &uid) || is_placed_by(&live, &uid, inventory_of(work).get(id))
+        }),
     }))
 }

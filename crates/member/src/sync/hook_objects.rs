@@ -35,7 +35,7 @@ use crate::client::applier::{Application, Refusal};
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;
 use crate::client::works::AppliedWorkStore;
-use crate::rules::marks::{annotation, co_owner, finalizers, is_going, is_owned_by, prepared};
+use crate::rules::marks::{annotation, co_owner, finalizers, is_going, prepared};
 use crate::rules::takeover::dead_owners;
 use crate::sync::apply::explain_apply_error;
 use crate::sync::deletion::SyncDeletion;
@@ -92,14 +92,17 @@ impl HookObjects<'_> {
         let Some(kind) = item.kind.clone() else {
             return Ok(());
         };
-        item.live = self.read(&kind, item.id()).await?;
+        item.live = match facts.cached_object(&self.watchers.placed, &kind, item.id()) {
+            None => self.read(&kind, item.id()).await?,
+            cached => cached,
+        };
         if item.live.is_none() {
             self.create(item, &kind, record, facts).await?;
         }
         let Some(live) = item.live.clone() else {
             return Ok(());
         };
-        let is_current = is_owned_by(&live, &facts.work_uid)
+        let is_current = facts.owns(item.id(), &live)
             && annotation(&live, keys::HOOK_RUN) == Some(&record.phase_annotation());
         let poll = (!self.watchers.placed.is_watched(&kind)).then_some(POLL);
         match State::of(item.id(), &live) {
@@ -249,7 +252,7 @@ impl HookObjects<'_> {
             .iter()
             .any(|key| annotation(live, key).is_some());
         let may_take_over = facts.apply.when_to_take_over != WhenToTakeOver::Never;
-        let is_created = is_owned_by(live, &facts.work_uid)
+        let is_created = facts.owns(id, live)
             && facts
                 .inventory
                 .get(id)

@@ -16,7 +16,7 @@ use windlass_render::hooks::{
 };
 use windlass_render::revision::Record;
 
-use crate::rules::marks::{annotation, is_going, is_owned_by};
+use crate::rules::marks::{annotation, is_going};
 use crate::sync::apply::WaveApplier;
 use crate::sync::facts::SyncContext;
 use crate::sync::hook_objects::{HookObjects, LiveHook, POLL};
@@ -186,8 +186,7 @@ impl HookRunner<'_> {
         let Some((kind, id)) = &hooks.earlier else {
             return Ok(None);
         };
-        let is_running =
-            |live: &_| is_owned_by(live, &facts.work_uid) && State::of(id, live) == State::Running;
+        let is_running = |live: &_| facts.owns(id, live) && State::of(id, live) == State::Running;
         let Some(live) = self
             .objects
             .read(kind, id)
@@ -338,7 +337,7 @@ impl HookRunner<'_> {
             return Ok(());
         };
         let live = self.objects.read(kind, id).await?;
-        if let Some(live) = live.filter(|it| is_owned_by(it, &facts.work_uid) && !is_going(it)) {
+        if let Some(live) = live.filter(|it| facts.owns(id, it) && !is_going(it)) {
             if annotation(&live, keys::HOOK).is_none()
                 || is_runnable_kind(id) && State::of(id, &live) != State::Succeeded
             {

@@ -38,6 +38,7 @@ use crate::sync::facts::SyncContext;
 use crate::sync::outcome::{Desired, Outcome};
 use crate::watch::memory::{CachedComparison, Memory};
 use crate::watch::placed::Watches;
+use crate::watch::reverts::OngoingFight;
 
 /// How long to wait for another object before the next sync, if no change is reported.
 pub(crate) const WAIT: Duration = Duration::from_millis(500);
@@ -85,7 +86,7 @@ pub(crate) struct PreApplyState {
     pub migration: Option<json_patch::Patch>,
     /// The apply reverts a change by another client.
     pub put_back: bool,
-    /// Another client removed the object's owner reference.
+    /// Another client has removed or replaced the object's owner reference.
     pub disowned: bool,
     /// The object already existed, and the hub takes over the manifest's fields.
     pub takes_fields: bool,
@@ -124,6 +125,8 @@ pub(crate) struct SyncItem<'a> {
     /// Other managers lost the manifest's fields.
     pub took_fields: bool,
     pub problem: Option<Problem>,
+    /// Somebody keeps undoing the applies. That is reported also while the object is as desired.
+    pub fight: Option<OngoingFight>,
     /// When to retry even if nothing changes.
     pub retry: Option<Duration>,
     /// Whether the item failed with an error that may mean that the cluster is unreachable.
@@ -160,6 +163,7 @@ pub(crate) fn build_sync_items<'a>(
             met: false,
             took_fields: false,
             problem: manifest.problem.clone(),
+            fight: None,
             retry: None,
             outage: false,
         };
@@ -199,7 +203,8 @@ pub(crate) fn build_outcome(items: &[SyncItem<'_>], again: Option<Duration>) -> 
         differences: items.iter().filter_map(SyncItem::object_diff).collect(),
         retry: items
             .iter()
-            .filter_map(|item| item.retry)
+            .flat_map(|item| [item.retry, item.fight.as_ref().map(|it| it.ends_in)])
+            .flatten()
             .chain(again)
             .min(),
         ..Outcome::default()
@@ -378,6 +383,13 @@ impl SyncItem<'_> {
             })
     }
 
+    /// Whether an apply would only undo what others have done. They may have removed the hash, or restored an older one.
+    pub fn is_applied_already(&self, live: &DynamicObject, facts: &SyncContext) -> bool {
+        has_hash_of(live, self.effective_manifest())
+            || self.was_applied_to(live, facts)
+                && (annotation(live, labels::SPEC_HASH).is_none() || facts.is_delivered())
+    }
+
     /// Identifies a state of the object together with its desired content.
     pub fn state_fingerprint(&self, live: &DynamicObject) -> (String, String) {
         let (uid, version) = state_of(live);
@@ -435,7 +447,20 @@ impl SyncItem<'_> {
     /// The item's result.
     pub fn outcome(&self) -> ManifestOutcome {
         let live = self.live.as_deref();
-        let problem = self.problem.clone().or_else(|| self.drift_problem());
+        let mut problem = self.problem.clone().or_else(|| self.drift_problem());
+        let mut generation = live.and_then(|live| live.metadata.generation).unwrap_or(0);
+        // Each round of a fight changes the generation, and may make the item wait.
+        if let Some(OngoingFight { fight, .. }) = &self.fight
+            && problem
+                .as_ref()
+                .is_none_or(|it| it.reason == ManifestReason::PreparingToProcess)
+        {
+            let (reason, message) = (
+                ManifestReason::ManifestApplyFailed,
+                fight.dispute.message(self.id()),
+            );
+            (problem, generation) = (Some(Problem { reason, message }), fight.generation);
+        }
         let verdict = self.opening.wait_message().map(Availability::NotYet);
         let available = match (&problem, verdict.or_else(|| self.verdict.clone())) {
             (Some(_), _) => None,
@@ -447,7 +472,7 @@ impl SyncItem<'_> {
             envelope: self.manifest.envelope.clone(),
             problem,
             available: available.or(self.deleted_job.map(JobState::availability)),
-            generation: live.and_then(|live| live.metadata.generation).unwrap_or(0),
+            generation,
             live: None,
         }
     }
@@ -504,94 +529,5 @@ impl SyncItem<'_> {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
-    use windlass_api::ObjectKey;
-    use windlass_api::placement::ApplyStrategy;
-    use windlass_render::parent::Parent;
-
-    use serde_json::json;
-
-    use super::*;
-
-    pub(crate) fn desired(manifests: &[Arc<Manifest>]) -> Desired {
-        Desired {
-            parent: Parent {
-                placement: ObjectKey::cluster("w"),
-                rival: None,
-            },
-            work_name: "w".into(),
-            work_namespace: "n".into(),
-            digest: Digest::of_bytes(b""),
-            strategy: ApplyStrategy::default(),
-            mirror: false,
-            ignored: Vec::new(),
-            is_protected: false,
-            manifests: manifests.into(),
-        }
-    }
-
-    #[test]
-    fn server_error_is_a_failure_from_the_third_attempt_and_a_lost_request_never() {
-        use ManifestReason::{FailedToReportDiff, ManifestApplyFailed, PreparingToProcess};
-        let (lost, refused) = (ApiError::transient("m"), ApiError::Rejected("m".into()));
-        let webhook = ApiError::transient("Internal error occurred: failed calling webhook");
-        for (reason, error, earlier, expected) in [
-            (ManifestApplyFailed, &lost, 100, PreparingToProcess),
-            (ManifestApplyFailed, &webhook, 1, PreparingToProcess),
-            (ManifestApplyFailed, &webhook, 2, ManifestApplyFailed),
-            (ManifestApplyFailed, &refused, 0, ManifestApplyFailed),
-            (FailedToReportDiff, &lost, 0, FailedToReportDiff),
-        ] {
-            assert_eq!(reported_reason(reason, error, earlier), expected);
-        }
-    }
-
-    #[test]
-    fn second_manifest_for_the_same_object_is_a_duplicate() {
-        let object = |version: &str, name: &str| {
-            Arc::new(Manifest::of_snapshot(
-                json!({"apiVersion": format!("example.com/{version}"), "kind": "Thing",
-                "metadata": {"name": name}}),
-            ))
-        };
-        let nameless = Arc::new(Manifest::of_snapshot(
-            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {}}),
-        ));
-        let desired = desired(&[
-            object("v1", "a"),
-            object("v1", "b"),
-            object("v2", "a"),
-            Arc::clone(&nameless),
-            nameless,
-        ]);
-        let reasons: Vec<_> = build_sync_items(&desired, &desired.manifests)
-            .iter()
-            .map(|item| item.problem.as_ref().map(|p| p.reason))
-            .collect();
-        let erred = Some(ManifestReason::DecodingErred);
-        assert_eq!(
-            reasons,
-            [None, None, Some(ManifestReason::Duplicated), erred, erred]
-        );
-    }
-
-    #[test]
-    fn hubs_own_cluster_role_cannot_be_placed() {
-        let role = |name: &str| {
-            Arc::new(Manifest::of_snapshot(
-                json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
-                "metadata": {"name": name}}),
-            ))
-        };
-        let desired = desired(&[role("windlass-hub"), role("web")]);
-        let items = build_sync_items(&desired, &desired.manifests);
-        let refused = items[0].problem.as_ref().unwrap();
-        assert_eq!(refused.reason, ManifestReason::ManifestApplyFailed);
-        assert!(
-            refused.message.starts_with("ClusterRole windlass-hub is "),
-            "{}",
-            refused.message
-        );
-        assert_eq!(items[1].problem, None);
-    }
-}
+#[path = "item_test.rs"]
+pub(super) mod tests;

@@ -8,6 +8,7 @@ mod deletion;
 pub mod deliver;
 mod dry_run;
 mod facts;
+mod fights;
 mod follow;
 mod found;
 mod generated;

@@ -24,8 +24,8 @@ use crate::rules::inventory::{HANDED_OVER, origin_of_absent};
 use crate::rules::jobs::JobState;
 use crate::rules::kept_keys;
 use crate::rules::marks::{
-    FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, has_watch_label, is_going,
-    is_ours, is_owned_by, prepared,
+    FIELD_MANAGER, annotation, as_json, finalizers, has_hash_of, has_lost_its_work,
+    has_watch_label, is_going, is_ours, is_owned_by, lacks_work, prepared,
 };
 use crate::rules::ownership::{migration, takeover_fields_except};
 use crate::rules::reclaim::{inherits_creation, with_reclaimed_fields};
@@ -34,12 +34,10 @@ use crate::rules::schema::has_reliable_generation;
 use crate::rules::subset::{covers_spec, first_difference, lists_differ, metadata_difference};
 use crate::rules::takeover;
 use crate::sync::facts::SyncContext;
+use crate::sync::fights::{recall_fight, schedule_apply};
 use crate::sync::item::{ItemAction, PreApplyState, SyncItem};
 use crate::watch::memory::Memory;
 use crate::watch::placed::Watches;
-
-/// How often in a row a change by somebody else is reverted before it is reported as a problem.
-const PATIENT_FOR: u32 = 3;
 
 /// Sets the [`ItemAction`] of the items of one sync.
 pub(crate) struct SyncPlanner<'a> {
@@ -55,11 +53,12 @@ impl SyncPlanner<'_> {
         let Some(kind) = item.kind.as_ref() else {
             return;
         };
-        item.live = self.watches.get(kind, &item.manifest.id);
+        item.live = self.facts.cached_object(self.watches, kind, item.id());
         if let Some(live) = item.live.clone() {
             item.update_fail_open(&live, self.facts);
         }
         item.ignored.is_scaled = self.memory.is_scaled(item.id());
+        recall_fight(&self.memory.reverts, self.facts, item);
         let now = clock::monotonic();
         let held = self.memory.held(
             self.facts.work_name(),
@@ -69,22 +68,19 @@ impl SyncPlanner<'_> {
         );
         // The cache has no managed fields, and no schemas. So an object is read completely if it is not in the
         // inventory, or if it must change and one of those matters.
-        let is_handed_over = self
-            .facts
-            .inventory
-            .get(item.id())
-            .is_some_and(|entry| entry.ordinal == HANDED_OVER);
-        let needs_all = is_handed_over
+        let entry = self.facts.inventory.get(item.id());
+        let needs_all = entry.is_some_and(|entry| entry.ordinal == HANDED_OVER)
+            || self.memory.reverts.is_tense(item.id(), now)
             || shares_fields(item, self.facts)
             || item
                 .live
                 .as_deref()
-                .is_some_and(|live| item.needs_uncached_fields(live));
+                .is_some_and(|live| lacks_work(live) || item.needs_uncached_fields(live));
         let needs_schema = self.watches.needs_schema(self.facts.work_name(), item.id());
         if let Some(live) = item.live.clone()
-            && is_owned_by(&live, &self.facts.work_uid)
+            && entry.is_some_and(|entry| entry.uid.is_some() || !lacks_work(&live))
+            && self.facts.owns(item.id(), &live)
             && !is_going(&live)
-            && self.facts.inventory.get(item.id()).is_some()
             && (held.is_none() && !needs_all || self.is_up_to_date(item, &live))
             && !needs_schema
         {
@@ -108,10 +104,10 @@ impl SyncPlanner<'_> {
         let Some(live) = item.live.as_deref().filter(|_| is_container(item.id())) else {
             return false;
         };
-        let dead = self.dead_owners(live);
+        let owned = &self.works.with_rightful_owners(live);
         let has_conflict = !is_going(live)
-            && !is_owned_by(live, &self.facts.work_uid)
-            && takeover::ownership(live, &dead) == Ownership::Rivals;
+            && !is_owned_by(owned, &self.facts.work_uid)
+            && takeover::ownership(owned, &self.dead_owners(live)) == Ownership::Rivals;
         item.is_shared =
             has_conflict && (item.is_namespace() || self.crd_covers_manifest(item.manifest, live));
         if has_conflict {
@@ -169,7 +165,7 @@ impl SyncPlanner<'_> {
         } else if is_ours && item.is_conditional && item.differences().is_some() {
             item.todo = ItemAction::KeepDrift(existing.basis.note);
             item.listed_as = Some(DiffKind::Drift);
-            item.is_unmarked = !has_watch_label(live) || !is_owned_by(live, &self.facts.work_uid);
+            item.is_unmarked = !has_watch_label(live) || !self.facts.owns(item.id(), live);
         } else {
             self.set_required_action(item, live, existing, is_clean);
         }
@@ -184,13 +180,14 @@ impl SyncPlanner<'_> {
         is_clean: bool,
     ) {
         let basis = &existing.basis;
+        let is_reverting = || item.is_applied_already(live, self.facts);
         let content = || {
             if !existing.is_ours() {
                 item.differences()
                     .map_or(Content::Equal, |_| Content::Changed)
             } else if is_clean && basis.note.is_none() && basis.migration.is_none() {
                 Content::Equal
-            } else if has_hash_of(live, item.effective_manifest()) {
+            } else if is_reverting() {
                 Content::Changed
             } else {
                 Content::Outdated
@@ -218,9 +215,12 @@ impl SyncPlanner<'_> {
             )),
             Action::Refuse(why) => self.refuse_takeover(item, live, why, &existing),
             action => {
-                let put_back = action == Action::Restore;
-                let basis = existing.basis;
-                self.apply_with_backoff(item, PreApplyState { put_back, ..basis });
+                let basis = PreApplyState {
+                    put_back: action == Action::Restore && is_reverting(),
+                    disowned: existing.is_ours() && !is_owned_by(live, &self.facts.work_uid),
+                    ..existing.basis
+                };
+                schedule_apply(&self.memory.reverts, self.facts, item, basis);
             }
         }
     }
@@ -231,39 +231,6 @@ impl SyncPlanner<'_> {
         if let (ItemAction::Apply(basis), Some(live)) = (todo, item.live.clone()) {
             let existing = ExistingOwnership::ours(basis, self.facts);
             self.set_required_action(item, &live, existing, self.is_up_to_date(item, &live));
-        }
-    }
-
-    /// Schedules an apply. If another client keeps changing the object, the reverts back off.
-    fn apply_with_backoff(&self, item: &mut SyncItem<'_>, basis: PreApplyState) {
-        let rest = basis
-            .put_back
-            .then(|| self.memory.revert_backoff(item.id(), clock::monotonic()))
-            .flatten();
-        let Some((left, count)) = rest else {
-            item.todo = ItemAction::Apply(basis);
-            return;
-        };
-        item.todo = ItemAction::Nothing;
-        item.retry = Some(left);
-        if count >= PATIENT_FOR || item.live.is_none() {
-            let what = match item
-                .live
-                .as_deref()
-                .and_then(|live| first_difference(&item.manifest_with_live_values(live), live))
-            {
-                Some(path) => format!("somebody keeps changing {path}"),
-                None if item.live.is_some() => "somebody keeps changing it".to_owned(),
-                None => "somebody keeps deleting it".to_owned(),
-            };
-            let advice = match item.live {
-                Some(_) => "; to leave a field to the cluster, add it to ignoreDifferences",
-                None => "",
-            };
-            let message = format!(
-                "{what} on the cluster; the hub restores it at increasing intervals{advice}"
-            );
-            item.skip_with_problem(ManifestReason::ManifestApplyFailed, message, Some(left));
         }
     }
 
@@ -352,8 +319,15 @@ impl SyncPlanner<'_> {
         let entry = self.facts.inventory.get(item.id());
         let is_work = |name: &str, uid: &str| self.works.may_have_uid(name, uid);
         let noted = entry.and_then(|entry| entry.uid.as_deref());
-        if !is_ours(live, &self.facts.work_uid, noted, is_work) {
-            return self.classify_foreign(item, live);
+        let owned = &self.works.with_rightful_owners(live);
+        // The process may have died between the apply and the record of its result.
+        let is_unrecorded =
+            entry.is_some() && has_lost_its_work(&live.metadata) && lacks_work(owned);
+        if !is_ours(owned, &self.facts.work_uid, noted, is_work) && !is_unrecorded {
+            return self.classify_foreign(item, live, owned);
+        }
+        if lacks_work(live) {
+            self.watches.wake_for(live, self.facts.work_name());
         }
         let takes_fields = shares_fields(item, self.facts);
         let released = ReleaseRecord::of(&live.metadata, &self.facts.lineage);
@@ -365,22 +339,26 @@ impl SyncPlanner<'_> {
             self.facts,
             takes_fields,
         );
-        if is_owned_by(live, &self.facts.work_uid) {
+        if is_owned_by(live, &self.facts.work_uid)
+            || lacks_work(live) && noted == live.metadata.uid.as_deref()
+        {
             let note = entry.is_none().then_some(Origin::Created);
             return ExistingOwnership::ours(PreApplyState { note, ..basis }, self.facts);
         }
-        // Somebody removed its owner reference, but it is the object that was applied.
-        let basis = PreApplyState {
-            disowned: true,
-            ..basis
-        };
+        // An apply records its UID, or keeps the cluster from deleting it with an AppliedWork that is gone.
         ExistingOwnership {
             ownership: Ownership::Unmarked,
             ..ExistingOwnership::ours(basis, self.facts)
         }
     }
 
-    fn classify_foreign(&self, item: &SyncItem<'_>, live: &DynamicObject) -> ExistingOwnership {
+    /// `owned` is the object with its rightful owners.
+    fn classify_foreign(
+        &self,
+        item: &SyncItem<'_>,
+        live: &DynamicObject,
+        owned: &DynamicObject,
+    ) -> ExistingOwnership {
         let dead = self.dead_owners(live);
         let mut apply = self.facts.apply;
         let mut origin = Origin::Adopted;
@@ -401,7 +379,7 @@ impl SyncPlanner<'_> {
             origin = Origin::Created;
         }
         ExistingOwnership {
-            ownership: takeover::ownership(live, &dead),
+            ownership: takeover::ownership(owned, &dead),
             apply,
             basis: PreApplyState {
                 note: Some(origin),
@@ -454,15 +432,13 @@ impl SyncPlanner<'_> {
         let policy = DesiredState::Present(takeover::policy(self.facts.apply));
         let put_back = decide(found, policy, || Content::Equal) == Action::Restore;
         let note = origin_of_absent(entry);
-        self.apply_with_backoff(
-            item,
-            PreApplyState {
-                absent: true,
-                note,
-                put_back,
-                ..PreApplyState::default()
-            },
-        );
+        let basis = PreApplyState {
+            absent: true,
+            note,
+            put_back,
+            ..PreApplyState::default()
+        };
+        schedule_apply(&self.memory.reverts, self.facts, item, basis);
     }
 
     /// Reports an object that must not be taken over.
@@ -477,8 +453,15 @@ impl SyncPlanner<'_> {
             .differences()
             .map(|fields| fields.summary())
             .unwrap_or_default();
-        let problem =
-            takeover::explain_refusal(why, item.id(), &paths, live, &existing.dead, existing.apply);
+        let owned = &self.works.with_rightful_owners(live);
+        let problem = takeover::explain_refusal(
+            why,
+            item.id(),
+            &paths,
+            owned,
+            &existing.dead,
+            existing.apply,
+        );
         if existing.ownership != Ownership::Rivals {
             item.listed_as = Some(DiffKind::Diff);
             item.is_unmarked = true;

@@ -20,7 +20,7 @@ use crate::client::works::AppliedWorkStore;
 use crate::removal::examiner::owner_facts;
 use crate::rules::changed_fields::{between, comparable};
 use crate::rules::inventory::id_of;
-use crate::rules::marks::{OWNER_KIND, as_json, is_managed_by_us_only, is_owned_by};
+use crate::rules::marks::{OWNER_KIND, as_json, is_managed_by_us_only};
 use crate::sync::apply::explain_apply_error;
 use crate::sync::deletion::SyncDeletion;
 use crate::sync::dry_run::{ComparisonBaseline, DriftComparer};
@@ -166,9 +166,9 @@ impl Previewer<'_> {
             return Ok(None);
         };
         let live = self.connection.writer.get_dyn(&kind.resource, &id);
-        let live = live.await?.filter(|live| {
-            is_owned_by(live, &facts.work_uid) && would_be_pruned(entry, live, facts)
-        });
+        let live = live
+            .await?
+            .filter(|live| facts.owns(&id, live) && would_be_pruned(entry, live, facts));
         let live = live.map(|live| Manifest::of_snapshot(as_json(&live)));
         Ok(live.map(|live| ObjectPreview {
             id,

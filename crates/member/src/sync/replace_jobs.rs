@@ -23,7 +23,7 @@ use windlass_render::manifest::Manifest;
 use crate::client::applier::is_duplicate_key_error;
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;
-use crate::rules::marks::{dry_run_name, has_hash_of, is_owned_by, prepared};
+use crate::rules::marks::{dry_run_name, has_hash_of, prepared};
 use crate::rules::subset::first_difference;
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{ItemAction, SyncItem};
@@ -95,7 +95,7 @@ impl JobReplacer<'_> {
         let (Some(kind), Some(live)) = (&item.kind, item.live.as_deref()) else {
             return Ok(JobAction::Apply);
         };
-        if has_hash_of(live, item.manifest) || !is_owned_by(live, &self.facts.work_uid) {
+        if has_hash_of(live, item.manifest) || !self.facts.owns(item.id(), live) {
             return Ok(JobAction::Apply);
         }
         let (kind, manifest) = (&kind.resource, item.manifest_with_live_values(live));

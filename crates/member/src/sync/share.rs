@@ -23,7 +23,7 @@ use crate::client::works::AppliedWorkStore;
 use crate::client::writer::MemberWriter;
 use crate::join::lock_client::OwnershipLockClient;
 use crate::rules::changed_fields::{between, comparable};
-use crate::rules::marks::{Marks, as_json, is_owned_by, marked, precondition_op};
+use crate::rules::marks::{Marks, as_json, marked, precondition_op};
 use crate::sync::facts::SyncContext;
 use crate::sync::item::SyncItem;
 use crate::watch::memory::{CachedComparison, Memory};
@@ -165,7 +165,7 @@ impl SharedNamespaceUpdater<'_> {
                 .keys()
                 .any(|key| key.starts_with(labels::SHARED_BY))
         };
-        if !(item.is_shared || has_additions() && is_owned_by(&live, &self.facts.work_uid)) {
+        if !(item.is_shared || has_additions() && self.facts.owns(item.id(), &live)) {
             return Ok(());
         }
         let (work, id) = (self.facts.work_name(), item.id());

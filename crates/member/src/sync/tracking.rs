@@ -18,7 +18,7 @@ use windlass_status::digest::Digest;
 
 use crate::client::connection::MemberApiConnection;
 use crate::join::lock_client::OwnershipLockClient;
-use crate::rules::marks::{is_going, is_owned_by};
+use crate::rules::marks::is_going;
 use crate::rules::tracking::{has_tracking_mark, is_tracked_by_others, untracking_patch};
 use crate::sync::facts::SyncContext;
 use crate::sync::item::SyncItem;
@@ -112,9 +112,10 @@ impl Untracker<'_> {
         &self,
         item: &'i SyncItem<'_>,
     ) -> Option<(&'i KnownKind, &'i DynamicObject)> {
-        let live = item.live.as_deref().filter(|it| {
-            has_tracking_mark(it) && is_owned_by(it, &self.facts.work_uid) && !is_going(it)
-        });
+        let live = item
+            .live
+            .as_deref()
+            .filter(|it| has_tracking_mark(it) && self.facts.owns(item.id(), it) && !is_going(it));
         item.kind.as_ref().zip(live)
     }
 }

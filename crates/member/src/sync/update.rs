@@ -21,8 +21,9 @@ use windlass_cluster::error::{is_schema_mismatch, none_if_refused_or_missing};
 use crate::client::applier::{Refusal, is_conversion_error, is_duplicate_key_error};
 use crate::client::writer::MemberWriter;
 use crate::rules::additions::{AddedFields, ManagedFieldPath};
+use crate::rules::completed::record_applied_values;
 use crate::rules::marks::{
-    FIELD_MANAGER, annotation, dry_run_name, is_outdated, keep_owner_versions, prepared,
+    FIELD_MANAGER, annotation, dry_run_name, is_outdated, keep_owner_versions, lacks_work, prepared,
 };
 use crate::rules::ownership::disown_field_patch;
 use crate::rules::released::ReleaseRecord;
@@ -42,6 +43,8 @@ pub(crate) struct PendingUpdate<'a> {
     pub live: Cow<'a, DynamicObject>,
     /// The patch of the field ownership that is still to be sent.
     pub migration: Option<&'a json_patch::Patch>,
+    /// The object is the placement's, but somebody has removed or replaced its owner reference.
+    pub is_disowned: bool,
 }
 
 pub(crate) fn malformed_metadata_error() -> ApiError {
@@ -63,6 +66,7 @@ impl<'a> PendingUpdate<'a> {
             work,
             live: Cow::Borrowed(live),
             migration: None,
+            is_disowned: false,
         }
     }
 
@@ -110,6 +114,11 @@ impl<'a> PendingUpdate<'a> {
         let manifest = self.item.manifest_with_live_values(&self.live);
         let mut sent = prepared(&manifest, self.work).ok_or_else(malformed_metadata_error)?;
         keep_owner_versions(&mut sent, &self.live);
+        // Beside our reference, the owners that have replaced it would keep the object from being deleted.
+        if self.is_disowned && lacks_work(&self.live) && !self.live.owner_references().is_empty() {
+            sent.metadata.owner_references = None;
+        }
+        record_applied_values(self.item.effective_manifest(), &mut sent);
         // Charts render a count that is not set as null, which would reset it.
         if let Some(Value::Object(spec)) = sent.data.get_mut("spec") {
             spec.retain(|name, value| name != "replicas" || !value.is_null());

@@ -15,21 +15,21 @@ use windlass_status::digest::Digest;
 
 use crate::rules::jobs::JobState;
 use crate::rules::removal_delay::{DependencyNeed, RemovalDelay};
+use crate::watch::reverts::Reverts;
 
-/// First pause after a failure, or between two reverts of the same change.
+/// First pause after a failure.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// Longest pause between two retries or reverts.
+/// Longest pause between two retries.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 /// How long finalizers and Pods may take before an object counts as stuck.
 pub(crate) const LINGERING: Duration = Duration::from_secs(30);
-/// The revert backoff of an object resets after this time without another change.
-const BACKOFF_RESET: Duration = Duration::from_secs(120);
 
 /// Remembers facts by object, regardless of its API version. Failures are also stored under the name of the
 /// AppliedWork, because two placements with equal content have equal digests but may have different results.
 #[derive(Default)]
 pub struct Memory {
     state: Mutex<SyncMemoryState>,
+    pub(crate) reverts: Reverts,
 }
 
 // parking_lot's locks don't implement these marker traits, but they are part of this type's public API.
@@ -41,7 +41,8 @@ struct SyncMemoryState {
     /// The state of each object after its last apply. Every placed object has one, so both are digests.
     clean: HashMap<Digest, Digest>,
     failures: HashMap<ManifestId, HashMap<String, FailedApply>>,
-    revert_backoffs: HashMap<ManifestId, RevertBackoff>,
+    /// By UID: the Works whose inventories list an object that has lost its owner reference to them.
+    placers: HashMap<String, BTreeSet<String>>,
     scaled: HashSet<ManifestId>,
     tracking: HashMap<ManifestId, TrackingState>,
     /// The resourceVersion of each workload with old values when its Pods were last listed.
@@ -86,11 +87,6 @@ struct FailedApply {
     problem: Problem,
     /// Set if a removal has failed.
     delay: Option<RemovalDelay>,
-}
-
-struct RevertBackoff {
-    count: u32,
-    until: Instant,
 }
 
 /// A digest of an object's identifier that ignores the API version.
@@ -204,6 +200,30 @@ impl Memory {
         works.flatten().unwrap_or_default()
     }
 
+    /// Records that the changes of an object must wake a Work that is not among its owners. Returns whether that is new.
+    pub(crate) fn record_placer(&self, object: &ObjectMeta, work: &str) -> bool {
+        let mut memory = self.lock();
+        let uid = object.uid.clone().unwrap_or_default();
+        memory
+            .placers
+            .entry(uid)
+            .or_default()
+            .insert(work.to_owned())
+    }
+
+    /// The Works that [`Self::record_placer`] has recorded.
+    pub(crate) fn placers(&self, object: &ObjectMeta) -> Vec<String> {
+        let memory = self.lock();
+        let works = object.uid.as_ref().and_then(|it| memory.placers.get(it));
+        works.into_iter().flatten().cloned().collect()
+    }
+
+    pub(crate) fn forget_placers(&self, object: &ObjectMeta) {
+        if let Some(uid) = &object.uid {
+            self.lock().placers.remove(uid);
+        }
+    }
+
     /// Records the state in which a Job was deleted.
     pub(crate) fn record_deleted_job(&self, id: &ManifestId, uid: String, state: JobState) {
         self.lock()
@@ -251,24 +271,13 @@ impl Memory {
         put_back: bool,
         now: Instant,
     ) {
+        match put_back {
+            true => self.reverts.record_revert(id, now),
+            false => self.reverts.record_apply(id, now),
+        }
         let id = id.any_version();
         let mut memory = self.lock();
         memory.clear_failure(work, &id);
-        if put_back {
-            let backoff = memory
-                .revert_backoffs
-                .entry(id.clone())
-                .or_insert(RevertBackoff {
-                    count: 0,
-                    until: now,
-                });
-            backoff.count = if now > backoff.until + BACKOFF_RESET {
-                1
-            } else {
-                backoff.count + 1
-            };
-            backoff.until = now + backoff_delay(backoff.count);
-        }
         memory.stuck_from.remove(&id);
         // A Job that has lost its label looks deleted to the watch.
         if memory
@@ -287,9 +296,7 @@ impl Memory {
     /// Returns the delay before an external change is reverted, and the number of reverts in a row. `None` means that
     /// the change can be reverted now.
     pub fn revert_backoff(&self, id: &ManifestId, now: Instant) -> Option<(Duration, u32)> {
-        let memory = self.lock();
-        let backoff = memory.revert_backoffs.get(&id.any_version())?;
-        (backoff.until > now).then(|| (backoff.until - now, backoff.count))
+        self.reverts.pause(id, now)
     }
 
     /// Records a failure of a Work. Returns how long the Work must wait before it retries the object.
@@ -389,9 +396,8 @@ impl Memory {
     /// Forgets everything about an object.
     pub fn erase(&self, id: &ManifestId) {
         self.forget(id);
-        let mut memory = self.lock();
-        memory.revert_backoffs.remove(&id.any_version());
-        memory.deleted_jobs.remove(&id.any_version());
+        self.reverts.forget(id);
+        self.lock().deleted_jobs.remove(&id.any_version());
     }
 
     /// Forgets the failures and comparisons of a deleted Work.
@@ -399,6 +405,10 @@ impl Memory {
         let mut memory = self.lock();
         memory.comparisons.remove(work);
         memory.sharers.retain(|_, works| {
+            works.remove(work);
+            !works.is_empty()
+        });
+        memory.placers.retain(|_, works| {
             works.remove(work);
             !works.is_empty()
         });
@@ -548,7 +558,7 @@ mod tests {
             Some(2),
             "other applies don't count"
         );
-        let later = now + BACKOFF_RESET * 2;
+        let later = now + LONGEST_PAUSE * 4;
         memory.applied("w", &id(), state("4"), true, later);
         assert_eq!(memory.revert_backoff(&id(), later), Some((FIRST_PAUSE, 1)));
     }

@@ -10,5 +10,6 @@ pub(crate) mod health_rules;
 mod impact;
 pub mod memory;
 pub mod placed;
+pub(crate) mod reverts;
 pub(crate) mod unmarked;
 pub(crate) mod watchers;

@@ -221,13 +221,18 @@ impl Watches {
         cache.get(&key_of(id))
     }
 
+    /// Makes the changes of an object wake a Work that is no longer among its owners. Returns whether that is new.
+    pub(crate) fn wake_for(&self, live: &DynamicObject, work: &str) -> bool {
+        self.listener.memory.record_placer(&live.metadata, work)
+    }
+
     /// A function that wakes the owners of a cached object.
     pub(crate) fn owner_waker(&self) -> impl Fn(&ManifestId) + Send + Sync + use<> {
         let (state, listener) = (Arc::clone(&self.state), Arc::clone(&self.listener));
         move |id: &ManifestId| {
             let cache = state.lock().caches.get(&id.gvk()).cloned();
             let live = cache.and_then(|it| it.get(&key_of(id)));
-            for work in live.iter().flat_map(|it| (listener.scope.owners)(it)) {
+            for work in live.iter().flat_map(|it| listener.owners(it)) {
                 (listener.wake)(&work, AT_ONCE);
             }
         }
@@ -246,7 +251,7 @@ impl Watches {
         let Some(cache) = self.lock().caches.get(&gvk(kind)).cloned() else {
             return;
         };
-        for work in (self.listener.scope.owners)(&live) {
+        for work in self.listener.owners(&live) {
             self.own_write_filter().record_write(&work, &live.metadata);
         }
         let (uid, version) = state_of(&live);
@@ -323,6 +328,15 @@ impl ChangeListener {
         }
     }
 
+    /// The owners that an object names, or else the Works that have recognized it as theirs.
+    fn owners(&self, object: &DynamicObject) -> Vec<String> {
+        let named = (self.scope.owners)(object);
+        match named.is_empty() {
+            true => self.memory.placers(&object.metadata),
+            false => named,
+        }
+    }
+
     /// Remembers how a deleted Job has ended. If only a list shows the deletion, it may have finished unseen.
     fn record_deleted_job(
         &self,
@@ -335,10 +349,7 @@ impl ChangeListener {
             && (state != JobState::Unfinished || !is_listed())
         {
             let id = id_for_key(template, &change.key);
-            let mut owners = self
-                .rules
-                .works_with_rules(|| (self.scope.owners)(old))
-                .into_iter();
+            let mut owners = self.rules.works_with_rules(|| self.owners(old)).into_iter();
             let verdict = owners.find_map(|(_, rules)| rules.assess(&id, old));
             let state = match state {
                 JobState::Unfinished => state,
@@ -364,8 +375,8 @@ impl ChangeListener {
                 let (uid, version) = state_of(new);
                 if self.own.get(&uid).is_some_and(|own| *own == version) {
                     // This change matters only to earlier owners that have lost the object to another one.
-                    let owners = (self.scope.owners)(new);
-                    let before = change.old.iter().flat_map(|old| (self.scope.owners)(old));
+                    let owners = self.owners(new);
+                    let before = change.old.iter().flat_map(|old| self.owners(old));
                     before
                         .filter(|owner| !owners.contains(owner))
                         .for_each(|owner| (self.wake)(&owner, AT_ONCE));
@@ -386,8 +397,11 @@ impl ChangeListener {
             .old
             .iter()
             .chain(&change.new)
-            .flat_map(|object| (self.scope.owners)(object))
+            .flat_map(|object| self.owners(object))
             .collect();
+        if let (Some(old), None) = (&change.old, &change.new) {
+            self.memory.forget_placers(&old.metadata);
+        }
         let new = change.new.as_ref().map(|new| &new.metadata);
         for work in owners {
             self.echoes.handle_watch_event(&work, new);
@@ -401,7 +415,7 @@ impl ChangeListener {
         change: &Change<DynamicObject>,
         new: &DynamicObject,
     ) {
-        for (work, rules) in self.rules.works_with_rules(|| (self.scope.owners)(new)) {
+        for (work, rules) in self.rules.works_with_rules(|| self.owners(new)) {
             let result = |live| Some((rules.assess(id, live)?, has_outdated_status(live)));
             let (old, now) = (change.old.as_deref(), result(new));
             if old.and_then(result) != now {
@@ -425,7 +439,7 @@ impl ChangeListener {
         if !is_mirrored && impact == ChangeImpact::Nothing {
             return;
         }
-        for work in (self.scope.owners)(new) {
+        for work in self.owners(new) {
             if is_mirrored && self.mirrors.contains(&work) {
                 (self.wake)(&work, AT_ONCE);
             } else if impact == ChangeImpact::Message {

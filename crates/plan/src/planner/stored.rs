@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jiff::SignedDuration;
 use windlass_api::Condition;
+use windlass_api::conditions::Stage;
 use windlass_api::division::Share;
 use windlass_api::extension::binding::BindingExtension;
 use windlass_api::scoped::{Binding, UpdateRun};
@@ -107,9 +108,15 @@ impl<'a> StoredBinding<'a> {
     }
 
     /// Whether the last report shows that the given version works. A cluster that has fallen silent since is no
-    /// evidence against it, and one that runs no replica is none for it.
+    /// evidence against it, and one that runs no replica is none for it. Nor is it the version's fault if others keep
+    /// it from being applied again after it was available.
     fn has_proven_version(&self, observed: &ObservedState) -> bool {
-        self.was_last_available(observed) && !self.reports_diff() && !self.has_any_zero_share()
+        let is_disturbed = self.served.readiness == Readiness::Failed(Stage::Applied)
+            && self.is_status_current()
+            && proven::was_available(self.binding);
+        (self.was_last_available(observed) || is_disturbed)
+            && !self.reports_diff()
+            && !self.has_any_zero_share()
     }
 
     /// Whether the last report says that all it was given is available.

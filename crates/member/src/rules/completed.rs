@@ -1,0 +1,288 @@
+//! What an app's own controller may complete in a webhook, an APIService, or the conversion of a CRD. Pure.
+//!
+//! | field of the manifest | the cluster's value stays |
+//! |---|---|
+//! | missing or empty | unless it [switches the webhook off](super::admission::off_switches) |
+//! | a `caBundle` | if it is not empty |
+//! | `failurePolicy: Ignore` | if it is `Fail` |
+//! | `rules` | if they [cover those of the manifest](super::admission::covers_rules) |
+//!
+//! The hub doesn't send such a field, so it never owns it. A value of the last three rows stays only if somebody else
+//! has written it, and only until the manifest changes that very field. The annotation `windlass.dev/applied-values`
+//! shows that. It is written only together with other changes.
+
+use std::borrow::Cow;
+
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
+use kube::core::{DynamicObject, ResourceExt};
+use serde_json::{Value, json};
+use windlass_api::registry::keys;
+use windlass_render::deletion::is_crd;
+use windlass_render::fields::decode_base64_text;
+use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::pointer;
+use windlass_status::digest::Digest;
+use windlass_status::managed_fields::{is_user_tool, lookup};
+
+use crate::rules::admission::{
+    SELECTORS, covers_rules, has_webhooks, off_switches, owners_of, webhook_path, webhooks,
+};
+use crate::rules::field_path::FieldSelection;
+use crate::rules::marks::{FIELD_MANAGER, annotation, has_hash_of, is_outdated};
+use crate::rules::schema::is_empty;
+
+/// Kubebuilder's placeholder for a CA is an encoded line break.
+const NO_CA: &str = "Cg==";
+
+/// A part of a manifest.
+#[derive(Clone)]
+struct ManifestPart {
+    pointer: String,
+    /// The same path in managed fields, which also finds the part in a live list with another order.
+    managed: Vec<String>,
+}
+
+impl ManifestPart {
+    fn root() -> Self {
+        Self {
+            pointer: String::new(),
+            managed: Vec::new(),
+        }
+    }
+
+    fn below(&self, names: &[&str]) -> Self {
+        let mut part = self.clone();
+        for name in names {
+            pointer::push(&mut part.pointer, name);
+            part.managed.push(format!("f:{name}"));
+        }
+        part
+    }
+
+    fn name(&self) -> &str {
+        self.pointer.rsplit('/').next().unwrap_or_default()
+    }
+
+    fn wanted<'a>(&self, manifest: &'a Manifest) -> &'a Value {
+        manifest
+            .object
+            .pointer(&self.pointer)
+            .unwrap_or(&Value::Null)
+    }
+
+    fn found<'a>(&self, live: &'a DynamicObject) -> &'a Value {
+        let mut elements = self.managed.iter();
+        let found = elements.try_fold(&live.data, |it, element| lookup(element, it));
+        found.unwrap_or(&Value::Null)
+    }
+
+    /// Sets the part if its parent is a map. Null removes it.
+    fn set(&self, manifest: &mut Cow<'_, Manifest>, value: Value) {
+        if let Some((parent, name)) = self.pointer.rsplit_once('/')
+            && let Some(Value::Object(fields)) = manifest.to_mut().object.pointer_mut(parent)
+        {
+            match value {
+                Value::Null => fields.remove(&pointer::unescape(name)),
+                value => fields.insert(pointer::unescape(name), value),
+            };
+        }
+    }
+
+    fn is_selector(&self) -> bool {
+        SELECTORS.contains(&self.name())
+    }
+
+    fn is_left_empty(&self, value: &Value) -> bool {
+        match value {
+            Value::Object(fields) if !self.is_selector() => fields.is_empty(),
+            Value::String(text) => text.is_empty() || self.name() == "caBundle" && text == NO_CA,
+            _ => is_empty(value),
+        }
+    }
+
+    /// The entry for the annotation. Of a selector, it only matters that the manifest has one.
+    fn digest(&self, value: &Value) -> String {
+        let value = Some(value).filter(|_| !self.is_selector());
+        let mut digest = Digest::of_json(&json!([self.managed, value])).to_string();
+        digest.truncate(8);
+        digest
+    }
+}
+
+fn is_api_service(id: &ManifestId) -> bool {
+    id.group == "apiregistration.k8s.io" && id.kind == "APIService"
+}
+
+/// The parts that a controller may complete. There are none in other kinds.
+fn sections(Manifest { id, object, .. }: &Manifest) -> Vec<ManifestPart> {
+    if is_api_service(id) {
+        vec![ManifestPart::root().below(&["spec"])]
+    } else if is_crd(id) {
+        vec![ManifestPart::root().below(&["spec", "conversion"])]
+    } else if !has_webhooks(id) {
+        Vec::new()
+    } else if webhooks(object).next().is_none() {
+        vec![ManifestPart::root().below(&["webhooks"])]
+    } else {
+        let part = |(index, webhook)| ManifestPart {
+            pointer: format!("/webhooks/{index}"),
+            managed: webhook_path(webhook),
+        };
+        webhooks(object).enumerate().map(part).collect()
+    }
+}
+
+/// The fields whose values the annotation records, whether the manifest sets them or not.
+fn recorded_fields(manifest: &Manifest) -> Vec<ManifestPart> {
+    let paths: &[&[&str]] = if has_webhooks(&manifest.id) {
+        &[
+            &["clientConfig", "caBundle"],
+            &["failurePolicy"],
+            &["rules"],
+            &[SELECTORS[0]],
+            &[SELECTORS[1]],
+        ]
+    } else if is_api_service(&manifest.id) {
+        &[&["caBundle"]]
+    } else if manifest.object["spec"]["conversion"]["webhook"].is_object() {
+        &[&["webhook", "clientConfig", "caBundle"]]
+    } else {
+        &[]
+    };
+    let fields = |section: ManifestPart| paths.iter().map(move |names| section.below(names));
+    sections(manifest).into_iter().flat_map(fields).collect()
+}
+
+/// Whether the result of [`leave_to_controller`] depends on the managedFields of the live object.
+pub(crate) fn needs_managed_fields(manifest: &Manifest) -> bool {
+    has_webhooks(&manifest.id)
+        || is_api_service(&manifest.id) && manifest.object["spec"]["caBundle"].is_string()
+}
+
+/// Gives the object that is sent for a manifest its annotation.
+pub(crate) fn record_applied_values(manifest: &Manifest, sent: &mut DynamicObject) {
+    let fields = recorded_fields(manifest);
+    if fields.is_empty() {
+        return;
+    }
+    let set = fields
+        .iter()
+        .filter(|it| !it.is_left_empty(it.wanted(manifest)));
+    let digests: Vec<String> = set.map(|it| it.digest(it.wanted(manifest))).collect();
+    sent.annotations_mut()
+        .insert(keys::APPLIED_VALUES.to_owned(), digests.join(","));
+}
+
+/// Removes the fields from a manifest whose values on the cluster stay. With [`FieldSelection::All`], it gets these
+/// values instead.
+pub(crate) fn leave_to_controller(
+    sent: &mut Cow<'_, Manifest>,
+    live: Option<&DynamicObject>,
+    extent: FieldSelection,
+) {
+    let sections = sections(sent);
+    if sections.is_empty() {
+        return;
+    }
+    let mut omitted = Vec::new();
+    for section in &sections {
+        collect_empty_fields(section, section.wanted(sent), &mut omitted);
+    }
+    let mut cleared = Vec::new();
+    if let Some(live) = live {
+        let fields = recorded_fields(sent).into_iter();
+        let (selectors, values): (Vec<_>, Vec<_>) = fields.partition(ManifestPart::is_selector);
+        omitted.extend(values.into_iter().filter(|it| is_replaced(it, sent, live)));
+        cleared.extend(
+            selectors
+                .into_iter()
+                .filter(|it| is_dropped(it, sent, live)),
+        );
+    }
+    omitted.iter().for_each(|it| it.set(sent, Value::Null));
+    cleared.iter().for_each(|it| it.set(sent, json!({})));
+    if let Some(live) = live.filter(|_| extent == FieldSelection::All) {
+        let off = off_switches(&sent.object, live, |_| true);
+        for section in &sections {
+            copy_missing_fields(section, sent, live, &off);
+        }
+    }
+}
+
+/// A selector is one value, so an empty label in it means something.
+fn collect_empty_fields(part: &ManifestPart, value: &Value, found: &mut Vec<ManifestPart>) {
+    for (name, value) in value.as_object().into_iter().flatten() {
+        let field = part.below(&[name]);
+        if field.is_left_empty(value) {
+            found.push(field);
+        } else if !field.is_selector() {
+            collect_empty_fields(&field, value, found);
+        }
+    }
+}
+
+fn copy_missing_fields(
+    part: &ManifestPart,
+    sent: &mut Cow<'_, Manifest>,
+    live: &DynamicObject,
+    off: &[Vec<String>],
+) {
+    let (wanted, found) = (part.wanted(sent), part.found(live));
+    if wanted.is_null() || *wanted == json!([]) {
+        if !found.is_null() && !off.iter().any(|it| it.starts_with(&part.managed)) {
+            part.set(sent, found.clone());
+        }
+    } else if !part.is_selector() {
+        for name in found.as_object().into_iter().flat_map(|it| it.keys()) {
+            copy_missing_fields(&part.below(&[name]), sent, live, off);
+        }
+    }
+}
+
+/// Whether the last apply had this value in a field; none if the object has no record.
+fn was_applied(field: &ManifestPart, value: &Value, live: &DynamicObject) -> Option<bool> {
+    let record = annotation(live, keys::APPLIED_VALUES)?;
+    let digest = field.digest(value);
+    Some(record.split(',').any(|it| it == digest))
+}
+
+/// Whether somebody else has replaced a value of the manifest with one that stays.
+fn is_replaced(field: &ManifestPart, manifest: &Manifest, live: &DynamicObject) -> bool {
+    let (wanted, found) = (field.wanted(manifest), field.found(live));
+    let may_stay = match field.name() {
+        _ if wanted == found || field.is_left_empty(wanted) || field.is_left_empty(found) => false,
+        "failurePolicy" => found == "Fail",
+        "rules" => covers_rules(found, wanted),
+        _ => true,
+    };
+    let manager = |entry: &ManagedFieldsEntry| entry.manager.clone().unwrap_or_default();
+    let owners: Vec<String> = owners_of(live, &field.managed).map(manager).collect();
+    if !may_stay || owners.is_empty() || owners.iter().any(|it| it == FIELD_MANAGER) {
+        return false;
+    }
+    // An earlier release and a takeover have no record. A takeover replaces the certificate that Helm has installed,
+    // because it also replaces its key.
+    let is_from_author = || {
+        let is_authored = field.name() == "rules" || is_certificate(wanted);
+        is_authored && owners.iter().all(|it| is_user_tool(it))
+    };
+    has_hash_of(live, manifest)
+        || was_applied(field, wanted, live).unwrap_or_else(|| !is_from_author())
+}
+
+fn is_certificate(value: &Value) -> bool {
+    let text = value.as_str().and_then(decode_base64_text);
+    text.is_some_and(|it| it.contains("-----BEGIN CERTIFICATE-----"))
+}
+
+/// Whether a new version drops a selector. A controller that has added to it owns all of it, so it would stay.
+fn is_dropped(selector: &ManifestPart, manifest: &Manifest, live: &DynamicObject) -> bool {
+    let wanted = selector.wanted(manifest);
+    selector.is_left_empty(wanted)
+        && is_outdated(live, manifest)
+        && was_applied(selector, wanted, live).unwrap_or(wanted.is_object())
+}
+
+#[cfg(test)]
+#[path = "completed_test.rs"]
+mod tests;
