@@ -9,6 +9,7 @@
 mod agents;
 mod apps;
 mod causes;
+mod chart_crds;
 mod costs;
 mod expected;
 mod flapping;
