@@ -24,6 +24,7 @@ fn main() -> std::process::ExitCode {
     windlass_tests::run_suites([
         addon_charts::tests(),
         addon_charts::tests_of_namespaces_and_removals(),
+        addon_charts::tests_of_crds_and_scopes(),
         addon_gates::tests(),
         addon_repositories::tests(),
         chart::tests(),

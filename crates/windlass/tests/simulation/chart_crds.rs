@@ -42,7 +42,13 @@ fn definition(fields: &Fields) -> Value {
 
 /// The fields of a member's CRD; none if it has no CRD.
 fn fields_on(fleet: &Fleet, member: &str) -> Option<Fields> {
-    let (_, live) = ask(fleet.server(member), "GET", CRD, "application/json", &Value::Null);
+    let (_, live) = ask(
+        fleet.server(member),
+        "GET",
+        CRD,
+        "application/json",
+        &Value::Null,
+    );
     let fields = live.pointer("/spec/versions/0/schema/openAPIV3Schema/properties")?;
     Some(fields.as_object()?.keys().cloned().collect())
 }
@@ -63,7 +69,9 @@ impl Observer for CrdJudge {
             (before, after) if before == after.as_ref() => true,
             (_, None) => false,
             (None, Some(after)) => version(after).is_some(),
-            (Some(before), Some(after)) => version(before).is_some_and(|it| Some(it) < version(after)),
+            (Some(before), Some(after)) => {
+                version(before).is_some_and(|it| Some(it) < version(after))
+            }
         };
         if !is_allowed {
             let before = last.get(member);
@@ -114,13 +122,16 @@ fn place(fleet: &Fleet) {
 fn violations_at_rest(fleet: &Fleet, version: u64) -> Vec<String> {
     let placement = view::placement(fleet.server(HUB), "widget").unwrap();
     let mut found = Vec::from_iter((!view::is_ready(&placement)).then(|| placement.to_string()));
-    let warning = view::find(&placement["status"], condition_types::CRDS_KEPT)["message"].to_string();
+    let warning =
+        view::find(&placement["status"], condition_types::CRDS_KEPT)["message"].to_string();
     for member in fleet.members() {
         let fields = fields_on(fleet, member).unwrap_or_default();
         let is_current = (version..=NEWEST).any(|it| fields_of(it) == fields);
         let lacks = !fields_of(version).is_subset(&fields);
         if !is_current && !fields.contains(FOREIGN) || lacks != warning.contains(member) {
-            found.push(format!("{member} has {fields:?} for version {version}: {warning}"));
+            found.push(format!(
+                "{member} has {fields:?} for version {version}: {warning}"
+            ));
         }
     }
     found

@@ -74,7 +74,7 @@ impl Bed {
         Self::start("addon-charts-large", &[], common_charts)
     }
 
-    fn start(suite: &str, flags: &[&str], charts: fn(&str) -> Vec<Chart>) -> Self {
+    pub fn start(suite: &str, flags: &[&str], charts: fn(&str) -> Vec<Chart>) -> Self {
         let mut fleet = fleets::with_crds(suite, 2);
         let (helm, web) = (Helm::new(suite), Web::start());
         std::fs::create_dir_all(helm.path("charts")).unwrap();
