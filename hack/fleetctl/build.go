@@ -18,13 +18,12 @@ const (
 	etcdVersion       = "v3.6.16"
 	kwokVersion       = "v0.8.0"
 	corednsVersion    = "v1.12.1"
-	helmVersion       = "v3.22.1"
+	helmVersion       = "v4.3.3"
 	registryVersion   = "v3.1.2"
 	prometheusVersion = "v0.316.0"
 	envtestVersion    = "v0.25.3"
-	// The Kubernetes version that Helm renders for by default: the minor version of k8s.io/client-go in its go.mod.
-	// Without this stamp, it is 1.20.
-	helmKubernetesMinor = "37"
+	// helm3Version belongs to the oldest minor version that the hub supports.
+	helm3Version = "v3.16.4"
 )
 
 // recipe says how to build one program. Each gets a module of its own, so that their requirements don't mix.
@@ -53,10 +52,14 @@ func recipeOf(name, kubernetes string) (recipe, error) {
 	case "kwok":
 		return recipe{module: "sigs.k8s.io/kwok", pkg: "/cmd/kwok", version: kwokVersion}, nil
 	case "helm":
+		stamp := "-X helm.sh/helm/v4/internal/version.version=" + helmVersion
+		return recipe{module: "helm.sh/helm/v4", pkg: "/cmd/helm", version: helmVersion, ldflags: stamp}, nil
+	case "helm3":
+		// Without the stamp of its client-go, Helm 3 renders for Kubernetes 1.20 by default.
 		const pkg = "-X helm.sh/helm/v3/"
-		stamp := pkg + "internal/version.version=" + helmVersion + " " + pkg + "pkg/chartutil.k8sVersionMajor=1 " +
-			pkg + "pkg/chartutil.k8sVersionMinor=" + helmKubernetesMinor
-		return recipe{module: "helm.sh/helm/v3", pkg: "/cmd/helm", version: helmVersion, ldflags: stamp}, nil
+		stamp := pkg + "internal/version.version=" + helm3Version + " " + pkg + "pkg/chartutil.k8sVersionMajor=1 " +
+			pkg + "pkg/chartutil.k8sVersionMinor=31"
+		return recipe{module: "helm.sh/helm/v3", pkg: "/cmd/helm", version: helm3Version, ldflags: stamp}, nil
 	case "registry":
 		const module = "github.com/distribution/distribution/v3"
 		stamp := "-X " + module + "/version.version=" + registryVersion

@@ -31,6 +31,12 @@ var corednsPackage = condaEnvironment{"CoreDNS", "coredns", []string{"coredns"},
 	return err
 }}
 
+var helm3Package = condaEnvironment{"Helm 3", "helm-" + helm3Version, []string{"kubernetes-helm=" + helm3Version[1:]},
+	func(ctx context.Context, bin string) error {
+		_, err := output(exec.CommandContext(ctx, filepath.Join(bin, "helm"), "version"))
+		return err
+	}}
+
 // conda installs the programs in inConda.
 func (f *finder) conda(ctx context.Context) string {
 	// "=1.34" selects the newest 1.34.x. The server's package depends on that of the kubelet and kube-proxy.

@@ -16,12 +16,12 @@ const fakeMicromamba = `#!/bin/sh
 PATH=/usr/bin:/bin
 echo "$*" >>"$0.calls"
 case "$* " in
-  *" kubernetes-server=1.34 "* | *" kubernetes-server=1.34.3 "* | *" coredns "*) ;;
+  *" kubernetes-server=1.34 "* | *" kubernetes-server=1.34.3 "* | *" coredns "* | *" kubernetes-helm=3."*) ;;
   *) echo "no such package" >&2; exit 1 ;;
 esac
 while [ "$1" != --prefix ]; do shift; done
 mkdir -p "$2/bin"
-for name in etcd kube-apiserver kube-controller-manager kube-scheduler kubectl kubelet kube-proxy coredns; do
+for name in etcd kube-apiserver kube-controller-manager kube-scheduler kubectl kubelet kube-proxy coredns helm; do
   [ "$name" != "$MISSING" ] || continue
   version=v1.34.3
   [ "$name" != "$ODD" ] || version=v1.34.2
@@ -91,6 +91,13 @@ func TestOneInstallationProvidesAllKubernetesPrograms(t *testing.T) {
 func TestCoreDNSDoesNotDependOnTheKubernetesVersion(t *testing.T) {
 	dir := withMicromamba(t, "1.31")
 	expectOutcome(t, "coredns", "# conda-forge")
+	dir.expectCalls(t, 1)
+}
+
+func TestOnlyTheHelmOfTheImageIsAlwaysBuilt(t *testing.T) {
+	dir := withMicromamba(t, "")
+	expectOutcome(t, "helm3", "# conda-forge")
+	expectOutcome(t, "helm", "building helm v4.")
 	dir.expectCalls(t, 1)
 }
 

@@ -31,7 +31,7 @@ const usage = `fleet: real control planes, for tests and for the demo
   hack/fleet tools                  print a directory with Helm and the OCI registry
   hack/fleet node-bin               print a directory with the programs for --real-nodes
   hack/fleet build                  get the programs of bin and tools in advance
-  hack/fleet program NAME [ARCH]    print the path of one program, such as kubectl or helm
+  hack/fleet program NAME [ARCH]    print the path of one program, such as kubectl, helm or helm3
 
 By default, the servers listen on 127.0.0.1, and Pods are only statuses. With --real-nodes, each cluster has a network
 namespace, all controllers, a kubelet, a Pod network, Services and DNS. That requires root and hack/install-tools.
@@ -50,7 +50,7 @@ containerd, the CNI plugins and BusyBox come from Debian's packages.
 Each other program comes from the first of these sources that has it. Downloads and builds are cached.
 
   1. the directory in KUBEBUILDER_ASSETS; its kube-apiserver sets the version
-  2. conda-forge, if micromamba is in PATH; it has all Kubernetes programs and CoreDNS, but no recent etcd.
+  2. conda-forge, if micromamba is in PATH; it has all Kubernetes programs, CoreDNS and Helm 3, but no recent etcd.
      After a failure, it is skipped for a day
   3. a download with setup-envtest, whose archives have etcd, kube-apiserver and kubectl.
      If only etcd is missing after conda-forge, setup-envtest must be in PATH

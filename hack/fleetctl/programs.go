@@ -108,6 +108,11 @@ func (f *finder) find(ctx context.Context, name string) (string, error) {
 			return filepath.Join(bin, name), nil
 		}
 	}
+	if native && name == "helm3" {
+		if bin := f.installFromConda(ctx, helm3Package); bin != "" {
+			return filepath.Join(bin, "helm"), nil
+		}
+	}
 	built := filepath.Join(f.cache, "programs", strings.Join([]string{name, recipe.version, runtime.Version(), f.arch}, "-"))
 	if native && slices.Contains(inEnvtest, name) {
 		downloaded := f.envtestDir()
